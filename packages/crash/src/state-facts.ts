@@ -1,7 +1,7 @@
 import { crc32cUpdate, emptyBytes, hexId, toHex, utf8Encode } from "@quorate/base";
 import type { Storage } from "@quorate/member";
 import { describeConfiguration, fromConfState } from "@quorate/raft";
-import { memberJson } from "@quorate/state";
+import { encodeMemberJson } from "@quorate/state";
 import type { VirtualClock } from "@quorate/base/testing";
 
 /** The part of a member's state that follows from its log. */
@@ -36,7 +36,7 @@ export async function stateFacts(storage: Storage, clock: VirtualClock): Promise
 
 function membersOf({ machine }: Storage): string {
   const { membership } = machine;
-  const list = membership.list().map(memberJson);
+  const list = membership.list().map(encodeMemberJson);
   const configuration = describeConfiguration(fromConfState(membership.confState()));
   return `${list.join()} without ${membership.removed().map(hexId).join()}, ${configuration}`;
 }

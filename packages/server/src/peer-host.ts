@@ -4,7 +4,7 @@ import type { DatabaseSink, ClusterId, MemberId, Term } from "@quorate/base";
 import { type Member, ownFeatures } from "@quorate/member";
 import type { PeerAnswer, PeerBinaryAnswer, PeerHost } from "@quorate/peer";
 import type { Message, MessageChannel } from "@quorate/raft";
-import { memberJson } from "@quorate/state";
+import { encodeMemberJson } from "@quorate/state";
 import type { ServerMetrics } from "./metrics/server-metrics.ts";
 import { promoteHere, promotionText } from "./services/members/promotion.ts";
 import type { PortAccess } from "./tls/port-access.ts";
@@ -105,7 +105,7 @@ export class MemberPeerHost implements PeerHost {
       // The other member gives up after this time. Without a quorum, the learner would otherwise be promoted much later.
       await promoteHere(member, this.#metrics.requests, id, AbortSignal.timeout(member.requestTimeoutMs));
       const list = member.machine.membership.list();
-      return { status: 200, body: `[${list.map(memberJson).join(",")}]\n`, contentType: "application/json" };
+      return { status: 200, body: `[${list.map(encodeMemberJson).join(",")}]\n`, contentType: "application/json" };
     } catch (error) {
       return promotionRefusal(error);
     }

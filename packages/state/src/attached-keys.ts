@@ -3,7 +3,7 @@ const shift = 6;
 const mask = 63;
 
 /** A lease, for `AttachedKeys`. */
-export interface KeyOwner {
+export interface AttachedLease {
   /** The slots of its keys, in no particular order. */
   slots: number[];
 }
@@ -24,7 +24,7 @@ interface Chunk<Owner> {
  * A `Map` with the keys themselves would need more memory. Besides, clients could make it slow: V8 computes the same hash
  * for all keys of the same length above 16,383 bytes, and a large map takes more than 100 ms when it grows.
  */
-export class AttachedKeys<Owner extends KeyOwner> {
+export class AttachedKeys<Owner extends AttachedLease> {
   readonly #chunks: (Chunk<Owner> | undefined)[] = [];
 
   ownerOf(slot: number): Owner | undefined {

@@ -7,7 +7,7 @@ export const isAboutKeys = ({ kind }: RaftRequest): boolean =>
   kind === RequestKind.put || kind === RequestKind.txn || kind === RequestKind.deleteRange;
 
 /** The expiry of a lease has an `OwnChange`. With a leader of etcd it has none, and counts as a write. */
-export function mayWrite(request: RaftRequest): boolean {
+export function mayBeClientWrite(request: RaftRequest): boolean {
   const { kind, own } = request;
   if (kind === RequestKind.leaseRevoke) return own === undefined;
   return isAboutKeys(request) || kind === RequestKind.leaseGrant || isAuthChange(kind);

@@ -25,4 +25,4 @@ export * from "./auth/auth.ts";
 export { checkAuthRequest, isAuthChange, nameBytesMax } from "./auth/changes.ts";
 export { namesResponse } from "./auth/messages.ts";
 export { indexOfToken } from "./auth/simple-tokens.ts";
-export { mayWrite } from "./client-writes.ts";
+export { mayBeClientWrite } from "./client-writes.ts";

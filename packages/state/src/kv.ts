@@ -15,7 +15,7 @@ import { LeaseUpdater } from "./lease-updater.ts";
 import { inSteps, type LongChange } from "./long-change.ts";
 import { OperationCounts } from "./operation-counts.ts";
 import type { Outcome } from "./outcome.ts";
-import { RangeReader, refusalOf, toRangeQuery } from "./range-reader.ts";
+import { RangeReader, revisionErrorCode, toRangeQuery } from "./range-reader.ts";
 import { PathChooser, type TxnPath } from "./txn-path.ts";
 import { responseOp, type KvHost, TxnRun } from "./txn-run.ts";
 
@@ -67,7 +67,7 @@ export class KvMachine implements KvHost {
     this.counts.add("range");
     this.counts.endTxn();
     const outcome = this.store.range(toRangeQuery(request));
-    if (outcome.kind !== "ok") return this.#refused(refusalOf(outcome));
+    if (outcome.kind !== "ok") return this.#refused(revisionErrorCode(outcome));
     const { rows, more, count, revision } = outcome;
     return { kind: "range", revision, response: { kvs: rows as Uint8Array[], more, count } };
   }
@@ -161,7 +161,7 @@ export class KvMachine implements KvHost {
 
   compact(request: CompactionRequest): Outcome {
     const result = this.store.compact(request.revision);
-    if (result.kind !== "ok") return this.#refused(refusalOf(result));
+    if (result.kind !== "ok") return this.#refused(revisionErrorCode(result));
     return { kind: "compaction", revision: this.store.revision, response: {} };
   }
 
@@ -262,6 +262,6 @@ export class KvMachine implements KvHost {
 
   #checkRevision(request: RangeRequest): KvErrorCode | undefined {
     const refusal = this.store.refusal(request.revision);
-    return refusal === undefined ? undefined : refusalOf(refusal);
+    return refusal === undefined ? undefined : revisionErrorCode(refusal);
   }
 }

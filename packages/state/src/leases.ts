@@ -1,7 +1,7 @@
 import { type KvErrorCode, leasepb } from "@quorate/api";
 import { compareBytes, compareIds, IdMap, type LeaseId, PartMeter, type Steps } from "@quorate/base";
 import type { Change, LeasedKey, MvccStore } from "@quorate/mvcc";
-import { AttachedKeys, type KeyOwner, noSlots } from "./attached-keys.ts";
+import { AttachedKeys, type AttachedLease, noSlots } from "./attached-keys.ts";
 import type { Table } from "./ports.ts";
 import { eachRow } from "./table-rows.ts";
 
@@ -45,7 +45,7 @@ export interface LeaseListener {
   onRemoved(id: LeaseId): void;
 }
 
-interface Lease extends LeaseState, KeyOwner {
+interface Lease extends LeaseState, AttachedLease {
   remainingTtlSeconds: number;
 }
 

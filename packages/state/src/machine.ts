@@ -19,9 +19,9 @@ import type { ConfState } from "@quorate/raft";
 import { Alarms } from "./alarms.ts";
 import { announcementOf } from "./announcement.ts";
 import { AppliedState } from "./applied-state.ts";
-import { Auth, type AuthOptions, offlineAuth, type Requester } from "./auth/auth.ts";
+import { AuthStore, type AuthOptions, offlineAuth, type Requester } from "./auth/auth.ts";
 import { applyAuthChange, applyLogin, isAuthChange } from "./auth/changes.ts";
-import { isAboutKeys, mayWrite } from "./client-writes.ts";
+import { isAboutKeys, mayBeClientWrite } from "./client-writes.ts";
 import { Downgrade } from "./downgrade.ts";
 import type { JointChange } from "./joint-change.ts";
 import { leaseCost, putCost, txnCost } from "./kv-checks.ts";
@@ -30,7 +30,7 @@ import { decodeCommittedTxn, txnBytesAtOnce } from "./large-txn.ts";
 import { Leases } from "./leases.ts";
 import { inSteps, type LongChange } from "./long-change.ts";
 import type { ChangeMarks } from "./member-record.ts";
-import { Membership, type MembershipChange, type MembershipEffect } from "./membership.ts";
+import { ClusterMembership, type MembershipChange, type MembershipEffect } from "./membership.ts";
 import type { Outcome } from "./outcome.ts";
 import { memberKey, type OwnStamp, OwnState, pendingKind, profileKind, spareKind } from "./own-state.ts";
 import type { Tables } from "./ports.ts";
@@ -80,11 +80,11 @@ export interface MachineOptions {
  * All changes of an entry become durable in the same transaction as its index.
  */
 export class StateMachine {
-  readonly membership: Membership;
+  readonly membership: ClusterMembership;
   readonly downgrade: Downgrade;
   readonly alarms: Alarms;
   readonly leases: Leases;
-  readonly auth: Auth;
+  readonly auth: AuthStore;
   readonly appliedState: AppliedState;
   readonly own: OwnState;
   readonly kv: KvMachine;
@@ -92,11 +92,11 @@ export class StateMachine {
 
   /** Call `load` before the first use if the database may have rows. */
   constructor(tables: Tables, store: MvccStore, options: MachineOptions) {
-    this.membership = new Membership(tables, options.learnersMax);
+    this.membership = new ClusterMembership(tables, options.learnersMax);
     this.downgrade = new Downgrade(tables.cluster);
     this.alarms = new Alarms(tables.alarm);
     this.leases = new Leases(tables.lease, store.index, options.leaseTtlSecondsMin);
-    this.auth = new Auth(tables, this.leases, this.membership, options.auth ?? offlineAuth);
+    this.auth = new AuthStore(tables, this.leases, this.membership, options.auth ?? offlineAuth);
     this.appliedState = new AppliedState(tables.meta);
     this.own = new OwnState((hex) => this.membership.isRemoved(toMemberId(parseHexId(hex) ?? 0n)));
     this.kv = new KvMachine(store, this.leases, options.keysAtOnce ?? keysAtOnceDefault, options.txnResponseBytesMax);
@@ -159,7 +159,9 @@ export class StateMachine {
   }
 
   #hasWritten(request: RaftRequest, outcome: Outcome, revisionBefore: number): boolean {
-    return isAboutKeys(request) ? this.kv.revision > revisionBefore : outcome.kind !== "refused" && mayWrite(request);
+    return isAboutKeys(request)
+      ? this.kv.revision > revisionBefore
+      : outcome.kind !== "refused" && mayBeClientWrite(request);
   }
 
   #dispatch(index: LogIndex, request: RaftRequest, needsResponse: boolean): Outcome | LongChange {

@@ -15,7 +15,7 @@ export interface MemberRecord {
  * Encodes a member as JSON for the `members` bucket, `GET /members` and log entries. The fields have etcd's order, and
  * the ID is a number with up to 64 bits.
  */
-export function memberJson(member: MemberRecord): string {
+export function encodeMemberJson(member: MemberRecord): string {
   const parts = [`"id":${member.id}`, `"peerURLs":${urlsJson(member.peerUrls)}`];
   if (member.isLearner) parts.push('"isLearner":true');
   if (member.name !== "") parts.push(`"name":${goString(member.name)}`);
@@ -53,7 +53,7 @@ export interface ChangeMarks {
   /** For the history: who has asked for the change, and when, in Unix time. */
   readonly by?: string;
   readonly atMs?: number;
-  /** The change is a step of an operation, which has its own place in the history. */
+  /** The change is a step of an operation, which has its own record in the history. */
   readonly isStep?: boolean;
   /** See `joint-change.ts`. */
   readonly requestId?: string;
@@ -94,7 +94,7 @@ function strings(value: unknown): string[] {
 /** Encodes the JSON of a log entry that adds or updates `member`, or that promotes it. */
 export function changeContext(member: MemberRecord, promote = false): Uint8Array {
   if (promote) return utf8Encode(`{"id":${member.id},"peerURLs":null,"isPromote":true}`);
-  return utf8Encode(memberJson(member));
+  return utf8Encode(encodeMemberJson(member));
 }
 
 /** Adds marks to the result of `changeContext`, or to the empty context of a removal. */

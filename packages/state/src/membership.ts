@@ -12,7 +12,7 @@ import {
 } from "@quorate/base";
 import { ConfChangeType, type ConfState } from "@quorate/raft";
 import type { JointChange, VoterChanges } from "./joint-change.ts";
-import { type MemberRecord, memberJson, type ParsedMember, parseMemberJson } from "./member-record.ts";
+import { type MemberRecord, encodeMemberJson, type ParsedMember, parseMemberJson } from "./member-record.ts";
 import type { Tables } from "./ports.ts";
 import { eachRow } from "./table-rows.ts";
 
@@ -44,7 +44,7 @@ const keyOf = (id: MemberId): Uint8Array => utf8Encode(hexId(id));
  *
  * In a joint configuration, the voters of both halves are recorded as voters.
  */
-export class Membership {
+export class ClusterMembership {
   readonly #tables: Tables;
   readonly #members: Map<MemberId, MemberRecord> = new Map();
   readonly #removed: Set<MemberId> = new Set();
@@ -256,7 +256,7 @@ export class Membership {
 
   #save(member: MemberRecord): MemberRecord {
     this.#members.set(member.id, member);
-    this.#tables.members.put(keyOf(member.id), utf8Encode(memberJson(member)));
+    this.#tables.members.put(keyOf(member.id), utf8Encode(encodeMemberJson(member)));
     return member;
   }
 
@@ -266,7 +266,7 @@ export class Membership {
       members.length === this.#members.size &&
       members.every((member) => {
         const current = this.#members.get(member.id);
-        return current !== undefined && memberJson(current) === memberJson(member);
+        return current !== undefined && encodeMemberJson(current) === encodeMemberJson(member);
       }) &&
       removed.every((id) => this.#removed.has(id)) &&
       (clusterVersion === "" || clusterVersion === this.#clusterVersion);

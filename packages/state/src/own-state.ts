@@ -113,7 +113,7 @@ export class OwnState {
   writtenAt: LogIndex = 0;
   readonly #rows: Map<string, Required<OwnRow>> = new Map();
   readonly #isRemoved: (hex: string) => boolean;
-  #place: { readonly table: OwnTable; readonly cluster: string } | undefined;
+  #binding: { readonly table: OwnTable; readonly cluster: string } | undefined;
   #wantsCopy = false;
   #areRowsChanged = false;
   #stamp = "";
@@ -125,7 +125,7 @@ export class OwnState {
 
   /** Reads the bucket. @returns false if it is missing or stale. There are no rows then, and the caller must set the lineage. */
   open(table: OwnTable, clusterId: ClusterId, stamp: OwnStamp): boolean {
-    this.#place = { table, cluster: hexId(clusterId) };
+    this.#binding = { table, cluster: hexId(clusterId) };
     const text = (key: Uint8Array): string => utf8Decode(table.get(key) ?? new Uint8Array(0));
     this.#stamp = text(keys.stamp);
     this.writtenAt = stamp.index;
@@ -160,7 +160,7 @@ export class OwnState {
   }
 
   #stampText({ index, term, revision }: OwnStamp): string {
-    return `${this.#place?.cluster} ${index} ${term} ${revision}`;
+    return `${this.#binding?.cluster} ${index} ${term} ${revision}`;
   }
 
   /** Whether rows were lost with a stale bucket, and this member has not asked for them yet. */
@@ -209,8 +209,8 @@ export class OwnState {
 
   /** Writes all changes to the current batch. The backend calls this directly before it commits. */
   write(stamp: OwnStamp): void {
-    if (this.#place === undefined) return;
-    const { table } = this.#place;
+    if (this.#binding === undefined) return;
+    const { table } = this.#binding;
     if (this.#areRowsChanged) {
       table.put(keys.rows, utf8Encode(JSON.stringify({ wantsCopy: this.#wantsCopy, rows: rowsToJson(this.rows()) })));
     }

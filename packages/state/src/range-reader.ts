@@ -34,7 +34,7 @@ export function toRangeQuery(request: RangeRequest): RangeQuery {
   };
 }
 
-export const refusalOf = (refusal: RevisionRefusal): KvErrorCode =>
+export const revisionErrorCode = (refusal: RevisionRefusal): KvErrorCode =>
   refusal.kind === "future" ? "futureRev" : "compacted";
 
 /** Returns the header of a response inside a transaction. */
@@ -64,11 +64,11 @@ export class RangeReader {
   /** Reads a single key. @param newest the revision to read, unless the request has one. */
   readKey(request: RangeRequest, newest: number): RangeResponse | KvErrorCode {
     const refusal = this.#store.refusal(request.revision);
-    if (refusal !== undefined) return refusalOf(refusal);
+    if (refusal !== undefined) return revisionErrorCode(refusal);
     const before = this.#store.reads.bytes;
     const outcome = this.#store.rangeAt(toRangeQuery(request), newest);
     this.#countReads(before);
-    if (outcome.kind !== "ok") return refusalOf(outcome);
+    if (outcome.kind !== "ok") return revisionErrorCode(outcome);
     const kvs: Uint8Array[] = [];
     if (!this.add(kvs, outcome.rows)) return "responseTooLarge";
     return { header: header(newest), kvs, more: false, count: outcome.count };
@@ -78,9 +78,9 @@ export class RangeReader {
   *read(request: RangeRequest, newest: number): Steps<RangeResponse | KvErrorCode> {
     if (request.rangeEnd.length === 0) return this.readKey(request, newest);
     const refusal = this.#store.refusal(request.revision);
-    if (refusal !== undefined) return refusalOf(refusal);
+    if (refusal !== undefined) return revisionErrorCode(refusal);
     const cursor = this.#store.rangeCursor(toRangeQuery(request), this.#pin, newest);
-    if ("kind" in cursor) return refusalOf(cursor);
+    if ("kind" in cursor) return revisionErrorCode(cursor);
     const kvs: Uint8Array[] = [];
     try {
       for (;;) {

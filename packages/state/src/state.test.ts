@@ -19,8 +19,8 @@ import { ConfChangeType } from "@quorate/raft";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checkTxn, txnCost } from "./kv-checks.ts";
-import { changeContext, memberJson, parseMemberJson } from "./member-record.ts";
-import { Membership } from "./membership.ts";
+import { changeContext, encodeMemberJson, parseMemberJson } from "./member-record.ts";
+import { ClusterMembership } from "./membership.ts";
 import { confStateJson, parseConfState, AppliedState } from "./applied-state.ts";
 import { checkV2Request, encodeRaftRequest, parseRaftRequest, readV2Request, RequestKind } from "./request.ts";
 import { memoryTables } from "./testing/memory-tables.ts";
@@ -127,7 +127,7 @@ describe("requests in log entries", () => {
 
 describe("membership", () => {
   test("changes of members are checked in etcd's order", () => {
-    const membership = new Membership(memoryTables(), 1);
+    const membership = new ClusterMembership(memoryTables(), 1);
     for (const n of [1, 2]) membership.apply(add(n));
     expect(membership.validate(add(1))).toBe("memberExist");
     expect(
@@ -150,7 +150,7 @@ describe("membership", () => {
   });
 
   test("a learner stays a learner after an update of its URLs", () => {
-    const membership = new Membership(memoryTables(), 1);
+    const membership = new ClusterMembership(memoryTables(), 1);
     membership.apply(add(1, true));
     const update = { ...record(1), peerUrls: ["http://other:1"] };
     membership.apply({ type: ConfChangeType.updateNode, nodeId: id(1), member: { record: update, isPromote: false } });
@@ -159,13 +159,13 @@ describe("membership", () => {
 
   test("members, removed members and cluster version are the same after a restart", () => {
     const tables = memoryTables();
-    const membership = new Membership(tables, 1);
+    const membership = new ClusterMembership(tables, 1);
     membership.apply(add(1));
     membership.apply(add(2));
     membership.setAttributes(id(2), "two", ["http://c:2"]);
     membership.apply(remove(1));
     membership.setClusterVersion("3.6.0");
-    const again = new Membership(tables, 1);
+    const again = new ClusterMembership(tables, 1);
     runAtOnce(again.load());
     expect(again.list()).toEqual(membership.list());
     expect(again.removed()).toEqual([id(1)]);
@@ -174,7 +174,7 @@ describe("membership", () => {
 
   test("the JSON of a member has all 64 bits of the ID and Go's escapes", () => {
     const member = { ...record(1), id: toMemberId(2n ** 64n - 1n), name: "a<b>&", clientUrls: ["http://c:1"] };
-    const json = memberJson(member);
+    const json = encodeMemberJson(member);
     expect(json).toBe(
       '{"id":18446744073709551615,"peerURLs":["http://h:1"],"name":"a\\u003cb\\u003e\\u0026","clientURLs":["http://c:1"]}',
     );
@@ -183,7 +183,7 @@ describe("membership", () => {
   });
 
   test("members are the same after encoding and decoding as a v2 store", () => {
-    const membership = new Membership(memoryTables(), 1);
+    const membership = new ClusterMembership(memoryTables(), 1);
     membership.apply(add(1));
     membership.apply(add(2, true));
     membership.apply(add(3));

@@ -10,7 +10,7 @@ import {
   utf8Encode,
 } from "@quorate/base";
 import { goString, type MemberRecord } from "./member-record.ts";
-import type { Membership } from "./membership.ts";
+import type { ClusterMembership } from "./membership.ts";
 
 /**
  * The v2 store as JSON. It is in the `data` of a Raft snapshot, and etcd 3.4 and 3.5 read their members from it:
@@ -64,7 +64,7 @@ function removedNode(id: MemberId): string {
 }
 
 /** Encodes a v2 store with the current members. */
-export function encodeV2Store(membership: Pick<Membership, "list" | "removed" | "clusterVersion">): Uint8Array {
+export function encodeV2Store(membership: Pick<ClusterMembership, "list" | "removed" | "clusterVersion">): Uint8Array {
   const zero: (readonly [string, string])[] = [["members", directory("/0/members", membership.list().map(memberNode))]];
   const removed = membership.removed();
   if (removed.length > 0) {

@@ -4,7 +4,7 @@ import { EndpointError, parseEndpoint } from "@quorate/client";
 import { hashRevisionOf, parseMembers, parseTarget, parseVersion, requestPath } from "@quorate/peer/testing";
 import { addressText, parseAddress, withoutScheme } from "@quorate/proxy/testing";
 import { checkedPeerUrls } from "@quorate/member";
-import { decodeV2Store, encodeV2Store, memberJson, parseMemberJson, parseRaftRequest } from "@quorate/state";
+import { decodeV2Store, encodeV2Store, encodeMemberJson, parseMemberJson, parseRaftRequest } from "@quorate/state";
 import { ProtoError } from "@quorate/api";
 import { mutatedJson } from "../engine/json.ts";
 import { Difference, expectSame, refusalOr, type Target } from "../engine/target.ts";
@@ -38,7 +38,7 @@ function storeUrls(text: string): void {
   const member = { id: toMemberId(1n), peerUrls, isLearner: true, name: "", clientUrls: [] };
   const stored = encodeV2Store({ list: () => [member], removed: () => [], clusterVersion: "" });
   expectSame(decodeV2Store(stored)?.members, [member], "a snapshot has changed a member");
-  expectSame(parseMemberJson(utf8Encode(memberJson(member))).record, member, "the database has changed a member");
+  expectSame(parseMemberJson(utf8Encode(encodeMemberJson(member))).record, member, "the database has changed a member");
 }
 
 const members = '[{"id":18446744073709551615,"peerURLs":["http://a:1"],"name":"n","clientURLs":[],"isLearner":true}]';

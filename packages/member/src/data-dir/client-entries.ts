@@ -1,5 +1,5 @@
 import { type Entry, EntryType } from "@quorate/raft";
-import { mayWrite, parseRaftRequest, RequestKind, type StateMachine } from "@quorate/state";
+import { mayBeClientWrite, parseRaftRequest, RequestKind, type StateMachine } from "@quorate/state";
 
 /** The requests that members write by themselves. */
 const ownKinds: ReadonlySet<number> = new Set([
@@ -22,4 +22,4 @@ export function holdsClientWrite({ auth, store, leases }: StateMachine, unapplie
 
 /** Like `isClientEntry`, but false for logins, alarms, compactions and the expiry of leases. */
 export const isWriteEntry = ({ type, data }: Entry): boolean =>
-  type === EntryType.normal && mayWrite(parseRaftRequest(data));
+  type === EntryType.normal && mayBeClientWrite(parseRaftRequest(data));

@@ -11,7 +11,7 @@ import {
   announcementOf,
   decodeV2Store,
   type MemberRecord,
-  Membership,
+  ClusterMembership,
   type MembershipChange,
   parseRaftRequest,
   type StateMachine,
@@ -73,8 +73,8 @@ export function replayMembership(
   { members, removed, clusterVersion, confState }: MembershipStart,
   entries: readonly Entry[],
   learnersMax: number,
-): Membership {
-  const past = new Membership(noTables, learnersMax);
+): ClusterMembership {
+  const past = new ClusterMembership(noTables, learnersMax);
   past.replaceUnlessEqual(members, removed, clusterVersion);
   if (confState !== undefined) past.adoptConfState(confState);
   for (const entry of entries) replayChange(past, entry.index, entry);
@@ -82,14 +82,14 @@ export function replayMembership(
 }
 
 /** Raft refuses this change, so it had no effect when its entry was applied. */
-function removesLastVoter(members: Membership, { type, nodeId }: MembershipChange): boolean {
+function removesLastVoter(members: ClusterMembership, { type, nodeId }: MembershipChange): boolean {
   if (type !== ConfChangeType.removeNode) return false;
   const { voters } = members.confState();
   return voters.length === 1 && voters[0] === nodeId;
 }
 
 /** Applies what an entry changes about the members. */
-export function replayChange(members: Membership, index: LogIndex, entry: Entry): void {
+export function replayChange(members: ClusterMembership, index: LogIndex, entry: Entry): void {
   if (entry.type === EntryType.confChange) {
     const change = parseMembershipChange(index, entry.data);
     if (members.validate(change) === undefined && !removesLastVoter(members, change)) members.apply(change);

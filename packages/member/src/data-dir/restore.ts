@@ -27,7 +27,7 @@ import {
   Alarms,
   AppliedState,
   encodeV2Store,
-  Membership,
+  ClusterMembership,
   newestVersionText,
   parseVersion,
   type Tables,
@@ -133,7 +133,7 @@ export function verifyBackup(backupPath: string, ports: RestorePorts): void {
 
 /** @throws RestoreError if no member of this release could serve the database. */
 function checkVersion(tables: Tables): void {
-  for (const text of [new Membership(tables, 0).clusterVersion, new AppliedState(tables.meta).storageVersion]) {
+  for (const text of [new ClusterMembership(tables, 0).clusterVersion, new AppliedState(tables.meta).storageVersion]) {
     const version = parseVersion(text);
     if (version !== undefined && !understands(version))
       throw new RestoreError(
@@ -306,7 +306,7 @@ async function rewriteDatabase(
   try {
     const tables = tablesOf(backend);
     checkVersion(tables);
-    const membership = new Membership(tables, 0);
+    const membership = new ClusterMembership(tables, 0);
     runAtOnce(membership.load());
     membership.startOver(cluster.members);
     const applied = new AppliedState(tables.meta);

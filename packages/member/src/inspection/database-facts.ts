@@ -19,7 +19,7 @@ import {
   AppliedState,
   Lineage,
   type MemberRecord,
-  Membership,
+  ClusterMembership,
   OwnState,
   type OwnTable,
   type Span,
@@ -60,7 +60,11 @@ interface OwnFacts {
   readonly forcedOut: readonly MemberId[];
 }
 
-function ownFactsOf(table: OwnTable, { index, term }: AppliedState, membership: Membership): OwnFacts | undefined {
+function ownFactsOf(
+  table: OwnTable,
+  { index, term }: AppliedState,
+  membership: ClusterMembership,
+): OwnFacts | undefined {
   const [cluster = "", , , revision] = utf8Decode(table.get(utf8Encode("stamp")) ?? emptyBytes).split(" ");
   const clusterId = toClusterId(parseHexId(cluster) ?? 0n);
   const own = new OwnState(() => false);
@@ -86,7 +90,7 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
   const backend = await openOffline(path, true, ports, { isFlat: true, firstReader: readerFor(new IndexBuilder()) });
   try {
     const tables = readOnlyTablesOf(backend);
-    const membership = new Membership(tables, 1);
+    const membership = new ClusterMembership(tables, 1);
     const alarms = new Alarms(tables.alarm);
     for (const steps of [membership.load(), alarms.load()]) runAtOnce(steps);
     const applied = new AppliedState(tables.meta);

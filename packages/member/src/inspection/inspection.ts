@@ -2,7 +2,7 @@
 import { BackendLockedError } from "@quorate/backend";
 import { CorruptError, DiskError, errorText, type LogIndex, type MemberId } from "@quorate/base";
 import type { Entry } from "@quorate/raft";
-import type { MemberRecord, Membership } from "@quorate/state";
+import type { MemberRecord, ClusterMembership } from "@quorate/state";
 import {
   hasWal,
   LogRemains,
@@ -109,7 +109,8 @@ function membersOf(
   commit: LogIndex,
 ): Pick<DirectoryInspection, "members" | "voters"> {
   const start = { members: [], removed: [], confState: undefined, ...database, clusterVersion: "" };
-  const after = (entries: readonly Entry[]): Membership => replayMembership(start, entries, Number.POSITIVE_INFINITY);
+  const after = (entries: readonly Entry[]): ClusterMembership =>
+    replayMembership(start, entries, Number.POSITIVE_INFINITY);
   const final = after(unapplied);
   const lists = [final, after(unapplied.filter(({ index }) => index <= commit))]
     .map((membership) => membership.confState())

@@ -2,7 +2,7 @@
 import { decodeMetadata } from "@quorate/api";
 import { BackendLockedError } from "@quorate/backend";
 import { type Disk, InvariantError, type MemberId, runAtOnce, silentLogger } from "@quorate/base";
-import { decodeV2Store, type MemberRecord, Membership } from "@quorate/state";
+import { decodeV2Store, type MemberRecord, ClusterMembership } from "@quorate/state";
 import { readMetadata, Snapshotter } from "@quorate/wal";
 import { readOnlyTablesOf } from "../data-dir/database.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";
@@ -33,7 +33,7 @@ async function unlessDamaged<T>(read: () => T | Promise<T>): Promise<T | undefin
 async function membersIn(databasePath: string, ports: OfflinePorts): Promise<readonly MemberRecord[]> {
   const backend = await openOffline(databasePath, true, ports);
   try {
-    const membership = new Membership(readOnlyTablesOf(backend), 1);
+    const membership = new ClusterMembership(readOnlyTablesOf(backend), 1);
     runAtOnce(membership.load());
     return membership.list();
   } finally {

@@ -5,7 +5,7 @@ import {
   changeContext,
   type JointChange,
   type MemberRecord,
-  type Membership,
+  type ClusterMembership,
   type StateMachine,
   toRaftChange,
 } from "@quorate/state";
@@ -41,7 +41,7 @@ export async function forgetForcedCluster({ dataDir }: MemberOptions, { disk }: 
 }
 
 /** Returns the members after all entries of the log. */
-export function finalMembership({ entries }: OpenedLog, { appliedState, membership }: StateMachine): Membership {
+export function finalMembership({ entries }: OpenedLog, { appliedState, membership }: StateMachine): ClusterMembership {
   return replayMembership(
     {
       members: membership.list(),

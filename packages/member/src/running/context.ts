@@ -8,7 +8,7 @@ import {
   type Scheduler,
 } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
-import type { Membership } from "@quorate/state";
+import type { ClusterMembership } from "@quorate/state";
 import { LeftUrls } from "../asking/left-urls.ts";
 import { Machines } from "../asking/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
@@ -81,7 +81,7 @@ export class RunningContext implements MemberContext {
     this.identity = new Identity(this, guarded, ports.random, listener);
   }
 
-  get membership(): Membership {
+  get membership(): ClusterMembership {
     return this.storage.machine.membership;
   }
 }

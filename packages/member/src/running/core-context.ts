@@ -1,6 +1,6 @@
 import type { Clock, ClusterId, Logger, MemberId, Scheduler } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
-import type { Membership } from "@quorate/state";
+import type { ClusterMembership } from "@quorate/state";
 import type { LeftUrls } from "../asking/left-urls.ts";
 import type { Machines } from "../asking/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
@@ -26,7 +26,7 @@ export interface CoreContext {
   /** 5 s plus twice the election timeout. */
   readonly requestTimeoutMs: number;
   /** The members of the cluster, as applied here. */
-  readonly membership: Membership;
+  readonly membership: ClusterMembership;
   /** The current leader, or `noMember`. The loop updates it. */
   readonly lead: MemberId;
   /** Requests a turn of the loop. */

@@ -271,7 +271,7 @@ test("a second process with the same data directory changes nothing in it", asyn
   expect(disk.list("/data/member/snap")).toContain("tmp-upload");
 });
 
-test("a start with a database but without a log is refused", async () => {
+test("a start with a database but without a WAL is refused", async () => {
   const cluster = await TestCluster.start(1);
   const member = cluster.node("m1").running;
   await cluster.settle(cluster.put(member, "a", "1"));

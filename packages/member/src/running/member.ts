@@ -14,7 +14,7 @@ import {
   toLeaseId,
 } from "@quorate/base";
 import type { Message, MessageChannel, Status } from "@quorate/raft";
-import { memberJson, type Outcome, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
+import { encodeMemberJson, type Outcome, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
 import type { LeftUrls } from "../asking/left-urls.ts";
 import type { Storage } from "../data-dir/index.ts";
@@ -33,8 +33,8 @@ import type { CommitTimes } from "./membership/commit-times.ts";
 import type { Links } from "./membership/links.ts";
 import { checkPeer } from "./membership/peer-check.ts";
 import { answerIdentityCall } from "./messages/answers.ts";
-import { IncomingMessages, type Refusal } from "./messages/incoming-messages.ts";
-import type { Operations } from "./operations/operations.ts";
+import { IncomingMessages, type MessageRefusal } from "./messages/incoming-messages.ts";
+import type { MemberOperations } from "./operations/operations.ts";
 import { MemberParts } from "./parts.ts";
 import type { ClusterSettings } from "./policy/cluster-settings.ts";
 import type { Policy } from "./policy/policy.ts";
@@ -49,7 +49,7 @@ export class Member {
   readonly clusterId: ClusterId;
   readonly options: MemberOptions;
   readonly changes: MembershipChanges;
-  readonly operations: Operations;
+  readonly operations: MemberOperations;
   readonly policy: Pick<Policy, "status">;
   readonly settings: ClusterSettings;
   readonly commitTimes: Pick<CommitTimes, "after">;
@@ -59,7 +59,7 @@ export class Member {
   readonly publisher: AttributePublisher;
   /** Finds out whether all members support a kind of entry. */
   readonly features: FeatureCheck;
-  /** Knows the disks and histories of the members. */
+  /** Knows the disks and timelines of the members. */
   readonly identity: Identity;
   /** The stored URLs that this member must not call. */
   readonly left: Pick<LeftUrls, "bars">;
@@ -147,7 +147,7 @@ export class Member {
     events.onCommitted = () => loop.schedule();
     peers.start(this.#storage.remotes);
     this.identity.onApplied(applier.applied);
-    this.#parts.startLine.onTick(false);
+    this.#parts.commandLine.onTick(false);
     if (this.machine.membership.isRemoved(this.id)) {
       // The other members may still need the vote and the commit index of this member.
       selfRemoval.begin(true);
@@ -271,11 +271,11 @@ export class Member {
   }
 
   /** Whether this member leads with `compact-near-quota`, and finds enough to compact when it must. */
-  get compactionKeepsRoom(): boolean {
-    return this.#parts.space.compactionKeepsRoom;
+  get compactionKeepsUp(): boolean {
+    return this.#parts.space.compactionKeepsUp;
   }
 
-  /** Returns the bytes that the accounts of the member use. */
+  /** Returns the bytes that the memory budgets of the member use. */
   memoryUsed(): Partial<MemorySizes> {
     const { context, loop, requests } = this.#parts;
     return {
@@ -308,7 +308,7 @@ export class Member {
       this.#parts.policy.onTick();
       if (this.isSpare) leaders.forgetSilentLeader();
       this.#parts.addressChange.onTick(this.publisher.isPublished);
-      this.#parts.startLine.onTick(this.publisher.isPublished);
+      this.#parts.commandLine.onTick(this.publisher.isPublished);
       if (this.publisher.isPublished) {
         this.#parts.ownState.onTick();
         this.#parts.space.onTick();
@@ -357,12 +357,12 @@ export class Member {
    * @param badge of the sender's connection. Undefined for etcd and earlier releases.
    * @returns why the message was refused. Undefined if it was accepted or ignored.
    */
-  step(message: Message, channel: MessageChannel = "streamed", badge?: string): Refusal {
+  step(message: Message, channel: MessageChannel = "streamed", badge?: string): MessageRefusal {
     return this.#incoming.step(message, channel, badge);
   }
 
   /** The same, but a large message is checked in several turns. Only then the result is a promise. */
-  receive(message: Message, channel: MessageChannel, badge?: string): Refusal | Promise<Refusal> {
+  receive(message: Message, channel: MessageChannel, badge?: string): MessageRefusal | Promise<MessageRefusal> {
     return this.#incoming.receive(message, channel, badge);
   }
 
@@ -408,7 +408,7 @@ export class Member {
   /** The body of `GET /members`. */
   membersJson(): string {
     const members = listedForPeers(this.machine);
-    return `${members.length === 0 ? "null" : `[${members.map(memberJson).join(",")}]`}\n`;
+    return `${members.length === 0 ? "null" : `[${members.map(encodeMemberJson).join(",")}]`}\n`;
   }
 
   /**

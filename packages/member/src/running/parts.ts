@@ -26,7 +26,7 @@ import { Loop, type LoopParts } from "./loop/loop.ts";
 import { Decisions } from "./operations/decisions.ts";
 import { OperationDriver } from "./operations/driver.ts";
 import { LeaderLog } from "./operations/leader-log.ts";
-import { Operations } from "./operations/operations.ts";
+import { MemberOperations } from "./operations/operations.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 import { OwnStateKeeper } from "./membership/own-state-keeper.ts";
 import { PeerUpdater } from "./membership/peer-updater.ts";
@@ -60,13 +60,13 @@ export class MemberParts implements LoopParts {
   readonly readiness: Readiness;
   readonly promoter: VoterPromoter;
   readonly driver: OperationDriver;
-  readonly operations: Operations;
+  readonly operations: MemberOperations;
   readonly policy: Policy;
   readonly voteWait: VoteWait;
   readonly settings: ClusterSettings;
   readonly addressChange: AddressChange;
-  /** Compares the start line with the cluster. */
-  readonly startLine: FlagComparison | ContactWatch;
+  /** Compares the command line with the cluster. */
+  readonly commandLine: FlagComparison | ContactWatch;
   readonly recovery: RecoveryOrders;
   readonly replacement: Replacement;
   readonly blocked: BlockedMachines;
@@ -129,7 +129,7 @@ export class MemberParts implements LoopParts {
     this.driver = new OperationDriver(context, log, this.readiness, this.leadership);
     const { driver, readiness, replacement, snapshots } = this;
     const decisions = new Decisions(context, { driver, log, readiness, snapshots });
-    this.operations = new Operations(context, { driver, log, decisions }, this.requests);
+    this.operations = new MemberOperations(context, { driver, log, decisions }, this.requests);
     this.policy = new Policy(context, { driver, readiness, decisions, replacement, requests: this.requests });
     this.voteWait = new VoteWait(context, this.policy);
     this.settings = new ClusterSettings(context, this.requests, this.leadership);
@@ -149,7 +149,7 @@ export class MemberParts implements LoopParts {
     this.peers = new PeerUpdater(context);
     this.addressChange = new AddressChange(context, this.changeRequests, this.peers);
     const onStop = (reason: GivingWay): void => listener.onGivingWay(reason);
-    this.startLine =
+    this.commandLine =
       ports.peers === undefined
         ? new FlagComparison(context)
         : new ContactWatch(context, ports.peers, this.addressChange, onStop);

@@ -1,6 +1,6 @@
 import { LogLimit, type MemberId } from "@quorate/base";
 import type { RaftConfig } from "@quorate/raft";
-import type { Membership } from "@quorate/state";
+import type { ClusterMembership } from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 
 const mib = 1024 * 1024;
@@ -37,7 +37,7 @@ export const electionTicks = (options: MemberOptions): number =>
   Math.max(2, Math.floor(options.electionMs / options.heartbeatMs));
 
 /** Tells whether this member is the only voter. It then does not need to wait for a leader. */
-export function isOnlyVoter(membership: Membership, self: MemberId): boolean {
+export function isOnlyVoter(membership: ClusterMembership, self: MemberId): boolean {
   const voters = membership.list().filter((member) => !member.isLearner);
   return voters.length === 1 && voters[0]?.id === self;
 }

@@ -17,7 +17,7 @@ type OnStop = (reason: StopReason) => void;
 
 const isDeleted = (error: unknown): boolean => error instanceof DiskError && ["ENOENT", "ESTALE"].includes(error.code);
 
-/** With `quorate start`, the process outlives a member that was removed. It then waits for a new place. */
+/** With `quorate start`, the process outlives a member that was removed. It then waits to join again. */
 export function stayingUp(
   { disk, logger, peers }: MemberPorts,
   storage: Storage,

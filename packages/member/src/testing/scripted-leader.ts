@@ -6,7 +6,7 @@ import {
   encodeOwnChange,
   marksIn,
   memberKey,
-  Membership,
+  ClusterMembership,
   type OwnRow,
   OwnState,
   parseMemberJson,
@@ -112,7 +112,7 @@ export class ScriptedLeader {
   /** @param words one for each member: its zone or `-`, and `?` for a learner. */
   constructor(words: string) {
     const table = { get: () => undefined, put: () => undefined, delete: () => undefined };
-    const membership = new Membership(
+    const membership = new ClusterMembership(
       { cluster: table, members: table, members_removed: table } as unknown as Tables,
       9,
     );

@@ -2,7 +2,7 @@
 import type { Clock, Logger } from "@quorate/base";
 import { BootError } from "@quorate/member";
 import { readBytes } from "@quorate/platform";
-import type { Auth } from "@quorate/state";
+import type { AuthStore } from "@quorate/state";
 import type { ServerConfig } from "../flags/index.ts";
 import type { JwtTokens } from "./jwt.ts";
 
@@ -19,7 +19,7 @@ export async function openTokens({ authToken }: ServerConfig, clock: Clock): Pro
 }
 
 /** @throws BootError if the key is unusable, and authentication is enabled. */
-export function checkTokens(tokens: OpenedTokens, auth: Auth, logger: Logger): void {
+export function checkTokens(tokens: OpenedTokens, auth: AuthStore, logger: Logger): void {
   if (!(tokens instanceof BootError)) return;
   if (auth.isEnabled) throw tokens;
   const advice = "correct the flag before you enable authentication";

@@ -9,7 +9,7 @@ import { type LogFields, noMember, utf8Encode } from "@quorate/base";
 import type { Access } from "@quorate/calls";
 import { Metadata } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
-import { anonymous, type Auth, RequestKind, type Requester } from "@quorate/state";
+import { anonymous, type AuthStore, RequestKind, type Requester } from "@quorate/state";
 import { describe, expect, test, vi } from "vitest";
 import { fromJson } from "../gateway/from-json.ts";
 import { schemaOf } from "../gateway/schema.ts";
@@ -162,7 +162,7 @@ describe("identifying the user of a call", () => {
   test("a check of permissions is repeated once, after the member has caught up", async () => {
     const { users, auth, state } = await lagging();
     const call = callWith({ token: "ann.1" });
-    const needs = (revision: number) => (_auth: Auth, who: Requester) =>
+    const needs = (revision: number) => (_auth: AuthStore, who: Requester) =>
       who.authRevision >= revision ? undefined : "permissionDenied";
     state.missed = () => auth.onChange();
     expect([await users.permitted(call, needs(1)), state.catchUps]).toEqual([{ username: "ann", authRevision: 1 }, 0]);

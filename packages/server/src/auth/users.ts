@@ -2,7 +2,7 @@ import { KvError } from "@quorate/api";
 import { type Call, noMember, textOfBytes, utf8Encode } from "@quorate/base";
 import type { Access } from "@quorate/calls";
 import { BootError, type Member } from "@quorate/member";
-import { anonymous, type Auth, type Denial, indexOfToken, type Requester } from "@quorate/state";
+import { anonymous, type AuthStore, type Denial, indexOfToken, type Requester } from "@quorate/state";
 import type { JwtTokens } from "./jwt.ts";
 import type { OpenedTokens } from "./token-opening.ts";
 
@@ -37,7 +37,7 @@ export class Users {
     this.#usesCertificates = usesCertificates;
   }
 
-  get auth(): Auth {
+  get auth(): AuthStore {
     return this.#member.machine.auth;
   }
 
@@ -121,7 +121,7 @@ export class Users {
   }
 
   /** Returns the user of an admitted call if `check` permits it, at the latest after `catchUp`. Rejects with `KvError`. */
-  async permitted(call: Credentials, check: (auth: Auth, who: Requester) => Denial): Promise<Requester> {
+  async permitted(call: Credentials, check: (auth: AuthStore, who: Requester) => Denial): Promise<Requester> {
     const first = this.identify(call);
     if (check(this.auth, first) === undefined) return first;
     await this.catchUp();

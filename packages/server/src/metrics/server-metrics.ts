@@ -73,7 +73,7 @@ export class ServerMetrics {
       "quorate_compact_near_quota",
       config.peers === "" ? [] : [[{}, Number(compactsNearQuota(member.machine.own))]],
     );
-    w.own("quorate_compaction_keeps_room", Number(member.compactionKeepsRoom));
+    w.own("quorate_compaction_keeps_room", Number(member.compactionKeepsUp));
     w.own("quorate_memory_index_used_bytes", member.machine.store.index.usedBytes);
     w.own("quorate_memory_index_limit_bytes", indexBytesMax(config.memoryLimitBytes));
     w.own("quorate_version_info", [[{ version: quorateVersion }, 1]]);

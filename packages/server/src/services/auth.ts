@@ -13,7 +13,7 @@ import {
 import { emptyBytes, LogLimit } from "@quorate/base";
 import {
   anonymous,
-  type Auth,
+  type AuthStore,
   checkAuthRequest,
   type Denial,
   nameBytesMax,
@@ -85,7 +85,7 @@ function registerReads(routes: ServiceRoutes, context: CallContext): void {
   const { member, headers, users } = context;
   const serve = <Path extends PathOf<"unary">>(
     path: Path,
-    read: (auth: Auth, who: Requester, request: RequestOf<Path>) => object,
+    read: (auth: AuthStore, who: Requester, request: RequestOf<Path>) => object,
   ): void =>
     routes.async(path, async (request, { call }) => {
       await member.whenLinearizable();
@@ -95,7 +95,8 @@ function registerReads(routes: ServiceRoutes, context: CallContext): void {
   const listOf = (names: readonly string[]): Uint8Array[] => [
     namesResponse.encode({ header: encodeResponseHeader(headers.now()), names }),
   ];
-  const adminOr = (isOwn: boolean, auth: Auth, who: Requester): Denial => (isOwn ? undefined : auth.checkAdmin(who));
+  const adminOr = (isOwn: boolean, auth: AuthStore, who: Requester): Denial =>
+    isOwn ? undefined : auth.checkAdmin(who);
   serve(AuthMethods.authStatus, (auth, who) => {
     refuse(adminOr(minorOf(context) >= 7, auth, who));
     return { header: headers.now(), enabled: auth.isEnabled, authRevision: auth.revision };

@@ -1,6 +1,6 @@
 import { hexId, type LogIndex, type MemberId } from "@quorate/base";
 import type { ConfState } from "@quorate/raft";
-import type { Membership } from "@quorate/state";
+import type { ClusterMembership } from "@quorate/state";
 import { check } from "./violation.ts";
 
 const idList = (ids: readonly MemberId[]): string => ids.map(hexId).join(" ");
@@ -9,7 +9,7 @@ export const describeConfState = (state: ConfState): string =>
   `voters ${idList(state.voters)}; learners ${idList(state.learners)}; outgoing ${idList(state.votersOutgoing)}; ` +
   `next ${idList(state.learnersNext)}; ${state.autoLeave}`;
 
-const describeMembers = (membership: Membership): string =>
+const describeMembers = (membership: ClusterMembership): string =>
   membership
     .list()
     .map(({ id, isLearner, peerUrls }) => `${hexId(id)} ${isLearner} ${peerUrls.join()}`)
@@ -24,7 +24,7 @@ export class MembershipAgreement {
   readonly #removed: Set<MemberId> = new Set();
 
   /** @param changeIndex index of the last change of members that was applied. */
-  onConfig(name: string, changeIndex: LogIndex, membership: Membership, config: ConfState): void {
+  onConfig(name: string, changeIndex: LogIndex, membership: ClusterMembership, config: ConfState): void {
     const members = describeMembers(membership);
     const text = `${members} | ${describeConfState(config)}`;
     const known = this.#known.get(changeIndex);

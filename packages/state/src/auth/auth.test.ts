@@ -26,8 +26,8 @@ import { describe, expect, test } from "vitest";
 import type { Leases } from "../leases.ts";
 import { RequestKind } from "../request.ts";
 import { memoryTables } from "../testing/memory-tables.ts";
-import { anonymous, Auth, offlineAuth, type Requester, usesAuthentication } from "./auth.ts";
-import { fromBase64 } from "./base64.ts";
+import { anonymous, AuthStore, offlineAuth, type Requester, usesAuthentication } from "./auth.ts";
+import { decodeGoBase64 } from "./base64.ts";
 import { applyAuthChange, applyLogin, checkAuthRequest, isAuthChange } from "./changes.ts";
 import { indexOfToken, SimpleTokens } from "./simple-tokens.ts";
 
@@ -86,7 +86,7 @@ function empty() {
     nowMs: () => time.nowMs,
     hashPassword: (typed: Uint8Array) => `hash of ${utf8Decode(typed)}`,
   };
-  const open = (): Auth => new Auth(tables, leases, membership, options);
+  const open = (): AuthStore => new AuthStore(tables, leases, membership, options);
   const auth = open();
   const apply = ([kind, body]: Entry, who: Requester = auth.root) =>
     applyAuthChange(auth, { origin: 0, serial: 0, kind, body, ...who }, options);
@@ -326,9 +326,9 @@ describe("changes of users and roles", () => {
 
   test("base64 is decoded as in Go", () => {
     const all = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte));
-    for (const text of ["", "a", "ab", "abc", all]) expect(fromBase64(btoa(text))).toBe(text);
-    expect(fromBase64("YW\r\nJj\n")).toBe("abc");
-    for (const text of ["YQ", "YQ=", "Y===", "Y=Q=", "YW-j", "!WJj"]) expect(fromBase64(text)).toBeUndefined();
+    for (const text of ["", "a", "ab", "abc", all]) expect(decodeGoBase64(btoa(text))).toBe(text);
+    expect(decodeGoBase64("YW\r\nJj\n")).toBe("abc");
+    for (const text of ["YQ", "YQ=", "Y===", "Y=Q=", "YW-j", "!WJj"]) expect(decodeGoBase64(text)).toBeUndefined();
   });
 });
 

@@ -8,7 +8,7 @@ import {
 } from "@quorate/api";
 import { emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
 import type { Leases } from "../leases.ts";
-import type { Membership } from "../membership.ts";
+import type { ClusterMembership } from "../membership.ts";
 import type { Tables } from "../ports.ts";
 import { parseVersion } from "../version.ts";
 import { PermittedKeys } from "./permitted-keys.ts";
@@ -57,7 +57,7 @@ const noLease = 0n as LeaseId;
 export const usesAuthentication = ({ auth }: Pick<Tables, "auth">): boolean => auth.get(enabledKey)?.[0] === 1;
 
 /** The users and roles, and what they permit. All checks permit everything while authentication is off. */
-export class Auth {
+export class AuthStore {
   readonly users: Records<UserRecord>;
   readonly roles: Records<RoleRecord>;
   readonly tokens: SimpleTokens;
@@ -69,7 +69,12 @@ export class Auth {
   #isEnabled: boolean;
   #revision: number;
 
-  constructor(tables: Tables, leases: Leases, membership: Pick<Membership, "clusterVersion">, options: AuthOptions) {
+  constructor(
+    tables: Tables,
+    leases: Leases,
+    membership: Pick<ClusterMembership, "clusterVersion">,
+    options: AuthOptions,
+  ) {
     this.users = userRecords(tables.authUsers);
     this.roles = roleRecords(tables.authRoles);
     this.tokens = new SimpleTokens(options.tokenTtlMs, () => options.nowMs());

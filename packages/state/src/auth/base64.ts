@@ -3,7 +3,7 @@ import { textOfBytes } from "@quorate/base";
 const base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /** Decodes base64 with padding to a byte text. As in Go, line breaks are ignored. Undefined if it is malformed. */
-export function fromBase64(given: string): string | undefined {
+export function decodeGoBase64(given: string): string | undefined {
   const text = given.replace(/[\r\n]/g, "");
   if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
   const bytes: number[] = [];

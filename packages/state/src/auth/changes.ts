@@ -2,8 +2,8 @@
 import { ProtoError } from "@quorate/api";
 import { compareBytes, equalBytes, type LogIndex } from "@quorate/base";
 import { type RaftRequest, RequestKind } from "../request.ts";
-import { type Auth, type AuthOptions, type Denial, rootName } from "./auth.ts";
-import { fromBase64 } from "./base64.ts";
+import { type AuthStore, type AuthOptions, type Denial, rootName } from "./auth.ts";
+import { decodeGoBase64 } from "./base64.ts";
 import {
   loginRequest,
   namedRequest,
@@ -23,11 +23,11 @@ export const nameBytesMax = 32_768;
 const requestBytesMax = 256 * 1024;
 
 /** `unchanged` is a success that leaves the revision as it is. */
-type Change = (auth: Auth, body: Uint8Array, options: AuthOptions) => Denial | "unchanged";
+type Change = (auth: AuthStore, body: Uint8Array, options: AuthOptions) => Denial | "unchanged";
 
 /** Returns the bcrypt text. Undefined if it is malformed. */
 function hashOf({ password, hashedPassword }: NewPassword, options: AuthOptions): string | undefined {
-  return password.length > 0 && hashedPassword === "" ? options.hashPassword(password) : fromBase64(hashedPassword);
+  return password.length > 0 && hashedPassword === "" ? options.hashPassword(password) : decodeGoBase64(hashedPassword);
 }
 
 const changes: Readonly<Partial<Record<number, Change>>> = {
@@ -141,14 +141,14 @@ const changes: Readonly<Partial<Record<number, Change>>> = {
 export const isAuthChange = (kind: number): boolean => changes[kind] !== undefined;
 
 /** Applies an entry for which `isAuthChange` is true. */
-export function applyAuthChange(auth: Auth, request: RaftRequest, options: AuthOptions): Denial {
+export function applyAuthChange(auth: AuthStore, request: RaftRequest, options: AuthOptions): Denial {
   const result = auth.checkAdmin(request) ?? changes[request.kind]?.(auth, request.body, options);
   if (result === undefined) auth.onChange();
   return result === "unchanged" ? undefined : result;
 }
 
 /** Applies an `InternalAuthenticateRequest`. The member that has proposed it has checked the password. */
-export function applyLogin(auth: Auth, body: Uint8Array, index: LogIndex): Denial {
+export function applyLogin(auth: AuthStore, body: Uint8Array, index: LogIndex): Denial {
   if (!auth.isEnabled) return "authNotEnabled";
   const { name, simpleToken } = loginRequest.decode(body);
   const user = auth.users.get(name);

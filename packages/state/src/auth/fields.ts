@@ -9,13 +9,13 @@ import { bytesOfText, copyBytes, emptyBytes, textOfBytes } from "@quorate/base";
 type WireValue = Uint8Array | number;
 
 /** A field of a message. It ignores occurrences with another wire type. */
-export interface Field<T> {
+export interface ProtoField<T> {
   readonly no: number;
   read(values: readonly WireValue[]): T;
   write(value: T): readonly WireValue[];
 }
 
-export interface Codec<T> {
+export interface ProtoCodec<T> {
   /** The result shares no memory with `message`. @throws ProtoError if the message is malformed. */
   decode(message: Uint8Array): T;
   encode(value: T): Uint8Array;
@@ -23,20 +23,20 @@ export interface Codec<T> {
 
 const isBytes = (value: WireValue): value is Uint8Array => typeof value !== "number";
 
-export const int32 = (no: number): Field<number> => ({
+export const int32 = (no: number): ProtoField<number> => ({
   no,
   read: (values) => values.findLast((value) => typeof value === "number") ?? 0,
   write: (value) => (value === 0 ? [] : [value]),
 });
 
-export const bytes = (no: number): Field<Uint8Array> => ({
+export const bytesField = (no: number): ProtoField<Uint8Array> => ({
   no,
   read: (values) => copyBytes(values.findLast(isBytes) ?? emptyBytes),
   write: (value) => (value.length === 0 ? [] : [value]),
 });
 
 /** A field with a value that has a codec of its own. Undefined if it is absent. */
-export const optional = <T>(no: number, codec: Codec<T>): Field<T | undefined> => ({
+export const optional = <T>(no: number, codec: ProtoCodec<T>): ProtoField<T | undefined> => ({
   no,
   read: (values) => {
     const last = values.findLast(isBytes);
@@ -46,22 +46,26 @@ export const optional = <T>(no: number, codec: Codec<T>): Field<T | undefined> =
 });
 
 /** Empty items are written too. */
-export const repeated = <T>(no: number, codec: Codec<T>): Field<readonly T[]> => ({
+export const repeated = <T>(no: number, codec: ProtoCodec<T>): ProtoField<readonly T[]> => ({
   no,
   read: (values) => values.filter(isBytes).map((value) => codec.decode(value)),
   write: (items) => items.map((item) => codec.encode(item)),
 });
 
 /** Gives the value of a field another form. */
-export const converted = <Wire, T>(field: Field<Wire>, from: (value: Wire) => T, to: (value: T) => Wire): Field<T> => ({
+export const converted = <Wire, T>(
+  field: ProtoField<Wire>,
+  from: (value: Wire) => T,
+  to: (value: T) => Wire,
+): ProtoField<T> => ({
   no: field.no,
   read: (values) => from(field.read(values)),
   write: (value) => field.write(to(value)),
 });
 
-export const byteText: Codec<string> = { decode: textOfBytes, encode: bytesOfText };
+export const byteText: ProtoCodec<string> = { decode: textOfBytes, encode: bytesOfText };
 
-export const text = (no: number): Field<string> => converted(bytes(no), textOfBytes, bytesOfText);
+export const textField = (no: number): ProtoField<string> => converted(bytesField(no), textOfBytes, bytesOfText);
 
 /** Returns the values of a message by field number. */
 function wireValues(message: Uint8Array): Map<number, WireValue[]> {
@@ -83,7 +87,7 @@ function wireValues(message: Uint8Array): Map<number, WireValue[]> {
 }
 
 /** @param fields in the order of their numbers. */
-export function messageCodec<T>(fields: { readonly [Name in keyof T]: Field<T[Name]> }): Codec<T> {
+export function messageCodec<T>(fields: { readonly [Name in keyof T]: ProtoField<T[Name]> }): ProtoCodec<T> {
   const names = Object.keys(fields) as (keyof T)[];
   return {
     decode: (message) => {

@@ -1,5 +1,5 @@
 /** The requests and responses about users and roles that have names. Their fields are those of `rpc.proto`. */
-import { bytes, byteText, type Codec, messageCodec, optional, repeated, text } from "./fields.ts";
+import { bytesField, byteText, type ProtoCodec, messageCodec, optional, repeated, textField } from "./fields.ts";
 import { noPasswordOption, permissionCodec, type PermissionRecord } from "./records.ts";
 
 /** A request with only the name of a user or a role. */
@@ -13,44 +13,48 @@ export interface NewPassword {
   readonly hashedPassword: string;
 }
 
-export const namedRequest: Codec<Named> = messageCodec({ name: text(1) });
+export const namedRequest: ProtoCodec<Named> = messageCodec({ name: textField(1) });
 
-export const userAddRequest: Codec<Named & NewPassword & { readonly hasNoPassword: boolean }> = messageCodec({
-  name: text(1),
-  password: bytes(2),
+export const userAddRequest: ProtoCodec<Named & NewPassword & { readonly hasNoPassword: boolean }> = messageCodec({
+  name: textField(1),
+  password: bytesField(2),
   hasNoPassword: noPasswordOption(3),
-  hashedPassword: text(4),
+  hashedPassword: textField(4),
 });
 
-export const passwordChangeRequest: Codec<Named & NewPassword> = messageCodec({
-  name: text(1),
-  password: bytes(2),
-  hashedPassword: text(3),
+export const passwordChangeRequest: ProtoCodec<Named & NewPassword> = messageCodec({
+  name: textField(1),
+  password: bytesField(2),
+  hashedPassword: textField(3),
 });
 
 /** Grants or revokes a role of the user `name`. */
-export const userRoleRequest: Codec<Named & { readonly role: string }> = messageCodec({ name: text(1), role: text(2) });
+export const userRoleRequest: ProtoCodec<Named & { readonly role: string }> = messageCodec({
+  name: textField(1),
+  role: textField(2),
+});
 
-export const permissionGrantRequest: Codec<Named & { readonly permission: PermissionRecord | undefined }> =
+export const permissionGrantRequest: ProtoCodec<Named & { readonly permission: PermissionRecord | undefined }> =
   messageCodec({
-    name: text(1),
+    name: textField(1),
     permission: optional(2, permissionCodec),
   });
 
-export const permissionRevokeRequest: Codec<Named & Omit<PermissionRecord, "type">> = messageCodec({
-  name: text(1),
-  key: bytes(2),
-  rangeEnd: bytes(3),
+export const permissionRevokeRequest: ProtoCodec<Named & Omit<PermissionRecord, "type">> = messageCodec({
+  name: textField(1),
+  key: bytesField(2),
+  rangeEnd: bytesField(3),
 });
 
 /** `InternalAuthenticateRequest` of `raft_internal.proto`. */
-export const loginRequest: Codec<Named & { readonly simpleToken: string }> = messageCodec({
-  name: text(1),
-  simpleToken: text(3),
+export const loginRequest: ProtoCodec<Named & { readonly simpleToken: string }> = messageCodec({
+  name: textField(1),
+  simpleToken: textField(3),
 });
 
 /** A response with an encoded header, and a list of users or roles. */
-export const namesResponse: Codec<{ readonly header: Uint8Array; readonly names: readonly string[] }> = messageCodec({
-  header: bytes(1),
-  names: repeated(2, byteText),
-});
+export const namesResponse: ProtoCodec<{ readonly header: Uint8Array; readonly names: readonly string[] }> =
+  messageCodec({
+    header: bytesField(1),
+    names: repeated(2, byteText),
+  });

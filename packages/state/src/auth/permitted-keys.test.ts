@@ -1,7 +1,7 @@
 import { SeededRandom, utf8Decode, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
 import { isValidRange, PermittedKeys } from "./permitted-keys.ts";
-import { type SpanNode, spanTree } from "./span-tree.ts";
+import { type IntervalNode, intervalTree } from "./interval-tree.ts";
 
 /** `a` is one key, `a-c` a range, and `a-*` has all keys from `a` on. */
 function range(text: string) {
@@ -121,9 +121,9 @@ test.each([false, true])(
   (sortsByEnd) => {
     const random = new SeededRandom(2);
     // `~` stands for an open end.
-    const textOf = (node: ModelNode | SpanNode): string =>
+    const textOf = (node: ModelNode | IntervalNode): string =>
       "text" in node ? node.text : utf8Decode(node.from) + (node.to === undefined ? "~" : utf8Decode(node.to));
-    const shape = (node: ModelNode | SpanNode | undefined): string =>
+    const shape = (node: ModelNode | IntervalNode | undefined): string =>
       node === undefined
         ? "."
         : `(${shape(node.children[0])} ${textOf(node)}${node.isRed ? "!" : ""} ${shape(node.children[1])})`;
@@ -134,7 +134,7 @@ test.each([false, true])(
         to: to === "~" ? undefined : utf8Encode(to),
       }));
       const model = modelTree(texts, (a, b) => (sortsByEnd ? a < b : a.charAt(0) < b.charAt(0)));
-      expect(shape(spanTree(spans, sortsByEnd))).toBe(shape(model));
+      expect(shape(intervalTree(spans, sortsByEnd))).toBe(shape(model));
     }
   },
 );

@@ -2,16 +2,16 @@
 import { bytesOfText } from "@quorate/base";
 import type { Table } from "../ports.ts";
 import {
-  bytes,
+  bytesField,
   byteText,
-  type Codec,
+  type ProtoCodec,
   converted,
-  type Field,
+  type ProtoField,
   int32,
   messageCodec,
   optional,
   repeated,
-  text,
+  textField,
 } from "./fields.ts";
 
 export interface UserRecord {
@@ -38,35 +38,38 @@ export interface RoleRecord {
 }
 
 /** `authpb.Permission`. */
-export const permissionCodec: Codec<PermissionRecord> = messageCodec({
+export const permissionCodec: ProtoCodec<PermissionRecord> = messageCodec({
   type: int32(1),
-  key: bytes(2),
-  rangeEnd: bytes(3),
+  key: bytesField(2),
+  rangeEnd: bytesField(3),
 });
 
 /** A field with `authpb.UserAddOptions`. It is always written, as in etcd. */
-export const noPasswordOption = (no: number): Field<boolean> =>
+export const noPasswordOption = (no: number): ProtoField<boolean> =>
   converted(
     optional(no, messageCodec({ noPassword: int32(1) })),
     (options) => (options?.noPassword ?? 0) !== 0,
     (hasNoPassword) => ({ noPassword: Number(hasNoPassword) }),
   );
 
-const userCodec: Codec<UserRecord> = messageCodec({
-  name: text(1),
-  hash: text(2),
+const userCodec: ProtoCodec<UserRecord> = messageCodec({
+  name: textField(1),
+  hash: textField(2),
   roles: repeated(3, byteText),
   hasNoPassword: noPasswordOption(4),
 });
 
-const roleCodec: Codec<RoleRecord> = messageCodec({ name: text(1), permissions: repeated(2, permissionCodec) });
+const roleCodec: ProtoCodec<RoleRecord> = messageCodec({
+  name: textField(1),
+  permissions: repeated(2, permissionCodec),
+});
 
 /** A bucket with records by name. */
 export class Records<T extends { readonly name: string }> {
   readonly #table: Table;
-  readonly #codec: Codec<T>;
+  readonly #codec: ProtoCodec<T>;
 
-  constructor(table: Table, codec: Codec<T>) {
+  constructor(table: Table, codec: ProtoCodec<T>) {
     this.#table = table;
     this.#codec = codec;
   }

@@ -25,7 +25,7 @@ test("a candidate requests votes only after its new term and its own vote are du
     if (message.type === MessageType.vote) requestedTerms.push(message.term);
     step(message);
   };
-  // The candidate receives no more heartbeats, so it starts an election. Its disk does not finish the sync.
+  // The candidate receives no more heartbeats, so it starts an election. Its disk does not finish the fsync.
   cluster.cut(leader, candidate);
   slowMember = candidate;
   const { term } = cluster.node(candidate).running;

@@ -83,10 +83,10 @@ export class EarlyElection {
     const left = [...new Set([...voters, ...votersOutgoing])]
       .filter((voter) => !skipped.includes(voter))
       .sort(compareIds);
-    const place = left.indexOf(localId);
-    if (place < 0) return;
+    const position = left.indexOf(localId);
+    if (position < 0) return;
     const { term } = node;
-    this.#timer = clock.startTimer(afterMs + options.heartbeatMs * place, () => {
+    this.#timer = clock.startTimer(afterMs + options.heartbeatMs * position, () => {
       // A new term means that another candidate has started an election.
       if (node.lead !== noMember || node.role !== "follower" || node.term !== term) return;
       node.campaign();

@@ -125,11 +125,11 @@ export class Leadership {
   }
 
   /**
-   * Called at each tick. If one sync of the log takes longer than an election timeout, the leader hands over to a voter
+   * Called at each tick. If one fsync of the WAL takes longer than an election timeout, the leader hands over to a voter
    * that has more entries on disk. Otherwise all writes would wait for the leader's disk. If all disks are equally
    * slow, the leader stays.
    *
-   * @param syncingMs duration of the current sync of the log.
+   * @param syncingMs duration of the current fsync of the WAL.
    */
   onTick(syncingMs: number): void {
     const { localId, options, node, clock } = this.#context;

@@ -12,7 +12,7 @@ const leasesMax = 1000;
 const inherited = 0;
 
 /** A lease and when it ends, by the lease clock. */
-export interface Ending {
+export interface LeaseExpiry {
   readonly id: LeaseId;
   readonly endMs: number;
 }
@@ -32,7 +32,7 @@ export class LeaseCheckpoints {
   /** 0 means that there are no checkpoints. */
   readonly #intervalMs: number;
   readonly #propose: (body: Uint8Array, waiter: Waiter<Outcome>) => void;
-  #due: Ending[] = [];
+  #due: LeaseExpiry[] = [];
   /** Leases with a checkpoint that only other members may know, and the number of the request that contained it. */
   #uncertain: IdMap<LeaseId, number> = new IdMap();
   #serial = 0;
@@ -60,7 +60,7 @@ export class LeaseCheckpoints {
     if (this.#hasCheckpoints(ttlSeconds * 1000)) this.#uncertain.set(id, inherited);
   }
 
-  add(lease: Ending): void {
+  add(lease: LeaseExpiry): void {
     this.#due.push(lease);
   }
 

@@ -350,7 +350,7 @@ export class Loop {
     this.schedule();
   }
 
-  /** Called when a batch of the log is durable. Sends its messages, and tells Raft. */
+  /** Called when a batch of the WAL is durable. Sends its messages, and tells Raft. */
   onDurable(token: number, messages: readonly Message[]): void {
     if (this.#isStopped) return;
     this.#guard(() => {

@@ -101,7 +101,7 @@ test("a member compacts its log again after it could not save snapshots for some
   expect(logLength(member)).toBeLessThanOrEqual(logLengthMax);
 });
 
-test("a member keeps a constant number of log segments and snapshot files, also if some could not be removed at first", async () => {
+test("a member keeps a constant number of WAL segments and snapshot files, also if some could not be removed at first", async () => {
   const { cluster, member, watched } = await single();
   let failures = 0;
   watched.onStep = ({ operation, path }) => {
@@ -118,7 +118,7 @@ test("a member keeps a constant number of log segments and snapshot files, also 
   const names = [...watched.list("/data/member/wal"), ...watched.list("/data/member/snap")];
   const count = (end: string): number => names.filter((name) => name.endsWith(end)).length;
   expect([count(".wal"), count(".snap"), count(".snap.db")]).toEqual([5, 5, 0]);
-  // The others are the database, the next segment and the marker that the log is in use.
+  // The others are the database, the next segment and the marker that the WAL is in use.
   expect(names.length).toBeLessThanOrEqual(13);
 });
 
@@ -211,7 +211,7 @@ test("a request for the hash of the database waits while the member installs a s
   expect(valueAt(m3.running, "k59")).toBe("v");
 });
 
-test("the last Raft snapshot stays until the log names the next one, also if only one file is kept (D10)", async () => {
+test("the last Raft snapshot stays until the WAL names the next one, also if only one file is kept (D10)", async () => {
   const cluster = new TestCluster({ overrides: { ...overrides, snapshotFilesMax: 1, walFilesMax: 1 } });
   const watched = new WatchedDisk(cluster.clock);
   cluster.nodes.set("m1", new Node("m1", watched));
@@ -224,7 +224,7 @@ test("the last Raft snapshot stays until the log names the next one, also if onl
   watched.onStep = ({ operation, path }) => {
     if (operation === "write" && path.includes("/wal/")) segment = path;
     if (operation !== "rename" || !/\/tmp-[0-9a-f]{16}-[0-9a-f]{16}$/.test(path)) return;
-    // The record in the log is not durable for a minute.
+    // The record in the WAL is not durable for a minute.
     watched.slowPath = segment;
     watched.syncMs = 60_000;
   };

@@ -7,7 +7,7 @@ import type { MemberOptions } from "../../options.ts";
 import { Node, TestCluster } from "../../testing/cluster.ts";
 import { putMany } from "../../testing/lagging.ts";
 
-/** Starts one member. The test sets how long a sync of its database takes. Its log is fast. */
+/** Starts one member. The test sets how long an fsync of its database takes. Its WAL is fast. */
 async function oneMember(
   overrides: Partial<MemberOptions>,
 ): Promise<{ cluster: TestCluster; member: Member; slow: { ms: number } }> {

@@ -6,7 +6,7 @@ import { putMany } from "../../testing/lagging.ts";
 
 // Each tick requests a turn of the loop. This hides events that forget to request one. So these tests have rare ticks.
 
-/** Starts members with rare ticks and rare commits of the database. A sync takes 2 ms. */
+/** Starts members with rare ticks and rare commits of the database. An fsync takes 2 ms. */
 async function startWithRareTicks(count: number): Promise<TestCluster> {
   const rare = { heartbeatMs: 1000, electionMs: 10_000, backendBatchMs: 5000, backendBatchLimit: 100 };
   const cluster = new TestCluster({ overrides: rare });

@@ -6,14 +6,14 @@ import { type ChangeMarks, type MemberRecord, toRaftChange } from "@quorate/stat
 import type { MemberContext } from "../context.ts";
 import { isSpare } from "../../records/spares.ts";
 import { memberIdFor } from "../../records/ids.ts";
-import { command, idsOf, labels, type Refusal } from "./advice.ts";
-import { noLearnerPlace } from "./change-refusals.ts";
+import { memberCommand, idsOf, labels, type ChangeRefusal } from "./advice.ts";
+import { noLearnerSlot } from "./change-refusals.ts";
 import { removedMembersMax, toMembershipChange } from "../../records/membership-entries.ts";
 import { asRequested } from "../../records/pending-voters.ts";
 import { lacks, supports } from "./support.ts";
 import { adviceForMissing, isReachable, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
 
-export interface PlaceFacts {
+export interface LearnerSlotFacts {
   /** Pending voters count too. */
   readonly learners: number;
   readonly learnersMax: number;
@@ -28,14 +28,20 @@ export interface PlaceFacts {
 /**
  * Where a new pending voter can wait for its vote.
  *
- * - `free`: in the place of a learner. Every server applies this entry.
+ * - `free`: in a free learner slot. Every server applies this entry.
  * - `extra`: above `--max-learners`. This needs a joint entry.
  * - `none`: nowhere, because a member runs etcd or an earlier release.
  * - `crowded`: nowhere, because too many added members have not started. etcd refuses such an addition too.
  */
-export type Place = "free" | "extra" | "none" | "crowded";
+export type LearnerSlot = "free" | "extra" | "none" | "crowded";
 
-export function decidePlace({ learners, learnersMax, started, unstarted, allSupportExtra }: PlaceFacts): Place {
+export function decideLearnerSlot({
+  learners,
+  learnersMax,
+  started,
+  unstarted,
+  allSupportExtra,
+}: LearnerSlotFacts): LearnerSlot {
   if (learners < learnersMax) return "free";
   if (!allSupportExtra) return "none";
   // One pending voter does not count against two or more voters, as in version 0.1.0.
@@ -43,11 +49,11 @@ export function decidePlace({ learners, learnersMax, started, unstarted, allSupp
 }
 
 /** @param leaving a member that will be removed before the addition. */
-export function placeOf(context: MemberContext, leaving: MemberId = noMember): Place {
+export function learnerSlotOf(context: MemberContext, leaving: MemberId = noMember): LearnerSlot {
   const members = context.membership.list().filter(({ id }) => id !== leaving);
   const requested = voters(members.map((member) => asRequested(context.storage.machine, member)));
   const unstarted = requested.filter(({ name }) => name === "").length;
-  return decidePlace({
+  return decideLearnerSlot({
     learners: members.filter(({ isLearner }) => isLearner).length,
     learnersMax: context.options.learnersMax,
     started: requested.length - unstarted,
@@ -56,17 +62,17 @@ export function placeOf(context: MemberContext, leaving: MemberId = noMember): P
   });
 }
 
-/** Tells whether no member runs etcd or an earlier release. A founder that is still starting is not taken for one. */
+/** Tells whether no member runs etcd or an earlier release. An initial member that is still starting is not taken for one. */
 export function allKnowSpares(context: MemberContext): boolean {
   const isKnown = ({ id, clientUrls }: MemberRecord): boolean =>
     clientUrls.length > 0 || context.identity.peer(id).standing !== "unknown";
   return context.membership.list().every((member) => !isKnown(member) || supports(context, member.id, "spares"));
 }
 
-/** Spares need no place of a learner, and leave these places to others. */
+/** Spares need no learner slot, and leave these slots to others. */
 function fitsAsExtra(context: MemberContext, marks: ChangeMarks): boolean {
   const { membership, options, storage } = context;
-  if (marks.isPending === true) return placeOf(context) === "extra";
+  if (marks.isPending === true) return learnerSlotOf(context) === "extra";
   const learners = membership.confState().learners.filter((id) => !isSpare(storage.machine, id));
   return allKnowSpares(context) && (marks.isSpare === true || learners.length < options.learnersMax);
 }
@@ -88,17 +94,17 @@ export function asExtraLearner(context: MemberContext, change: ConfChange): Conf
 }
 
 /** Returns why no pending voter can be added. @param leaving a member that will be removed before. */
-export function checkPending(context: MemberContext, leaving: MemberId = noMember): Refusal | undefined {
+export function checkPending(context: MemberContext, leaving: MemberId = noMember): ChangeRefusal | undefined {
   const all = viewOf(context);
   const view = { ...all, members: all.members.filter(({ id }) => id !== leaving) };
-  const place = placeOf(context, leaving);
-  if (place === "none" || place === "crowded") return noLearnerPlace(view, context.options.learnersMax);
+  const slot = learnerSlotOf(context, leaving);
+  if (slot === "none" || slot === "crowded") return noLearnerSlot(view, context.options.learnersMax);
   const lacking = voters(view.members).filter(({ id }) => !supports(context, id, "pending-voters"));
   if (lacking.length === 0) return undefined;
   return {
     code: "notCapable",
     reason: "PENDING_VOTERS_UNSUPPORTED",
-    explanation: `These voters have not shown that they support pending voters: ${labels(lacking)}. Start them with this release of Quorate; ${command(view, "status")} shows the members.`,
+    explanation: `These voters have not shown that they support pending voters: ${labels(lacking)}. Start them with this release of Quorate; ${memberCommand(view, "status")} shows the members.`,
     details: { members: idsOf(lacking) },
   };
 }
@@ -110,7 +116,7 @@ export function marginAfterAddition(view: ReconfigurationView): number {
 }
 
 /** Checks an immediate addition. @param obstacle why the new member cannot be a pending voter. */
-export function checkKeepsQuorum(view: ReconfigurationView, obstacle: Refusal): Refusal | undefined {
+export function checkKeepsQuorum(view: ReconfigurationView, obstacle: ChangeRefusal): ChangeRefusal | undefined {
   const margin = marginAfterAddition(view);
   if (margin >= 0) return undefined;
   const now = voters(view.members);
@@ -144,7 +150,7 @@ export function newMemberId(
 }
 
 /** Each added member may be removed later, and the cluster keeps its ID for ever. */
-export function checkRemovedCount(count: number): Refusal | undefined {
+export function checkRemovedCount(count: number): ChangeRefusal | undefined {
   if (count < removedMembersMax) return undefined;
   return {
     code: "tooManyRequests",

@@ -23,7 +23,7 @@ function respelled(urls: readonly string[], id: MemberId): string[] {
 
 /**
  * Finds members at listed URLs, and records these URLs. `--addresses-changed` takes the list from `--initial-cluster`, and
- * `quorate start` from the own flags and the answers of the contacts.
+ * `quorate start` from the own flags and the answers of the seed peers.
  *
  * ```
  * listed ──(it answers there with its ID and disk, and not at its stored URLs)──► found ──(a quorum)──► recorded

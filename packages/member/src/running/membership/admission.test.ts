@@ -27,7 +27,7 @@ test.each([
   ["a member of etcd without TLS", terms(false, member(undefined)), true],
   ["a client port for its own machine", terms(false, member(flags.profile, "http://127.0.0.1:2379")), false],
   ["all ports on one machine", terms(false, member(flags.profile, "http://localhost:1", "http://[::1]:2")), true],
-  ["the start line and users", terms(true, start), true],
+  ["quorate start and users", terms(true, start), true],
   ["both lines and users", terms(true, start, flags), false],
 ])("a cluster with %s decides about a machine that nobody has announced", (_, given, isAdmitted) => {
   for (const caller of [anonymous, peer]) expect(whyNotAdmitted(given, caller, "none") === undefined).toBe(isAdmitted);
@@ -38,9 +38,9 @@ test.each([
   [peer, ["announced", "own-urls", "own-name"]],
   [client("peer-a"), ["announced", "own-urls", "own-name"]],
   [client("app"), ["announced"]],
-])("a protected cluster gives %o the places %j", (caller, places) => {
+])("a protected cluster admits %o with the matches %j", (caller, matches) => {
   const all = ["announced", "own-urls", "own-name", "none"];
-  expect(all.filter((place) => whyNotAdmitted(terms(true, flags), caller, place) === undefined)).toEqual(places);
+  expect(all.filter((match) => whyNotAdmitted(terms(true, flags), caller, match) === undefined)).toEqual(matches);
 });
 
 test.each([
@@ -58,6 +58,6 @@ test.each([
     client("app"),
     false,
   ],
-])("with one authority, the peer port decides about the certificate of %s", (_, given, caller, isTrusted) => {
+])("with one CA, the peer port decides about the certificate of %s", (_, given, caller, isTrusted) => {
   expect(whyDistrusted(given, caller) === undefined).toBe(isTrusted);
 });

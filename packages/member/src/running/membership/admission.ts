@@ -9,7 +9,7 @@ import type { MemberRecord, StateMachine } from "@quorate/state";
 import type { Applicant } from "../../asking/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
 import { type Profile, profileOf } from "../../records/profiles.ts";
-import type { Contact } from "./advice.ts";
+import type { AdviceEndpoint } from "./advice.ts";
 
 type Published = Pick<MemberRecord, "name" | "peerUrls" | "clientUrls"> & { readonly profile: Profile | undefined };
 
@@ -63,17 +63,21 @@ const isGuarded = ({ hasUsers, members }: Terms): boolean =>
  * - `announced`: the cluster waits for a machine at these URLs.
  * - `own-urls`, `own-name`: a member that has run has these URLs, or only this name.
  */
-export type Place = "announced" | "own-urls" | "own-name" | "none";
+export type ApplicantMatch = "announced" | "own-urls" | "own-name" | "none";
 
-export function whyNotAdmitted(terms: Terms, caller: PeerCaller, place: Place): string | undefined {
-  if (place === "announced") return undefined;
-  const isKnown = place === "own-urls" || (place === "own-name" && caller.kind !== "anonymous");
+export function whyNotAdmitted(terms: Terms, caller: PeerCaller, match: ApplicantMatch): string | undefined {
+  if (match === "announced") return undefined;
+  const isKnown = match === "own-urls" || (match === "own-name" && caller.kind !== "anonymous");
   if (isKnown || !isGuarded(terms)) return whyDistrusted(terms, caller);
   return "the cluster runs with etcd's flags and protects its client port, so it admits only machines that a client has announced";
 }
 
-/** @param removal the command that removes the member in whose place the machine comes. */
-export function announcementAdvice({ endpoint }: Contact, applicant: Applicant, removal: string | undefined): string {
+/** @param removal the command that removes the member that the machine replaces. */
+export function announcementAdvice(
+  { endpoint }: AdviceEndpoint,
+  applicant: Applicant,
+  removal: string | undefined,
+): string {
   const words = [
     applicant.name,
     `--peer-urls=${applicant.peerUrls.join()}`,

@@ -4,13 +4,13 @@ import { hexId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 
 /** Why a change is refused: etcd's error, and an explanation with the members concerned and the next command. */
-export interface Refusal extends Explained {
+export interface ChangeRefusal extends Explained {
   readonly code: KvErrorCode;
   readonly explanation: string;
 }
 
 /** Where the operator can reach the cluster. */
-export interface Contact {
+export interface AdviceEndpoint {
   /** A client URL of this member. */
   readonly endpoint?: string | undefined;
 }
@@ -41,14 +41,19 @@ export const urlsText = (urls: readonly string[]): string => urls.join(",").slic
  * Returns a command of `quoratectl member` in backticks. It names the member by its ID, because a replacement can have
  * the same name when somebody runs the command from an old log.
  */
-export function command({ endpoint }: Contact, verb: string, member?: Pick<MemberRecord, "id">, flag?: string): string {
+export function memberCommand(
+  { endpoint }: AdviceEndpoint,
+  verb: string,
+  member?: Pick<MemberRecord, "id">,
+  flag?: string,
+): string {
   const words = [...(member === undefined ? [] : [hexId(member.id)]), ...(flag === undefined ? [] : [flag])];
   return ctlAdvice(endpoint === undefined ? [] : [endpoint], "member", verb, ...words);
 }
 
 /** Returns the commands that remove `members`. */
-export const removals = (contact: Contact, members: readonly MemberRecord[]): string =>
+export const removals = (target: AdviceEndpoint, members: readonly MemberRecord[]): string =>
   members
     .slice(0, shownMembersMax)
-    .map((member) => command(contact, "remove", member))
+    .map((member) => memberCommand(target, "remove", member))
     .join(", ");

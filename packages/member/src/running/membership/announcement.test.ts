@@ -15,6 +15,9 @@ test.each([
   ["member add has its name as the host", "d", byAddress, [], [unstarted], byName],
   ["member add has its URL", "d", byName, [], [unstarted], undefined],
   ["member add has another port", "d", ["https://10.0.0.4:3380"], [], [unstarted], undefined],
-])("a machine learns whether it misses its place if %s", (_, name, peerUrls, edits, members, expected) => {
-  expect(missedAnnouncement({ name, peerUrls }, edits, members)).toEqual(expected);
-});
+])(
+  "a machine learns whether it misses the member announced for it if %s",
+  (_, name, peerUrls, edits, members, expected) => {
+    expect(missedAnnouncement({ name, peerUrls }, edits, members)).toEqual(expected);
+  },
+);

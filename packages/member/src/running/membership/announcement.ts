@@ -1,4 +1,4 @@
-/** Finds the place that an operator has announced for a machine which comes with other peer URLs. */
+/** Finds the member that an operator has announced for a machine which comes with other peer URLs. */
 import { isAddition, type MemberEdit } from "@quorate/api";
 import type { MemberRecord } from "@quorate/state";
 import type { Applicant } from "../../asking/rejoin-messages.ts";

@@ -4,15 +4,15 @@ import { type ConfChange, encodeConfChange } from "@quorate/raft";
 import { type ChangeMarks, withMarks } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { asExtraLearner } from "./additions.ts";
-import { command, type Refusal } from "./advice.ts";
-import { appliedRefusal, toError, tooManyChanges } from "./change-refusals.ts";
+import { memberCommand, type ChangeRefusal } from "./advice.ts";
+import { appliedRefusal, toChangeError, tooManyChanges } from "./change-refusals.ts";
 import { leaderRefusalOf } from "./leader-refusals.ts";
 import { membershipFault } from "../../records/membership-entries.ts";
 import { profileOf } from "../../records/profiles.ts";
 import { viewOf } from "./reconfiguration.ts";
 
 /** The outcome of a change of members. `refused` is the reason if the members refused it when they applied it. */
-export type ChangeOutcome = { readonly refused: KvErrorCode } | { readonly refused: undefined };
+export type AppliedChange = { readonly refused: KvErrorCode } | { readonly refused: undefined };
 
 /** Maximum of waiting changes, and of requests that wait for other members. Above it, requests are refused. */
 export const changesMax = 64;
@@ -27,14 +27,14 @@ export interface WantedChange extends Pick<ConfChange, "type" | "nodeId"> {
   /** The new URLs, for the text of a refusal. */
   readonly peerUrls?: readonly string[];
   /** Checks the change against the current members. Returns the reason if it must not be made now. */
-  readonly check: () => Refusal | undefined;
+  readonly check: () => ChangeRefusal | undefined;
   /** Tells whether the change has taken effect. */
   readonly isInForce: () => boolean;
 }
 
 interface PendingChange extends Pick<WantedChange, "check" | "isInForce"> {
   readonly change: ConfChange;
-  readonly settle: (outcome: ChangeOutcome) => void;
+  readonly settle: (outcome: AppliedChange) => void;
   readonly fail: (error: Error) => void;
   proposedMs: number;
   /** How often Raft has accepted the proposal. Each time, its entry may have reached the log. */
@@ -55,7 +55,7 @@ const leaderAnswerMs = 10_000;
 const appliedMax = 1000;
 
 /** An earlier proposal may still be applied, so the outcome is a timeout and not a refusal. */
-const asUnknown = (refusal: Refusal): Refusal => ({
+const asUnknown = (refusal: ChangeRefusal): ChangeRefusal => ({
   ...refusal,
   code: "timeout",
   reason: "OUTCOME_UNKNOWN",
@@ -85,7 +85,7 @@ export class ChangeQueue {
   /** Resolves when the change is applied here. Rejects with a `KvError`, or with an `AbortError` if the signal fired. */
   async propose(wanted: WantedChange, signal: ChangeSignal | undefined): Promise<void> {
     this.checkWanted(signal);
-    if (this.#queue.length >= changesMax) throw toError(tooManyChanges(viewOf(this.#context), changesMax));
+    if (this.#queue.length >= changesMax) throw toChangeError(tooManyChanges(viewOf(this.#context), changesMax));
     const { clock, ids, options } = this.#context;
     const { type, nodeId, check, isInForce } = wanted;
     const marks = { ...wanted.marks, by: signal?.by ?? `member ${options.name}`, atMs: Math.floor(clock.wallMs()) };
@@ -94,10 +94,10 @@ export class ChangeQueue {
     // The leader would drop such a proposal of another member without an answer.
     const fault = membershipFault(encodeConfChange(change));
     if (fault !== undefined) {
-      if (nodeId === noMember) throw toError(appliedRefusal(this.#context, "memberNotFound", nodeId));
+      if (nodeId === noMember) throw toChangeError(appliedRefusal(this.#context, "memberNotFound", nodeId));
       throw new KvError("memberBadUrls", { explanation: `${fault}; give fewer or shorter URLs.` });
     }
-    const { refused } = await new Promise<ChangeOutcome>((resolve, reject) => {
+    const { refused } = await new Promise<AppliedChange>((resolve, reject) => {
       const pending: PendingChange = {
         change,
         settle: resolve,
@@ -112,7 +112,7 @@ export class ChangeQueue {
       signal?.addEventListener("abort", () => this.#abort(pending), { once: true });
       this.proposeNext();
     });
-    if (refused !== undefined) throw toError(appliedRefusal(this.#context, refused, nodeId, wanted.peerUrls));
+    if (refused !== undefined) throw toChangeError(appliedRefusal(this.#context, refused, nodeId, wanted.peerUrls));
   }
 
   #abort(pending: PendingChange): void {
@@ -135,7 +135,7 @@ export class ChangeQueue {
     const refusal = first.check();
     if (refusal !== undefined) return this.#refuseFirst(first, refusal, first.copies);
     if (this.#isRefusedByLeader(first)) {
-      const list = command(viewOf(this.#context), "list");
+      const list = memberCommand(viewOf(this.#context), "list");
       const explanation = `The leader did not apply this change in time, perhaps because it refused it; its log says why. Check the members with ${list} before you retry.`;
       this.#failFirst(first, { code: "timeout", reason: "OUTCOME_UNKNOWN", explanation });
       return;
@@ -162,8 +162,8 @@ export class ChangeQueue {
     return first.forwarded !== undefined && clock.nowMs() - first.forwarded.sinceMs > limitMs;
   }
 
-  /** @param copies proposals of the change whose fate is unknown. */
-  #refuseFirst(first: PendingChange, refusal: Refusal, copies: number): void {
+  /** @param copies proposals of the change whose outcome is unknown. */
+  #refuseFirst(first: PendingChange, refusal: ChangeRefusal, copies: number): void {
     const { lead, storage } = this.#context;
     // A leader that has published a profile drops an update if the members have changed since its check.
     const isFinal = refusal.reason === "MEMBERS_CHANGED" && profileOf(storage.machine, lead) !== undefined;
@@ -171,9 +171,9 @@ export class ChangeQueue {
   }
 
   /** Removes the first change from the queue, and refuses it. */
-  #failFirst(first: PendingChange, refusal: Refusal): void {
+  #failFirst(first: PendingChange, refusal: ChangeRefusal): void {
     this.#queue.shift();
-    first.fail(toError(refusal));
+    first.fail(toChangeError(refusal));
     this.proposeNext();
   }
 
@@ -183,7 +183,7 @@ export class ChangeQueue {
   }
 
   /** Called when the entry of a change is applied. Returns its waiter if the change was proposed here. */
-  take(id: bigint): { settle(outcome: ChangeOutcome): void } | undefined {
+  take(id: bigint): { settle(outcome: AppliedChange): void } | undefined {
     if (this.#applied.push(id) > appliedMax) this.#applied.shift();
     const at = this.#queue.findIndex((pending) => pending.change.id === id);
     if (at < 0) return undefined;

@@ -3,7 +3,7 @@ import { KvError, type KvErrorCode } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { command, idsOf, label, labels, type Refusal, urlsText } from "./advice.ts";
+import { memberCommand, idsOf, label, labels, type ChangeRefusal, urlsText } from "./advice.ts";
 import {
   isReachable,
   notRunning,
@@ -14,10 +14,10 @@ import {
   whyUnreached,
 } from "./reconfiguration.ts";
 
-export const toError = ({ code, ...explained }: Refusal): KvError => new KvError(code, explained);
+export const toChangeError = ({ code, ...explained }: ChangeRefusal): KvError => new KvError(code, explained);
 
-export function refuse(refusal: Refusal | undefined): void {
-  if (refusal !== undefined) throw toError(refusal);
+export function refuseChange(refusal: ChangeRefusal | undefined): void {
+  if (refusal !== undefined) throw toChangeError(refusal);
 }
 
 /** Explains why the members refused a change of the member `id` when they applied it. */
@@ -26,23 +26,23 @@ export function appliedRefusal(
   code: KvErrorCode,
   id: MemberId,
   peerUrls: readonly string[] = [],
-): Refusal {
+): ChangeRefusal {
   const view = viewOf(context);
   const member = context.membership.get(id);
   const details = { member: hexId(id) };
   if (code === "memberNotFound") {
     const what = context.membership.isRemoved(id) ? "was removed already" : "is not in this cluster";
-    const explanation = `Member ${hexId(id)} ${what}. The members are ${labels(view.members)}. ${command(view, "list")} shows their URLs.`;
+    const explanation = `Member ${hexId(id)} ${what}. The members are ${labels(view.members)}. ${memberCommand(view, "list")} shows their URLs.`;
     return { code, explanation, details };
   }
   if (code === "memberNotLearner") {
-    const explanation = `Member ${label(member ?? { id, name: "" })} is a voter already, so nothing is left to do. ${command(view, "status")} shows the roles.`;
+    const explanation = `Member ${label(member ?? { id, name: "" })} is a voter already, so nothing is left to do. ${memberCommand(view, "status")} shows the roles.`;
     return { code, explanation, details };
   }
-  if (code === "tooManyLearners") return noLearnerPlace(view, context.options.learnersMax);
+  if (code === "tooManyLearners") return noLearnerSlot(view, context.options.learnersMax);
   const holder = code === "memberExist" ? member : urlHolder(view.members, peerUrls, id);
   if (holder !== undefined && (code === "memberExist" || code === "peerUrlExist")) return urlTaken(view, code, holder);
-  const explanation = `This change does not fit the present members. Check them with ${command(view, "list")}, and try again.`;
+  const explanation = `This change does not fit the present members. Check them with ${memberCommand(view, "list")}, and try again.`;
   return { code, reason: "CHANGE_IMPOSSIBLE", explanation, details };
 }
 
@@ -54,11 +54,11 @@ export const urlHolder = (
 ): MemberRecord | undefined =>
   members.find(({ id, peerUrls }) => id !== except && peerUrls.some((url) => urls.includes(url)));
 
-function urlTaken(view: ReconfigurationView, code: KvErrorCode, holder: MemberRecord): Refusal {
-  const remove = command(view, "remove", holder);
+function urlTaken(view: ReconfigurationView, code: KvErrorCode, holder: MemberRecord): ChangeRefusal {
+  const remove = memberCommand(view, "remove", holder);
   const absence = whyUnreached(view, holder) ?? notStarted(view, holder);
   const advice = isReachable(view, holder.id)
-    ? `It is running. Choose another URL; ${command(view, "list")} shows those in use.`
+    ? `It is running. Choose another URL; ${memberCommand(view, "list")} shows those in use.`
     : holder.name === ""
       ? `It was added, but ${absence} Or undo its addition with ${remove} and try again.`
       : `It is not reachable. Start it, or if its data is lost, run ${remove} and try again.`;
@@ -69,11 +69,11 @@ function urlTaken(view: ReconfigurationView, code: KvErrorCode, holder: MemberRe
   };
 }
 
-/** Says who holds the places for learners, and how to free one. */
-export function noLearnerPlace(view: ReconfigurationView, learnersMax: number): Refusal {
+/** Says who holds the learner slots, and how to free one. */
+export function noLearnerSlot(view: ReconfigurationView, learnersMax: number): ChangeRefusal {
   const learners = view.members.filter(({ isLearner }) => isLearner);
   const ordinary = learners.filter(({ id }) => view.spares?.includes(id) !== true);
-  // Spares take places only next to members of etcd or of an earlier release.
+  // Spares take slots only next to members of etcd or of an earlier release.
   const holders = ordinary.length >= learnersMax ? ordinary : learners;
   const details = { holders: idsOf(holders), learnersMax: `${learnersMax}` };
   const holder = holders.find(({ id }) => !isReachable(view, id)) ?? holders[0];
@@ -82,13 +82,13 @@ export function noLearnerPlace(view: ReconfigurationView, learnersMax: number): 
     const explanation = `${limit}. Start all members with a higher --max-learners, and try again.`;
     return { code: "tooManyLearners", explanation, details };
   }
-  const remove = command(view, "remove", holder);
+  const remove = memberCommand(view, "remove", holder);
   const isPending = view.pending?.includes(holder.id) === true;
   const advice = !isReachable(view, holder.id)
     ? `It does not run at ${urlsText(holder.peerUrls)}. Start it${isPending ? "" : " and promote it"}, or run ${remove}.`
     : isPending
-      ? `It frees the place when it has caught up; ${command(view, "status")} shows its lag.`
-      : `Run ${command(view, "promote", holder)}, or remove it.`;
+      ? `It frees the place when it has caught up; ${memberCommand(view, "status")} shows its lag.`
+      : `Run ${memberCommand(view, "promote", holder)}, or remove it.`;
   const explanation = `${limit}: member ${label(holder)} holds one. ${advice} Then try again.`;
   return { code: "tooManyLearners", explanation, details };
 }
@@ -98,7 +98,7 @@ export function learnerBehind(
   view: ReconfigurationView,
   id: MemberId,
   progress?: { readonly match: number; readonly leaderMatch: number },
-): Refusal {
+): ChangeRefusal {
   const learner = view.members.find((member) => member.id === id);
   if (learner !== undefined && !isReachable(view, id)) return notRunning(view, learner);
   const has =
@@ -108,7 +108,7 @@ export function learnerBehind(
   const next = learner === undefined ? "Then try again." : thenPromote(view, learner);
   return {
     code: "learnerNotReady",
-    explanation: `Member ${label(learner ?? { id, name: "" })} ${has}. Wait until ${command(view, "status")} shows no lag for it. ${next}`,
+    explanation: `Member ${label(learner ?? { id, name: "" })} ${has}. Wait until ${memberCommand(view, "status")} shows no lag for it. ${next}`,
     details: {
       member: hexId(id),
       ...(progress && { match: `${progress.match}`, leaderMatch: `${progress.leaderMatch}` }),
@@ -116,16 +116,16 @@ export function learnerBehind(
   };
 }
 
-export function tooManyChanges(view: ReconfigurationView, limit: number): Refusal {
+export function tooManyChanges(view: ReconfigurationView, limit: number): ChangeRefusal {
   return {
     code: "tooManyRequests",
     reason: "TOO_MANY_CHANGES",
-    explanation: `${limit} changes of members wait at this member already. ${command(view, "status")} shows whether the cluster has a quorum for them. Try again later.`,
+    explanation: `${limit} changes of members wait at this member already. ${memberCommand(view, "status")} shows whether the cluster has a quorum for them. Try again later.`,
     details: { limit: `${limit}` },
   };
 }
 
-export function badUrls(urls: readonly string[]): Refusal {
+export function badUrls(urls: readonly string[]): ChangeRefusal {
   return {
     code: "memberBadUrls",
     explanation: `[${urlsText(urls)}]: use http or https URLs with host and port but no path, as in --peer-urls=http://10.0.0.4:2380, or unix or unixs URLs; at most 100 URLs with 16 KiB together.`,

@@ -11,16 +11,16 @@ import {
   checkRemovedCount,
   marginAfterAddition,
   newMemberId,
-  placeOf,
+  learnerSlotOf,
 } from "./additions.ts";
-import type { Refusal } from "./advice.ts";
+import type { ChangeRefusal } from "./advice.ts";
 import { type ChangeQueue, type ChangeSignal, changesMax } from "./change-queue.ts";
 import {
   appliedRefusal,
   badUrls,
   learnerBehind,
-  refuse,
-  toError,
+  refuseChange,
+  toChangeError,
   tooManyChanges,
   urlHolder,
 } from "./change-refusals.ts";
@@ -71,7 +71,7 @@ export class MembershipChanges {
   /** etcd's `MemberAdd`. Returns the new member as the caller asked for it, also if it is a pending voter. */
   async add(urls: readonly string[], isLearner: boolean, signal?: Signal): Promise<MemberRecord> {
     const peerUrls = this.#checkUrls(urls);
-    refuse(checkRemovedCount(this.#context.membership.removedCount));
+    refuseChange(checkRemovedCount(this.#context.membership.removedCount));
     if (isLearner) return await this.#addLearner(peerUrls, signal);
     if (this.#context.options.memberAddPolicy === "immediate") {
       return await this.#add(peerUrls, "voter", () => this.#checkAdd(false), signal);
@@ -94,48 +94,48 @@ export class MembershipChanges {
    */
   async addPending(urls: readonly string[], signal?: Signal): Promise<MemberRecord> {
     const peerUrls = this.#checkUrls(urls);
-    refuse(checkRemovedCount(this.#context.membership.removedCount) ?? this.whyNoPending());
+    refuseChange(checkRemovedCount(this.#context.membership.removedCount) ?? this.whyNoPending());
     return await this.#add(peerUrls, "pending-voter", () => undefined, signal);
   }
 
   /** Adds a machine that runs as a spare, also while a voter is missing. */
   async addSpare(urls: readonly string[]): Promise<MemberRecord> {
-    refuse(checkRemovedCount(this.#context.membership.removedCount));
+    refuseChange(checkRemovedCount(this.#context.membership.removedCount));
     return await this.#add(this.#checkUrls(urls), "spare", () => undefined, undefined);
   }
 
   /** Returns why no pending voter can be added. @param leaving a member that the caller will remove before. */
-  whyNoPending(leaving?: MemberId): Refusal | undefined {
+  whyNoPending(leaving?: MemberId): ChangeRefusal | undefined {
     return checkPending(this.#context, leaving);
   }
 
-  #checkAdd(isLearner: boolean, nowMs?: number): Refusal | undefined {
+  #checkAdd(isLearner: boolean, nowMs?: number): ChangeRefusal | undefined {
     return this.#context.options.strictReconfigCheck ? checkAdd(viewOf(this.#context, nowMs), isLearner) : undefined;
   }
 
   async #addLearner(peerUrls: readonly string[], signal: Signal | undefined): Promise<MemberRecord> {
-    const check = (): Refusal | undefined => this.#checkAdd(true);
-    refuse(check());
-    if (this.#isPromotionNear() && placeOf(this.#context) !== "free") await this.#catchUp(signal);
+    const check = (): ChangeRefusal | undefined => this.#checkAdd(true);
+    refuseChange(check());
+    if (this.#isPromotionNear() && learnerSlotOf(this.#context) !== "free") await this.#catchUp(signal);
     return await this.#add(peerUrls, "learner", check, signal);
   }
 
   async #addVoter(peerUrls: readonly string[], signal: Signal | undefined): Promise<MemberRecord> {
     // A pending voter does not change the quorum, so the age of the connections does not matter.
-    const checkConnected = (): Refusal | undefined => this.#checkAdd(false, Number.POSITIVE_INFINITY);
+    const checkConnected = (): ChangeRefusal | undefined => this.#checkAdd(false, Number.POSITIVE_INFINITY);
     const isTaken = (): boolean => urlHolder(this.#context.membership.list(), peerUrls) !== undefined;
-    refuse(checkConnected());
-    const isPlain = placeOf(this.#context) === "free" && this.whyNoPending() === undefined;
+    refuseChange(checkConnected());
+    const isPlain = learnerSlotOf(this.#context) === "free" && this.whyNoPending() === undefined;
     if (!isTaken() && !isPlain) await this.#catchUp(signal);
     // The members refuse a URL that is taken when they apply the entry, and with etcd's error.
-    if (isTaken()) refuse(this.#checkAdd(false));
+    if (isTaken()) refuseChange(this.#checkAdd(false));
     const obstacle = this.whyNoPending();
     if (obstacle === undefined || isTaken()) return await this.#add(peerUrls, "pending-voter", checkConnected, signal);
-    if (placeOf(this.#context) === "crowded") {
-      refuse(checkKeepsQuorum(viewOf(this.#context), obstacle) ?? { ...obstacle, code: "notEnoughStarted" });
+    if (learnerSlotOf(this.#context) === "crowded") {
+      refuseChange(checkKeepsQuorum(viewOf(this.#context), obstacle) ?? { ...obstacle, code: "notEnoughStarted" });
     }
     const { ids: silent, judgedFor } = await this.#counted(() => silentVoters(this.#context));
-    const check = (): Refusal | undefined =>
+    const check = (): ChangeRefusal | undefined =>
       this.#checkAdd(false) ??
       checkKeepsQuorum({ ...viewOf(this.#context), silent }, obstacle) ??
       checkUnchanged(this.#context, judgedFor);
@@ -145,13 +145,13 @@ export class MembershipChanges {
   async #add(
     peerUrls: readonly string[],
     role: Role,
-    check: () => Refusal | undefined,
+    check: () => ChangeRefusal | undefined,
     signal: Signal | undefined,
     { why, ...judged }: { readonly why: string; readonly judgedFor?: number } = {
       why: "--member-add-policy is immediate",
     },
   ): Promise<MemberRecord> {
-    refuse(check());
+    refuseChange(check());
     const id = newMemberId(this.#context, peerUrls);
     const member: MemberRecord = { id, peerUrls, isLearner: role !== "voter", name: "", clientUrls: [] };
     const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
@@ -188,7 +188,7 @@ export class MembershipChanges {
   }
 
   async #counted<T>(wait: () => Promise<T>): Promise<T> {
-    if (this.#waiting >= changesMax) throw toError(tooManyChanges(viewOf(this.#context), changesMax));
+    if (this.#waiting >= changesMax) throw toChangeError(tooManyChanges(viewOf(this.#context), changesMax));
     this.#waiting += 1;
     try {
       return await wait();
@@ -200,7 +200,7 @@ export class MembershipChanges {
   /** Returns the sorted URLs. @throws KvError if a member could not use them. */
   #checkUrls(urls: readonly string[]): string[] {
     const peerUrls = checkedPeerUrls(urls);
-    if (peerUrls === undefined) throw toError(badUrls(urls));
+    if (peerUrls === undefined) throw toChangeError(badUrls(urls));
     if (parseVersion(this.#context.membership.clusterVersion)?.minor === 4 && !peerUrls.every(isPeerUrlOfEtcd34)) {
       const explanation = "members of etcd 3.4 cannot parse these URLs; use the form unix://NAME:PORT.";
       throw new KvError("memberBadUrls", { explanation });
@@ -209,12 +209,12 @@ export class MembershipChanges {
   }
 
   async remove(id: MemberId, signal?: Signal): Promise<void> {
-    const check = (): Refusal | undefined => {
+    const check = (): ChangeRefusal | undefined => {
       const view = viewOf(this.#context);
       return this.#context.options.strictReconfigCheck ? checkRemove(view, id) : checkLastVoter(view, id);
     };
     if (check()?.reason === "LAST_VOTER" && this.#isPromotionNear()) await this.#catchUp(signal);
-    refuse(check());
+    refuseChange(check());
     if (id === this.#context.lead) await this.#counted(() => this.#leadership.moveFrom(id));
     const isInForce = (): boolean => this.#context.membership.isRemoved(id);
     await this.#queue.propose({ type: ConfChangeType.removeNode, nodeId: id, check, isInForce }, signal);
@@ -239,7 +239,8 @@ export class MembershipChanges {
     this.#queue.checkWanted(signal);
     const verdict = await this.#counted(() => judgeUpdate(this.#context, id, peerUrls));
     if (verdict.kind === "answers") return await this.recordUrls(id, peerUrls, undefined, signal);
-    if (verdict.kind === "refused") throw toError(checkUnchanged(this.#context, verdict.judgedFor) ?? verdict.refusal);
+    if (verdict.kind === "refused")
+      throw toChangeError(checkUnchanged(this.#context, verdict.judgedFor) ?? verdict.refusal);
     await this.recordUrls(id, peerUrls, verdict.judgedFor, signal);
     if (verdict.warning === undefined) return;
     this.#log.log("warn", "updated a member that does not run at its new peer URLs", { advice: verdict.warning });
@@ -250,7 +251,7 @@ export class MembershipChanges {
     const member: MemberRecord = { id, peerUrls, isLearner: false, name: "", clientUrls: [] };
     const context = changeContext(member);
     const marks = judgedFor === undefined ? {} : { judgedFor };
-    const check = (): Refusal | undefined => checkUnchanged(this.#context, judgedFor);
+    const check = (): ChangeRefusal | undefined => checkUnchanged(this.#context, judgedFor);
     const isInForce = (): boolean => this.#context.membership.get(id)?.peerUrls.join() === peerUrls.join();
     await this.#queue.propose(
       { type: ConfChangeType.updateNode, nodeId: id, context, marks, peerUrls, check, isInForce },
@@ -287,13 +288,13 @@ export class MembershipChanges {
     const status = this.#context.node.status();
     if (status.role !== "leader") throw new KvError("notLeader");
     const learner = status.progress.find((progress) => progress.id === id);
-    if (learner === undefined) throw toError(appliedRefusal(this.#context, "memberNotFound", id));
+    if (learner === undefined) throw toChangeError(appliedRefusal(this.#context, "memberNotFound", id));
     const leaderMatch = status.progress.find((progress) => progress.id === this.#context.localId)?.match ?? 0;
     if (learner.match < leaderMatch * learnerReadyShare) {
       const refusal = learnerBehind(viewOf(this.#context), id, { match: learner.match, leaderMatch });
       // etcd gives this error also for a voter that lags behind.
       const { explanation } = learner.isLearner ? refusal : appliedRefusal(this.#context, "memberNotLearner", id);
-      throw toError({ ...refusal, explanation });
+      throw toChangeError({ ...refusal, explanation });
     }
     const isStrict = this.#context.options.strictReconfigCheck || isPendingVoter(this.#context.storage.machine, id);
     await this.#proposePromotion(id, () => (isStrict ? checkPromote(viewOf(this.#context), id) : undefined), signal);
@@ -301,15 +302,19 @@ export class MembershipChanges {
 
   /** Promotes a learner unless `obstacle` returns a reason at the time of the proposal. */
   async promoteIf(id: MemberId, obstacle: () => string | undefined): Promise<void> {
-    const check = (): Refusal | undefined => {
+    const check = (): ChangeRefusal | undefined => {
       const why = obstacle();
       return why === undefined ? undefined : { code: "learnerNotReady", explanation: `Member ${hexId(id)} ${why}.` };
     };
     await this.#proposePromotion(id, check, undefined);
   }
 
-  async #proposePromotion(id: MemberId, check: () => Refusal | undefined, signal: Signal | undefined): Promise<void> {
-    refuse(check());
+  async #proposePromotion(
+    id: MemberId,
+    check: () => ChangeRefusal | undefined,
+    signal: Signal | undefined,
+  ): Promise<void> {
+    refuseChange(check());
     const wasPending = isPendingVoter(this.#context.storage.machine, id);
     const context = changeContext({ id, peerUrls: [], isLearner: true, name: "", clientUrls: [] }, true);
     const isInForce = (): boolean => this.#context.membership.get(id)?.isLearner === false;
@@ -346,18 +351,18 @@ export class MembershipChanges {
     }
     // The answer has only etcd's text, so this member explains it with its own knowledge.
     if (answer.status === 200) return "promoted";
-    if (answer.status === 404) throw toError(appliedRefusal(context, "memberNotFound", id));
+    if (answer.status === 404) throw toChangeError(appliedRefusal(context, "memberNotFound", id));
     if (answer.status === 412) {
       const isBehind = answer.body.includes("in sync with leader");
       if (!isBehind && wasPending) return "promoted";
       const isVoter = !isBehind || context.membership.get(id)?.isLearner === false;
       const refusal = isVoter ? appliedRefusal(context, "memberNotLearner", id) : learnerBehind(viewOf(context), id);
-      throw toError({ ...refusal, code: isBehind ? "learnerNotReady" : "memberNotLearner" });
+      throw toChangeError({ ...refusal, code: isBehind ? "learnerNotReady" : "memberNotLearner" });
     }
     if (!answer.body.includes("not enough started members")) return "retry";
     const refusal = checkPromote(viewOf(context), id);
     // Otherwise this member knows of a start that the leader did not know yet.
-    if (refusal?.code === "notEnoughStarted") throw toError(refusal);
+    if (refusal?.code === "notEnoughStarted") throw toChangeError(refusal);
     return "retry";
   }
 

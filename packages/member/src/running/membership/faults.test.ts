@@ -11,7 +11,7 @@ async function run(seed: number): Promise<void> {
     seed,
     overrides: { snapshotCount: 15, snapshotCatchUpEntries: 3, learnersMax: 2 },
   });
-  const founders = new Set(cluster.nodes.keys());
+  const initialMembers = new Set(cluster.nodes.keys());
   const pick = <T>(list: readonly T[]): T | undefined =>
     list.length === 0 ? undefined : list[random.below(list.length)];
   const acknowledged = new Set<string>();
@@ -23,7 +23,7 @@ async function run(seed: number): Promise<void> {
   const boot = async (name: string): Promise<void> => {
     if (cluster.node(name).member !== undefined) return;
     if (!joining.has(name)) {
-      await cluster.boot(name, founders.has(name) ? "new" : "existing");
+      await cluster.boot(name, initialMembers.has(name) ? "new" : "existing");
       return;
     }
     // Like an operator, use the member list of the most recent member.

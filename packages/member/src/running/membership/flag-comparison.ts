@@ -3,7 +3,7 @@ import { hexId, type LogLevel, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberIdFor } from "../../records/ids.ts";
-import { command, label } from "./advice.ts";
+import { memberCommand, label } from "./advice.ts";
 import { viewOf } from "./reconfiguration.ts";
 
 /** The value of `--initial-advertise-peer-urls` if the operator has given none. */
@@ -109,7 +109,7 @@ export class FlagComparison {
     }
     const all = "start each member with the new --initial-cluster and --addresses-changed";
     if (advertised.join() !== defaultPeerUrl && (await differ(advertised, self.peerUrls))) {
-      const update = command(viewOf(this.#context), "update", self, `--peer-urls=${advertised.join()}`);
+      const update = memberCommand(viewOf(this.#context), "update", self, `--peer-urls=${advertised.join()}`);
       const one = `If only this member has moved, run ${update}.`;
       const several = `If the members have moved together, ${all}.`;
       const ways = moved.length > 0 || this.#context.lead === noMember ? `${several} ${one}` : one;

@@ -4,7 +4,7 @@ import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import type { Requests } from "../requests/requests.ts";
 import { asExtraLearner } from "./additions.ts";
-import type { Refusal } from "./advice.ts";
+import type { ChangeRefusal } from "./advice.ts";
 import type { ChangeQueue } from "./change-queue.ts";
 import { leaderRefusalRow } from "./leader-refusals.ts";
 import { parseConfChange, toMembershipChange } from "../../records/membership-entries.ts";
@@ -62,7 +62,7 @@ export class ForwardedChanges {
     return false;
   }
 
-  /** Only the leader writes joint entries. So it converts the addition of a learner that has no free place. */
+  /** Only the leader writes joint entries. So it converts the addition of a learner that has no free slot. */
   #maybeAppendAsExtra(change: ConfChange): boolean {
     const extra = asExtraLearner(this.#context, change);
     if (extra === undefined) return false;
@@ -76,7 +76,7 @@ export class ForwardedChanges {
     if (type === ConfChangeType.removeNode && nodeId === this.#context.localId) this.#leadership.beginSuccession();
   }
 
-  #check(change: ConfChange): Refusal | undefined {
+  #check(change: ConfChange): ChangeRefusal | undefined {
     const { type, nodeId, member } = toMembershipChange(0, change);
     const outdated = checkUnchanged(this.#context, member?.marks?.judgedFor);
     if (type === ConfChangeType.updateNode || outdated !== undefined) return outdated;
@@ -90,7 +90,7 @@ export class ForwardedChanges {
   }
 
   /** etcd and earlier releases cannot read the report. They propose their change again. */
-  #report(sender: MemberId, id: bigint, refusal: Refusal): void {
+  #report(sender: MemberId, id: bigint, refusal: ChangeRefusal): void {
     const { membership, storage } = this.#context;
     for (const other of this.#refused.keys()) if (membership.get(other) === undefined) this.#refused.delete(other);
     if (profileOf(storage.machine, sender) === undefined || this.#refused.get(sender)?.isReporting === true) return;

@@ -1,4 +1,4 @@
-/** Decides as what a machine joins that has asked for a place by itself. */
+/** Decides the role of a machine that has asked to join by itself. */
 
 /** The role of a member whose disk is lost. `demoted` is a spare by an operator's choice. */
 export type FormerRole = "voter" | "learner" | "spare" | "demoted";

@@ -6,13 +6,13 @@ import type { Reach } from "../../asking/questions.ts";
 import { reach, unreachable } from "../../asking/reach.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { MemberContext } from "../context.ts";
-import { badUrls, toError } from "./change-refusals.ts";
+import { badUrls, toChangeError } from "./change-refusals.ts";
 
 /** Lets this member and all connected ones call the machine. Members of etcd cannot. @throws KvError */
 export async function checkPeer(context: MemberContext, given: readonly string[], token: string): Promise<void> {
   const { clusterId, identity, link, localId, machines, membership } = context;
   const urls = checkedPeerUrls(given);
-  if (urls === undefined) throw toError(badUrls(given));
+  if (urls === undefined) throw toChangeError(badUrls(given));
   const failuresOf = async (member: MemberRecord): Promise<Reach[]> => {
     // After a move of several members, only their cards have their addresses.
     const at = [...new Set([...member.peerUrls, ...(identity.peer(member.id).card?.peerUrls ?? [])])];

@@ -5,7 +5,7 @@ import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../../options.ts";
 import { Node, TestCluster } from "../../testing/cluster.ts";
-import { decidePlace } from "./additions.ts";
+import { decideLearnerSlot } from "./additions.ts";
 import { isPendingVoter, listedForPeers } from "../../records/pending-voters.ts";
 
 async function start(count: number, overrides: Partial<MemberOptions> = {}) {
@@ -59,9 +59,9 @@ test.each([
   [1, 1, 3, 1, true, "extra"],
   [2, 1, 3, 2, true, "crowded"],
 ])(
-  "with %i of %i learners, %i started and %i unstarted voters and full support %s, the place of a pending voter is %s",
-  (learners, learnersMax, started, unstarted, allSupportExtra, place) => {
-    expect(decidePlace({ learners, learnersMax, started, unstarted, allSupportExtra })).toBe(place);
+  "with %i of %i learners, %i started and %i unstarted voters and full support %s, the slot of a pending voter is %s",
+  (learners, learnersMax, started, unstarted, allSupportExtra, slot) => {
+    expect(decideLearnerSlot({ learners, learnersMax, started, unstarted, allSupportExtra })).toBe(slot);
   },
 );
 
@@ -204,7 +204,7 @@ test("a learner is never promoted by itself", async () => {
   expect(votersAt(leader)).toBe(1);
 });
 
-test("next to an earlier release, an addition that would take the quorum is refused, and names the member that holds the place", async () => {
+test("next to an earlier release, an addition that would take the quorum is refused, and names the member that holds the learner slot", async () => {
   const { cluster, leader, refusalOf } = await start(1, { learnersMax: 2 });
   cluster.nodes.set("m2", new Node("m2"));
   const old = await cluster.settle(leader.changes.add(["http://m2:2380"], true));

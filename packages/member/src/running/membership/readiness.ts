@@ -38,7 +38,7 @@ const stableMs = (reconnections: number, { heartbeatMs }: Timing): number =>
 export const catchingUp = "is catching up";
 
 /** Returns why a member is not ready, as the end of a sentence about it. Undefined if it is ready. */
-export function whyNotReady(evidence: ReadyEvidence, timing: Timing): string | undefined {
+export function whyNotPromotable(evidence: ReadyEvidence, timing: Timing): string | undefined {
   const { isStarted, connectedMs, dialError, reconnections, standing, lagEntries, lagMs } = evidence;
   if (standing === "fenced") return "is fenced";
   if (connectedMs === undefined && dialError !== undefined) return `cannot be reached (${dialError})`;
@@ -92,7 +92,7 @@ export class Readiness {
       lagEntries: Math.max(0, node.commit - reached),
       lagMs: this.#lagMs(reached),
     };
-    return whyNotReady(evidence, options);
+    return whyNotPromotable(evidence, options);
   }
 
   /** Tells whether a member counts for the quorum now. Unlike *ready*, this needs no stable connection. */

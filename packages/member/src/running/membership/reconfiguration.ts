@@ -3,7 +3,16 @@ import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { isSpare } from "../../records/spares.ts";
-import { type Contact, command, idsOf, label, labels, type Refusal, removals, urlsText } from "./advice.ts";
+import {
+  type AdviceEndpoint,
+  memberCommand,
+  idsOf,
+  label,
+  labels,
+  type ChangeRefusal,
+  removals,
+  urlsText,
+} from "./advice.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
 import { ownMachine } from "../../data-dir/own-machine.ts";
 
@@ -16,7 +25,7 @@ import { ownMachine } from "../../data-dir/own-machine.ts";
 export const healthyAfterMs = 5000;
 
 /** What the contacted member knows about the cluster. */
-export interface ReconfigurationView extends Contact {
+export interface ReconfigurationView extends AdviceEndpoint {
   readonly local: MemberId;
   readonly line?: StartLine;
   readonly members: readonly MemberRecord[];
@@ -85,7 +94,7 @@ export function adviceForMissing(view: ReconfigurationView, missing: readonly Me
     causes.join("") +
     (fenced.length === 0 ? `Start ${them}` : `Fenced: ${labels(fenced)}; the log there says why. Repair ${them}`);
   if (all.filter(({ id }) => isReachable(view, id)).length < quorumOf(all.length)) {
-    return `${start}: without a quorum, the members cannot change. ${command(view, "status")} shows who is missing.`;
+    return `${start}: without a quorum, the members cannot change. ${memberCommand(view, "status")} shows who is missing.`;
   }
   return `${start}, or if ${are} gone for good, run ${removals(view, missing)}. Then try again.`;
 }
@@ -96,7 +105,7 @@ function notEnoughStarted(
   have: number,
   need: number,
   checked: readonly MemberRecord[],
-): Refusal {
+): ChangeRefusal {
   const missing = checked.filter((member) => member.name === "");
   return {
     code: "notEnoughStarted",
@@ -107,7 +116,12 @@ function notEnoughStarted(
   };
 }
 
-function unhealthy(view: ReconfigurationView, action: string, checked: readonly MemberRecord[], need: number): Refusal {
+function unhealthy(
+  view: ReconfigurationView,
+  action: string,
+  checked: readonly MemberRecord[],
+  need: number,
+): ChangeRefusal {
   const missing = checked.filter((member) => !isConnected(view, member.id));
   const down = missing.filter(({ id }) => !isReachable(view, id));
   const have = checked.length - missing.length;
@@ -123,13 +137,13 @@ function unhealthy(view: ReconfigurationView, action: string, checked: readonly 
   return {
     code: "unhealthy",
     reason: "MEMBERS_JUST_CONNECTED",
-    explanation: `${facts} Just connected: ${labels(young)}. Try again in ${seconds} s. If this repeats, ${command(view, "status")} shows who keeps restarting.`,
+    explanation: `${facts} Just connected: ${labels(young)}. Try again in ${seconds} s. If this repeats, ${memberCommand(view, "status")} shows who keeps restarting.`,
     details: { ...details, retryAfterSeconds: `${seconds}` },
   };
 }
 
 /** Checks the addition of a voter or learner. The new member counts as a voter that is not started. */
-export function checkAdd(view: ReconfigurationView, learner: boolean): Refusal | undefined {
+export function checkAdd(view: ReconfigurationView, learner: boolean): ChangeRefusal | undefined {
   const now = voters(view.members);
   if (now.length === 1) return undefined;
   const need = quorumOf(now.length + 1);
@@ -140,7 +154,7 @@ export function checkAdd(view: ReconfigurationView, learner: boolean): Refusal |
 }
 
 /** The only check without `strictReconfigCheck`: without a voter, the cluster could never change again. */
-export function checkLastVoter(view: ReconfigurationView, id: MemberId): Refusal | undefined {
+export function checkLastVoter(view: ReconfigurationView, id: MemberId): ChangeRefusal | undefined {
   const [only, second] = voters(view.members);
   if (only?.id !== id || second !== undefined) return undefined;
   const learners = view.members.filter(({ isLearner }) => isLearner);
@@ -149,7 +163,7 @@ export function checkLastVoter(view: ReconfigurationView, id: MemberId): Refusal
     heir === undefined
       ? "To move the cluster, add and start another member first. To end it, stop this process."
       : isReachable(view, heir.id)
-        ? `Give member ${label(heir)} a vote first: ${command(view, "promote", heir)}.`
+        ? `Give member ${label(heir)} a vote first: ${memberCommand(view, "promote", heir)}.`
         : notRunning(view, heir).explanation;
   return {
     code: "notEnoughStarted",
@@ -160,7 +174,7 @@ export function checkLastVoter(view: ReconfigurationView, id: MemberId): Refusal
 }
 
 /** Checks a removal: a quorum of the remaining voters must be healthy. Learners can always be removed. */
-export function checkRemove(view: ReconfigurationView, id: MemberId): Refusal | undefined {
+export function checkRemove(view: ReconfigurationView, id: MemberId): ChangeRefusal | undefined {
   const target = view.members.find((member) => member.id === id);
   if (target?.isLearner === true) return undefined;
   const remaining = voters(view.members).filter((member) => member.id !== id);
@@ -180,7 +194,7 @@ export function checkRemove(view: ReconfigurationView, id: MemberId): Refusal | 
  * Checks a promotion. The learner counts as a started voter, and must be connected. After the promotion of a dead one, two
  * voters could not even remove it.
  */
-export function checkPromote(view: ReconfigurationView, id: MemberId): Refusal | undefined {
+export function checkPromote(view: ReconfigurationView, id: MemberId): ChangeRefusal | undefined {
   const now = voters(view.members);
   const startedAfter = started(now).length + 1;
   const need = quorumOf(now.length + 1);
@@ -194,13 +208,13 @@ export function checkPromote(view: ReconfigurationView, id: MemberId): Refusal |
 export const thenPromote = (view: ReconfigurationView, learner: MemberRecord): string =>
   view.pending?.includes(learner.id) === true
     ? "It gets its vote by itself when it has caught up."
-    : `Then run ${command(view, "promote", learner)}.`;
+    : `Then run ${memberCommand(view, "promote", learner)}.`;
 
 export const notStarted = ({ line = "flags" }: ReconfigurationView, { name, peerUrls }: MemberRecord): string =>
   `has not started. ${adviceSentences({ name, line, peerUrls: [urlsText(peerUrls)] }, [{ actions: ["first-start"] }]).join()}`;
 
 /** The refusal to promote a learner that is not connected. */
-export function notRunning(view: ReconfigurationView, learner: MemberRecord): Refusal {
+export function notRunning(view: ReconfigurationView, learner: MemberRecord): ChangeRefusal {
   const stopped = `is not connected. Start it at ${urlsText(learner.peerUrls)}.`;
   const start = whyUnreached(view, learner) ?? (learner.name === "" ? notStarted(view, learner) : stopped);
   return {

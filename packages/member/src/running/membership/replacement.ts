@@ -1,5 +1,5 @@
 /**
- * The cluster's side of `--rejoin` and `quorate start`: gives a machine its place, and replaces a member whose disk is
+ * The cluster's part of `--rejoin` and `quorate start`: adds a machine as a member, and replaces a member whose disk is
  * lost. `lifecycle/first-start.ts` calls it.
  */
 import { memberText, shellWord } from "@quorate/api";
@@ -17,8 +17,8 @@ import { labelsOf } from "../identity/advice.ts";
 import { hasPublished } from "../identity/own-card.ts";
 import type { Requests } from "../requests/requests.ts";
 import { allKnowSpares } from "./additions.ts";
-import { announcementAdvice, type Place, termsOf, whyNotAdmitted } from "./admission.ts";
-import { command } from "./advice.ts";
+import { announcementAdvice, type ApplicantMatch, termsOf, whyNotAdmitted } from "./admission.ts";
+import { memberCommand } from "./advice.ts";
 import { missedAnnouncement } from "./announcement.ts";
 import type { MembershipChanges } from "./changes.ts";
 import { decideJoiningRole, type FormerRole } from "./joining-role.ts";
@@ -31,7 +31,7 @@ const quietHeartbeats = 5;
 const publishMs = 60_000;
 
 export class Replacement {
-  /** Set between the removal of a member and the addition of its successor. No spare must take the place meanwhile. */
+  /** Set between the removal of a member and the addition of its successor. No spare must take the vote meanwhile. */
   isReplacing = false;
   readonly #context: MemberContext;
   readonly #changes: MembershipChanges;
@@ -105,7 +105,7 @@ export class Replacement {
       if (reason !== undefined) return { kind: "wait", reason };
       if (start !== undefined) await checkPeer(this.#context, peerUrls, start.token);
       if (state === "lost" && old !== undefined) {
-        const obstacle = (await this.#whyRunning(old)) ?? this.#whyNotGone(applicant, old) ?? this.#whyNoPlace(old.id);
+        const obstacle = (await this.#whyRunning(old)) ?? this.#whyNotGone(applicant, old) ?? this.#whyNoSlot(old.id);
         if (obstacle !== undefined) return obstacle;
         this.isReplacing = true;
         await this.#remove(applicant, old);
@@ -120,20 +120,20 @@ export class Replacement {
     }
   }
 
-  #placeOf(applicant: Applicant, old: MemberRecord | undefined): Place {
+  #matchOf(applicant: Applicant, old: MemberRecord | undefined): ApplicantMatch {
     if (old === undefined) return this.#promisedRole(applicant) === undefined ? "none" : "announced";
     if (this.#stateOf(applicant, old) === "awaited") return "announced";
     return applicant.peerUrls.every((url) => old.peerUrls.includes(url)) ? "own-urls" : "own-name";
   }
 
   #whyNotAdmitted(applicant: Applicant, old: MemberRecord | undefined, caller: PeerCaller): string | undefined {
-    const why = whyNotAdmitted(termsOf(this.#context.storage.machine), caller, this.#placeOf(applicant, old));
+    const why = whyNotAdmitted(termsOf(this.#context.storage.machine), caller, this.#matchOf(applicant, old));
     if (why === undefined) return undefined;
     const view = viewOf(this.#context);
-    return `${why}. ${announcementAdvice(view, applicant, old && command(view, "remove", old))}`;
+    return `${why}. ${announcementAdvice(view, applicant, old && memberCommand(view, "remove", old))}`;
   }
 
-  /** As a further member, the machine would leave its announced place empty, and so fail the operation. */
+  /** As a further member, the machine would leave the announced member unstarted, and so fail the operation. */
   #whyOtherUrls(applicant: Applicant): string | undefined {
     const { membership, storage } = this.#context;
     const edits = runningOperation(storage.machine.own)?.plan?.edits ?? [];
@@ -146,12 +146,12 @@ export class Replacement {
   #whyNotYet({ name, start }: Applicant, old: MemberRecord | undefined): string | undefined {
     const { clock, membership } = this.#context;
     if (old !== undefined && old.name !== "" && old.name !== name) {
-      const remove = command(viewOf(this.#context), "remove", old);
+      const remove = memberCommand(viewOf(this.#context), "remove", old);
       return `the peer URL of this machine belongs to ${memberText(old)}; start that member, or if it is gone, run ${remove}`;
     }
     for (const [other, { id, atMs }] of this.#added)
       if (membership.get(id)?.name !== "" || clock.nowMs() - atMs > publishMs) this.#added.delete(other);
-    // Members leave the other side one at a time, so that some keep their files in place if the network fails.
+    // Members leave the other branch one at a time, so that some keep their files in place if the network fails.
     if (start?.isLeaving === true && this.#added.size > 0 && !this.#added.has(name))
       return "another machine is still receiving the database";
     const namesake = this.#added.get(name)?.id;
@@ -185,14 +185,14 @@ export class Replacement {
       return undefined;
     const silentMs = clock.nowMs() - Math.max(this.#leadsSinceMs, identity.peer(old.id).heardMs);
     if (silentMs >= settingsOf(storage.machine.own).replaceAfterMs) return undefined;
-    const remove = command(viewOf(this.#context), "remove", old);
+    const remove = memberCommand(viewOf(this.#context), "remove", old);
     return {
       kind: "wait",
       reason: `${memberText(old)} has this name at ${old.peerUrls.join()}, and may come back. This machine replaces it when it has been silent for replace-after. If it is gone for good, run ${remove}`,
     };
   }
 
-  #whyNoPlace(old: MemberId): Decision | undefined {
+  #whyNoSlot(old: MemberId): Decision | undefined {
     const { identity, membership, storage } = this.#context;
     if (this.#changes.whyNoPending(old)?.code !== "tooManyLearners") return undefined;
     const isComing = (id: MemberId): boolean =>

@@ -35,9 +35,9 @@ test("a stopped member can be updated before it moves, but no other member while
 
 test("of two simultaneous updates to wrong URLs through any members, only one takes effect", async () => {
   for (let delay = 0; delay < 6; delay += 2) {
-    for (const places of ["leader leader", "leader a", "a leader", "a a", "a b"]) {
+    for (const receivers of ["leader leader", "leader a", "a leader", "a a", "a b"]) {
       const { cluster, ...members } = await start(3);
-      const [one, two] = places.split(" ").map((name) => members[name as "a"]) as [Member, Member];
+      const [one, two] = receivers.split(" ").map((name) => members[name as "a"]) as [Member, Member];
       const first = Promise.allSettled([one.changes.update(members.a.id, ["http://wrong:1"])]);
       await cluster.clock.advance(delay);
       const second = Promise.allSettled([two.changes.update(members.b.id, ["http://wrong:2"])]);

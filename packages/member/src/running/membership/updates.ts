@@ -7,7 +7,7 @@ import { crc32cUpdate, hexId, type MemberId, utf8Encode } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { probe } from "./address-probe.ts";
-import { command, idsOf, label, type Refusal, urlsText } from "./advice.ts";
+import { memberCommand, idsOf, label, type ChangeRefusal, urlsText } from "./advice.ts";
 import { urlHolder } from "./change-refusals.ts";
 import { viewOf, voters } from "./reconfiguration.ts";
 
@@ -16,7 +16,7 @@ export type UpdateVerdict =
   | { readonly kind: "answers" }
   /** The update is safe as long as the members have this checksum. */
   | { readonly kind: "tolerable"; readonly judgedFor: number; readonly warning?: string }
-  | { readonly kind: "refused"; readonly judgedFor: number; readonly refusal: Refusal };
+  | { readonly kind: "refused"; readonly judgedFor: number; readonly refusal: ChangeRefusal };
 
 /** A member that does not answer at the URLs that it would have. */
 interface Silent {
@@ -32,12 +32,12 @@ function checksumOf(members: readonly MemberRecord[]): number {
 }
 
 /** Two updates that are tolerable on their own can together take away the quorum. So the later one is judged again. */
-export function checkUnchanged(context: MemberContext, judgedFor: number | undefined): Refusal | undefined {
+export function checkUnchanged(context: MemberContext, judgedFor: number | undefined): ChangeRefusal | undefined {
   if (judgedFor === undefined || judgedFor === checksumOf(context.membership.list())) return undefined;
   return {
     code: "unhealthy",
     reason: "MEMBERS_CHANGED",
-    explanation: `The members kept changing while this request was checked. Look at ${command(viewOf(context), "list")}, and try again.`,
+    explanation: `The members kept changing while this request was checked. Look at ${memberCommand(viewOf(context), "list")}, and try again.`,
   };
 }
 
@@ -101,7 +101,7 @@ const silenceText = ({ member, why }: Silent): string =>
   `${label(member)} does not answer at ${urlsText(member.peerUrls)} (${why})`;
 
 const update = (context: MemberContext, member: MemberRecord): string =>
-  command(viewOf(context), "update", member, `--peer-urls=${member.peerUrls.join(",").slice(0, 1000)}`);
+  memberCommand(viewOf(context), "update", member, `--peer-urls=${member.peerUrls.join(",").slice(0, 1000)}`);
 
 /** Says how another voter gets to answer again. */
 function repairOf(context: MemberContext, { member }: Silent): string {
@@ -113,7 +113,12 @@ function repairOf(context: MemberContext, { member }: Silent): string {
   return `${start}, or list it where it runs: ${update(context, { ...member, peerUrls: advertised })}.`;
 }
 
-function takesQuorum(context: MemberContext, target: Silent, others: readonly Silent[], voterCount: number): Refusal {
+function takesQuorum(
+  context: MemberContext,
+  target: Silent,
+  others: readonly Silent[],
+  voterCount: number,
+): ChangeRefusal {
   const { member } = target;
   const need = quorumOf(voterCount);
   const have = voterCount - 1 - others.length;

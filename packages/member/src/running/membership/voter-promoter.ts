@@ -4,7 +4,7 @@ import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { runningOperation } from "../../records/operation-store.ts";
 import { probe } from "./address-probe.ts";
-import { command, label } from "./advice.ts";
+import { memberCommand, label } from "./advice.ts";
 import type { MembershipChanges } from "./changes.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
 import { supports } from "./support.ts";
@@ -118,7 +118,7 @@ export class VoterPromoter {
 
   #warn(member: MemberRecord, obstacle: string): void {
     if (this.#isStopped || !this.#repeats.passes(`${member.id} ${obstacle}`)) return;
-    const remove = command(viewOf(this.#context), "remove", member);
+    const remove = memberCommand(viewOf(this.#context), "remove", member);
     this.#context.logger.log("warn", "an added member has no vote yet", {
       "member-id": hexId(member.id),
       "peer-urls": [...member.peerUrls],

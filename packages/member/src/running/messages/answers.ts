@@ -84,7 +84,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     const applicant = readApplicant(request);
     return () => replacement.decide(applicant, caller);
   },
-  report: (request, { blocked, context, recovery, replacement, startLine }, caller) => {
+  report: (request, { blocked, context, recovery, replacement, commandLine }, caller) => {
     const applicant = request.optional("applicant", readApplicant);
     const confirms = request.flag("confirm");
     const from = request.has("from") ? request.texts("from") : [];
@@ -94,7 +94,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
       const { sides } = context.identity;
       if (against !== undefined && met !== undefined) sides.meet(against);
       for (const other of met ?? []) sides.meet(other, { isPassedOn: true });
-      if (startLine instanceof ContactWatch) startLine.onAsked(from);
+      if (commandLine instanceof ContactWatch) commandLine.onAsked(from);
       const isConfirmed = confirms && (await recovery.isConfirmed());
       const card = await context.identity.card();
       if (card === undefined) return undefined;

@@ -5,7 +5,7 @@ import type { Storage } from "../../data-dir/index.ts";
 import type { MemberParts } from "../parts.ts";
 
 /** Why a message was refused. Undefined if it was accepted or ignored. */
-export type Refusal = string | undefined;
+export type MessageRefusal = string | undefined;
 
 /** Checks the messages of other members, and passes them to Raft. */
 export class IncomingMessages {
@@ -33,12 +33,16 @@ export class IncomingMessages {
   }
 
   /** See `Member.step`. */
-  step(message: Message, channel: MessageChannel, badge: string | undefined): Refusal {
+  step(message: Message, channel: MessageChannel, badge: string | undefined): MessageRefusal {
     return this.#step(message, channel, badge, false);
   }
 
   /** See `Member.receive`. */
-  receive(message: Message, channel: MessageChannel, badge: string | undefined): Refusal | Promise<Refusal> {
+  receive(
+    message: Message,
+    channel: MessageChannel,
+    badge: string | undefined,
+  ): MessageRefusal | Promise<MessageRefusal> {
     if (!isLongCheck(message, channel) || this.#isIgnored(message)) return this.#step(message, channel, badge, false);
     const fault = messageFault(message, this.#contextFor(channel, badge), true);
     if (fault !== undefined) return this.#refuse(message, fault);
@@ -49,7 +53,7 @@ export class IncomingMessages {
     return checked.finally(() => this.#waiting[lane].add(-bytes));
   }
 
-  *#checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Steps<Refusal> {
+  *#checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Steps<MessageRefusal> {
     const fault = yield* contentFault(message, this.#contextFor(channel, badge));
     return fault === undefined ? this.#step(message, channel, badge, true) : this.#refuse(message, fault);
   }
@@ -58,7 +62,12 @@ export class IncomingMessages {
     return this.#storage.machine.membership.isRemoved(from);
   }
 
-  #step(message: Message, channel: MessageChannel, badge: string | undefined, isContentChecked: boolean): Refusal {
+  #step(
+    message: Message,
+    channel: MessageChannel,
+    badge: string | undefined,
+    isContentChecked: boolean,
+  ): MessageRefusal {
     if (this.#isIgnored(message)) return undefined;
     const fault = messageFault(message, this.#contextFor(channel, badge), isContentChecked);
     if (fault !== undefined) return this.#refuse(message, fault);

@@ -19,7 +19,7 @@ import { allOperations, findOperation, storedOperations } from "../../records/op
 import { zoneOf } from "../../records/profiles.ts";
 import { add, down, edit, request, ScriptedLeader } from "../../testing/scripted-leader.ts";
 import { checkPeer } from "../membership/peer-check.ts";
-import { Operations } from "./operations.ts";
+import { MemberOperations } from "./operations.ts";
 
 const swap = [add("m4"), edit("remove", "m3")];
 const textOf = (error: unknown): string => `${(error as KvError).reason}: ${(error as KvError).explanation}`;
@@ -226,7 +226,7 @@ describe("calls about operations", () => {
   function serving(leadName = "m1") {
     const member = new ScriptedLeader("- - -");
     const requests = { isServing: true, reads: 0, whenLinearizable: async () => void (requests.reads += 1) };
-    const operations = new Operations(member.context, { ...member.parts, decisions: member.decisions }, requests);
+    const operations = new MemberOperations(member.context, { ...member.parts, decisions: member.decisions }, requests);
     const follow = (name: string): void => {
       member.node.role = name === "m1" ? "leader" : "follower";
       member.context.lead = name === "" ? noMember : member.idOf(name);

@@ -27,8 +27,8 @@ import {
 import { parseHexId } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import { checkRemovedCount, newMemberId } from "../membership/additions.ts";
-import { command } from "../membership/advice.ts";
-import { badUrls, refuse, toError } from "../membership/change-refusals.ts";
+import { memberCommand } from "../membership/advice.ts";
+import { badUrls, refuseChange, toChangeError } from "../membership/change-refusals.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import { plannedZoneKey } from "../../records/profiles.ts";
 import type { Readiness } from "../membership/readiness.ts";
@@ -49,7 +49,7 @@ export interface DecisionParts {
 const editsText = ({ plan }: Operation): string => (plan?.edits ?? []).map(editText).join(" ");
 
 /** The refusal that lets a client execute single steps itself. */
-export function unsupported(names: readonly string[]): KvError {
+export function operationsUnsupported(names: readonly string[]): KvError {
   return new KvError("changeRefused", {
     reason: "OPERATIONS_UNSUPPORTED",
     explanation: `The cluster cannot drive a change, because these members run etcd or an earlier release of Quorate: ${names.join(", ")}. \`quoratectl member apply\` takes single steps instead.`,
@@ -74,7 +74,7 @@ export class Decisions {
   }
 
   #advice(verb: string): string {
-    return command({ endpoint: this.#context.options.advertiseClientUrls[0] }, verb);
+    return memberCommand({ endpoint: this.#context.options.advertiseClientUrls[0] }, verb);
   }
 
   /** Needs `mayDecide`. */
@@ -92,10 +92,10 @@ export class Decisions {
     checkConfiguration(layoutOf(this.#context, this.#parts.readiness, []), configuration);
     const edits = resolveEdits(recordedMembers(storage.machine), given);
     const lacking = lackingSupport(this.#context, edits);
-    if (lacking.length > 0) throw unsupported(lacking.map(nameOrId));
+    if (lacking.length > 0) throw operationsUnsupported(lacking.map(nameOrId));
     for (const { peerUrls } of edits.filter(isAddition)) {
-      if (checkedPeerUrls(peerUrls) === undefined) throw toError(badUrls(peerUrls));
-      refuse(checkRemovedCount(membership.removedCount));
+      if (checkedPeerUrls(peerUrls) === undefined) throw toChangeError(badUrls(peerUrls));
+      refuseChange(checkRemovedCount(membership.removedCount));
     }
     return makePlan(layoutOf(this.#context, this.#parts.readiness, edits), given);
   }

@@ -351,7 +351,7 @@ describe("members of etcd", () => {
     expect(await leader.tick()).toEqual(["running"]);
   });
 
-  test("single steps wait for a free place before they add a learner", async () => {
+  test("single steps wait for a free slot before they add a learner", async () => {
     const leader = new ScriptedLeader("- - - -?");
     leader.begin([add("m5")]);
     leader.peer("m2", { program: "etcd" });

@@ -32,7 +32,7 @@ import type { Readiness } from "../membership/readiness.ts";
 import { pinRow, pinsAfter } from "../../records/spares.ts";
 import { lackingSupport, layoutOf, ownLearners } from "./cluster-layout.ts";
 import type { LeaderLog } from "./leader-log.ts";
-import { type Obstacle, StepChecks } from "./step-checks.ts";
+import { type StepObstacle, StepChecks } from "./step-checks.ts";
 import { runningOperation } from "../../records/operation-store.ts";
 
 /** A new leader waits this number of heartbeat intervals for the first answers of connected members. */
@@ -209,9 +209,14 @@ export class OperationDriver {
   }
 
   /** Judges the next step by the present health and by the zones that the new members really have. */
-  #whyUnsafe(operation: KnownOperation, plan: KnownPlan, layout: Layout, steps: readonly Step[]): Obstacle | undefined {
+  #whyUnsafe(
+    operation: KnownOperation,
+    plan: KnownPlan,
+    layout: Layout,
+    steps: readonly Step[],
+  ): StepObstacle | undefined {
     const { options, storage } = this.#context;
-    const blocked = (text: string): Obstacle => ({ text, isProgress: false });
+    const blocked = (text: string): StepObstacle => ({ text, isProgress: false });
     if (steps[0]?.action === "add-learner") {
       const isFull = layout.members.filter(({ role }) => role !== "voter").length >= options.learnersMax;
       return isFull && layout.isSingleSteps ? blocked("no place for a learner is free") : undefined;
@@ -220,7 +225,7 @@ export class OperationDriver {
     if (fatal !== undefined) return blocked(`too few voters are healthy for the step "${fatal.description}"`);
     const after = steps.at(-1);
     if (operation.allowLowerTolerance || after === undefined) return undefined;
-    // An operator has accepted the plan. The policy gives way if a silent voter has returned since.
+    // An operator has accepted the plan. The policy cancels its own plan if a silent voter has returned since.
     const isAsPlanned = !isByPolicy(operation) && !survivesLess(after, plan.before);
     if (isAsPlanned || !survivesLess(after, stateOf(layout.members))) return undefined;
     const zones = plan.edits.filter(isAddition).flatMap(({ id, member, zone }) => {
@@ -230,7 +235,7 @@ export class OperationDriver {
     return blocked(`the cluster could lose only ${canLoseText(after)} afterwards${zones.join("")}`);
   }
 
-  #wait(operation: KnownOperation, { text, isProgress }: Obstacle): void {
+  #wait(operation: KnownOperation, { text, isProgress }: StepObstacle): void {
     const { clock, logger } = this.#context;
     const key = this.#keyOf(operation);
     const sinceMs = this.#waiting?.key === key && !isProgress ? this.#waiting.sinceMs : clock.nowMs();
@@ -279,7 +284,7 @@ export class OperationDriver {
   /** Lets an operation remove its learners, and then end. Call this only if `mayDecide`. */
   end(operation: KnownOperation, ending: Ending, reason: string): void {
     invariant(operation.ending === "", "an operation gets a second ending", () => ({ id: operation.id }));
-    invariant(this.#context.membership.joint === undefined, "an operation is given up during its joint change");
+    invariant(this.#context.membership.joint === undefined, "an operation is abandoned during its joint change");
     this.#log.store({ ...operation, ending, reason });
     this.#isAppending = true;
   }

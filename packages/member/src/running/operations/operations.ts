@@ -24,10 +24,10 @@ import type { ForwardedAnswer, OperationCall } from "../../asking/questions.ts";
 import { allOperations, findOperation, runningOperation, storedOperations } from "../../records/operation-store.ts";
 import type { MemberContext } from "../context.ts";
 import { changesMax } from "../membership/change-queue.ts";
-import { toError } from "../membership/change-refusals.ts";
+import { toChangeError } from "../membership/change-refusals.ts";
 import { supports } from "../membership/support.ts";
 import type { Requests } from "../requests/requests.ts";
-import { type DecisionParts, type Decisions, unsupported } from "./decisions.ts";
+import { type DecisionParts, type Decisions, operationsUnsupported } from "./decisions.ts";
 
 type Parts = Pick<DecisionParts, "driver" | "log"> & { readonly decisions: Decisions };
 
@@ -38,7 +38,7 @@ const retryMs = 50;
  * The calls about operations. The leader answers them, and other members forward them over the peer port. Each can be
  * repeated. All reject with a `KvError` that explains itself, or with an `AbortError` if the signal fired.
  */
-export class Operations {
+export class MemberOperations {
   readonly #context: MemberContext;
   readonly #parts: Parts;
   readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
@@ -140,7 +140,7 @@ export class Operations {
         // During an operation, a member that can drive it claims the leadership.
         if (leader !== undefined && this.#isLeaderForeign && this.running === undefined) {
           throw call === "plan" || call === "apply"
-            ? unsupported([nameOrId(leader)])
+            ? operationsUnsupported([nameOrId(leader)])
             : this.#decisions.notFound(decodeOperationRequest(request).id);
         }
         const response = await this.#attempt(call, request, signal);
@@ -165,7 +165,7 @@ export class Operations {
     if (result.kind !== "answer") return undefined;
     const { refusal, response } = result.value;
     if (refusal !== undefined && Object.hasOwn(errorTable, refusal.code)) {
-      throw refusal.explanation === "" ? new KvError(refusal.code, { reason: refusal.reason }) : toError(refusal);
+      throw refusal.explanation === "" ? new KvError(refusal.code, { reason: refusal.reason }) : toChangeError(refusal);
     }
     return response === undefined ? undefined : fromHex(response);
   }

@@ -6,13 +6,13 @@ import { probe, type Probe } from "../membership/address-probe.ts";
 import { catchingUp, type Readiness } from "../membership/readiness.ts";
 
 /** Why an operation cannot take its next step now. */
-export interface Obstacle {
+export interface StepObstacle {
   readonly text: string;
   /** It ends by itself, so the time limit of the operation does not count. */
   readonly isProgress: boolean;
 }
 
-const asking: Obstacle = { text: "the members are being asked", isProgress: false };
+const asking: StepObstacle = { text: "the members are being asked", isProgress: false };
 /** If no voter stays, clients get this time to learn of the new ones. They read the member list every two seconds. */
 const learningMs = 3000;
 
@@ -23,7 +23,7 @@ export class StepChecks {
   #isAsking = false;
   /** The answers count only while `onAnswers` runs. */
   #answers: ReadonlyMap<MemberId, Probe> | undefined;
-  #lastObstacle: Obstacle = asking;
+  #lastObstacle: StepObstacle = asking;
   /** The joint configuration whose leaving members were told, and whether all have answered. */
   #told: { readonly key: string; isOver: boolean } | undefined;
   /** The joint configuration for which `learningMs` runs, and the start of that time. */
@@ -39,7 +39,7 @@ export class StepChecks {
    * Returns why these learners are not ready. An open connection can belong to a frozen process, or to one that has started
    * as etcd since its last card. So all running members answer over new connections first.
    */
-  whyNotReady(learners: readonly MemberEdit[]): Obstacle | undefined {
+  whyNotReady(learners: readonly MemberEdit[]): StepObstacle | undefined {
     const obstacles = learners.flatMap((edit) => this.#obstacleOf(edit) ?? []);
     const obstacle = obstacles.find(({ isProgress }) => !isProgress) ?? obstacles[0];
     if (this.#answers !== undefined) this.#lastObstacle = obstacle ?? asking;
@@ -48,7 +48,7 @@ export class StepChecks {
     return this.#lastObstacle;
   }
 
-  #obstacleOf(edit: MemberEdit): Obstacle | undefined {
+  #obstacleOf(edit: MemberEdit): StepObstacle | undefined {
     const answer = this.#answers?.get(edit.id);
     let why = this.#readiness.whyNotReady(edit.id, answer?.answers === true ? answer.card?.applied : undefined);
     if (why === undefined && this.#answers !== undefined && answer?.answers !== true) {

@@ -80,7 +80,7 @@ test.each([
   expect(site.voters).toBe(voters);
 });
 
-test("a learner from etcd's API finds its place next to spares, serves no clients, and gets no vote by itself", async () => {
+test("a learner from etcd's API gets a slot next to spares, serves no clients, and gets no vote by itself", async () => {
   const site = await Site.of("a1 b1 c1", "replace-after=1s", "s1 s2");
   await site.clock.advance(5000);
   const follower = site.node("b1").running;
@@ -125,7 +125,7 @@ test("a spare that is cut off forgets its leader, as a follower does", async () 
   expect(await site.settle(site.put(spare, "k", "v"))).toMatchObject({ kind: "put" });
 });
 
-test("spares join while a founder is still starting", async () => {
+test("spares join while an initial member is still starting", async () => {
   const site = new Site();
   for (const name of ["a1", "b1", "c1"]) site.add(name);
   for (const name of ["a1", "b1"]) await site.boot(name);

@@ -3,7 +3,7 @@
  *
  * | action      | when                                                            | effect                     |
  * | ----------- | --------------------------------------------------------------- | -------------------------- |
- * | hand-over   | a voter stops in order                                          | it swaps with a spare      |
+ * | hand-over   | a voter shuts down gracefully                                   | it swaps with a spare      |
  * | replace     | a voter is silent for `replace-after`, or a new spare starts    | it swaps with a spare      |
  * | grow        | no voter is silent, and the spares suffice for more voters      | they get votes             |
  * | rebalance   | all voters are healthy, and other ones would survive more zones | voters swap with spares    |
@@ -33,11 +33,11 @@ export interface PolicyMember extends LayoutMember {
   readonly isConnected: boolean;
   /** It runs for the first time, and waits to become ready. */
   readonly isNew: boolean;
-  /** Set if its process stops in order. It is lower for an earlier stop. */
+  /** Set if its process shuts down gracefully. It is lower for an earlier stop. */
   readonly stopIndex: number | undefined;
   /** How long `isHealthy` has had its value, as this leader has seen it. */
   readonly forMs: number;
-  /** How long it must be healthy before it takes the place of a healthy member. */
+  /** How long it must be healthy before it replaces a healthy member. */
   readonly steadyMs: number;
 }
 
@@ -75,7 +75,7 @@ interface Cluster extends PolicyFacts {
   readonly candidates: readonly PolicyMember[];
 }
 
-/** A pending voter keeps its place while it does not run, for this time. */
+/** A pending voter keeps its claim to a vote while it does not run, for this time. */
 const pendingMs = 60_000;
 
 const list = (members: readonly LayoutMember[]): string => namesOf(members).join(", ");

@@ -3,7 +3,7 @@ import { type MemberId, newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import type { RequestIds } from "../../records/ids.ts";
-import { Reads, type ReadWaiter } from "./reads.ts";
+import { LinearizableReads, type ReadWaiter } from "./reads.ts";
 
 const leader = 1n as MemberId;
 
@@ -16,7 +16,7 @@ function slowReads() {
     nextSerial: () => (serial += 1),
     whole: (one: number) => (7n << 48n) | BigInt(one),
   } as unknown as RequestIds;
-  const reads = new Reads(newScheduler(clock), ids, 1_000);
+  const reads = new LinearizableReads(newScheduler(clock), ids, 1_000);
   const answered: number[] = [];
   const failed: number[] = [];
   const add = (count: number, from = 0): void => {

@@ -43,7 +43,7 @@ const readsPerTurn = 1024;
  * Linearizable reads. All reads of a batch share one read index. While one batch waits for its index, new reads join
  * the next batch.
  */
-export class Reads {
+export class LinearizableReads {
   readonly #clock: Clock;
   readonly #lane: Lane;
   readonly #ids: RequestIds;

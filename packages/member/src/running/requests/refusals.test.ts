@@ -45,7 +45,7 @@ test("a start with a damaged row in the database is refused with the name of the
   }
 });
 
-test("a start with a missing log segment is refused with one line that names the segment (D07)", async () => {
+test("a start with a missing WAL segment is refused with one line that names the segment (D07)", async () => {
   const cluster = new TestCluster({ overrides: { walSegmentBytes: 2048 } });
   cluster.nodes.set("m1", new Node("m1"));
   const member = await cluster.boot("m1");

@@ -17,7 +17,7 @@ import { FeatureCheck } from "./feature-check.ts";
 import { neededFeature } from "../../records/features.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
 import type { ProposalErrors } from "./proposal-errors.ts";
-import { Reads, type ReadWaiter } from "./reads.ts";
+import { LinearizableReads, type ReadWaiter } from "./reads.ts";
 
 /** Requests are refused while more than this number of committed entries wait to be applied. */
 const applyGapMax = 5000;
@@ -36,7 +36,7 @@ const noRows = encodeOwnChange({ rows: [] });
 /** Accepts proposals and linearizable reads while this member serves clients. The loop passes them to Raft. */
 export class Requests {
   readonly proposals: PendingProposals<Outcome>;
-  readonly reads: Reads;
+  readonly reads: LinearizableReads;
   readonly errors: ProposalErrors;
   readonly features: FeatureCheck;
   readonly #context: MemberContext;
@@ -53,7 +53,7 @@ export class Requests {
     this.features = new FeatureCheck(context);
     this.#applied = applied;
     this.proposals = new PendingProposals(scheduler, ids, requestTimeoutMs, context.observer);
-    this.reads = new Reads(scheduler, ids, requestTimeoutMs);
+    this.reads = new LinearizableReads(scheduler, ids, requestTimeoutMs);
   }
 
   /**
@@ -78,14 +78,14 @@ export class Requests {
     const { ids, node, options } = this.#context;
     const { proposals } = this;
     // Revocations are small, and free locks and keys. So they still pass when other writes are refused.
-    const room = kind === RequestKind.leaseRevoke && body.length <= revocationBytesMax ? 2 : 1;
-    if (node.commit > this.#applied() + room * applyGapMax) return this.#refuse(waiter, "tooManyRequests");
+    const factor = kind === RequestKind.leaseRevoke && body.length <= revocationBytesMax ? 2 : 1;
+    if (node.commit > this.#applied() + factor * applyGapMax) return this.#refuse(waiter, "tooManyRequests");
     const serial = ids.nextSerial();
     const origin = { origin: ids.origin, serial, username: who.username, authRevision: who.authRevision };
     const data = encodeRaftRequest(kind, body, origin);
     if (data.length > Math.min(options.requestBytesMax, entryBytesMax)) return this.#refuse(waiter, "requestTooLarge");
     // A single proposal is always accepted.
-    if (proposals.bytes > 0 && proposals.bytes + data.length > room * options.memory.proposals) {
+    if (proposals.bytes > 0 && proposals.bytes + data.length > factor * options.memory.proposals) {
       return this.#refuse(waiter, "tooManyRequests");
     }
     proposals.queue(serial, who.own === undefined ? data : withOwnChange(data, who.own), waiter, onlyTerm, kind);

@@ -11,7 +11,7 @@ const read = (member: Member): Promise<void> =>
 function delayOpening(watched: WatchedDisk, ms: number): () => boolean {
   let swaps = 0;
   watched.onStep = (step) => {
-    // Only the sync of the new name is slow. The syncs of the log, which is on the same disk, stay fast.
+    // Only the fsync of the new name is slow. The fsyncs of the WAL, which is on the same disk, stay fast.
     watched.syncMs = swaps === 1 ? ms : 0;
     if (swaps === 1 || isSwap(step)) swaps += 1;
   };

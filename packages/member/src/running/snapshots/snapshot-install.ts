@@ -25,7 +25,7 @@ export interface InstallParts {
  * Installs one snapshot from another member. Its database was received before.
  *
  * ```
- *   recording   The Raft snapshot is written to a file. Then its record and Raft's batch are written to the log.
+ *   recording   The Raft snapshot is written to a file. Then its record and Raft's batch are written to the WAL.
  *               Other output of Raft waits, because later entries must follow the record.
  *   replacing   The received database replaces the current one, which answers reads meanwhile.
  *               Raft continues: this member votes, and acknowledges entries. But no entries are applied.
@@ -80,7 +80,7 @@ export class SnapshotInstall {
     return { kind: "stateReplaced", lastIncluded: snapshots.onInstalled(index) };
   }
 
-  /** Appends Raft's batch to the log, lets Raft continue, and waits until the batch is durable. */
+  /** Appends Raft's batch to the WAL, lets Raft continue, and waits until the batch is durable. */
   async #appendBatch(): Promise<void> {
     this.#checkStopped();
     // The commit index of the snapshot must be on disk before the database is replaced. Otherwise a restart would

@@ -83,7 +83,7 @@ export class Snapshots {
   readonly #sendLog: LogLimit;
   #nextPurgeMs: number;
   #purging: Promise<void> | undefined;
-  /** Number of log segments that the next removal may free. It grows while there are more. */
+  /** Number of WAL segments that the next removal may free. It grows while there are more. */
   #purgedSegments = 1;
   #stopped = false;
   /** The newest cluster version that the log after the last snapshot may name. */

@@ -6,7 +6,7 @@ import { rowsOf } from "../../data-dir/database.ts";
 import { compactsNearQuota } from "../../records/settings.ts";
 import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
-import type { Cost, Resource } from "./resources.ts";
+import type { Cost, SpaceResource } from "./resources.ts";
 import { marginBytes } from "./verdict.ts";
 
 /** The newest revisions stay for watchers for at least this time. */
@@ -27,7 +27,7 @@ interface Mark extends Cost {
 export class QuotaCompactor {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "propose">;
-  readonly #resource: Resource;
+  readonly #resource: SpaceResource;
   readonly #margin: number;
   readonly #repeats: RepeatFilter;
   #isBusy = false;
@@ -35,7 +35,7 @@ export class QuotaCompactor {
   #rest: { readonly atMs: number; readonly revision: number; readonly inUseBytes: number } | undefined;
   #oldUpTo = 0;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "propose">, resource: Resource) {
+  constructor(context: MemberContext, requests: Pick<Requests, "propose">, resource: SpaceResource) {
     this.#resource = resource;
     this.#margin = marginBytes(resource.bytesMax);
     this.#context = context;
@@ -44,7 +44,7 @@ export class QuotaCompactor {
   }
 
   /** Whether this member compacts in time, as far as it knows. */
-  get keepsRoom(): boolean {
+  get keepsUp(): boolean {
     return this.#isOn && this.#rest === undefined;
   }
 

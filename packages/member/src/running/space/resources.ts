@@ -7,7 +7,7 @@ export interface Cost {
 }
 
 /** Something that old revisions fill. */
-export interface Resource {
+export interface SpaceResource {
   /** For the log. */
   readonly shortage: string;
   /** 0 or less: no limit. */
@@ -17,7 +17,7 @@ export interface Resource {
 }
 
 /** Returns the database file, and the key index in memory. */
-export const resourcesOf = ({ options, storage }: MemberContext): Resource[] => [
+export const resourcesOf = ({ options, storage }: MemberContext): SpaceResource[] => [
   {
     shortage: "the database is near its quota",
     bytesMax: options.quotaBytes,

@@ -9,9 +9,9 @@ import type { Requests } from "../requests/requests.ts";
 import { QuotaCompactor } from "./quota-compactor.ts";
 import { resourcesOf } from "./resources.ts";
 import {
-  allHaveRoom,
+  allHaveHeadroom,
   freeBytesNeeded,
-  hasRoom,
+  hasHeadroom,
   isWorthDefragmenting,
   type OtherMember,
   type SpaceFacts,
@@ -27,7 +27,7 @@ const restMs = { succeeded: 10_000, failed: 10 * 60_000 } as const;
  * `--auto-defrag`: defragments the database of this member, and ends the alarm NOSPACE.
  *
  * A member marks itself as busy, and then asks all others whether they are. Of two members, at least one sees the mark of
- * the other. So they take turns without a stored lock that a crash could leave behind.
+ * the other. So they run one at a time without a stored lock that a crash could leave behind.
  */
 export class SpaceKeeper {
   readonly #context: MemberContext;
@@ -51,8 +51,8 @@ export class SpaceKeeper {
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
   }
 
-  get compactionKeepsRoom(): boolean {
-    return this.#compactors.every(({ keepsRoom }) => keepsRoom);
+  get compactionKeepsUp(): boolean {
+    return this.#compactors.every(({ keepsUp }) => keepsUp);
   }
 
   get #facts(): SpaceFacts {
@@ -67,7 +67,7 @@ export class SpaceKeeper {
     // A busy spare must not pass for a silent one.
     if (isBusy()) return { isBusy: true, hasRoom: false };
     await this.#requests.whenLinearizable();
-    return { isBusy: isBusy(), hasRoom: hasRoom(this.#facts) };
+    return { isBusy: isBusy(), hasRoom: hasHeadroom(this.#facts) };
   }
 
   onTick(): void {
@@ -88,7 +88,7 @@ export class SpaceKeeper {
   async #look(): Promise<void> {
     const { clock, storage } = this.#context;
     if (clock.nowMs() >= this.#restsUntilMs && isWorthDefragmenting(this.#facts)) await this.#takeTurn();
-    if (storage.machine.alarms.noSpace && hasRoom(this.#facts) && allHaveRoom(await this.#askOthers()))
+    if (storage.machine.alarms.noSpace && hasHeadroom(this.#facts) && allHaveHeadroom(await this.#askOthers()))
       await this.#endAlarm();
   }
 

@@ -9,7 +9,7 @@ import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import { foundingRow } from "../../records/settings.ts";
 import { TestCluster } from "../../testing/cluster.ts";
-import { allHaveRoom, hasRoom, isWorthDefragmenting, type OtherMember, whyNotItsTurn } from "./verdict.ts";
+import { allHaveHeadroom, hasHeadroom, isWorthDefragmenting, type OtherMember, whyNotItsTurn } from "./verdict.ts";
 
 const mebibyte = 2 ** 20;
 
@@ -26,7 +26,7 @@ test.each([
   [7, 1, 8, true, false],
   [0.1, 0.1, 1, false, true],
 ])(
-  "a file of %d MiB with %d in use and a quota of %d is worth defragmenting: %s, and has room: %s",
+  "a file of %d MiB with %d in use and a quota of %d is worth defragmenting: %s, and has headroom: %s",
   (size, inUse, quota, ...expected) => {
     const facts = {
       sizeBytes: size * mebibyte,
@@ -34,7 +34,7 @@ test.each([
       quotaBytes: quota * mebibyte,
       requestBytesMax: 1.5 * mebibyte,
     };
-    expect([isWorthDefragmenting(facts), hasRoom(facts)]).toEqual(expected);
+    expect([isWorthDefragmenting(facts), hasHeadroom(facts)]).toEqual(expected);
   },
 );
 
@@ -47,7 +47,7 @@ test.each<[string, OtherMember["report"], boolean, boolean]>([
   ["voter", "foreign", true, false],
 ])("next to a %s that reports %j, a member defragments: %s, and ends the alarm: %s", (role, report, ...expected) => {
   const others = [{ label: "m2", isVoter: role === "voter", report }];
-  expect([whyNotItsTurn(others) === undefined, allHaveRoom(others)]).toEqual(expected);
+  expect([whyNotItsTurn(others) === undefined, allHaveHeadroom(others)]).toEqual(expected);
 });
 
 async function clusterWithQuota(autoDefrag = true) {
@@ -134,7 +134,7 @@ async function compactingCluster(overrides = {}) {
   return { cluster, leader, write, store: leader.machine.store };
 }
 
-test("near its quota, a founded cluster compacts its oldest revisions again and again, and spares the newest", async () => {
+test("near its quota, a cluster from quorate init compacts its oldest revisions again and again, and spares the newest", async () => {
   const { write, store } = await compactingCluster();
   await write(15, () => "k");
   expect(store.compactRevision).toBeLessThan(1);
@@ -152,7 +152,7 @@ test.each([
   const { write, store, leader } = await compactingCluster(overrides);
   await write(32, keyOf);
   expect([leader.storage.backend.sizeInUse() > mebibyte / 2, store.compactRevision < 1]).toEqual([true, true]);
-  expect(leader.compactionKeepsRoom).toBe(false);
+  expect(leader.compactionKeepsUp).toBe(false);
 });
 
 test("a cluster near its quota spares a deletion for five minutes, and then frees its keys", async () => {
@@ -175,16 +175,16 @@ test("deleted keys are compacted before they fill the memory budget of the index
     await cluster.clock.advance(150);
     expect(store.index.usedBytes).toBeLessThan(2400);
     expect(store.deletedKeys).toBeGreaterThan(Math.min(lock, 5));
-    expect(leader.compactionKeepsRoom).toBe(true);
+    expect(leader.compactionKeepsUp).toBe(true);
   }
 });
 
 test("a leader reports that live keys fill its index, and frees them after their deletion", async () => {
   const { cluster, write, store, leader } = await compactingCluster({ quotaBytes: -1, indexBytesMax: 2000 });
   await write(32, String);
-  expect([leader.compactionKeepsRoom, store.compactRevision < 1]).toEqual([false, true]);
+  expect([leader.compactionKeepsUp, store.compactRevision < 1]).toEqual([false, true]);
   const all = encodeDeleteRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
   await cluster.settle(leader.whenProposed(RequestKind.deleteRange, all, anonymous));
   await write(12, () => "k");
-  expect([leader.compactionKeepsRoom, store.deletedKeys]).toEqual([true, 0]);
+  expect([leader.compactionKeepsUp, store.deletedKeys]).toEqual([true, 0]);
 });

@@ -10,12 +10,12 @@ export interface SpaceFacts {
 }
 
 const sizeBytesMin = 100 * 2 ** 20;
-/** The unused share of a file from which a defragmentation pays: for a large file, near the quota, and without room. */
+/** The unused share of a file from which a defragmentation pays: for a large file, near the quota, and without headroom. */
 const wasteMin = { large: 0.45, near: 0.1, full: 0.05 } as const;
 const nearQuota = 0.8;
 
 /** Tells whether the database is so far below its quota that the next writes would not raise the alarm again. */
-export function hasRoom({ sizeBytes, quotaBytes, requestBytesMax }: SpaceFacts): boolean {
+export function hasHeadroom({ sizeBytes, quotaBytes, requestBytesMax }: SpaceFacts): boolean {
   return (
     quotaBytes <= 0 || quotaBytes - sizeBytes > Math.max(0.05 * quotaBytes, Math.min(requestBytesMax, quotaBytes / 2))
   );
@@ -24,12 +24,12 @@ export function hasRoom({ sizeBytes, quotaBytes, requestBytesMax }: SpaceFacts):
 export function isWorthDefragmenting(facts: SpaceFacts): boolean {
   const { sizeBytes, inUseBytes, quotaBytes } = facts;
   const wastes = (share: number): boolean => sizeBytes - inUseBytes >= share * sizeBytes;
-  if (!hasRoom(facts)) return wastes(wasteMin.full);
+  if (!hasHeadroom(facts)) return wastes(wasteMin.full);
   if (quotaBytes > 0 && sizeBytes >= nearQuota * quotaBytes) return wastes(wasteMin.near);
   return sizeBytes >= sizeBytesMin && wastes(wasteMin.large);
 }
 
-/** The copy can be larger than the used pages, and the log must be able to start two more files meanwhile. */
+/** The copy can be larger than the used pages, and the WAL must be able to start two more files meanwhile. */
 export const freeBytesNeeded = ({ inUseBytes }: SpaceFacts): number => Math.ceil(1.15 * inUseBytes) + 128_000_000;
 
 /** What a member says after a quorum has confirmed that it is up to date. */
@@ -48,8 +48,8 @@ export function whyNotItsTurn(others: readonly OtherMember[]): string | undefine
   return busy && `it is the turn of ${busy.label}`;
 }
 
-/** A learner that returns without room raises the alarm again. */
-export const allHaveRoom = (others: readonly OtherMember[]): boolean =>
+/** A learner that returns without headroom raises the alarm again. */
+export const allHaveHeadroom = (others: readonly OtherMember[]): boolean =>
   others.every(({ isVoter, report }) => (report === "silent" ? !isVoter : report !== "foreign" && report.hasRoom));
 
 /** A small quota is filled by a few requests, so it needs a larger share as its margin. */

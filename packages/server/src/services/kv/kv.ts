@@ -18,7 +18,7 @@ import { AbortError, type Answers, type Call, type Steps, type UnaryCall } from 
 import { failCall } from "@quorate/calls";
 import type { ReadWaiter, Requester } from "@quorate/member";
 import {
-  type Auth,
+  type AuthStore,
   checkDeleteRange,
   checkPut,
   checkRange,
@@ -140,7 +140,7 @@ export class KvService {
   #ifPermitted(
     call: UnaryCall,
     who: Requester,
-    check: (auth: Auth, who: Requester) => Denial,
+    check: (auth: AuthStore, who: Requester) => Denial,
     write: (who: Requester) => void,
   ): void {
     const { users } = this.#context;

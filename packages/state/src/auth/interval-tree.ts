@@ -6,33 +6,33 @@
 import { compareBytes } from "@quorate/base";
 
 /** `[from, to)`. Without `to`, it has all further keys. */
-export interface Span {
+export interface KeyInterval {
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
 }
 
-export interface SpanNode extends Span {
+export interface IntervalNode extends KeyInterval {
   isRed: boolean;
   /** Left and right. */
-  readonly children: (SpanNode | undefined)[];
+  readonly children: (IntervalNode | undefined)[];
 }
 
 const isBelow = (key: Uint8Array | undefined, end: Uint8Array | undefined): boolean =>
   key !== undefined && (end === undefined || compareBytes(key, end) < 0);
 
 /** Makes a child the parent. */
-function lift(parent: SpanNode, side: number): SpanNode {
-  const child = parent.children[side] as SpanNode;
+function lift(parent: IntervalNode, side: number): IntervalNode {
+  const child = parent.children[side] as IntervalNode;
   parent.children[side] = child.children[1 - side];
   child.children[1 - side] = parent;
   return child;
 }
 
-function insert(node: SpanNode | undefined, span: Span, sortsByEnd: boolean): SpanNode {
-  if (node === undefined) return { ...span, isRed: true, children: [] };
-  const order = compareBytes(span.from, node.from);
-  const side = order < 0 || (order === 0 && sortsByEnd && isBelow(span.to, node.to)) ? 0 : 1;
-  const child = insert(node.children[side], span, sortsByEnd);
+function insert(node: IntervalNode | undefined, interval: KeyInterval, sortsByEnd: boolean): IntervalNode {
+  if (node === undefined) return { ...interval, isRed: true, children: [] };
+  const order = compareBytes(interval.from, node.from);
+  const side = order < 0 || (order === 0 && sortsByEnd && isBelow(interval.to, node.to)) ? 0 : 1;
+  const child = insert(node.children[side], interval, sortsByEnd);
   node.children[side] = child;
   const redSide = child.isRed ? child.children.findIndex((grandchild) => grandchild?.isRed === true) : -1;
   if (redSide < 0) return node;
@@ -47,17 +47,17 @@ function insert(node: SpanNode | undefined, span: Span, sortsByEnd: boolean): Sp
 }
 
 /**
- * @param spans by role, and then in the order of its permissions.
- * @param sortsByEnd among spans with the same start, as etcd does from 3.7 on.
+ * @param intervals by role, and then in the order of its permissions.
+ * @param sortsByEnd among intervals with the same start, as etcd does from 3.7 on.
  */
-export const spanTree = (spans: readonly Span[], sortsByEnd: boolean): SpanNode | undefined =>
-  spans.reduce<SpanNode | undefined>(
-    (root, span) => Object.assign(insert(root, span, sortsByEnd), { isRed: false }),
+export const intervalTree = (intervals: readonly KeyInterval[], sortsByEnd: boolean): IntervalNode | undefined =>
+  intervals.reduce<IntervalNode | undefined>(
+    (root, interval) => Object.assign(insert(root, interval, sortsByEnd), { isRed: false }),
     undefined,
   );
 
-/** Looks for a span with the key. The search ends at a span that begins between `rangeEnd` and the key. */
-export function permitsEmptyRange(node: SpanNode | undefined, key: Uint8Array, rangeEnd: Uint8Array): boolean {
+/** Looks for an interval with the key. The search ends at an interval that begins between `rangeEnd` and the key. */
+export function permitsEmptyRange(node: IntervalNode | undefined, key: Uint8Array, rangeEnd: Uint8Array): boolean {
   if (node === undefined) return false;
   if (isBelow(key, node.from)) return permitsEmptyRange(node.children[0], key, rangeEnd);
   if (isBelow(key, node.to)) return true;
