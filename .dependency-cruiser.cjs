@@ -32,7 +32,7 @@ below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
 below.crash.push("sim"); // For the model of the store.
 
-/** The folders and files in two folders of `member`, from the bottom. Each imports only from the lines before its own. */
+/** The folders and files of `member` and `server`, from the bottom. Each imports only from the lines before its own. */
 const rooms = {
   "packages/member/src": ["options", "records", "data-dir", "asking", "running inspection", "lifecycle", "index"],
   "packages/member/src/running": [
@@ -50,6 +50,21 @@ const rooms = {
     "messages",
     "member",
   ],
+  "packages/server/src": [
+    "flags",
+    "network",
+    "http",
+    "auth tls disk traffic upkeep gateway discovery",
+    "status",
+    "metrics",
+    "calls",
+    "services endpoints",
+    "listeners",
+    "boot",
+    "server start join",
+    "process",
+    "index",
+  ],
 };
 
 /** These packages compile without Node's types. */
@@ -61,7 +76,7 @@ const entryPoints = `^packages/(${[
   "[^/]+/src/index\\.ts",
   "[^/]+/(src/)?(testing|conformance)/.*",
   "(api|client)/src/protocol\\.ts",
-  "server/src/start/contacts\\.ts",
+  "server/src/start/seed-peers\\.ts",
   "client/src/concurrency/queue-rules\\.ts",
   "client/src/typed/(input|tls-settings)\\.ts",
   "doctor/src/finding\\.ts",

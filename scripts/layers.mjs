@@ -148,6 +148,8 @@ const violations = [
     'export { loop } from "../loop/loop.ts";',
     "room-identity-imports-down",
   ],
+  ["packages/server/src/flags/up.ts", 'export { out } from "../index.ts";', "room-flags-imports-down"],
+  ["packages/server/src/loose.ts", 'export { low } from "@quorate/base";', "known-room"],
   ["packages/member/src/cellar/x.ts", 'export { low } from "@quorate/base";', "known-room"],
   ["packages/attic/src/x.ts", 'export { y } from "./y.ts";', "known-package"],
   [

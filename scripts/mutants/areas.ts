@@ -47,7 +47,9 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/member/src/data-dir/removing.ts",
     "packages/server/src/start/",
     "packages/server/src/join/",
-    "packages/server/src/joining.ts",
+    "packages/server/src/listeners/waiting-ports.ts",
+    "packages/server/src/network/url-",
+    "packages/server/src/boot/start-mode.ts",
     "packages/cli/src/lifecycle/",
   ],
   identity: [

@@ -1,90 +1,42 @@
-import { shellCommand } from "@quorate/api";
-import {
-  type Disk,
-  hexId,
-  LogLimit,
-  type MemberId,
-  newScheduler,
-  type SharedAccount,
-  silentLogger,
-} from "@quorate/base";
+import { type Disk, hexId, LogLimit, type MemberId, type SharedAccount } from "@quorate/base";
 import { logWhenFull } from "@quorate/calls";
-import {
-  awaitCurrentKey,
-  checkRunsOnce,
-  type ClusterDirectory,
-  Member,
-  type MemberOptions,
-  type MemberPorts,
-  openMember,
-  type StopReason,
-  Storage,
-  whyNotAside,
-} from "@quorate/member";
-import { checkConnection, type DialSettings, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
-import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
+import { Member, type MemberPorts, type StopReason, whyNotAside } from "@quorate/member";
+import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
+import { peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import { admitHttpAdmin } from "./auth/login.ts";
 import { Passwords, startPasswordThread } from "./auth/passwords.ts";
-import { checkTokens, type OpenedTokens, openTokens } from "./auth/token-opening.ts";
 import { Users } from "./auth/users.ts";
+import { openServerParts, type ServerParts } from "./boot/open-parts.ts";
+import type { Surroundings } from "./boot/overrides.ts";
+import type { Attempt, ServerJoiner } from "./boot/start-mode.ts";
 import type { OpenStreams } from "./calls/open-streams.ts";
 import { Refusals } from "./calls/refusals/refusals.ts";
-import { ClientListeners } from "./client-listeners.ts";
-import { logClusterVersion } from "./cluster-version-log.ts";
-import { createDirectory } from "./directory.ts";
 import { StallDetector } from "./disk/stall-detector.ts";
-import { StallHandler } from "./disk/stall-handler.ts";
-import { etcdVersion, type ServerConfig } from "./flags/index.ts";
+import { Router } from "./endpoints/router.ts";
+import { versionJsonOf } from "./endpoints/version-json.ts";
+import type { ServerConfig } from "./flags/index.ts";
 import { Gateway } from "./gateway/gateway.ts";
-import { Router } from "./http/router.ts";
-import type { Attempt, ServerJoiner } from "./joining.ts";
-import { checkAddresses } from "./listen-addresses.ts";
-import { localAddress, logLocalAddress } from "./local-address.ts";
-import { hasLog, memberOptions } from "./member-options.ts";
+import { ClientListeners } from "./listeners/client-listeners.ts";
+import { MemberPeerHost } from "./listeners/peer-host.ts";
+import { listenToPeers } from "./listeners/peer-listener.ts";
 import { DiskMetrics } from "./metrics/disk.ts";
 import { ServerMetrics } from "./metrics/server-metrics.ts";
-import { slowCallLog, slowRequestLog } from "./metrics/slow-requests.ts";
-import { warnOfNoFlock } from "./no-flock.ts";
-import { MemberPeerHost } from "./peer-host.ts";
 import { registerServices } from "./services/register.ts";
-import { openWaitingPorts } from "./start/waiting-ports.ts";
+import { logClusterVersion } from "./status/cluster-version-log.ts";
 import { StatusMonitor } from "./status/monitor.ts";
 import { podArrival } from "./status/pod-arrival.ts";
 import { whyNotReady } from "./status/readiness.ts";
-import type { Surroundings } from "./surroundings.ts";
+import { StallHandler } from "./status/stall-handler.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
-import { openTlsPolicies, type TlsPolicies } from "./tls/policies.ts";
+import type { TlsPolicies } from "./tls/policies.ts";
 import { PortAccess } from "./tls/port-access.ts";
 import type { Repeated } from "./upkeep/repeat.ts";
-import { checkInitialData, defragmentAtStart, startUpkeep } from "./upkeep/upkeep.ts";
+import { startUpkeep } from "./upkeep/upkeep.ts";
 
 /** Time for the clients of a removed member to receive their last responses. */
 const removedGraceMs = 500;
 
 const passwordThreadsMax = 4;
-
-/** Logs a warning if other users can open the data directory. */
-function warnOfMode(dataDir: string, disk: Disk, logger: ZapLogger): void {
-  if (process.platform === "win32") return; // Windows has access lists instead, and Node reports the same mode for all.
-  const info = disk.info(dataDir);
-  if (info?.kind !== "directory" || (info.mode & 0o077) === 0) return;
-  const mode = info.mode.toString(8).padStart(4, "0");
-  const error = `other users can open --data-dir ${dataDir} (mode ${mode}); run \`${shellCommand("chmod", "700", dataDir)}\``;
-  logger.log("warn", "check file permission", { error });
-}
-
-/** What a server needs before it can be created. */
-interface ServerParts {
-  readonly options: MemberOptions;
-  readonly ports: MemberPorts;
-  readonly storage: Storage;
-  readonly tls: TlsPolicies;
-  readonly access: PortAccess;
-  readonly dial: DialSettings;
-  readonly metrics: ServerMetrics;
-  readonly jwt: OpenedTokens;
-  readonly around: Surroundings;
-}
 
 /** A running server: one member and its listeners. */
 export class QuorateServer {
@@ -118,7 +70,7 @@ export class QuorateServer {
     this.#logger = logger;
     this.#metrics = metrics;
     this.#access = access;
-    const versionJson = (): string => this.#versionJson();
+    const versionJson = (): string => versionJsonOf(this.member);
     const host = new MemberPeerHost({
       memberId: storage.memberId,
       clusterId: storage.clusterId,
@@ -297,74 +249,17 @@ export class QuorateServer {
     around: Surroundings,
     hold?: Attempt["hold"],
   ): Promise<QuorateServer> {
-    const { joining, portFor, clock = new NodeClock() } = around;
-    await checkAddresses(config);
-    const tls = around.tls ?? (await (joining?.tls?.(config, logger) ?? openTlsPolicies(config, logger)));
-    const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
-    logLocalAddress(config, logger);
-    const slowMs = config.warningApplyDurationMs;
-    const jwt = await openTokens(config, clock);
-    const metrics = new ServerMetrics(slowMs, slowRequestLog(logger, clock, slowMs));
-    metrics.calls.hasHistograms = config.hasExtensiveMetrics;
-    metrics.calls.onSlow = slowCallLog(logger, clock, config.warningUnaryRequestDurationMs);
-    clock.onTurn = (ms) => metrics.loop.onTurn(ms);
-    clock.onTimer = (lateMs) => metrics.loop.onTimer(lateMs);
-    const scheduler = newScheduler(clock);
-    const ports: MemberPorts = {
-      clock,
-      scheduler,
-      random: new NodeRandom(),
-      disk: around.disk ?? new NodeDisk(() => warnOfNoFlock(logger)),
-      logger: logger.for("etcdserver/server.go:1", "raft"),
-      directory: createDirectory(scheduler, logger, dial) satisfies ClusterDirectory,
-      observer: metrics.store.observer,
-      ...(joining?.peers && { peers: joining.peers(config) }),
-      listen: async (host) => {
-        const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
-        joining?.onWaiting?.();
-        return listening;
-      },
-    };
-    await hold?.(ports);
-    warnOfMode(config.dataDir, ports.disk, logger);
-    const isNew = !hasLog(config, ports.disk);
-    const discovers =
-      isNew && joining === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
-    const complete = discovers
-      ? await (await import("./discovery/discover.ts")).discover(config, ports.directory, logger)
-      : config;
-    const access = new PortAccess(config, tls);
-    const options = { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring, ...around.once };
-    const joiner = joining?.joiner?.({ config, logger });
-    const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
+    const parts = await openServerParts(config, logger, around, hold);
+    const { ports, storage, dial, joiner } = parts;
+    const server: QuorateServer = new QuorateServer(config, logger, parts, (reason) => {
+      if (reason.kind !== "removed" || joiner === undefined) return onStop(reason);
+      server.#mayReturn(joiner, ports.disk).then(
+        (returns) => onStop(returns ? { kind: "rejoin", once: { removedId: storage.memberId } } : reason),
+        (error: unknown) => onStop({ kind: "fatal", error }),
+      );
+    });
     try {
-      checkTokens(jwt, storage.machine.auth, logger);
-      const quiet = { ...ports, directory: createDirectory(scheduler, silentLogger, dial) };
-      // This process has just run the member, and the lost ones would only delay it.
-      if (options.isRecovering !== true) {
-        await awaitCurrentKey(options, quiet, storage);
-        await checkRunsOnce(options, quiet, storage);
-      }
-      await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
-      if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);
-    } catch (error) {
-      await storage.close();
-      throw error;
-    }
-    const server: QuorateServer = new QuorateServer(
-      config,
-      logger,
-      { options, ports, storage, tls, access, dial, metrics, jwt, around },
-      (reason) => {
-        if (reason.kind !== "removed" || joiner === undefined) return onStop(reason);
-        server.#mayReturn(joiner, ports.disk).then(
-          (returns) => onStop(returns ? { kind: "rejoin", once: { removedId: storage.memberId } } : reason),
-          (error: unknown) => onStop({ kind: "fatal", error }),
-        );
-      },
-    );
-    try {
-      await server.#listenToPeers();
+      server.#peerPort = await listenToPeers(server.#transport, server.member, config, logger);
       await server.#listeners.openMetrics();
     } catch (error) {
       await server.#listeners.close(0);
@@ -374,7 +269,7 @@ export class QuorateServer {
     }
     server.#status.start();
     server.member.start();
-    server.#upkeep = startUpkeep(server.member, config, { clock, logger, dial });
+    server.#upkeep = startUpkeep(server.member, config, { clock: ports.clock, logger, dial });
     return server;
   }
 
@@ -390,29 +285,6 @@ export class QuorateServer {
       "data-dir": options.dataDir,
     });
     return obstacle === undefined;
-  }
-
-  async #listenToPeers(): Promise<void> {
-    const { config, member } = this;
-    const logger = this.#logger;
-    const id = { "local-member-id": hexId(member.id) };
-    logger.log("info", "starting etcd server", {
-      ...id,
-      "local-server-version": etcdVersion,
-      "cluster-id": hexId(member.clusterId),
-      "cluster-version": member.machine.membership.clusterVersion || "to_be_decided",
-    });
-    const listening = await this.#transport.listen(config.listenPeerUrls.map((url) => url.text));
-    logger.log("info", "now serving peer/client/metrics", {
-      ...id,
-      "initial-advertise-peer-urls": config.initialAdvertisePeerUrls.map((url) => url.text),
-      "listen-peer-urls": config.listenPeerUrls.map((url) => url.text),
-      "advertise-client-urls": config.advertiseClientUrls.map((url) => url.text),
-      "listen-client-urls": config.listenClientUrls.map((url) => url.text),
-      "listen-metrics-urls": config.listenMetricsUrls.map((url) => url.text),
-    });
-    this.#peerPort = Number(listening.addresses[0]?.split(":").at(-1)) || undefined;
-    for (const address of listening.addresses) logger.log("info", "serving peer traffic", { address });
   }
 
   /**
@@ -468,16 +340,6 @@ export class QuorateServer {
       access: this.#access,
       disk: this.#diskMetrics,
       status: this.#status,
-    });
-  }
-
-  #versionJson(): string {
-    const { membership, appliedState } = this.member.machine;
-    const storageVersion = appliedState.knownStorageVersion;
-    return JSON.stringify({
-      etcdserver: this.member.version,
-      etcdcluster: membership.clusterVersion === "" ? "not_decided" : membership.clusterVersion,
-      storage: storageVersion === "" ? "unknown" : storageVersion,
     });
   }
 

@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { text as readText } from "node:stream/consumers";
 import type { SecureContext } from "node:tls";
 import { isLoopbackUrl } from "@quorate/base";
-import { isOnThisMachine, parseContacts, resolveContacts } from "@quorate/server/contacts";
+import { isOnThisMachine, parseContacts, resolveContacts } from "@quorate/server/seed-peers";
 import type { MemberList } from "./local-verdict.ts";
 
 export interface NamedPeers {

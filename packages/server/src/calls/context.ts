@@ -1,9 +1,8 @@
-import type { Clock, Scheduler } from "@quorate/base";
+import type { Call, Clock, Scheduler } from "@quorate/base";
 import type { FailContext, Routes, WriteTurns } from "@quorate/calls";
 import type { Member, Requester } from "@quorate/member";
 import type { Users } from "../auth/users.ts";
 import type { RequestMetrics } from "../metrics/requests.ts";
-import type { Surroundings } from "../surroundings.ts";
 import type { Traffic } from "../traffic/traffic.ts";
 import type { Headers } from "./header.ts";
 import type { OpenStreams } from "./open-streams.ts";
@@ -24,7 +23,7 @@ export interface CallContext extends FailContext {
   readonly traffic: Traffic;
   readonly quota: Quota;
   readonly streams: OpenStreams;
-  readonly onWrite?: Surroundings["onWrite"];
+  readonly onWrite?: ((call: Call) => void) | undefined;
 }
 
 /** Where the services of a member register their handlers. */

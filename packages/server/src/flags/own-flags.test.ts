@@ -1,6 +1,6 @@
 import { NodeDisk } from "@quorate/platform";
 import { describe, expect, test } from "vitest";
-import { memberOptions } from "../member-options.ts";
+import { memberOptions } from "../boot/member-options.ts";
 import { config, load, refusal } from "../testing/flags.ts";
 
 const cluster = "default=http://localhost:2380,b=http://b:2380";

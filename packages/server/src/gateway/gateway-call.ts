@@ -14,8 +14,8 @@ import {
 import type { Method } from "@quorate/calls";
 import type { GrpcServerObserver, IncompleteRequest } from "@quorate/grpc";
 import type { HttpStream, HttpStreamListener } from "../http/http-stream.ts";
-import { jsonFailure } from "./errors.ts";
 import { fromJson } from "./from-json.ts";
+import { jsonFailure } from "./json-errors.ts";
 import { JsonError, JsonValues } from "./json-values.ts";
 import { Responder, type ResponderParts } from "./responder.ts";
 import type { Schema } from "./schema.ts";

@@ -13,8 +13,8 @@ import { type GrpcServer, parseTimeout } from "@quorate/grpc";
 import type { HttpCall } from "../http/http-call.ts";
 import type { HttpStream } from "../http/http-stream.ts";
 import { sendError } from "../http/responses.ts";
-import { jsonFailure } from "./errors.ts";
 import { GatewayCall, type GatewayParts, type GatewayRoute, jsonBytesOf } from "./gateway-call.ts";
+import { jsonFailure } from "./json-errors.ts";
 import { JsonAnswers } from "./responder.ts";
 import { schemaOf } from "./schema.ts";
 

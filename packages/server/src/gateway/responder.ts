@@ -10,7 +10,7 @@ import {
 } from "@quorate/base";
 import { AnswerMemory } from "@quorate/grpc";
 import type { Body, HttpStream } from "../http/http-stream.ts";
-import { type JsonFailure, jsonType } from "./errors.ts";
+import { type JsonFailure, jsonType } from "./json-errors.ts";
 import type { Schema } from "./schema.ts";
 import { partBytes, toJson, toJsonInParts } from "./to-json.ts";
 

@@ -4,10 +4,10 @@ import { newScheduler, toMemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
+import { Router } from "../endpoints/router.ts";
 import type { MemberUrl } from "../flags/index.ts";
-import { HealthCounters } from "../metrics/health.ts";
+import { HealthCounters } from "../metrics/health-counters.ts";
 import { ExtraListener, metricsOnly } from "./extra-listener.ts";
-import { Router } from "./router.ts";
 
 const url = (scheme: MemberUrl["scheme"]): MemberUrl => ({ scheme, host: "127.0.0.1", port: 0, text: `${scheme}://x` });
 

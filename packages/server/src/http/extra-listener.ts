@@ -10,7 +10,7 @@ import {
   type TlsGateOptions,
 } from "@quorate/platform";
 import type { MemberUrl } from "../flags/index.ts";
-import { isSecure, listenOptions } from "../listen-addresses.ts";
+import { isSecure, listenOptions } from "../network/listen-addresses.ts";
 import { NodeHttpCall } from "./http-call.ts";
 import { requestUrl } from "./request-url.ts";
 import { sendError } from "./responses.ts";

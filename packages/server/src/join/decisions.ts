@@ -1,6 +1,7 @@
 /** Decides what a line of `quorate join` may do. Such a line stays in a service file, so it can be years old. */
 import { isAddition, isRunning, knownEditsOf, type MemberHealth, type Operation } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
+import type { RemovedMember } from "../boot/start-mode.ts";
 
 export interface JoinFacts {
   /** The name and the sorted peer URLs of this machine. */
@@ -29,12 +30,6 @@ export function laterNamesake(facts: JoinFacts, replace: string): MemberId | und
       edits.some((edit) => isAddition(edit) && (sharesUrl(edit, facts) || (edit.member === name && name !== replace))),
   );
   return hasReplaced ? target.id : undefined;
-}
-
-export interface RemovedMember {
-  readonly id: MemberId;
-  /** Whether this process has served clients. Otherwise it was started after the removal, or has never caught up. */
-  readonly hasServed: boolean;
 }
 
 /**

@@ -29,9 +29,9 @@ import {
 } from "@quorate/client";
 import { BootError, type Joiner, type RemoteCluster, type RemoteMember } from "@quorate/member";
 import { pemText, readBytes } from "@quorate/platform";
+import type { JoinParts, RemovedMember, ServerJoiner } from "../boot/start-mode.ts";
 import type { ServerConfig } from "../flags/index.ts";
-import type { JoinParts, ServerJoiner } from "../joining.ts";
-import { isAddedAgain, type JoinFacts, laterNamesake, type RemovedMember, sharesUrl } from "./decisions.ts";
+import { isAddedAgain, type JoinFacts, laterNamesake, sharesUrl } from "./decisions.ts";
 
 export interface JoinWish {
   readonly endpoints: readonly string[];

@@ -25,9 +25,9 @@ import { registerMaintenance } from "./maintenance/maintenance.ts";
 import { registerSnapshot } from "./maintenance/snapshot.ts";
 import { registerCluster } from "./members/cluster.ts";
 import { registerMembership } from "./members/membership.ts";
-import { registerTraffic } from "./traffic.ts";
-import { registerWatch } from "./watch/watch.ts";
+import { registerTraffic } from "./traffic-samples.ts";
 import { watchOptions } from "./watch/watch-options.ts";
+import { registerWatch } from "./watch/watch.ts";
 
 /** What the services need of their server. */
 export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "streams" | "turns" | "whenElected"> {

@@ -3,9 +3,9 @@ import { connect, isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { findFastest } from "@quorate/base";
 import { localNetworks } from "@quorate/platform";
-import { localAddressTo } from "../join/addresses.ts";
-import { addressesOf } from "./contacts.ts";
+import { localAddressTo } from "../network/url-defaults.ts";
 import { addressIn, isLoopback, ownAddress, type Place, type ResolvedPlace } from "./own-address.ts";
+import { addressesOf } from "./seed-peers.ts";
 
 /** A round waits this long. A later answer counts in the next one. */
 const roundMs = 1000;

@@ -3,11 +3,11 @@ import { silentLogger } from "@quorate/base";
 import { NodeDisk, stateHome } from "@quorate/platform";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { goldenManifest, Scope, unpackGolden } from "../../../../tests/support/index.ts";
-import { placesOf } from "../join/addresses.ts";
-import { readCommand } from "../read-command.ts";
-import { Choice } from "./choice.ts";
+import { readCommand } from "../flags/read-command.ts";
+import { placesOf } from "../network/url-defaults.ts";
 import { noteDirectory } from "./directory-notes.ts";
 import { DirectorySearch } from "./directory-search.ts";
+import { Choice } from "./machine-settings.ts";
 
 const scope = new Scope();
 const contacts = placesOf(goldenManifest("etcd-3.6", "single").member_list.members[0].peerURLs);

@@ -4,7 +4,7 @@ import { basename, resolve } from "node:path";
 import { DiskError, InvariantError } from "@quorate/base";
 import { storedMember } from "@quorate/member";
 import { localAddresses, NodeClock, NodeDisk, realPath } from "@quorate/platform";
-import { placesOf } from "../join/addresses.ts";
+import { placesOf } from "../network/url-defaults.ts";
 import { resolved } from "./address-search.ts";
 import { isSameName, lastNotes } from "./directory-notes.ts";
 import { isLoopback, type Place, type ResolvedPlace } from "./own-address.ts";

@@ -1,5 +1,5 @@
 import { ValueError } from "../flags/index.ts";
-import { readCommand } from "../read-command.ts";
+import { readCommand } from "../flags/read-command.ts";
 
 /** Returns those of some flags that the configuration file of a member sets, as text. @throws ValueError */
 export async function settingsInFile(

@@ -3,7 +3,7 @@ import { errorText, type Logger } from "@quorate/base";
 import { hostName, isHost, localAddresses } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
 import { type TlsPolicies, versionsOf } from "../tls/policies.ts";
-import { parseContacts } from "./contacts.ts";
+import { parseContacts } from "./seed-peers.ts";
 
 /** Clients check the host that they have called. A contact may be a name for all members. */
 function hostsOf(config: ServerConfig): string[] {

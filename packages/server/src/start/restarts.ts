@@ -3,11 +3,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { shellWord } from "@quorate/api";
 import { errorText, InvariantError, type Logger, type MemberId } from "@quorate/base";
 import { BootError, DirectoryChanged, type MemberPorts, type StopReason } from "@quorate/member";
+import { warnOfNoFlock } from "../boot/directory-warnings.ts";
+import type { Attempt, Supervised } from "../boot/start-mode.ts";
 import type { ServerConfig } from "../flags/index.ts";
-import type { Attempt, Supervised } from "../joining.ts";
-import { warnOfNoFlock } from "../no-flock.ts";
-import { Choice, type ReadCommand } from "./choice.ts";
 import { noteDirectory } from "./directory-notes.ts";
+import { Choice, type ReadCommand } from "./machine-settings.ts";
 
 const roundMs = 1000;
 const roundsPerWarning = 10;

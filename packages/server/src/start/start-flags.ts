@@ -3,10 +3,10 @@ import { isIP } from "node:net";
 import { settingItems } from "@quorate/base";
 import { hostName, isHost, localNetworks } from "@quorate/platform";
 import { type CompleteFlags, type GivenFlags, ValueError } from "../flags/index.ts";
-import { completeUrls } from "../join/addresses.ts";
-import { urlText } from "../join/url-text.ts";
-import { parseContacts } from "./contacts.ts";
+import { completeUrls } from "../network/url-defaults.ts";
+import { urlText } from "../network/url-text.ts";
 import { isBehindNat, isLoopback, isPrivate, type Place } from "./own-address.ts";
+import { parseContacts } from "./seed-peers.ts";
 
 type Problem = ReturnType<CompleteFlags>;
 

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { readCommand } from "../read-command.ts";
+import { readCommand } from "../flags/read-command.ts";
 import { startFlagsOf } from "../status/advised-flags.ts";
-import { parseContacts, withWholePeers } from "./contacts.ts";
 import { ownAddress } from "./own-address.ts";
 import { ownDirectories } from "./own-directory.ts";
+import { parseContacts, withWholePeers } from "./seed-peers.ts";
 import { completeStartFlags } from "./start-flags.ts";
 
 test.each([

@@ -2,9 +2,9 @@
 import { errorText, newScheduler, silentLogger } from "@quorate/base";
 import type { ToolPorts } from "@quorate/member";
 import { NodeClock, NodeRandom, type TlsPolicy, TlsFiles, type TlsVersions } from "@quorate/platform";
-import { createDirectory } from "../directory.ts";
 import { ValueError } from "../flags/index.ts";
-import { parseContacts, resolveContacts } from "./contacts.ts";
+import { createDirectory } from "../network/peer-queries.ts";
+import { parseContacts, resolveContacts } from "./seed-peers.ts";
 import { protectionProblem } from "./start-flags.ts";
 
 /** The flags of `quorate start` that these commands need. An empty text means "not given". */

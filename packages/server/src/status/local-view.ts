@@ -21,7 +21,7 @@ import {
 } from "@quorate/member";
 import type { ProgressStatus } from "@quorate/raft";
 import type { DiskState } from "../disk/stall-detector.ts";
-import { type Evidence, judge } from "./health.ts";
+import { type Evidence, judge } from "./member-state.ts";
 import { PeerRecords } from "./peer-records.ts";
 import type { PeerAnswer } from "./peer-views.ts";
 

@@ -1,8 +1,8 @@
 /** The parts of the server that read input, for tests of other packages. */
 export { serverFlags, variableOf } from "../flags/table.ts";
 export { metricsOnly } from "../http/extra-listener.ts";
-export { Router, type RouterParts } from "../http/router.ts";
-export { HealthCounters } from "../metrics/health.ts";
+export { Router, type RouterParts } from "../endpoints/router.ts";
+export { HealthCounters } from "../metrics/health-counters.ts";
 export { load } from "./flags.ts";
 export { ServedMember, type TestCall, type TestStream } from "./served-member.ts";
 export { openJwt } from "../auth/jwt.ts";

@@ -2,6 +2,7 @@ import type { LogFields, LogLevel } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { certificateMetrics } from "../metrics/certificates.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 
@@ -43,7 +44,7 @@ test("a gauge shows the expiry of each certificate once per file and side", () =
   const policy = certificates.policy("server");
   const watch = new CertificateWatch(new VirtualClock(), { log: () => undefined }, { client: policy, peer: policy });
   const w = new MetricsWriter();
-  watch.write(w);
+  certificateMetrics(w, watch);
   const samples = w
     .text()
     .split("\n")
@@ -58,7 +59,7 @@ test("the checksum of the revocations depends on their content, and not on their
   const sums = [[], ["a", "b"], ["b", "a"], ["a", "c"]].map((revocations) => {
     const w = new MetricsWriter();
     const ring = { generations: () => [], revocations: () => revocations };
-    new CertificateWatch(new VirtualClock(), { log: () => undefined }, {}, ring).write(w);
+    certificateMetrics(w, new CertificateWatch(new VirtualClock(), { log: () => undefined }, {}, ring));
     return /^quorate_cluster_key_revocations_checksum (\S+)/m.exec(w.text())[1];
   });
   expect(sums.map((sum) => sums.indexOf(sum))).toEqual([0, 1, 1, 3]);

@@ -1,7 +1,6 @@
-import { type Clock, crc32cUpdate, type Logger, type Timer, utf8Encode } from "@quorate/base";
+import { type Clock, type Logger, type Timer } from "@quorate/base";
 import type { CertificateInUse, TlsPolicy } from "@quorate/platform";
 import type { KeyRing } from "@quorate/platform/cluster-key";
-import type { MetricsWriter, Sample } from "../metrics/exposition.ts";
 
 const dayMs = 24 * 3_600_000;
 /** The log warns once a day from this time before a certificate expires. */
@@ -13,28 +12,28 @@ interface Watched extends CertificateInUse {
   readonly endMs: number;
 }
 
-const subjectOf = ({ certificate }: CertificateInUse): string => certificate.subject.replaceAll("\n", ", ");
+export const subjectOf = ({ certificate }: CertificateInUse): string => certificate.subject.replaceAll("\n", ", ");
 
-/** Reports the expiry of all certificates in use: a gauge for each one, and warnings in the log. */
+/** Lists the certificates in use, and warns in the log before they expire. */
 export class CertificateWatch {
+  readonly ring: KeyRing | undefined;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #policies: Readonly<Record<string, TlsPolicy | undefined>>;
-  readonly #ring: KeyRing | undefined;
   /** Wall clock time of the last warning, by fingerprint. */
   readonly #warnedMs: Map<string, number> = new Map();
   #timer: Timer | undefined;
 
   /** @param policies by the side of the server that uses them. */
   constructor(clock: Clock, logger: Logger, policies: Readonly<Record<string, TlsPolicy | undefined>>, ring?: KeyRing) {
-    this.#ring = ring;
+    this.ring = ring;
     this.#clock = clock;
     this.#logger = logger;
     this.#policies = policies;
   }
 
   /** Returns each certificate once per file and side. */
-  #watched(): Watched[] {
+  certificates(): Watched[] {
     const found = new Map<string, Watched>();
     for (const [side, policy] of Object.entries(this.#policies)) {
       for (const { file, certificate } of policy?.material().certificates ?? []) {
@@ -48,7 +47,7 @@ export class CertificateWatch {
   /** Checks now and every hour. */
   start(): void {
     const nowMs = this.#clock.wallMs();
-    for (const watched of this.#watched()) {
+    for (const watched of this.certificates()) {
       const { certificate, endMs } = watched;
       const warnedMs = this.#warnedMs.get(certificate.fingerprint256) ?? Number.NEGATIVE_INFINITY;
       if (endMs - nowMs > warningMs || nowMs - warnedMs < dayMs) continue;
@@ -68,21 +67,8 @@ export class CertificateWatch {
     });
   }
 
-  write(w: MetricsWriter): void {
-    const samples = this.#watched().map((watched): Sample => {
-      const { side, file, certificate, endMs } = watched;
-      return [{ side, file, subject: subjectOf(watched), serial: certificate.serialNumber }, endMs / 1000];
-    });
-    w.own("quorate_tls_certificate_expiry_timestamp_seconds", samples);
-    w.own("quorate_tls_files_refused", Number(Object.values(this.#policies).some((one) => one?.areFilesRefused?.())));
-    const generations = this.#ring?.generations() ?? [];
-    const each = (field: "signs" | "clients"): Sample[] =>
-      generations.map((one) => [{ fingerprint: one.fingerprint, generation: `${one.number}` }, Number(one[field])]);
-    w.own("quorate_cluster_key_signs", each("signs"));
-    w.own("quorate_cluster_key_clients", each("clients"));
-    const revocations = this.#ring?.revocations().toSorted() ?? [];
-    w.own("quorate_cluster_key_revocations_checksum", crc32cUpdate(0, utf8Encode(revocations.join())));
-    w.own("quorate_cluster_key_file_refused", Number(this.#ring?.isFileRefused === true));
+  get areFilesRefused(): boolean {
+    return Object.values(this.#policies).some((one) => one?.areFilesRefused?.());
   }
 
   stop(): void {

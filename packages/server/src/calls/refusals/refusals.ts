@@ -25,7 +25,7 @@ import { methods } from "@quorate/calls";
 import { ContestError } from "@quorate/locks";
 import type { Member } from "@quorate/member";
 import type { StatusMonitor } from "../../status/monitor.ts";
-import { explainCorruption, explainQuota } from "./alarms.ts";
+import { explainCorruption, explainQuota } from "./active-alarms.ts";
 import type { View } from "./members.ts";
 import { explainRevision, type RefusedRequest } from "./revisions.ts";
 import { explainLearner, explainNotLeader, explainTransfer, explainTransferee } from "./roles.ts";

@@ -40,7 +40,7 @@ import { proposeInTurn } from "../../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { LargeCalls } from "./large-calls.ts";
 import { sliceRange, type SlicesWorld } from "./range-slices.ts";
-import { ReadRoom } from "./read-room.ts";
+import { ReadRoom } from "./read-budget.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
 
 interface CheckedTxn {

@@ -13,7 +13,7 @@ import { type Contest, ContestError, createdAt, endOf, type Entry, op, putOp } f
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { whenDrained } from "../../calls/drain.ts";
 import type { Headers } from "../../calls/header.ts";
-import { contestRoutes, failContest } from "./errors.ts";
+import { contestRoutes, failContest } from "./lock-errors.ts";
 
 const noLease = 0n as LeaseId;
 

@@ -27,7 +27,7 @@ import { Contest } from "@quorate/locks";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Users } from "../../auth/users.ts";
 import { ServedMember, TestCall } from "../../testing/served-member.ts";
-import { failContest } from "./errors.ts";
+import { failContest } from "./lock-errors.ts";
 
 test.each<[KvErrorCode, number]>([
   ["leaseNotFound", 2],

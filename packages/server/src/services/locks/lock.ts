@@ -3,7 +3,7 @@ import { copyBytes, emptyBytes } from "@quorate/base";
 import { checkDeleteRange, RequestKind } from "@quorate/state";
 import { type Contest, ContestError } from "@quorate/locks";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
-import { contestRoutes } from "./errors.ts";
+import { contestRoutes } from "./lock-errors.ts";
 
 /** `v3lockpb.Lock`. */
 export function registerLock(routes: ServiceRoutes, context: CallContext, contest: Contest): void {

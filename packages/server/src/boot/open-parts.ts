@@ -1,0 +1,110 @@
+/** The steps of a start before the member runs: addresses, TLS, discovery, the data directory and its checks. */
+import { newScheduler, silentLogger } from "@quorate/base";
+import {
+  awaitCurrentKey,
+  checkRunsOnce,
+  type ClusterDirectory,
+  type MemberOptions,
+  type MemberPorts,
+  openMember,
+  Storage,
+} from "@quorate/member";
+import type { DialSettings } from "@quorate/peer";
+import { NodeClock, NodeDisk, NodeRandom, type ZapLogger } from "@quorate/platform";
+import { checkTokens, type OpenedTokens, openTokens } from "../auth/token-opening.ts";
+import type { ServerConfig } from "../flags/index.ts";
+import { openWaitingPorts } from "../listeners/waiting-ports.ts";
+import { ServerMetrics } from "../metrics/server-metrics.ts";
+import { slowCallLog, slowRequestLog } from "../metrics/slow-requests.ts";
+import { checkAddresses } from "../network/listen-addresses.ts";
+import { localAddress, logLocalAddress } from "../network/local-address.ts";
+import { createDirectory } from "../network/peer-queries.ts";
+import { openTlsPolicies, type TlsPolicies } from "../tls/policies.ts";
+import { PortAccess } from "../tls/port-access.ts";
+import { checkInitialData, defragmentAtStart } from "../upkeep/upkeep.ts";
+import { warnOfMode, warnOfNoFlock } from "./directory-warnings.ts";
+import { hasLog, memberOptions } from "./member-options.ts";
+import type { Surroundings } from "./overrides.ts";
+import type { Attempt, ServerJoiner } from "./start-mode.ts";
+
+/** What a server needs before it can be created. */
+export interface ServerParts {
+  readonly options: MemberOptions;
+  readonly ports: MemberPorts;
+  readonly storage: Storage;
+  readonly tls: TlsPolicies;
+  readonly access: PortAccess;
+  readonly dial: DialSettings;
+  readonly metrics: ServerMetrics;
+  readonly jwt: OpenedTokens;
+  readonly around: Surroundings;
+  readonly joiner: ServerJoiner | undefined;
+}
+
+/**
+ * Opens the data directory, which may mean waiting for a cluster. The caller must close `storage`.
+ *
+ * @throws BootError or the listener's error, one line for the operator.
+ */
+export async function openServerParts(
+  config: ServerConfig,
+  logger: ZapLogger,
+  around: Surroundings,
+  hold?: Attempt["hold"],
+): Promise<ServerParts> {
+  const { joining, portFor, clock = new NodeClock() } = around;
+  await checkAddresses(config);
+  const tls = around.tls ?? (await (joining?.tls?.(config, logger) ?? openTlsPolicies(config, logger)));
+  const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
+  logLocalAddress(config, logger);
+  const slowMs = config.warningApplyDurationMs;
+  const jwt = await openTokens(config, clock);
+  const metrics = new ServerMetrics(slowMs, slowRequestLog(logger, clock, slowMs));
+  metrics.calls.hasHistograms = config.hasExtensiveMetrics;
+  metrics.calls.onSlow = slowCallLog(logger, clock, config.warningUnaryRequestDurationMs);
+  clock.onTurn = (ms) => metrics.loop.onTurn(ms);
+  clock.onTimer = (lateMs) => metrics.loop.onTimer(lateMs);
+  const scheduler = newScheduler(clock);
+  const ports: MemberPorts = {
+    clock,
+    scheduler,
+    random: new NodeRandom(),
+    disk: around.disk ?? new NodeDisk(() => warnOfNoFlock(logger)),
+    logger: logger.for("etcdserver/server.go:1", "raft"),
+    directory: createDirectory(scheduler, logger, dial) satisfies ClusterDirectory,
+    observer: metrics.store.observer,
+    ...(joining?.peers && { peers: joining.peers(config) }),
+    listen: async (host) => {
+      const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
+      joining?.onWaiting?.();
+      return listening;
+    },
+  };
+  await hold?.(ports);
+  warnOfMode(config.dataDir, ports.disk, logger);
+  const isNew = !hasLog(config, ports.disk);
+  const discovers =
+    isNew && joining === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
+  const complete = discovers
+    ? await (await import("../discovery/discover.ts")).discover(config, ports.directory, logger)
+    : config;
+  const access = new PortAccess(config, tls);
+  const options = { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring, ...around.once };
+  const joiner = joining?.joiner?.({ config, logger });
+  const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
+  try {
+    checkTokens(jwt, storage.machine.auth, logger);
+    const quiet = { ...ports, directory: createDirectory(scheduler, silentLogger, dial) };
+    // This process has just run the member, and the lost ones would only delay it.
+    if (options.isRecovering !== true) {
+      await awaitCurrentKey(options, quiet, storage);
+      await checkRunsOnce(options, quiet, storage);
+    }
+    await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
+    if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);
+  } catch (error) {
+    await storage.close();
+    throw error;
+  }
+  return { options, ports, storage, tls, access, dial, metrics, jwt, around, joiner };
+}

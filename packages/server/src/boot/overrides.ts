@@ -1,0 +1,21 @@
+/** What a server that runs inside another program gets in place of the parts of its own process. */
+import type { Call, Disk } from "@quorate/base";
+import type { MemberOptions } from "@quorate/member";
+import type { DialSettings } from "@quorate/peer";
+import type { NodeClock } from "@quorate/platform";
+import type { PasswordThread } from "../auth/passwords.ts";
+import type { TlsPolicies } from "../tls/policies.ts";
+import type { Joining } from "./start-mode.ts";
+
+export interface Surroundings extends Pick<DialSettings, "portFor"> {
+  readonly joining?: Joining | undefined;
+  /** Options for this start only, which the member has asked for when it stopped. */
+  readonly once?: Partial<MemberOptions> | undefined;
+  readonly clock?: NodeClock;
+  readonly disk?: Disk;
+  /** Replaces the files of the TLS flags. */
+  readonly tls?: TlsPolicies | undefined;
+  readonly startPasswordThread?: () => Promise<PasswordThread>;
+  /** Called when a put, a deletion or a transaction was applied, before its response. */
+  readonly onWrite?: (call: Call) => void;
+}

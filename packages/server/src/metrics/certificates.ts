@@ -1,0 +1,22 @@
+import { crc32cUpdate, utf8Encode } from "@quorate/base";
+import { type CertificateWatch, subjectOf } from "../tls/certificate-watch.ts";
+import type { MetricsWriter, Sample } from "./exposition.ts";
+
+/** The expiry of each certificate in use, and the state of the cluster key. */
+export function certificateMetrics(w: MetricsWriter, watch: CertificateWatch): void {
+  const { ring } = watch;
+  const samples = watch.certificates().map((watched): Sample => {
+    const { side, file, certificate, endMs } = watched;
+    return [{ side, file, subject: subjectOf(watched), serial: certificate.serialNumber }, endMs / 1000];
+  });
+  w.own("quorate_tls_certificate_expiry_timestamp_seconds", samples);
+  w.own("quorate_tls_files_refused", Number(watch.areFilesRefused));
+  const generations = ring?.generations() ?? [];
+  const each = (field: "signs" | "clients"): Sample[] =>
+    generations.map((one) => [{ fingerprint: one.fingerprint, generation: `${one.number}` }, Number(one[field])]);
+  w.own("quorate_cluster_key_signs", each("signs"));
+  w.own("quorate_cluster_key_clients", each("clients"));
+  const revocations = ring?.revocations().toSorted() ?? [];
+  w.own("quorate_cluster_key_revocations_checksum", crc32cUpdate(0, utf8Encode(revocations.join())));
+  w.own("quorate_cluster_key_file_refused", Number(ring?.isFileRefused === true));
+}

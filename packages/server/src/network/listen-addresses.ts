@@ -1,0 +1,78 @@
+import { connect, createServer, type ListenOptions, type Server } from "node:net";
+import { listenHost } from "@quorate/base";
+import { NodeDisk } from "@quorate/platform";
+import type { MemberUrl, ServerConfig } from "../flags/index.ts";
+
+export const isLocalSocket = ({ scheme }: MemberUrl): boolean => scheme === "unix" || scheme === "unixs";
+
+export const isSecure = ({ scheme }: MemberUrl): boolean => scheme === "https" || scheme === "unixs";
+
+/** Converts a URL to the options of Node's `listen`. */
+export const listenOptions = (url: MemberUrl): ListenOptions =>
+  isLocalSocket(url) ? { path: url.host } : { host: listenHost(url.host), port: url.port };
+
+/** Groups URLs that share an address, for example `http://` and `https://` URLs with the same port. */
+export function groupByAddress(urls: readonly MemberUrl[]): MemberUrl[][] {
+  const groups = new Map<string, MemberUrl[]>();
+  for (const url of urls) {
+    // Port 0 means any free port, so each such URL gets its own.
+    const address = isLocalSocket(url) ? url.host : url.port === 0 ? url.text : `${url.host}:${url.port}`;
+    groups.set(address, [...(groups.get(address) ?? []), url]);
+  }
+  return [...groups.values()];
+}
+
+/**
+ * Checks that all addresses are free, by listening on all of them at once for a moment. So the start fails before
+ * anything is written to disk. Socket files that a killed process left behind are removed.
+ *
+ * @throws an error of one line that names the flag.
+ */
+export async function checkAddresses(config: ServerConfig): Promise<void> {
+  const groups = [
+    ["--listen-peer-urls", config.listenPeerUrls],
+    ["--listen-client-urls", config.listenClientUrls],
+    ["--listen-client-http-urls", config.listenClientHttpUrls],
+    ["--listen-metrics-urls", config.listenMetricsUrls],
+  ] as const;
+  const probes: Server[] = [];
+  try {
+    for (const [flag, urls] of groups) {
+      for (const [url] of groupByAddress(urls)) {
+        if (url !== undefined && (isLocalSocket(url) || url.port !== 0)) probes.push(await listen(flag, url));
+      }
+    }
+  } finally {
+    await Promise.all(probes.map((probe) => new Promise((resolve) => probe.close(resolve))));
+  }
+}
+
+async function listen(flag: string, url: MemberUrl): Promise<Server> {
+  if (isLocalSocket(url) && (await isAbandoned(url.host))) new NodeDisk().remove(url.host);
+  return await new Promise<Server>((resolve, reject) => {
+    // Other members may connect already. The probe can close only after it has closed their connections.
+    const probe = createServer((socket) => socket.destroy());
+    probe.once("error", (error: NodeJS.ErrnoException) => {
+      const host = url.host.includes(":") ? `[${url.host}]` : url.host;
+      const address = isLocalSocket(url) ? `unix ${url.host}` : `tcp ${host}:${url.port}`;
+      const why = error.code === "EADDRINUSE" ? "bind: address already in use" : error.message;
+      reject(new Error(`${flag}: listen ${address}: ${why}`));
+    });
+    probe.listen({ ...listenOptions(url), exclusive: true }, () => resolve(probe));
+  });
+}
+
+/** Tells whether `path` is a socket file on which no process listens. */
+function isAbandoned(path: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const caller = connect({ path });
+    caller.once("connect", () => {
+      caller.destroy();
+      resolve(false);
+    });
+    // A connection to a regular file is refused too. Such a file must not be removed.
+    caller.once("error", (error: NodeJS.ErrnoException) =>
+      resolve(error.code === "ECONNREFUSED" && new NodeDisk().info(path)?.kind === "other"),
+    );
+  });
+}

@@ -1,0 +1,215 @@
+import { errorText, hideSecrets } from "@quorate/base";
+import { BootError, diskErrorText, type StopReason } from "@quorate/member";
+import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
+import { hasLog } from "../boot/member-options.ts";
+import type { Surroundings } from "../boot/overrides.ts";
+import type { Joining } from "../boot/start-mode.ts";
+import {
+  type CompleteFlags,
+  type FlagProblem,
+  type ServerCommand,
+  type ServerConfig,
+  versionText,
+} from "../flags/index.ts";
+import { readCommand, systemText } from "../flags/read-command.ts";
+import { QuorateServer } from "../server.ts";
+import { startFields } from "./settings-log.ts";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Runs a server until it stops. For `--help`, `--version` and invalid flags, it prints the same as etcd.
+ *
+ * @param args the command line without the program's name.
+ * @returns the exit code. After a signal, the process ends with that signal instead.
+ */
+export async function runServer(args: readonly string[], env: Environment, joining?: Joining): Promise<number> {
+  // The YAML library takes time to load, so it is loaded only when needed.
+  const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
+  const parseYaml = namesFile ? (await import("../flags/yaml.ts")).parseYaml : undefined;
+  const read = (completeFlags?: CompleteFlags): ServerCommand =>
+    readCommand(args, { variables: env, parseYaml, completeFlags });
+  const command = joining === undefined ? read() : await joining.readCommand(read);
+  switch (command.kind) {
+    case "version":
+      process.stdout.write(
+        versionText({ nodeVersion: process.version, platform: process.platform, arch: process.arch }),
+      );
+      return 0;
+    case "help":
+      process.stdout.write(command.stdout);
+      return 0;
+    case "refused": {
+      process.stderr.write(command.stderr);
+      const logger = new ZapLogger(new LogOutputs(["stderr"]), { level: "info", format: "json" }, "etcdmain/etcd.go:1");
+      for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
+      if (command.stderr === "") reportProblems(logger, command.problems);
+      return command.exitCode;
+    }
+    case "serve": {
+      const logger = openLogger(command.config);
+      if (typeof logger === "string") {
+        process.stderr.write(`${logger}\n`);
+        return 1;
+      }
+      logger.log("info", "Running: ", { args: ["quorate", ...hideSecrets(args)] });
+      for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
+      tuneV8(command.config.memoryLimitBytes);
+      return await serve(command.config, logger, env, joining);
+    }
+  }
+}
+
+function reportProblems(logger: ZapLogger, problems: readonly FlagProblem[]): void {
+  for (const problem of problems) {
+    const message = problem.stage === "start" ? "discovery failed" : "failed to verify flags";
+    logger.log(problem.stage === "start" ? "fatal" : "error", message, { flag: problem.flag, error: problem.message });
+  }
+}
+
+function openLogger(config: ServerConfig): ZapLogger | string {
+  try {
+    return new ZapLogger(new LogOutputs(config.log.outputs, config.log.rotation), config.log, "etcdmain/etcd.go:1");
+  } catch (error) {
+    return `--log-outputs ${config.log.outputs.join(",")}: ${systemText(error)}`;
+  }
+}
+
+const signals = ["SIGTERM", "SIGINT"] as const;
+/** etcd ignores these signals. Without a handler, Node would open a debugger on the first and exit on the second. */
+const signalsWithoutMeaning = ["SIGUSR1", "SIGUSR2"] as const;
+
+async function serve(
+  config: ServerConfig,
+  logger: ZapLogger,
+  env: Environment,
+  joining: Joining | undefined,
+): Promise<number> {
+  for (const name of signalsWithoutMeaning) process.on(name, () => undefined);
+  for (let once: Restart["once"]; ; ) {
+    const end = await serveOnce(config, logger, env, { joining, once });
+    if (typeof end === "number") return end;
+    ({ once } = end);
+  }
+}
+
+type Restart = Extract<StopReason, { kind: "rejoin" }>;
+
+/** Returns the exit code, unless the member must start again. */
+async function serveOnce(
+  config: ServerConfig,
+  logger: ZapLogger,
+  env: Environment,
+  around: Surroundings,
+): Promise<number | Restart> {
+  let stopped: (end: number | Restart) => void = () => undefined;
+  const exit = new Promise<number | Restart>((resolve) => {
+    stopped = resolve;
+  });
+  let server: QuorateServer;
+  try {
+    logger.log("info", "starting an etcd server", startFields(config, hasLog(config, new NodeDisk())));
+    server = await QuorateServer.start(
+      config,
+      logger,
+      (reason) => {
+        stopped(reason.kind === "rejoin" ? reason : report(logger, reason));
+      },
+      around,
+    );
+  } catch (error) {
+    logger.log("fatal", "discovery failed", { error: errorText(error) });
+    if (!(error instanceof BootError) && error instanceof Error && error.stack !== undefined && isBug(error)) {
+      process.stderr.write(`${error.stack}\n`);
+    }
+    return 1;
+  }
+  // One Ctrl-C can send two signals: one from the terminal and one from a parent process. Only the first counts.
+  let stopping = false;
+  const stopListening = (): void => {
+    for (const name of signals) process.off(name, onFirst);
+  };
+  const onFirst = (signal: NodeJS.Signals): void => {
+    if (stopping) return;
+    stopping = true;
+    onSignal(signal, server, logger, stopListening).catch(() => process.exit(1));
+  };
+  for (const name of signals) process.on(name, onFirst);
+  server.serveClients().then(
+    () => {
+      around.joining?.onServing?.();
+      return notifyReady(env, logger);
+    },
+    (error: unknown) => {
+      logger.log("fatal", "listener failed", { error: errorText(error) });
+      stopped(1);
+    },
+  );
+  const end = await exit;
+  await settle(server, closeMs);
+  if (typeof end === "number") return end;
+  if (stopping) return 0;
+  stopListening();
+  return end;
+}
+
+/** Tells whether an error is a bug: an `InvariantError` or a `TypeError`. */
+const isBug = (error: Error): boolean => error instanceof TypeError || error.name === "InvariantError";
+
+/** Exit code of a removed member. Supervisors must not restart it (docs/operations.md). */
+const removedExitCode = 80;
+
+/** Exit code of a member that has given way to another disk or history. A restart does no harm. */
+const conflictExitCode = 81;
+
+const removedError = "the member has been permanently removed from the cluster";
+
+/** Logs why the member stopped by itself. Returns the exit code. */
+function report(logger: ZapLogger, reason: Exclude<StopReason, { kind: "rejoin" }>): number {
+  if (reason.kind === "conflict") {
+    if (reason.isFinal) logger.log("warn", "server error", { error: removedError });
+    logger.log("fatal", "this member stops, and keeps its data", { error: reason.message });
+    return reason.isFinal ? removedExitCode : conflictExitCode;
+  }
+  if (reason.kind === "removed") {
+    logger.log("warn", "server error", { error: removedError });
+    // The other members may still need this member's log and its vote, so a supervisor should restart it.
+    if (!reason.known) return 1;
+    logger.log("warn", "data-dir used by this member must be removed");
+    return removedExitCode;
+  }
+  const { error } = reason;
+  logger.log("fatal", "the member stopped after a fatal error", {
+    error: diskErrorText(error) ?? errorText(error),
+    stacktrace: error instanceof Error ? (error.stack ?? "") : "",
+  });
+  return 1;
+}
+
+/** Time for closing the server, in addition to the time for its running calls. */
+const closeMs = 5000;
+
+/** Closes the server, but waits at most `limitMs`. */
+async function settle(server: QuorateServer, limitMs: number): Promise<void> {
+  const late = new Promise<void>((resolve) => {
+    setTimeout(resolve, limitMs).unref();
+  });
+  await Promise.race([server.close().catch(() => undefined), late]);
+}
+
+/**
+ * Stops the server, then ends the process with the same signal, so that the parent process sees the usual exit status.
+ */
+async function onSignal(
+  signal: NodeJS.Signals,
+  server: QuorateServer,
+  logger: ZapLogger,
+  stopListening: () => void,
+): Promise<void> {
+  logger.log("info", "received signal; shutting down", { signal: signal === "SIGTERM" ? "terminated" : "interrupt" });
+  await settle(server, server.member.requestTimeoutMs + closeMs);
+  logger.close();
+  if (process.pid === 1) process.exit(0);
+  stopListening();
+  process.kill(process.pid, signal);
+}

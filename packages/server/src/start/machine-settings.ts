@@ -1,0 +1,212 @@
+/** The directory, the name and the address for one start. What is stored outranks the host name and the interfaces. */
+import { isIP } from "node:net";
+import { resolve } from "node:path";
+import { isMainThread } from "node:worker_threads";
+import { DiskError, type MemberId } from "@quorate/base";
+import { loggedMemberId, missingVolume, storedMember } from "@quorate/member";
+import { hostName, localNetworks, NodeClock, PinnedDisk } from "@quorate/platform";
+import type { CompleteFlags, ServerCommand, ServerConfig } from "../flags/index.ts";
+import { placesOf } from "../network/url-defaults.ts";
+import { AddressSearch } from "./address-search.ts";
+import { type DirectoryQuestion, DirectorySearch, hasFiles } from "./directory-search.ts";
+import type { Place } from "./own-address.ts";
+import { whyAmbiguous } from "./own-directory.ts";
+import { parseContacts } from "./seed-peers.ts";
+import { completeStartFlags } from "./start-flags.ts";
+
+export type ReadCommand = (completeFlags: CompleteFlags) => ServerCommand;
+
+/** Stands for the address until it is known. */
+const unknownHost = "unknown.invalid";
+
+const addressAdvice =
+  "If it has moved for good, put its new address into --peers, or set --initial-advertise-peer-urls.";
+const noAddress =
+  "It does not know its address: no entry of --peers is this machine, and no contact has answered. " +
+  "Check the network and DNS, or add this machine to --peers, or set --initial-advertise-peer-urls.";
+
+const swapped =
+  "A copy of its files has taken their place while it ran, and may lack the last writes. " +
+  "Stop this process, put the newest files into the data directory, and start it again.";
+
+/** What the start line says, and what it leaves open. */
+interface Line extends DirectoryQuestion {
+  readonly isDirectoryDefault: boolean;
+}
+
+export class Choice {
+  readonly line: Line;
+  readonly disk: PinnedDisk;
+  /** Other directories that may be meant. */
+  unused: readonly string[] = [];
+  /** Only a note of release 0.3.0 leads to the directory. */
+  followsLegacyNote = false;
+  /** Other files of the member that ran in this process have taken the place of its own. */
+  isSwapped = false;
+  onNoFlock: (() => void) | undefined;
+  readonly #dataDir: string;
+  readonly #directories: DirectorySearch;
+  readonly #addresses: AddressSearch = new AddressSearch();
+  readonly #missingVolume: string | undefined;
+  /** The directory has had files, so its name and its address are no longer free. */
+  #isBound: boolean;
+  #stored: Place | undefined;
+  #others: readonly Place[] | undefined;
+  #place: Place | undefined;
+  /** The addresses of this machine when `#place` was last found. */
+  #networks = "";
+  #change: string | undefined;
+
+  private constructor(line: Line, dataDir: string, directories: DirectorySearch) {
+    this.line = line;
+    this.#dataDir = dataDir;
+    this.#directories = directories;
+    this.disk = new PinnedDisk([`${dataDir}/member/snap`, line.walDir ?? `${dataDir}/member/wal`], () =>
+      this.onNoFlock?.(),
+    );
+    this.#isBound = hasFiles(dataDir);
+    this.#missingVolume = this.#findMissingVolume();
+  }
+
+  /** Looks at the machine, and reads the flags with the result. */
+  static async make(read: ReadCommand): Promise<{ readonly command: ServerCommand; readonly choice?: Choice }> {
+    enterWorkingDirectory();
+    let defaults = { isNameDefault: false, isDirectoryDefault: false };
+    const draft = read((flags) => {
+      const isNameDefault = !flags.isGiven("name") || flags.string("name") === "";
+      defaults = { isNameDefault, isDirectoryDefault: flags.string("data-dir") === "" };
+      return completeStartFlags(flags, { host: unknownHost, port: 2380 });
+    });
+    if (draft.kind !== "serve") return { command: draft };
+    const line = { ...typedIn(draft.config), ...defaults };
+    const directories = new DirectorySearch();
+    const usual = draft.config.dataDir;
+    const isUsual = hasFiles(usual);
+    const found = line.isDirectoryDefault ? await directories.find(line, isUsual) : [];
+    const message = isUsual ? undefined : whyAmbiguous(found, resolve(usual));
+    if (message !== undefined) return { command: read(() => ({ flag: "--data-dir", message })) };
+    const choice = new Choice(line, isUsual ? usual : (found[0]?.path ?? usual), directories);
+    if (isUsual) choice.unused = found.map(({ path }) => path).filter((path) => path !== resolve(usual));
+    else choice.followsLegacyNote = found[0]?.source === "legacy-note";
+    return { choice, command: await choice.#complete(read) };
+  }
+
+  async #complete(read: ReadCommand): Promise<ServerCommand> {
+    const { isNameDefault, isDirectoryDefault, typedPlaces, walDir, contacts } = this.line;
+    const dataDir = this.#dataDir;
+    const needsDisk = this.#isBound && (isNameDefault || typedPlaces === undefined);
+    const stored = needsDisk
+      ? await storedMember({ dataDir, walDir }, { disk: this.disk, clock: new NodeClock() })
+      : undefined;
+    [this.#stored] = placesOf(stored?.peerUrls);
+    this.#others = stored && placesOf(stored.otherUrls);
+    this.#place = typedPlaces === undefined ? await this.#findPlace() : typedPlaces[0];
+    const place = this.#place ?? this.#stored ?? { host: unknownHost, port: contacts[0]?.port ?? 2380 };
+    // With a name, a member listens at all addresses, and is reached as soon as DNS is right.
+    const isAbsent = this.#place === undefined && (this.#stored === undefined || isIP(place.host) !== 0);
+    const name = (isNameDefault && stored?.name) || this.line.name;
+    return read((flags) => {
+      if (isNameDefault) flags.set("name", name);
+      if (isDirectoryDefault && dataDir !== `${name}.etcd`) flags.set("data-dir", dataDir);
+      return completeStartFlags(flags, place, isAbsent);
+    });
+  }
+
+  memberId(): Promise<MemberId | undefined> {
+    return loggedMemberId({ dataDir: this.#dataDir, walDir: this.line.walDir }, this.disk);
+  }
+
+  /** Why the machine can only wait. */
+  get obstacle(): string | undefined {
+    if (this.isSwapped) return swapped;
+    if (this.#missingVolume !== undefined) return `${this.#missingVolume}.`;
+    if (this.#stored === undefined) return this.#place === undefined ? noAddress : undefined;
+    // It may be a copy, which must not call the others from a URL that it does not have.
+    return isIP(this.#stored.host) !== 0 && this.#others?.length !== 0 ? this.absence : undefined;
+  }
+
+  /** Why the others may not reach this member. */
+  get absence(): string | undefined {
+    if (this.#place !== undefined || this.#stored === undefined) return undefined;
+    return `This machine does not have the stored address of its member, ${this.#stored.host}. ${addressAdvice}`;
+  }
+
+  /** Why the machine must choose again. It looks at the volumes now, and knows the rest from `look`. */
+  get change(): string | undefined {
+    const path = this.disk.replacedPath();
+    return path === undefined ? this.#change : `${path} is another directory than before, as after a mount`;
+  }
+
+  async look(): Promise<void> {
+    this.#isBound ||= hasFiles(this.#dataDir);
+    const wasBound = this.#isBound;
+    const change = this.#volumeChange() ?? (await this.#ownerChange()) ?? (await this.#addressChange());
+    // Otherwise the machine has got its place in a cluster meanwhile.
+    if (wasBound || this.obstacle !== undefined || !hasFiles(this.#dataDir)) this.#change ??= change;
+  }
+
+  #findMissingVolume(): string | undefined {
+    try {
+      return missingVolume({ dataDir: this.#dataDir, walDir: this.line.walDir }, this.disk);
+    } catch (error) {
+      // The start reports it.
+      if (error instanceof DiskError) return undefined;
+      throw error;
+    }
+  }
+
+  #volumeChange(): string | undefined {
+    const hasChanged = this.#missingVolume !== undefined && this.#missingVolume !== this.#findMissingVolume();
+    return hasChanged ? "the files of the member have changed" : undefined;
+  }
+
+  async #ownerChange(): Promise<string | undefined> {
+    const { line } = this;
+    if (this.#isBound) return undefined;
+    if (line.isNameDefault && hostName() !== line.name) return `the host name is now ${hostName()}`;
+    const [found] = line.isDirectoryDefault ? await this.#directories.find(line) : [];
+    return found && `${found.path} holds a member`;
+  }
+
+  async #addressChange(): Promise<string | undefined> {
+    const before = this.#place;
+    if (this.line.typedPlaces !== undefined) return undefined;
+    if (this.#isBound && before !== undefined) {
+      if (isIP(before.host) === 0 || localNetworks().join() === this.#networks) return undefined;
+      // The cluster may have grown since the disk was read.
+      this.#stored = before;
+      this.#others = this.#others?.length === 0 ? undefined : this.#others;
+    }
+    // A member that has lost its address keeps its ports, which work again when the address returns.
+    const place = (await this.#findPlace()) ?? before;
+    return place?.host === before?.host ? undefined : `the address of this machine is now ${place?.host}`;
+  }
+
+  async #findPlace(): Promise<Place | undefined> {
+    const { name, contacts } = this.line;
+    const networks = localNetworks().join();
+    const place = await this.#addresses.find({
+      names: [name, hostName()],
+      contacts,
+      stored: this.#stored,
+      others: this.#others,
+    });
+    if (place !== undefined) this.#networks = networks;
+    return place;
+  }
+}
+
+function typedIn(config: ServerConfig): Omit<DirectoryQuestion, "isNameDefault"> {
+  const { name, walDir, peers, isInsecure, initialAdvertisePeerUrls: urls } = config;
+  const typedPlaces = urls.some(({ host }) => host === unknownHost) ? undefined : urls;
+  return { name, walDir: walDir || undefined, contacts: parseContacts(peers, !isInsecure), typedPlaces };
+}
+
+/** After a mount over the working directory, relative paths would still lead into the hidden one. */
+function enterWorkingDirectory(): void {
+  try {
+    if (isMainThread) process.chdir(process.cwd());
+  } catch {
+    // A member with absolute paths needs no working directory.
+  }
+}
