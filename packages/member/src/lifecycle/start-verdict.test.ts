@@ -15,6 +15,7 @@ const awaits = says(100n, ran(1n, "m1"), listed(3n, "m3"));
 const knows = says(100n, ran(1n, "m1"), ran(3n, "m3"));
 const alone = says(200n, ran(1n, "m1"));
 const oldToken = says(200n, ran(7n, "m1"), ran(9n, "m3"));
+const grows = says(100n, ran(1n, "m1"), { ...ran(2n, "m2"), isLearner: true }, listed(9n, "m3", ""));
 const led = { hasLeader: true };
 const leads = { hasLeader: true, isLeader: true };
 const rejoin = { rejoin: "on" };
@@ -61,6 +62,20 @@ test.each([
     rejoin,
     "ask-leader m2",
     "m1 m2 lost",
+  ],
+  [
+    "the quorum needs this added member, and a learner still names a leader",
+    [finds(grows, "awaited"), finds(grows, "awaited", led)],
+    { ...rejoin, line: "existing" },
+    "take-place",
+    "m1 m2",
+  ],
+  [
+    "a voter names a leader for this added member",
+    [finds(grows, "awaited", led), finds(grows, "awaited", led)],
+    { ...rejoin, line: "existing" },
+    "ask-leader m1",
+    "m1 m2",
   ],
   [
     "--rejoin finds a stray leader too",

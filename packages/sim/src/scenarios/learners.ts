@@ -31,6 +31,24 @@ const learnerVotes: Scenario = {
   },
 };
 
+const neededVoter: Scenario = {
+  id: "M16-rejoin",
+  title: "an added voter that the quorum needs starts with --rejoin, although a learner still names the old leader",
+  members: 1,
+  plan: { memberAddPolicy: "immediate", rejoin: true },
+  run: async (cluster) => {
+    await cluster.readyForChanges();
+    await join(cluster, "m1", "m2", true);
+    await cluster.wait(6_000);
+    const added = cluster.machine("m3");
+    cluster.attempt(cluster.member("m1").changes.add([added.url], false));
+    await cluster.until("the leader to step down", () => cluster.leaderNow() === undefined);
+    added.initialCluster = { state: "existing", cluster: cluster.world.clusterAsSeenBy(cluster.member("m1")) };
+    added.boot();
+    await cluster.mustPut("after", "1");
+  },
+};
+
 const wipedLearner: Scenario = {
   id: "M18",
   title: "a learner that was wiped before its promotion causes no loss of acknowledged writes",
@@ -182,6 +200,7 @@ const fullRotation: Scenario = {
 
 export const learnerScenarios: readonly Scenario[] = [
   learnerVotes,
+  neededVoter,
   wipedLearner,
   promoteRace,
   updatedLearner,
