@@ -125,7 +125,7 @@ test("a search for deletions whose end the member does not confirm is incomplete
 test("an agent waits for a target that is away at its start, and verify waits for the snapshot with a new user", async () => {
   const operator = new Operator(scope, endpoints);
   const target = await openTarget(operator.target, {});
-  vi.spyOn(target, "histories").mockRejectedValueOnce(new StoreError("away", "no answer"));
+  vi.spyOn(target, "timelines").mockRejectedValueOnce(new StoreError("away", "no answer"));
   await client.compact({ revision: await put(client, "a"), physical: true });
   const { lines } = await runAgentHere(scope, client, target);
   await operator.shipped(client);
@@ -134,24 +134,24 @@ test("an agent waits for a target that is away at its start, and verify waits fo
   const work = { signal: new AbortController().signal, onProgress: () => undefined, graceMs: patient.timeoutMs };
   expect((await verifyTarget(target, client, work)).filter(({ level }) => level !== "ok")).toEqual([]);
   expect(lines.filter((line) => /saved a snapshot|cannot/.test(line))).toEqual(
-    ["no answer", "a history begins", "users, roles"].map((text) => expect.stringContaining(text)),
+    ["no answer", "a timeline begins", "users, roles"].map((text) => expect.stringContaining(text)),
   );
 });
 
-test("verify names a damaged piece, and a restarted agent replaces it, or saves a snapshot after a compaction", async () => {
+test("verify names a damaged segment, and a restarted agent replaces it, or saves a snapshot after a compaction", async () => {
   const operator = new Operator(scope, endpoints);
   const agent = operator.startAgent();
   const good = await operator.shipped(client);
   for (const key of ["a", "b"]) await operator.shipped(await put(client, key));
   expect((await agent.stop()).code).toBe(0);
-  const [piece] = filesOf(operator, "events-");
-  truncateSync(piece, 20);
+  const [segment] = filesOf(operator, "events-");
+  truncateSync(segment, 20);
   const said = await operator.ctl("backup verify TARGET", 1);
-  expect(said).toContain(`${piece.slice(operator.target.length + 1)} is cut or altered`);
+  expect(said).toContain(`${segment.slice(operator.target.length + 1)} is cut or altered`);
   expect(said).toContain(`can be restored is ${good},`);
-  rmSync(piece);
+  rmSync(segment);
   const second = operator.startAgent();
-  await waitFor("a filled hole", async () => (await operator.spans())[0].length === 1, patient);
+  await waitFor("a filled gap", async () => (await operator.spans())[0].length === 1, patient);
   await operator.shipped(await put(client, "c"));
   await second.stop();
   await operator.ctl("backup verify TARGET");
@@ -165,7 +165,7 @@ test("verify names a damaged piece, and a restarted agent replaces it, or saves 
   expect(spans).toMatchObject([{ lastRevision: good }, { state: "missing" }, { state: "restorable" }]);
 });
 
-test("--keep removes old pieces and no other files, and the rest verifies", async () => {
+test("--keep removes old segments and no other files, and the rest verifies", async () => {
   const operator = new Operator(scope, endpoints);
   const first = operator.startAgent();
   await operator.shipped(client);

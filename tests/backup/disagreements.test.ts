@@ -23,10 +23,10 @@ async function setUp(program = "quorate") {
 
 const commandsIn = (text: string): string[] => [...text.matchAll(/`quoratectl (.*?)`/g)].map(([, line]) => line);
 
-test("the history of an emptied cluster is held and needs a choice, until an operator agrees", slow, async () => {
+test("the timeline of an emptied cluster is retained and needs a choice, until an operator agrees", slow, async () => {
   const { member, client, operator } = await setUp();
   const address = `127.0.0.1:${await freePort()}`;
-  const held = (count: number) =>
+  const retained = (count: number) =>
     waitFor(
       "the metric",
       async () => (await (await fetch(`http://${address}/metrics`)).text()).includes(`held_histories ${count}`),
@@ -36,7 +36,7 @@ test("the history of an emptied cluster is held and needs a choice, until an ope
   const agent = operator.startAgent("--keep=1s", "--snapshot-interval=1s", "--metrics-addr", address);
   await operator.shipped(client);
   await restart(member, client, () => rmSync(member.dataDir, { recursive: true }));
-  await held(1);
+  await retained(1);
   const seen = agent.output.length;
   await waitFor("a pruning", () => agent.output.slice(seen).includes("removed expired"), patient);
 
@@ -44,17 +44,17 @@ test("the history of an emptied cluster is held and needs a choice, until an ope
   const choice = await operator.ctl(line, 1);
   expect(choice).toMatch(/0001-\w+ has 100 keys.*\n.*0002-\w+ has 0 keys/);
   await operator.ctl(`${line} --to-time now`, 1);
-  expect(await operator.ctl(`${line} ${/--history \d+/.exec(choice)?.[0]}`)).toContain("revision 101 of history 0001");
+  expect(await operator.ctl(`${line} ${/--history \d+/.exec(choice)?.[0]}`)).toContain("revision 101 of timeline 0001");
   const [undo, accept] = commandsIn(await operator.ctl("backup verify TARGET", 1));
   expect(await operator.ctl(accept, 1)).toMatch(/100 keys.*not confirmed/s);
   await operator.ctl(`${undo} --yes`);
   await operator.ctl(`${accept} --yes`);
-  await held(0);
+  await retained(0);
   await waitFor("the pruning", () => !readdirSync(operator.target).join().includes("0001-"), patient);
   await operator.shipped(client);
   await agent.stop();
   expect(await operator.ctl("backup verify TARGET")).toMatch(/keys: 100.*has every write from before/s);
-  expect(await operator.ctl(accept)).toContain("No history waits");
+  expect(await operator.ctl(accept)).toContain("No timeline waits");
 });
 
 test.each(["plain", "encrypted"])(
@@ -148,7 +148,7 @@ test(
       await client.deleteRange({ key: Buffer.from(key) });
       await client.compact({ revision: await put(client, "heartbeat"), physical: true });
     };
-    /** Records one piece, which ends with the heartbeat. Returns the number of histories. */
+    /** Records one segment, which ends with the heartbeat. Returns the number of timelines. */
     const record = async (write?: () => Promise<void>) => {
       const agent = await runAgentHere(scope, client, target, { intervalMs: 60_000 });
       await waitFor("a backup", () => agent.metrics.complete_timestamp_seconds > 0, patient);
@@ -189,7 +189,7 @@ test("verify fails while only the snapshots fail", slow, async () => {
   await reader.ctl("backup verify TARGET");
 });
 
-test("an agent whose watch delivers nothing continues the same history with snapshots", slow, async () => {
+test("an agent whose watch delivers nothing continues the same timeline with snapshots", slow, async () => {
   const { member, client, operator } = await setUp();
   const mute = clientOf(scope, [member]);
   const watch = mute.watch.bind(mute);
@@ -264,7 +264,7 @@ test.skipIf(realBinary("etcd-3.4") === undefined)(
   },
 );
 
-test("a drill that takes the target does not release the history of a cluster that still runs", slow, async () => {
+test("a drill that takes the target does not release the timeline of a cluster that still runs", slow, async () => {
   const [{ client, operator }, drill] = await Promise.all([setUp(), setUp()]);
   await put(client, "production");
   const agent = operator.startAgent("--keep=10s");
@@ -276,7 +276,7 @@ test("a drill that takes the target does not release the history of a cluster th
   expect(await other.ctl(`backup export TARGET ${join(scope.dir(), "db")}`, 1)).toMatch(/0001-\w+ has 1 key/);
   operator.startAgent(.../--accept-cluster \w+/.exec(agent.output)[0].split(" "));
   await operator.shipped(client, 3);
-  expect(await operator.ctl("backup list TARGET")).toContain("does not continue history 0002");
+  expect(await operator.ctl("backup list TARGET")).toContain("does not continue timeline 0002");
 });
 
 test("after a second loss, the undo that was printed for the first one is refused", slow, async () => {
@@ -336,7 +336,7 @@ test("salvage refuses an export that is ahead of its snapshot, and verify notice
   expect(await salvage(advice)).toMatchObject({ code: 0, stdout: expect.stringMatching(/revision 3\b/) });
 });
 
-test("the last piece of a lost cluster has the time of a lease from within a long interval", slow, async () => {
+test("the last segment of a lost cluster has the time of a lease from within a long interval", slow, async () => {
   const { member, client, operator } = await setUp();
   const asked = vi.spyOn(client, "leaseTimeToLive");
   const { target, metrics } = await runAgentHere(scope, client, operator.target, { intervalMs: 60_000 });
@@ -346,6 +346,6 @@ test("the last piece of a lost cluster has the time of a lease from within a lon
   await waitFor("the question", () => asked.mock.settledResults.some(({ type }) => type === "fulfilled"));
   await member.kill();
   await operator.shipped(revision);
-  const [{ pieces }] = await target.histories();
-  expect((await target.readEvents(pieces.at(-1))).leases).toEqual(new Map([[id, 9999]]));
+  const [{ segments }] = await target.timelines();
+  expect((await target.readEvents(segments.at(-1))).leases).toEqual(new Map([[id, 9999]]));
 });

@@ -1,10 +1,10 @@
-/** A bucket that forbids deletion keeps a piece for each second. A mock lists their names, and takes new files. */
+/** A bucket that forbids deletion keeps a segment for each second. A mock lists their names, and takes new files. */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { afterAll, expect, test } from "vitest";
-import { historyName, noMark, pathOf } from "@quorate/backup/testing";
+import { timelineName, noMark, pathOf } from "@quorate/backup/testing";
 import { clientOf } from "../e2e/support/operations.ts";
 import { scaled, Scope, ServerCluster } from "../support/index.ts";
 import { Operator } from "./support.ts";
@@ -15,9 +15,9 @@ afterAll(() => scope.close());
 const seconds = scaled(1, 7) * 86_400;
 const pageSeconds = 900;
 
-/** The small pieces of some minutes, and the merged ones. */
-function pageOf(history: string, from: number): string[] {
-  const shared = { history, kind: "events", mark: noMark, isEncrypted: false } as const;
+/** The small segments of some minutes, and the merged ones. */
+function pageOf(timeline: string, from: number): string[] {
+  const shared = { timeline, kind: "events", mark: noMark, isEncrypted: false } as const;
   const path = (first: number, last: number) =>
     pathOf({ ...shared, first, last, firstMs: 1.7e12 + first, lastMs: 1.7e12 + last }, new Uint8Array());
   return Array.from({ length: pageSeconds }, (_, at) => from + at + 2).flatMap((first) =>
@@ -26,19 +26,19 @@ function pageOf(history: string, from: number): string[] {
 }
 
 test.runIf(process.platform === "linux")(
-  `an agent fits into 256 MB with the pieces of ${seconds} seconds`,
+  `an agent fits into 256 MB with the segments of ${seconds} seconds`,
   { timeout: 900_000 },
   async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1 });
-    const history = historyName(1, (await clientOf(scope, cluster.members).status()).header.clusterId.toString(16));
+    const timeline = timelineName(1, (await clientOf(scope, cluster.members).status()).header.clusterId.toString(16));
     const files = new Map([["quorate-backup.json", Buffer.from('{"format":1}')]]);
     const listing = (query: URLSearchParams): string => {
       const prefix = query.get("prefix");
       const from = Number(query.get("continuation-token"));
-      const own = [history, ...files.keys()].filter((key) => key.startsWith(prefix));
-      const isLong = prefix === `${history}/`;
+      const own = [timeline, ...files.keys()].filter((key) => key.startsWith(prefix));
+      const isLong = prefix === `${timeline}/`;
       const keys = isLong
-        ? pageOf(history, from)
+        ? pageOf(timeline, from)
         : [...new Set(own.map((key) => (prefix === "" ? key.split("/")[0] : key)))];
       const rest = `<LastModified>2026-01-01T00:00:00.000Z</LastModified><ETag>"${noMark}${noMark}"</ETag><Size>200</Size><StorageClass>STANDARD</StorageClass>`;
       const next = `<IsTruncated>${isLong && from + pageSeconds < seconds}</IsTruncated><NextContinuationToken>${from + pageSeconds}</NextContinuationToken>`;

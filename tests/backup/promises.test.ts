@@ -28,8 +28,8 @@ interface Write {
   readonly revision: number;
   /** True time, before the request. */
   readonly atMs: number;
-  /** The history in which the state after this write was seen. */
-  history?: string;
+  /** The timeline in which the state after this write was seen. */
+  timeline?: string;
   /** It is the last state that the backup has of a cluster which was then lost. */
   isLastCopy?: boolean;
   /** True time at which a loss of files or an undo has ended this state. */
@@ -84,23 +84,23 @@ class Story {
     }
   }
 
-  async hasState({ key, revision }: Write, history: string): Promise<boolean> {
-    const wish = { ranges: [{ key: Buffer.from(key) }], revision, history };
-    return (await keysInBackup(this.client, this.target, wish, work).catch(() => undefined))?.keys.length === 1;
+  async hasState({ key, revision }: Write, timeline: string): Promise<boolean> {
+    const request = { ranges: [{ key: Buffer.from(key) }], revision, timeline };
+    return (await keysInBackup(this.client, this.target, request, work).catch(() => undefined))?.keys.length === 1;
   }
 
   async judgePruning(): Promise<void> {
-    const newest = (await this.target.histories()).at(-1).name;
+    const newest = (await this.target.timelines()).at(-1).name;
     for (const write of this.ledger.filter((one, at) => one.isLastCopy || at >= this.ledger.length - 12)) {
-      const has = await this.hasState(write, write.history ?? newest);
+      const has = await this.hasState(write, write.timeline ?? newest);
       const endMs = write.isLastCopy
         ? Infinity
         : (write.endedMs ?? this.ledger[this.ledger.indexOf(write) + 1]?.atMs ?? Infinity);
-      if (write.history !== undefined && endMs > Date.now() - keepMs) {
+      if (write.timeline !== undefined && endMs > Date.now() - keepMs) {
         expect(has, `the state of ${JSON.stringify(write)}`).toBe(true);
         this.counts.kept += 1;
-      } else if (has) write.history ??= newest;
-      else if (write.history !== undefined) this.counts.pruned += 1;
+      } else if (has) write.timeline ??= newest;
+      else if (write.timeline !== undefined) this.counts.pruned += 1;
     }
   }
 

@@ -56,7 +56,7 @@ class Story {
   readonly random: SeededRandom;
   readonly client: Client;
   readonly operator: Operator;
-  /** For each history, what clients have read at each revision. */
+  /** For each timeline, what clients have read at each revision. */
   readonly states: Map<number, string[]>[] = [new Map()];
   readonly compactions: number[] = [];
   readonly file = join(scope.dir(), "export.db");
@@ -105,8 +105,8 @@ class Story {
     const revision = await this.operator.shipped(this.client, this.states.length);
     const isNeedless = ({ state, first, last }: Span): boolean =>
       state !== "restorable" && !this.compactions.some((at) => first - 1 <= at && at <= last + 1);
-    const holes = async (): Promise<Span[]> => (await this.operator.spans()).flat().filter(isNeedless);
-    await expect.poll(holes, { timeout: patient.timeoutMs, message: this.operator.logs() }).toEqual([]);
+    const gaps = async (): Promise<Span[]> => (await this.operator.spans()).flat().filter(isNeedless);
+    await expect.poll(gaps, { timeout: patient.timeoutMs, message: this.operator.logs() }).toEqual([]);
     return revision;
   }
 
@@ -124,9 +124,9 @@ class Story {
   }
 
   /** Returns the revisions that clients have read, and that the backup offers. */
-  async offered(history: number): Promise<number[]> {
-    const spans = (await this.operator.spans())[history - 1].filter(({ state }) => state === "restorable");
-    return [...this.states[history - 1].keys()].filter((at) =>
+  async offered(timeline: number): Promise<number[]> {
+    const spans = (await this.operator.spans())[timeline - 1].filter(({ state }) => state === "restorable");
+    return [...this.states[timeline - 1].keys()].filter((at) =>
       spans.some(({ first, last }) => first <= at && at <= last),
     );
   }
@@ -177,15 +177,20 @@ async function expectStates(story: Story): Promise<void> {
   const { operator, client, states } = story;
   const spans = await operator.spans();
   expect(spans).toHaveLength(2);
-  const holes = spans.flat().filter(({ state }) => state !== "restorable");
-  expect(new Set(holes.map(({ state }) => state))).toEqual(new Set(["unrecorded"]));
+  const gaps = spans.flat().filter(({ state }) => state !== "restorable");
+  expect(new Set(gaps.map(({ state }) => state))).toEqual(new Set(["unrecorded"]));
   const target = await openTarget(operator.target, {});
   const work = { signal: new AbortController().signal, onProgress: () => undefined };
-  for (const history of [1, 2]) {
-    const offered = await story.offered(history);
+  for (const timeline of [1, 2]) {
+    const offered = await story.offered(timeline);
     for (const revision of new Set(Array.from({ length: 20 }, () => story.pick(offered)))) {
-      const { keys } = await keysInBackup(client, target, { ranges: [allKeys], revision, history: `${history}` }, work);
-      expect(textOf(keys), `history ${history}, revision ${revision}`).toEqual(states[history - 1].get(revision));
+      const { keys } = await keysInBackup(
+        client,
+        target,
+        { ranges: [allKeys], revision, timeline: `${timeline}` },
+        work,
+      );
+      expect(textOf(keys), `timeline ${timeline}, revision ${revision}`).toEqual(states[timeline - 1].get(revision));
     }
   }
 }
@@ -194,7 +199,7 @@ async function expectStates(story: Story): Promise<void> {
 async function expectUsersAndLeases(story: Story, program: string): Promise<void> {
   const { client, operator, file } = story;
   const target = await openTarget(operator.target, {});
-  const setup = async () => (await target.histories())[1].pieces.findLast(({ kind }) => kind === "snapshot").setup;
+  const setup = async () => (await target.timelines())[1].segments.findLast(({ kind }) => kind === "snapshot").setup;
   const before = await setup();
   await retried(() =>
     client.auth.userAdd("ada", undefined).catch((error: unknown) => /already exists/.test(String(error))),
@@ -231,7 +236,7 @@ test.skipIf(versions.some((program) => restorerOf(program) === undefined)).each(
   { timeout: 300_000 },
   async (program, seed) => {
     const story = new Story(await ServerCluster.start(scope, { program, flags: quickElections }), seed);
-    // After a hole, an agent recognises the cluster by a key that has stayed.
+    // After a gap, an agent recognises the cluster by a key that has stayed.
     await retried(() => put(story.client, "stays"));
     await story.shipped();
     for (const left = [...faults]; left.length > 0; ) {

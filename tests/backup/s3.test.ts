@@ -184,7 +184,7 @@ describe.runIf(servesS3)("S3", () => {
       const next = operator.startAgent("--encrypt-to", recipient);
       await operator.shipped(await put(client, "k", "wrong"));
       await next.stop();
-      expect(await operator.ctl(`backup verify TARGET --identity ${key}`)).toContain("3 of 3 pieces are intact");
+      expect(await operator.ctl(`backup verify TARGET --identity ${key}`)).toContain("3 of 3 segments are intact");
       await operator.ctl(`undo --all-keys --to-revision ${revision} --from TARGET --identity ${key} --yes`);
       expect(await operator.ctl("get k")).toBe("k\na secret value\n");
       const read = await runProgram(

@@ -44,17 +44,17 @@ export class Operator {
     return this.#agents.map((agent) => `\n\n${agent.tail()}`).join("");
   }
 
-  /** Returns the spans of each history. */
+  /** Returns the spans of each timeline. */
   async spans(): Promise<Span[][]> {
-    const histories = await (await openTarget(this.target, this.env)).histories();
-    return histories.map(({ pieces }) => spansOf(pieces));
+    const timelines = await (await openTarget(this.target, this.env)).timelines();
+    return timelines.map(({ segments }) => spansOf(segments));
   }
 
-  /** Waits until a history can restore a revision, or the current one of a client. Returns that revision. */
-  async shipped(upTo: Client | number, history = 1): Promise<number> {
+  /** Waits until a timeline can restore a revision, or the current one of a client. Returns that revision. */
+  async shipped(upTo: Client | number, timeline = 1): Promise<number> {
     const revision = typeof upTo === "number" ? upTo : await revisionOf(upTo);
     const hasIt = ({ state, last }: Span): boolean => state === "restorable" && last >= revision;
-    await waitFor(`revision ${revision}`, async () => (await this.spans())[history - 1]?.some(hasIt), patient).catch(
+    await waitFor(`revision ${revision}`, async () => (await this.spans())[timeline - 1]?.some(hasIt), patient).catch(
       (error: unknown) => expect.unreachable(String(error) + this.logs()),
     );
     return revision;

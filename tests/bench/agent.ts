@@ -93,7 +93,7 @@ async function measureCpu(setup: Setup, rounds: number, puts: number, sink: Sink
 /** Writes until `isOver`, and waits until the target has everything. */
 async function measureAge(setup: Setup, folder: string, isOver: (count: number) => boolean, sink: Sink): Promise<void> {
   const target = await openTarget(folder, {});
-  const shipped = async (): Promise<number> => (await target.histories())[0]?.pieces.at(-1)?.last ?? 0;
+  const shipped = async (): Promise<number> => (await target.timelines())[0]?.segments.at(-1)?.last ?? 0;
   const acknowledged = new Map<number, number>();
   const startedMs = performance.now();
   let ageMs = 0;

@@ -14,7 +14,7 @@ export class BackupError extends Error {
 /** `away` may pass by itself. `refused` needs an operator. */
 export type StoreFailure = "missing" | "away" | "refused";
 
-/** An operation on a folder or a bucket has failed. This says nothing about the content of a piece. */
+/** An operation on a folder or a bucket has failed. This says nothing about the content of a segment. */
 export class StoreError extends BackupError {
   readonly failure: StoreFailure;
 
@@ -26,23 +26,23 @@ export class StoreError extends BackupError {
 
 export const isMissing = (error: unknown): boolean => error instanceof StoreError && error.failure === "missing";
 
-/** One piece cannot be used. Other pieces may have the same revisions. */
-export class PieceError extends BackupError {
+/** One segment cannot be used. Other segments may have the same revisions. */
+export class SegmentError extends BackupError {
   readonly path: string;
-  /** The piece was listed, and an agent has merged or pruned it since. */
+  /** The segment was listed, and an agent has merged or pruned it since. */
   readonly isGone: boolean;
 
   constructor(path: string, problem: string, isGone = false) {
-    super(`the piece ${path} ${problem}`);
+    super(`the segment ${path} ${problem}`);
     this.path = path;
     this.isGone = isGone;
   }
 }
 
-/** The piece may be intact, but is encrypted to another key. */
-export class LockedPieceError extends PieceError {}
+/** The segment may be intact, but is encrypted to another key. */
+export class LockedSegmentError extends SegmentError {}
 
-/** The intact pieces do not lead to a revision. */
+/** The intact segments do not lead to a revision. */
 export class UnrestorableError extends BackupError {}
 
 /** The agent must not write to this target. It stops, because another attempt cannot help. */

@@ -1,21 +1,21 @@
-/** The histories and pieces in a store. */
+/** The timelines and segments in a store. */
 import { createHash } from "node:crypto";
 import { errorText, invariant } from "@quorate/base";
 import type { Decrypter, Encrypter } from "age-encryption";
-import { BackupError, isMissing, LockedPieceError, PieceError, StoreError } from "./errors.ts";
+import { BackupError, isMissing, LockedSegmentError, SegmentError, StoreError } from "./errors.ts";
 import { decodeEvents, encodeEvents, type Events } from "./format/events.ts";
 import {
   digestOf,
   type EventsFacts,
-  type EventsPiece,
-  type History,
-  type HistoryName,
+  type EventsSegment,
+  type Timeline,
+  type TimelineName,
   type Note,
   noteName,
   notesOf,
-  parseHistoryName,
+  parseTimelineName,
   pathOf,
-  type Piece,
+  type Segment,
   type SnapshotFacts,
 } from "./format/names.ts";
 import { Listing, type ListingOptions } from "./format/listing.ts";
@@ -30,7 +30,7 @@ const formatFile = "quorate-backup.json";
 const formatVersion = 1;
 
 export interface TargetOptions extends Patience {
-  /** Public keys of age, to which new pieces are encrypted. */
+  /** Public keys of age, to which new segments are encrypted. */
   readonly recipients?: readonly string[];
   /** The content of a file with secret keys of age. */
   readonly identities?: string | undefined;
@@ -61,33 +61,33 @@ export class Target {
     this.#decrypter = decrypter;
   }
 
-  /** Returns the histories that have pieces, the oldest first. */
-  async histories(options: ListingOptions = {}): Promise<History[]> {
+  /** Returns the timelines that have segments, the oldest first. */
+  async timelines(options: ListingOptions = {}): Promise<Timeline[]> {
     const names = await namesIn(this.store, "");
-    const folders = names.sort().flatMap((name) => parseHistoryName(name) ?? []);
+    const folders = names.sort().flatMap((name) => parseTimelineName(name) ?? []);
     if (folders.length > 0 || names.includes(formatFile)) await this.#checkFormat(names.includes(formatFile));
-    const histories: History[] = [];
+    const timelines: Timeline[] = [];
     for (const folder of folders)
-      histories.push(await this.history({ ...folder, notes: notesOf(folder.name, names) }, options));
-    return histories.filter(({ pieces }) => pieces.length > 0).sort((a, b) => a.number - b.number);
+      timelines.push(await this.timeline({ ...folder, notes: notesOf(folder.name, names) }, options));
+    return timelines.filter(({ segments }) => segments.length > 0).sort((a, b) => a.number - b.number);
   }
 
-  /** Like `histories`. @throws BackupError if there is none. */
-  async existingHistories(options: ListingOptions = {}): Promise<History[]> {
-    const histories = await this.histories(options);
-    if (histories.length > 0) return histories;
+  /** Like `timelines`. @throws BackupError if there is none. */
+  async existingTimelines(options: ListingOptions = {}): Promise<Timeline[]> {
+    const timelines = await this.timelines(options);
+    if (timelines.length > 0) return timelines;
     throw new BackupError(`${this.store.name} has no backup`, "Name the same target as for `quoratectl backup run`.");
   }
 
-  /** Lists the pieces again. */
-  async history(folder: HistoryName & Pick<History, "notes">, options: ListingOptions = {}): Promise<History> {
+  /** Lists the segments again. */
+  async timeline(folder: TimelineName & Pick<Timeline, "notes">, options: ListingOptions = {}): Promise<Timeline> {
     const listing = new Listing(folder.name, options);
     for await (const page of this.store.pages(folder.name)) listing.add(page);
     return { ...folder, ...listing.finish() };
   }
 
-  writeNote(history: string, note: Note): Promise<void> {
-    return this.store.write(noteName(history, note), [Buffer.from("\n")]);
+  writeNote(timeline: string, note: Note): Promise<void> {
+    return this.store.write(noteName(timeline, note), [Buffer.from("\n")]);
   }
 
   async #checkFormat(exists: boolean): Promise<void> {
@@ -102,31 +102,31 @@ export class Target {
     );
   }
 
-  /** Prepares the target for the first piece of a history. */
-  async begin(history: string): Promise<void> {
+  /** Prepares the target for the first segment of a timeline. */
+  async begin(timeline: string): Promise<void> {
     await this.store.makeFolder("");
     if (!(await namesIn(this.store, "")).includes(formatFile))
       await this.store.write(formatFile, [Buffer.from(`{"format":${formatVersion}}\n`)]);
-    await this.store.makeFolder(history);
+    await this.store.makeFolder(timeline);
   }
 
-  /** @param sha256 of the content. @returns the path of the piece. */
+  /** @param sha256 of the content. @returns the path of the segment. */
   async write(
-    history: string,
+    timeline: string,
     facts: SnapshotFacts | EventsFacts,
     content: Chunks,
     sha256: Uint8Array,
   ): Promise<string> {
-    const path = pathOf({ ...facts, history, isEncrypted: this.#encrypter !== undefined }, sha256);
+    const path = pathOf({ ...facts, timeline, isEncrypted: this.#encrypter !== undefined }, sha256);
     await this.store.write(path, pack(content, this.#encrypter));
     return path;
   }
 
-  async writeEvents(history: string, events: Events): Promise<EventsFacts & { readonly path: string }> {
+  async writeEvents(timeline: string, events: Events): Promise<EventsFacts & { readonly path: string }> {
     const first = events.revisions[0];
     const last = events.revisions.at(-1);
-    invariant(first !== undefined && last !== undefined, "a piece has revisions");
-    invariant(last.revision - first.revision + 1 === events.revisions.length, "a piece has no gaps");
+    invariant(first !== undefined && last !== undefined, "a segment has revisions");
+    invariant(last.revision - first.revision + 1 === events.revisions.length, "a segment has no gaps");
     const facts: EventsFacts = {
       kind: "events",
       first: first.revision,
@@ -138,13 +138,13 @@ export class Target {
     const content = encodeEvents(events);
     return {
       ...facts,
-      path: await this.write(history, facts, [content], createHash("sha256").update(content).digest()),
+      path: await this.write(timeline, facts, [content], createHash("sha256").update(content).digest()),
     };
   }
 
-  /** Yields the content of a piece. @throws PieceError, at the latest after the last chunk. */
-  async *read(piece: Piece): AsyncGenerator<Uint8Array, void> {
-    const { path, isEncrypted } = piece;
+  /** Yields the content of a segment. @throws SegmentError, at the latest after the last chunk. */
+  async *read(segment: Segment): AsyncGenerator<Uint8Array, void> {
+    const { path, isEncrypted } = segment;
     if (isEncrypted && this.#decrypter === undefined)
       throw new BackupError(`${this.store.name} is encrypted`, "Name the file with the secret key in --identity.");
     const hash = createHash("sha256");
@@ -154,16 +154,16 @@ export class Target {
         yield chunk;
       }
     } catch (error) {
-      if (isMissing(error)) throw new PieceError(path, "is missing", true);
+      if (isMissing(error)) throw new SegmentError(path, "is missing", true);
       if (error instanceof StoreError) throw error;
       const cause = errorText(error);
-      if (cause.startsWith("no identity matched")) throw new LockedPieceError(path, "fits no key in --identity");
-      throw new PieceError(path, `is cut or altered (${cause})`);
+      if (cause.startsWith("no identity matched")) throw new LockedSegmentError(path, "fits no key in --identity");
+      throw new SegmentError(path, `is cut or altered (${cause})`);
     }
-    if (pathOf(piece, hash.digest()) !== path) throw new PieceError(path, "is cut or altered (wrong checksum)");
+    if (pathOf(segment, hash.digest()) !== path) throw new SegmentError(path, "is cut or altered (wrong checksum)");
   }
 
-  async readEvents(piece: EventsPiece): Promise<Events> {
-    return decodeEvents(await joined(this.read(piece)), piece.first);
+  async readEvents(segment: EventsSegment): Promise<Events> {
+    return decodeEvents(await joined(this.read(segment)), segment.first);
   }
 }

@@ -10,11 +10,11 @@
 import { ClientError, isTemporary, Status } from "@quorate/client";
 import { isCompactedError, readHead } from "../cluster.ts";
 import { BackupError, StoreError, WrongTargetError } from "../errors.ts";
-import { hasNote, type History, type SnapshotFacts } from "../format/names.ts";
+import { hasNote, type Timeline, type SnapshotFacts } from "../format/names.ts";
 import { routeTo } from "../restore/coverage.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
-import { decideStart, type StartFacts, tailBeforeHole } from "./decisions.ts";
+import { decideStart, type StartFacts, tailBeforeGap } from "./decisions.ts";
 import { type Position, Recording, StalledError } from "./recording.ts";
 import { findOverlap } from "./revisions.ts";
 import { startWithSnapshot } from "./fresh-start.ts";
@@ -26,8 +26,8 @@ const followingMs = 5000;
 const outline = { isOutline: true } as const;
 
 /** Returns the snapshot from which the newest revision can be restored. */
-const baseOf = (history: History | undefined): SnapshotFacts | undefined =>
-  history && routeTo(history.pieces, history.pieces.at(-1)?.last ?? 0)?.snapshot;
+const baseOf = (timeline: Timeline | undefined): SnapshotFacts | undefined =>
+  timeline && routeTo(timeline.segments, timeline.segments.at(-1)?.last ?? 0)?.snapshot;
 
 function mayPass(error: unknown): boolean {
   if (error instanceof StoreError) return error.failure === "away";
@@ -63,7 +63,7 @@ class Agent {
         recording.needsSnapshot = last?.needsSnapshot ?? false;
         await this.#upkeep.storeGivenKeep();
         this.#recording = recording;
-        this.#upkeep.isDue ||= recording.position.history !== last?.position.history;
+        this.#upkeep.isDue ||= recording.position.timeline !== last?.position.timeline;
         failures.clear();
         await recording.run().finally(() => {
           if (performance.now() - startedMs > retryMs.max) pauseMs = retryMs.min;
@@ -86,8 +86,8 @@ class Agent {
     const { client, target, signal, acceptedClusterId } = this.#context;
     // This can wait long for the cluster, and another agent may write meanwhile. So the listing comes after it.
     await readHead(client, signal);
-    const histories = await target.histories(outline);
-    const newest = histories.at(-1);
+    const timelines = await target.timelines(outline);
+    const newest = timelines.at(-1);
     if (newest === undefined && this.#recording !== undefined)
       throw new BackupError(
         `${target.store.name} is empty now`,
@@ -95,7 +95,7 @@ class Agent {
       );
     const head = await readHead(client, signal);
     // The operator has said that another cluster replaces this one. But it still runs, so the other one may be a drill.
-    const own = histories.findLast(({ clusterId }) => clusterId === head.clusterId);
+    const own = timelines.findLast(({ clusterId }) => clusterId === head.clusterId);
     if (own !== undefined && newest !== undefined && own !== newest) {
       // A flag that accepts this cluster may be left from its first time, so it releases nothing.
       for (const { name } of acceptedClusterId === head.clusterId ? [own, newest] : [own])
@@ -114,7 +114,7 @@ class Agent {
       throw new WrongTargetError(
         `${target.store.name} has the backup of cluster ${start.owner}, but the endpoints belong to cluster ${clusterId}`,
         `Use another target. If this cluster has replaced that one, as after a restore, add --accept-cluster ${clusterId}. ` +
-          `A restore then takes this cluster, which is at revision ${facts.head.revision}, and the old history up to revision ${facts.newest?.pieces.at(-1)?.last} expires.`,
+          `A restore then takes this cluster, which is at revision ${facts.head.revision}, and the old timeline up to revision ${facts.newest?.segments.at(-1)?.last} expires.`,
       );
     }
     if (start.kind === "needsEncryption")
@@ -125,14 +125,14 @@ class Agent {
     if (start.kind !== "continue") {
       const newest = facts.newest?.clusterId === clusterId ? facts.newest : undefined;
       const known = { mayContinue: start.kind === "unsure", wasFollowing: this.#wasFollowing() };
-      return await startWithSnapshot(this.#context, { head: facts.head, newest, next: start.history, ...known });
+      return await startWithSnapshot(this.#context, { head: facts.head, newest, next: start.timeline, ...known });
     }
     const base = baseOf(facts.newest);
     metrics.snapshot_timestamp_seconds = (base?.lastMs ?? 0) / 1000;
     metrics.snapshot_overdue = Number(facts.newest !== undefined && hasNote(facts.newest, "overdue", base?.lastMs));
-    const earlier = tailBeforeHole(facts.newest?.pieces ?? []);
+    const earlier = tailBeforeGap(facts.newest?.segments ?? []);
     const canFill = earlier !== undefined && (await findOverlap(this.#context, clusterId, earlier)) === "same";
-    return { clusterId, history: start.history, tail: canFill ? earlier : start.tail, base };
+    return { clusterId, timeline: start.timeline, tail: canFill ? earlier : start.tail, base };
   }
 
   /** Tells whether the agent has only just fallen behind, on a stream that was not lost. */
@@ -144,23 +144,23 @@ class Agent {
   /** Runs next to the recording, because a full target needs it most. */
   async keepUp(): Promise<void> {
     const { signal, target } = this.#context;
-    const failures = new Failures(this.#context, "remove expired pieces");
+    const failures = new Failures(this.#context, "remove expired segments");
     while (this.#clusterId === undefined && !signal.aborted) await pause(retryMs.min, signal);
     for (; !signal.aborted; await this.#upkeep.pause()) {
       // A recording that has asked for this round has just read the target itself.
       const recording = this.#upkeep.isDue ? undefined : this.#recording;
       this.#upkeep.isDue = false;
       try {
-        const histories = await target.histories(outline).catch((error: unknown) => {
-          // A bucket that was emptied still takes pieces, but nobody can restore them.
+        const timelines = await target.timelines(outline).catch((error: unknown) => {
+          // A bucket that was emptied still takes segments, but nobody can restore them.
           if (!(error instanceof StoreError)) recording?.end(error);
           throw error;
         });
-        const newest = histories.at(-1);
-        if (newest?.name !== recording?.position.history)
-          recording?.end(new BackupError("the target was emptied, or another history has begun"));
+        const newest = timelines.at(-1);
+        if (newest?.name !== recording?.position.timeline)
+          recording?.end(new BackupError("the target was emptied, or another timeline has begun"));
         else if (recording !== undefined && baseOf(newest) === undefined) recording.needsSnapshot = true;
-        if (newest?.clusterId === this.#clusterId) await this.#upkeep.round(histories);
+        if (newest?.clusterId === this.#clusterId) await this.#upkeep.round(timelines);
         failures.clear();
       } catch (error) {
         if (!signal.aborted) failures.add(error);

@@ -1,6 +1,6 @@
 /** What the agent does, as pure functions. */
 import type { ClusterHead } from "../cluster.ts";
-import { type History, historyName, type Piece, type SnapshotFacts, type Tail } from "../format/names.ts";
+import { type Timeline, timelineName, type Segment, type SnapshotFacts, type Tail } from "../format/names.ts";
 import { spansOf } from "../restore/coverage.ts";
 import { skewMsMax } from "../times.ts";
 
@@ -8,8 +8,8 @@ import { skewMsMax } from "../times.ts";
 export type Overlap = "same" | "different" | "unknown";
 
 export interface StartFacts {
-  /** The newest history of the target. */
-  readonly newest: History | undefined;
+  /** The newest timeline of the target. */
+  readonly newest: Timeline | undefined;
   /** Read after the target, so that another agent cannot be ahead of it. */
   readonly head: ClusterHead;
   /** The cluster that may follow another one in this target. */
@@ -23,28 +23,28 @@ export type Start =
   | { readonly kind: "needsEncryption" }
   /** Find the overlap, and decide again. */
   | { readonly kind: "compare"; readonly tail: Tail }
-  | { readonly kind: "continue"; readonly history: string; readonly tail: Tail }
-  /** `unsure`: only the snapshot shows whether it begins the next history, or continues the newest one. */
-  | { readonly kind: "newHistory" | "unsure"; readonly history: string };
+  | { readonly kind: "continue"; readonly timeline: string; readonly tail: Tail }
+  /** `unsure`: only the snapshot shows whether it begins the next timeline, or continues the newest one. */
+  | { readonly kind: "newTimeline" | "unsure"; readonly timeline: string };
 
 /** Decides how to go on, at the start and after each lost connection. Two agents choose the same name. */
 export function decideStart({ newest, head, acceptedClusterId, encrypts, overlap }: StartFacts): Start {
-  const history = historyName((newest?.number ?? 0) + 1, head.clusterId);
-  const newHistory: Start = { kind: "newHistory", history };
-  const tail = newest?.pieces.at(-1);
-  if (newest === undefined || tail === undefined) return newHistory;
+  const timeline = timelineName((newest?.number ?? 0) + 1, head.clusterId);
+  const newTimeline: Start = { kind: "newTimeline", timeline };
+  const tail = newest?.segments.at(-1);
+  if (newest === undefined || tail === undefined) return newTimeline;
   const isOther = newest.clusterId !== head.clusterId;
   if (isOther && acceptedClusterId !== head.clusterId) return { kind: "otherCluster", owner: newest.clusterId };
   if (tail.isEncrypted && !encrypts) return { kind: "needsEncryption" };
-  if (isOther || head.revision < tail.last || overlap === "different") return newHistory;
-  if (overlap === "unknown") return { kind: "unsure", history };
-  return overlap === "same" ? { kind: "continue", history: newest.name, tail } : { kind: "compare", tail };
+  if (isOther || head.revision < tail.last || overlap === "different") return newTimeline;
+  if (overlap === "unknown") return { kind: "unsure", timeline };
+  return overlap === "same" ? { kind: "continue", timeline: newest.name, tail } : { kind: "compare", tail };
 }
 
-/** Returns the end of the pieces before the newest hole. If the cluster still has that revision, the hole can be filled. */
-export function tailBeforeHole(pieces: readonly Piece[]): Tail | undefined {
-  const hole = spansOf(pieces).findLast(({ state }) => state !== "restorable");
-  return hole && pieces.findLast(({ last }) => last === hole.first - 1);
+/** Returns the end of the segments before the newest gap. If the cluster still has that revision, the gap can be filled. */
+export function tailBeforeGap(segments: readonly Segment[]): Tail | undefined {
+  const gap = spansOf(segments).findLast(({ state }) => state !== "restorable");
+  return gap && segments.findLast(({ last }) => last === gap.first - 1);
 }
 
 /** A small database is not saved again for fewer events. */
@@ -62,7 +62,7 @@ export interface SnapshotNeeds {
 
 /** Returns why a snapshot is due, for the log. */
 export function snapshotReason({ base, setup, eventBytes, nowMs, intervalMs }: SnapshotNeeds): string | undefined {
-  if (base === undefined) return "the target lacks a piece or the time of a lease";
+  if (base === undefined) return "the target lacks a segment or the time of a lease";
   if (setup !== base.setup) return "users, roles or public keys have changed";
   // An export contains all these events, and must fit the quota.
   if (eventBytes >= Math.max(eventBytesMin, base.bytes / 2)) return "many events were shipped";

@@ -48,8 +48,8 @@ async function databaseOf(words: string): Promise<Backend> {
   return database;
 }
 
-function textOf({ shared, isRelated, hasParted, jumpedTo }: Lineage): string {
-  if (hasParted) return `parted ${shared}`;
+function textOf({ shared, isRelated, hasDiverged, jumpedTo }: Lineage): string {
+  if (hasDiverged) return `parted ${shared}`;
   if (!isRelated) return "unproven";
   return jumpedTo === undefined ? "continues" : "jumped";
 }
@@ -94,7 +94,7 @@ test.each([
   ["a b h h", "u v w x y z |", "parted 1", "unproven"],
   ["a b h h", "h h h h h h |", "unproven", "unproven"],
 ])(
-  "with %s in one encrypted piece and %s in the cluster, the sample says %s, and the mark alone %s",
+  "with %s in one encrypted segment and %s in the cluster, the sample says %s, and the mark alone %s",
   async (saved, live, ...expected) => {
     const backup = await databaseOf(saved);
     const snapshot = await databaseOf(live);

@@ -1,5 +1,5 @@
 /**
- * Whether a new snapshot continues a history, where no watch can show it. The cluster ID proves nothing: a member that
+ * Whether a new snapshot continues a timeline, where no watch can show it. The cluster ID proves nothing: a member that
  * was emptied, restored or recovered keeps it. But each row that a compaction leaves has the revision of its write.
  */
 import type { Backend } from "@quorate/backend";
@@ -14,9 +14,9 @@ export interface Lineage {
   readonly shared: number;
   /** Some key or revision is the same in both. Where that cannot be checked, a key from that time is enough. */
   readonly isRelated: boolean;
-  /** The cluster lacks a write of the history, or has another one in its place. */
-  readonly hasParted: boolean;
-  /** The revision that a recovery or a restore has set, if nothing was written between the history's end and that. */
+  /** The cluster lacks a write of the timeline, or has another one in its place. */
+  readonly hasDiverged: boolean;
+  /** The revision that a recovery or a restore has set, if nothing was written between the timeline's end and that. */
   readonly jumpedTo: number | undefined;
 }
 
@@ -72,7 +72,7 @@ export function lineageByMarks(snapshot: Backend, tails: readonly Tail[], sample
     shared: jump === undefined ? proven : Math.min(jump.before, last),
     isRelated:
       proven > 1 || [1, compacted, jump?.before].includes(last) || (rows.oldest <= last && !marked.some(isInDoubt)),
-    hasParted: differing < Infinity || (jump?.before ?? last) < last,
+    hasDiverged: differing < Infinity || (jump?.before ?? last) < last,
     jumpedTo: jump !== undefined && jump.before <= last ? jump.to : undefined,
   };
 }
@@ -109,7 +109,7 @@ function newestKeys({ batch }: Backend, after: number): Map<string, Version> {
   return keys;
 }
 
-/** Tells whether, at the end of the history, the snapshot still had an older state of one of these keys. */
+/** Tells whether, at the end of the timeline, the snapshot still had an older state of one of these keys. */
 function hasOlderState({ batch }: Backend, keys: ReadonlyMap<string, Version>, last: number): boolean {
   const live = new Set<string>();
   batch.range(keyBucket, emptyBytes, revisionBound(last + 1), (revision, row) => {
@@ -120,7 +120,7 @@ function hasOlderState({ batch }: Backend, keys: ReadonlyMap<string, Version>, l
   return live.size > 0;
 }
 
-/** Keys that were written again since the history's end keep their first revision, and count their writes. */
+/** Keys that were written again since the timeline's end keep their first revision, and count their writes. */
 function compareVersions(
   { batch }: Backend,
   keys: ReadonlyMap<string, Version>,
@@ -139,7 +139,7 @@ function compareVersions(
   return found;
 }
 
-/** @param backup the history at its revision `last`. */
+/** @param backup the timeline at its revision `last`. */
 export function lineageByRows(snapshot: Backend, backup: Backend, last: number): Lineage {
   const { shared, differs } = compareRows(snapshot, backup, last);
   const later = newestKeys(backup, shared);
@@ -152,7 +152,7 @@ export function lineageByRows(snapshot: Backend, backup: Backend, last: number):
   return {
     shared,
     isRelated: shared > 1 || versions.has("fits") || !hasLaterPuts,
-    hasParted: differs || lacksPuts || versions.has("differs") || hasOlderState(snapshot, later, last),
+    hasDiverged: differs || lacksPuts || versions.has("differs") || hasOlderState(snapshot, later, last),
     jumpedTo,
   };
 }

@@ -1,11 +1,11 @@
 import { expect, test, vi } from "vitest";
-import { mergedPiecesMax, Merger } from "./merger.ts";
+import { mergedSegmentsMax, Merger } from "./merger.ts";
 
 test("a merged segment has the TTLs of the leases of all its segments, and a known TTL replaces an unknown one", async () => {
   const writeEvents = vi.fn();
   const merger = new Merger({ writeEvents }, "timeline", expect.unreachable);
   const leases = [new Map().set(1n, 0), new Map().set(2n, 20), new Map().set(1n, 10).set(2n, 0).set(3n, 30)];
-  for (let at = 0; at <= mergedPiecesMax; at++)
+  for (let at = 0; at <= mergedSegmentsMax; at++)
     merger.add({ snapshotMs: 0, leases: leases[at] ?? new Map(), revisions: [] }, `segment-${at}`);
   await merger.whenIdle();
   expect(writeEvents.mock.calls.map(([, merged]) => Object.fromEntries(merged.leases))).toEqual([

@@ -1,38 +1,38 @@
 import type { Events, Recorded } from "../format/events.ts";
 import type { Target } from "../target.ts";
 
-/** The size of a piece. Only a single revision can be larger. */
-export const pieceBytesMax: number = 8 * 1024 * 1024;
-export const mergedPiecesMax = 300;
+/** The size of a segment. Only a single revision can be larger. */
+export const segmentBytesMax: number = 8 * 1024 * 1024;
+export const mergedSegmentsMax = 300;
 
 /** Includes an estimate for the objects. */
 export const memoryOf = ({ changes }: Pick<Recorded, "changes">): number => changes.length + 200;
 
 /**
- * Writes the pieces of some minutes again as one piece, from memory. Two weeks would otherwise have a million files.
- * The small pieces stay until the next merge, so that a listing that runs meanwhile sees no hole.
+ * Writes the segments of some minutes again as one segment, from memory. Two weeks would otherwise have a million files.
+ * The small segments stay until the next merge, so that a listing that runs meanwhile sees no gap.
  */
 export class Merger {
   readonly #target: Target;
-  readonly #history: string;
+  readonly #timeline: string;
   readonly #onError: (error: unknown) => void;
   #small: (Events & { readonly path: string })[] = [];
   #bytes = 0;
   #replaced: readonly string[] = [];
   #running: Promise<void> | undefined;
 
-  /** @param onError after an error, the small pieces only stay until they expire. */
-  constructor(target: Target, history: string, onError: (error: unknown) => void) {
+  /** @param onError after an error, the small segments only stay until they expire. */
+  constructor(target: Target, timeline: string, onError: (error: unknown) => void) {
     this.#target = target;
-    this.#history = history;
+    this.#timeline = timeline;
     this.#onError = onError;
   }
 
-  /** Takes the piece that was written next. A merge runs in the background, and is left out while another one runs. */
+  /** Takes the segment that was written next. A merge runs in the background, and is left out while another one runs. */
   add(events: Events, path: string): void {
     const bytes = events.revisions.reduce((sum, one) => sum + memoryOf(one), 0);
     const isSetBack = (events.revisions[0]?.atMs ?? 0) < (this.#small.at(-1)?.revisions.at(-1)?.atMs ?? 0);
-    if (isSetBack || this.#small.length >= mergedPiecesMax || this.#bytes + bytes > pieceBytesMax) {
+    if (isSetBack || this.#small.length >= mergedSegmentsMax || this.#bytes + bytes > segmentBytesMax) {
       this.#running ??= this.#merge(this.#small)
         .catch(this.#onError)
         .finally(() => {
@@ -51,7 +51,7 @@ export class Merger {
     const leases = new Map(small.flatMap((one) => [...one.leases]).sort(([, a], [, b]) => a - b));
     const snapshotMs = Math.max(...small.map((one) => one.snapshotMs));
     const revisions = small.flatMap((one) => one.revisions);
-    await this.#target.writeEvents(this.#history, { previous: small[0].previous, snapshotMs, leases, revisions });
+    await this.#target.writeEvents(this.#timeline, { previous: small[0].previous, snapshotMs, leases, revisions });
     const replaced = this.#replaced;
     this.#replaced = small.map(({ path }) => path);
     for (const path of replaced) await this.#target.store.remove(path);

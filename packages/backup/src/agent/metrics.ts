@@ -5,7 +5,7 @@ const helps = {
   waiting_bytes: "Memory of the revisions that wait for the target",
   snapshot_timestamp_seconds: "Time of the newest snapshot",
   snapshot_overdue: "1 while a snapshot is due, and the last attempt has failed",
-  held_histories: "Histories that the cluster has left, and that wait for an operator",
+  held_histories: "Timelines that the cluster has left, and that wait for an operator",
   holes_total: "Times that the agent could not read revisions, and has continued with a snapshot",
   failures_total: "Failed attempts to read the cluster or to use the target",
 } as const;

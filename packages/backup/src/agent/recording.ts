@@ -13,7 +13,7 @@ import { readSetup, saveSnapshot } from "./snapshots.ts";
 /** Where a recording begins. */
 export interface Position {
   readonly clusterId: string;
-  readonly history: string;
+  readonly timeline: string;
   readonly tail: Tail;
   /** As in `SnapshotNeeds`. */
   readonly base: SnapshotFacts | undefined;
@@ -26,10 +26,10 @@ const snapshotPauseMsMax = 600_000;
 
 export class StalledError extends Error {}
 
-/** The work of an agent while one stream of its watch lasts. So long, the cluster has one history. */
+/** The work of an agent while one stream of its watch lasts. So long, the cluster has one timeline. */
 export class Recording {
   readonly position: Position;
-  /** The target lacks a piece or the time of a lease, and no snapshot was saved since. */
+  /** The target lacks a segment or the time of a lease, and no snapshot was saved since. */
   needsSnapshot = false;
   /** By the monotonic clock. */
   endedMs: number | undefined;
@@ -48,7 +48,7 @@ export class Recording {
     const leases = new LeaseTimes(context.client, () => {
       this.needsSnapshot = true;
     });
-    this.#shipper = new Shipper(context, position.history, position.tail, leases);
+    this.#shipper = new Shipper(context, position.timeline, position.tail, leases);
     this.#shipper.snapshotMs = position.base?.lastMs ?? 0;
   }
 
@@ -73,9 +73,9 @@ export class Recording {
 
   async #follow(): Promise<void> {
     const { client, signal, logger, clock } = this.#context;
-    const { clusterId, history, tail } = this.position;
+    const { clusterId, timeline, tail } = this.position;
     let lateUpTo = (await readHead(client, signal)).revision;
-    logger.log("info", "following the cluster", { history, revision: tail.last });
+    logger.log("info", "following the cluster", { history: timeline, revision: tail.last });
     for await (const revisions of revisionsAfter(client, clusterId, tail, signal)) {
       signal.throwIfAborted();
       const time = clock.read();
@@ -91,7 +91,7 @@ export class Recording {
   /** The time of the last write would also age in an idle cluster. So the agent asks whether it has everything. */
   async #confirm(): Promise<void> {
     const { client, signal, metrics, clock, target } = this.#context;
-    const lookAtFolder = (): Promise<string> | undefined => target.store.identityOf?.(this.position.history);
+    const lookAtFolder = (): Promise<string> | undefined => target.store.identityOf?.(this.position.timeline);
     const folder = await lookAtFolder();
     let unshipped: { readonly revision: number; readonly atMs: number } | undefined;
     while (!signal.aborted) {
@@ -104,7 +104,7 @@ export class Recording {
       await this.#untilReceived(revision);
       this.#followedMs = askedMs;
       const folderNow = await lookAtFolder();
-      // The new pieces would not fit those that are there.
+      // The new segments would not fit those that are there.
       if (folderNow !== folder && folderNow !== "")
         throw new Error(`another volume or folder is at ${target.store.name} now`);
       unshipped ??= { revision, atMs };
@@ -135,18 +135,18 @@ export class Recording {
   /** A failure leaves a note, by which `verify` knows it. */
   async #replaceSnapshot(base: SnapshotFacts | undefined, reason: string): Promise<SnapshotFacts> {
     const { target, metrics, signal } = this.#context;
-    const { history } = this.position;
+    const { timeline } = this.position;
     try {
       return await saveSnapshot(this.#context, async (revision) => {
-        // If a snapshot were ahead of the events, a restart of the agent would continue after it, and leave a hole.
+        // If a snapshot were ahead of the events, a restart of the agent would continue after it, and leave a gap.
         await this.#until(() => this.#shipper.tail.last >= revision);
-        return { history, lostFrom: 0, reason };
+        return { timeline, lostFrom: 0, reason };
       });
     } catch (error) {
       signal.throwIfAborted();
       metrics.snapshot_overdue = 1;
       if (base !== undefined && this.#notedMs !== base.lastMs) {
-        await target.writeNote(history, { kind: "overdue", value: base.lastMs });
+        await target.writeNote(timeline, { kind: "overdue", value: base.lastMs });
         this.#notedMs = base.lastMs;
       }
       throw error;

@@ -64,7 +64,7 @@ async function* watchRevisions(
   }
 }
 
-/** Like `watchRevisions`. The stream first repeats the tail, which proves that it continues the same history. */
+/** Like `watchRevisions`. The stream first repeats the tail, which proves that it continues the same timeline. */
 export async function* revisionsAfter(
   client: Client,
   clusterId: string,
@@ -85,7 +85,7 @@ export async function findOverlap(
   tail: Tail,
 ): Promise<Overlap> {
   if (await isCompacted(client, Math.max(1, tail.last - 1), signal)) return "unknown";
-  // Every history begins without keys.
+  // Every timeline begins without keys.
   if (tail.last === 1) return "same";
   if (tail.mark === noMark) return "different";
   const late = new AbortController();

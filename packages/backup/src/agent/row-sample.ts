@@ -1,12 +1,12 @@
 /**
- * Checksums of the oldest rows of a history, for an agent that cannot read its encrypted target. After a compaction, the
+ * Checksums of the oldest rows of a timeline, for an agent that cannot read its encrypted target. After a compaction, the
  * marks in the names may cover no remaining row. Only these checksums then tell a wiped cluster from the same one.
  */
 import type { Backend } from "@quorate/backend";
 import { mainOf, revisionKey, subOf } from "@quorate/mvcc";
 import { keyBucket } from "../format/database.ts";
 import { decodeChanges, type Recorded } from "../format/events.ts";
-import { digestOf, parseHistoryName } from "../format/names.ts";
+import { digestOf, parseTimelineName } from "../format/names.ts";
 import { emptyIfDamaged, type Numbers, readRecord, rowsFile, writeRecord } from "../format/records.ts";
 import type { Target } from "../target.ts";
 
@@ -55,12 +55,12 @@ export function extendSample(
   return { last: sample.last + revisions.length, sums };
 }
 
-const numberOf = (history: string): number => parseHistoryName(history)?.number ?? 0;
+const numberOf = (timeline: string): number => parseTimelineName(timeline)?.number ?? 0;
 
 /** @throws StoreError */
 export async function readSample({ store }: Target, name: string): Promise<RowSample> {
-  const { history, last = 0, ...sums } = await readRecord(store, rowsFile).catch(emptyIfDamaged);
-  return history === numberOf(name) ? { last, sums } : noSample;
+  const { history: timeline, last = 0, ...sums } = await readRecord(store, rowsFile).catch(emptyIfDamaged);
+  return timeline === numberOf(name) ? { last, sums } : noSample;
 }
 
 /** A failure must not stop the backup. An earlier sample stays true, and only covers less. */

@@ -5,11 +5,11 @@ import { noMark } from "../format/names.ts";
 import { newMetrics } from "./metrics.ts";
 import { Shipper } from "./shipper.ts";
 
-test("the times in a piece never fall, also in a merged one, when the clock is set back", async () => {
+test("the times in a segment never fall, also in a merged one, when the clock is set back", async () => {
   const changes = [true, false].map((isDeletion) => ({ isDeletion, row: Buffer.from("row") }));
-  const pieces: number[][] = [];
-  const writeEvents = async (_history, { revisions }) => {
-    pieces.push(revisions.map(({ atMs }) => atMs));
+  const segments: number[][] = [];
+  const writeEvents = async (_timeline, { revisions }) => {
+    segments.push(revisions.map(({ atMs }) => atMs));
     expect(decodeChanges(revisions[0].changes)).toEqual(changes);
     return { last: revisions.at(-1).revision, mark: noMark };
   };
@@ -21,5 +21,5 @@ test("the times in a piece never fall, also in a merged one, when the clock is s
     for (const atMs of times) shipper.add({ revision: shipper.received + 1, atMs, changes: encodeChanges(changes) });
     await shipper.run(signal);
   }
-  expect(pieces).toEqual([[1], [2, 2, 9], [3, 4], [1, 2, 2, 9]]);
+  expect(segments).toEqual([[1], [2, 2, 9], [3, 4], [1, 2, 2, 9]]);
 });

@@ -4,12 +4,12 @@ import type { Tail } from "../format/names.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
 import type { LeaseTimes } from "./lease-times.ts";
-import { memoryOf, Merger, pieceBytesMax } from "./merger.ts";
+import { memoryOf, Merger, segmentBytesMax } from "./merger.ts";
 import { extendSample, noSample, readSample, type RowSample, storeSample } from "./row-sample.ts";
 
 const pauseMsMax = 1000;
 /** Above this, the agent stops reading. The cluster's history keeps the further revisions. */
-const waitingBytesMax = 2 * pieceBytesMax;
+const waitingBytesMax = 2 * segmentBytesMax;
 
 /** The queue between the watch and the target. */
 export class Shipper {
@@ -17,22 +17,22 @@ export class Shipper {
   tail: Tail;
   /** As in `Events`. */
   snapshotMs = 0;
-  /** Grows with each piece. */
+  /** Grows with each segment. */
   shippedBytes = 0;
   readonly #context: AgentContext;
-  readonly #history: string;
+  readonly #timeline: string;
   readonly #leases: LeaseTimes;
   readonly #merger: Merger;
   readonly #waiting: Recorded[] = [];
   #sample: RowSample | undefined;
 
-  constructor(context: AgentContext, history: string, tail: Tail, leases: LeaseTimes) {
+  constructor(context: AgentContext, timeline: string, tail: Tail, leases: LeaseTimes) {
     this.tail = tail;
     this.#context = context;
-    this.#history = history;
+    this.#timeline = timeline;
     this.#leases = leases;
-    const failures = new Failures(context, "merge small pieces");
-    this.#merger = new Merger(context.target, history, (error) => failures.add(error));
+    const failures = new Failures(context, "merge small segments");
+    this.#merger = new Merger(context.target, timeline, (error) => failures.add(error));
     context.metrics.revision = tail.last;
   }
 
@@ -51,40 +51,40 @@ export class Shipper {
     this.#context.metrics.waiting_bytes += memoryOf(recorded);
   }
 
-  async #shipPiece(): Promise<void> {
+  async #shipSegment(): Promise<void> {
     const { target, metrics } = this.#context;
     const revisions: Recorded[] = [];
     let bytes = 0;
     for (const recorded of this.#waiting) {
-      if (bytes > 0 && bytes + memoryOf(recorded) > pieceBytesMax) break;
-      // The name of a piece has its earliest and its latest time, also if the clock is set back.
+      if (bytes > 0 && bytes + memoryOf(recorded) > segmentBytesMax) break;
+      // The name of a segment has its earliest and its latest time, also if the clock is set back.
       if (recorded.atMs < (revisions.at(-1)?.atMs ?? 0)) break;
       revisions.push(recorded);
       bytes += memoryOf(recorded);
     }
     const leases = await this.#leases.of(revisions);
     const events = { previous: this.tail.mark, snapshotMs: this.snapshotMs, leases, revisions };
-    const piece = await target.writeEvents(this.#history, events);
+    const segment = await target.writeEvents(this.#timeline, events);
     this.#waiting.splice(0, revisions.length);
-    this.tail = piece;
+    this.tail = segment;
     this.shippedBytes += bytes;
     metrics.waiting_bytes -= bytes;
-    metrics.revision = piece.last;
-    this.#merger.add(events, piece.path);
+    metrics.revision = segment.last;
+    this.#merger.add(events, segment.path);
     if (target.recipients.length > 0) await this.#extendSample(revisions);
   }
 
   async #extendSample(revisions: readonly Recorded[]): Promise<void> {
     const { target } = this.#context;
-    const before = this.#sample ?? (await readSample(target, this.#history).catch(() => noSample));
+    const before = this.#sample ?? (await readSample(target, this.#timeline).catch(() => noSample));
     this.#sample = extendSample(before, revisions);
-    if (this.#sample !== before) await storeSample(target, this.#history, this.#sample);
+    if (this.#sample !== before) await storeSample(target, this.#timeline, this.#sample);
   }
 
   /** Waits for the next upload. It asks for the leases meanwhile, because the cluster may be gone by then. */
   async #collect(dueMs: number, watchEnded: AbortSignal): Promise<void> {
     let asked = 0;
-    while (this.#context.metrics.waiting_bytes < pieceBytesMax && performance.now() < dueMs && !watchEnded.aborted) {
+    while (this.#context.metrics.waiting_bytes < segmentBytesMax && performance.now() < dueMs && !watchEnded.aborted) {
       const fresh = this.#waiting.slice(asked);
       asked += fresh.length;
       await this.#leases.of(fresh);
@@ -102,7 +102,7 @@ export class Shipper {
     while (!watchEnded.aborted || this.#waiting.length > 0) {
       const dueMs = performance.now() + intervalMs;
       try {
-        if (this.#waiting.length > 0) await this.#shipPiece();
+        if (this.#waiting.length > 0) await this.#shipSegment();
         failures.clear();
         await this.#collect(dueMs, watchEnded);
       } catch (error) {

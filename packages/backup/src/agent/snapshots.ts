@@ -28,7 +28,7 @@ export async function readSetup({ client, target, signal }: AgentContext): Promi
 }
 
 export interface Place {
-  readonly history: string;
+  readonly timeline: string;
   readonly lostFrom: number;
   /** For the log. */
   readonly reason: string;
@@ -42,7 +42,7 @@ export interface Place {
 export async function saveSnapshot(
   context: AgentContext,
   place: (revision: number, path: string) => Promise<Place>,
-): Promise<SnapshotFacts & Pick<Place, "history">> {
+): Promise<SnapshotFacts & Pick<Place, "timeline">> {
   const { client, target, signal, clock } = context;
   const setup = await readSetup(context);
   let lastMs = 0;
@@ -61,14 +61,18 @@ export async function saveSnapshot(
   return await withScratchFile(async (path) => {
     await writeDatabase(path, receive());
     const tail = await withDatabase(path, "read", tailOf);
-    const { history, lostFrom, reason } = await place(tail.last, path);
+    const { timeline, lostFrom, reason } = await place(tail.last, path);
     const facts: SnapshotFacts = { kind: "snapshot", ...tail, lastMs, lostFrom, bytes, setup };
-    await target.write(history, facts, readDatabase(path, "Storing the snapshot:", context), lastBlob);
+    await target.write(timeline, facts, readDatabase(path, "Storing the snapshot:", context), lastBlob);
     if (target.recipients.length > 0)
-      await storeSample(target, history, await withDatabase(path, "read", (database) => sampleOf(database, tail.last)));
+      await storeSample(
+        target,
+        timeline,
+        await withDatabase(path, "read", (database) => sampleOf(database, tail.last)),
+      );
     context.metrics.snapshot_timestamp_seconds = lastMs / 1000;
     context.metrics.snapshot_overdue = 0;
     context.logger.log("info", "saved a snapshot", { revision: tail.last, bytes, reason });
-    return { ...facts, history };
+    return { ...facts, timeline };
   });
 }

@@ -1,6 +1,14 @@
 import { durationText } from "@quorate/base";
 import { BackupError } from "../errors.ts";
-import { eventsOf, type History, type Note, noteName, parsePiece, type Piece, snapshotsOf } from "../format/names.ts";
+import {
+  eventsOf,
+  type Timeline,
+  type Note,
+  noteName,
+  parseSegment,
+  type Segment,
+  snapshotsOf,
+} from "../format/names.ts";
 import {
   agesFile,
   emptyIfDamaged,
@@ -9,7 +17,7 @@ import {
   type StoredSettings,
   writeRecord,
 } from "../format/records.ts";
-import { heldAdvice, heldHistories, heldText } from "../restore/held.ts";
+import { retainedAdvice, retainedTimelines, retainedText } from "../restore/held.ts";
 import { namesIn } from "../stores/store.ts";
 import { pause } from "../work.ts";
 import type { AgentContext } from "./context.ts";
@@ -20,7 +28,7 @@ const pollMs = { wake: 250, notes: 5000 } as const;
 
 const keepText = (keepMs: number): string => (keepMs === Infinity ? "forever" : durationText(keepMs));
 
-/** Stores the settings, reports held histories, and removes expired pieces. */
+/** Stores the settings, reports retained timelines, and removes expired segments. */
 export class Upkeep {
   /** Set it to end the pause between two rounds. */
   isDue = false;
@@ -36,39 +44,40 @@ export class Upkeep {
   }
 
   /** The removals come before the writes, which a full target refuses. */
-  async round(histories: readonly History[]): Promise<void> {
+  async round(timelines: readonly Timeline[]): Promise<void> {
     const { target, clock } = this.#context;
-    this.#report(histories);
+    this.#report(timelines);
     const stored = await readRecord(target.store, agesFile).catch(emptyIfDamaged);
-    this.#ages.see(histories, stored, clock.nowMs());
+    this.#ages.see(timelines, stored, clock.nowMs());
     this.#hasAges = true;
-    const keepMs = await this.#keepMs(histories);
+    const keepMs = await this.#keepMs(timelines);
     this.#roundMs = Math.min(roundMsMax, (keepMs ?? Infinity) / 2);
     try {
       if (keepMs === undefined)
         throw new BackupError(`${target.store.name} has more than 14 days, and no stored period`, "Add --keep.");
-      for (const history of histories) await this.#prune(history, histories, keepMs);
+      for (const timeline of timelines) await this.#prune(timeline, timelines, keepMs);
     } finally {
       await this.#storeSettings(keepMs);
       await this.storeAges();
     }
   }
 
-  #report(histories: readonly History[]): void {
+  #report(timelines: readonly Timeline[]): void {
     const { target, metrics, logger } = this.#context;
-    const held = heldHistories(histories);
-    metrics.held_histories = held.length;
-    this.#noteCount = histories.flatMap(({ notes }) => notes).filter(({ kind }) => kind === "released").length;
-    for (const history of held) logger.log("error", heldText(history), { advice: heldAdvice(target, history) });
+    const retained = retainedTimelines(timelines);
+    metrics.held_histories = retained.length;
+    this.#noteCount = timelines.flatMap(({ notes }) => notes).filter(({ kind }) => kind === "released").length;
+    for (const timeline of retained)
+      logger.log("error", retainedText(timeline), { advice: retainedAdvice(target, timeline) });
   }
 
   /** Of several agents, the one that was last started with `--keep` decides. */
-  async #keepMs(histories: readonly History[]): Promise<number | undefined> {
+  async #keepMs(timelines: readonly Timeline[]): Promise<number | undefined> {
     const { target, keepMs } = this.#context;
     if (keepMs !== undefined && !this.#hasStoredSettings) return keepMs;
     const stored: StoredSettings = await readRecord(target.store, settingsFile);
     if (stored.keepMs === undefined) this.#hasStoredSettings = false;
-    return stored.keepMs ?? keepMs ?? defaultKeepMs(histories);
+    return stored.keepMs ?? keepMs ?? defaultKeepMs(timelines);
   }
 
   async #storeSettings(keepMs: number | undefined): Promise<void> {
@@ -93,29 +102,30 @@ export class Upkeep {
     if (this.#hasAges) await writeRecord(target.store, agesFile, this.#ages.toRecord(clock.nowMs()));
   }
 
-  async #prune(history: History, histories: readonly History[], keepMs: number): Promise<void> {
+  async #prune(timeline: Timeline, timelines: readonly Timeline[], keepMs: number): Promise<void> {
     const { target, clock, signal, logger } = this.#context;
-    const { name, pieces, unfinished, notes } = history;
+    const { name, segments, unfinished, notes } = timeline;
     const nowMs = clock.nowMs();
-    const isExpired = expiryOf(history, histories, (piece) => this.#ages.of(piece, nowMs), keepMs);
+    const isExpired = expiryOf(timeline, timelines, (segment) => this.#ages.of(segment, nowMs), keepMs);
     let count = 0;
-    const remove = async (some: readonly Piece[]): Promise<void> => {
+    const remove = async (some: readonly Segment[]): Promise<void> => {
       for (const { path } of some.filter(isExpired)) {
         signal.throwIfAborted();
         await target.store.remove(path);
         count += 1;
       }
     };
-    // Snapshots go first, so that no hole appears.
-    await remove([...snapshotsOf(pieces), ...unfinished]);
-    if (!history.isFolded) await remove(eventsOf(pieces));
-    else if (eventsOf(pieces).some((piece) => isExpired({ ...piece, last: piece.first })))
+    // Snapshots go first, so that no gap appears.
+    await remove([...snapshotsOf(segments), ...unfinished]);
+    if (!timeline.isFolded) await remove(eventsOf(segments));
+    else if (eventsOf(segments).some((segment) => isExpired({ ...segment, last: segment.first })))
       for await (const page of target.store.pages(name))
-        await remove(page.flatMap((one) => parsePiece(name, one) ?? []));
+        await remove(page.flatMap((one) => parseSegment(name, one) ?? []));
     const isSpent = ({ kind, value }: Note): boolean =>
-      pieces.every(isExpired) || (kind === "overdue" && !snapshotsOf(pieces).some(({ lastMs }) => lastMs === value));
+      segments.every(isExpired) ||
+      (kind === "overdue" && !snapshotsOf(segments).some(({ lastMs }) => lastMs === value));
     for (const note of notes.filter(isSpent)) await target.store.remove(noteName(name, note));
-    if (count > 0) logger.log("info", "removed expired pieces", { pieces: count });
+    if (count > 0) logger.log("info", "removed expired segments", { pieces: count });
   }
 
   /** Waits for the next round. An operator's agreement ends the wait, so that the alert ends soon. */

@@ -1,8 +1,8 @@
 /**
- * The content of a piece with events. Numbers are big endian.
+ * The content of a segment with events. Numbers are big endian.
  *
  * ```
- * piece     | length u32 | header: JSON | revision | revision | …
+ * segment     | length u32 | header: JSON | revision | revision | …
  * revision  | time u48 | is late u8 | length u32 | change | change | …
  * change    | is deletion u8 | length u32 | row: etcd's KeyValue, as in its database |
  * ```
@@ -79,7 +79,7 @@ export function encodeEvents({ previous, snapshotMs, leases, revisions }: Events
   return out;
 }
 
-/** @param bytes must have passed their checksum. @param first the first revision, from the name of the piece. */
+/** @param bytes must have passed their checksum. @param first the first revision, from the name of the segment. */
 export function decodeEvents(bytes: Buffer, first: number): Events {
   let at = 4 + bytes.readUInt32BE(0);
   const header = JSON.parse(bytes.toString("utf8", 4, at)) as {

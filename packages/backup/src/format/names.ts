@@ -1,10 +1,10 @@
 /**
- * The names in a target. They tell everything that an agent needs, because it cannot read encrypted pieces.
+ * The names in a target. They tell everything that an agent needs, because it cannot read encrypted segments.
  *
  * ```
  * quorate-backup.json, agent.json, ages.json, rows.json
- * <number>-<cluster ID>.<kind>-<value>                                            a note about a history
- * <number>-<cluster ID>/                                                          one history
+ * <number>-<cluster ID>.<kind>-<value>                                            a note about a timeline
+ * <number>-<cluster ID>/                                                          one timeline
  *   snapshot-<revision>-<lost from>-<time>-<bytes>-<setup>-<mark>-<checksum>.gz[.age]
  *   events-<first>-<last>-<first time>-<last time>-<mark>-<checksum>.gz[.age]
  * ```
@@ -13,12 +13,12 @@
  */
 import { createHash } from "node:crypto";
 
-/** The end of a piece. */
+/** The end of a segment. */
 export interface Tail {
   readonly last: number;
   /** When the agent has received `last`. */
   readonly lastMs: number;
-  /** The digest of the changes of `last`, or `noMark`. It tells two histories with the same revision apart. */
+  /** The digest of the changes of `last`, or `noMark`. It tells two timelines with the same revision apart. */
   readonly mark: string;
 }
 
@@ -39,25 +39,25 @@ export interface EventsFacts extends Tail {
 }
 
 interface Stored {
-  readonly history: string;
+  readonly timeline: string;
   readonly path: string;
   readonly isEncrypted: boolean;
 }
 
-export type SnapshotPiece = SnapshotFacts & Stored;
-export type EventsPiece = EventsFacts & Stored;
-export type Piece = SnapshotPiece | EventsPiece;
+export type SnapshotSegment = SnapshotFacts & Stored;
+export type EventsSegment = EventsFacts & Stored;
+export type Segment = SnapshotSegment | EventsSegment;
 
-export interface HistoryName {
+export interface TimelineName {
   readonly name: string;
   readonly number: number;
   readonly clusterId: string;
 }
 
 /**
- * - `parted`: the cluster has left this history. It still had the revisions up to `value`.
+ * - `parted`: the cluster has left this timeline. It still had the revisions up to `value`.
  * - `jumped`: after that, a recovery or a restore has raised the revision to `value`, without a write in between.
- * - `released`: an operator has agreed to that, when the history ended at the revision `value`.
+ * - `released`: an operator has agreed to that, when the timeline ended at the revision `value`.
  * - `overdue`: the snapshot with the time `value` needs a successor, and an agent has failed to save one.
  */
 export interface Note {
@@ -65,25 +65,25 @@ export interface Note {
   readonly value: number;
 }
 
-export const noteName = (history: string, { kind, value }: Note): string => `${history}.${kind}-${value}`;
+export const noteName = (timeline: string, { kind, value }: Note): string => `${timeline}.${kind}-${value}`;
 
-export const notesOf = (history: string, names: readonly string[]): Note[] =>
+export const notesOf = (timeline: string, names: readonly string[]): Note[] =>
   names.flatMap((name) => {
     const [, of, kind, value] = /^(.*)\.(parted|jumped|released|overdue)-(\d{1,16})$/.exec(name) ?? [];
-    return of === history ? [{ kind: kind as Note["kind"], value: Number(value) }] : [];
+    return of === timeline ? [{ kind: kind as Note["kind"], value: Number(value) }] : [];
   });
 
-export const hasNote = ({ notes }: History, kind: Note["kind"], value: number | undefined): boolean =>
+export const hasNote = ({ notes }: Timeline, kind: Note["kind"], value: number | undefined): boolean =>
   notes.some((note) => note.kind === kind && note.value === value);
 
-export interface History extends HistoryName {
+export interface Timeline extends TimelineName {
   readonly notes: readonly Note[];
-  /** True if `pieces` leaves out some events, as `Listing` describes. */
+  /** True if `segments` leaves out some events, as `Listing` describes. */
   readonly isFolded: boolean;
   /** Sorted by their last revision, and then by its time. */
-  readonly pieces: readonly Piece[];
+  readonly segments: readonly Segment[];
   /** Files that an agent is writing, or was writing when it was killed. */
-  readonly unfinished: readonly Piece[];
+  readonly unfinished: readonly Segment[];
 }
 
 /** The mark of a revision whose changes are compacted. */
@@ -95,45 +95,51 @@ export function digestOf(...parts: readonly (Uint8Array | string)[]): string {
   return hash.digest().toString("hex", 0, 8);
 }
 
-export const historyName = (number: number, clusterId: string): string =>
+export const timelineName = (number: number, clusterId: string): string =>
   `${String(number).padStart(4, "0")}-${clusterId.padStart(16, "0")}`;
 
-export function parseHistoryName(name: string): HistoryName | undefined {
+export function parseTimelineName(name: string): TimelineName | undefined {
   const [, number, id] = /^(\d{4,9})-([\da-f]{16})$/.exec(name) ?? [];
   return id === undefined ? undefined : { name, number: Number(number), clusterId: id.replace(/^0+(?=.)/, "") };
 }
 
 const padded = (revision: number): string => String(revision).padStart(16, "0");
 
-/** The checksum covers the name too, so a piece that was renamed or moved is not used. */
-export function pathOf(piece: (SnapshotFacts | EventsFacts) & Omit<Stored, "path">, sha256: Uint8Array): string {
+/** The checksum covers the name too, so a segment that was renamed or moved is not used. */
+export function pathOf(segment: (SnapshotFacts | EventsFacts) & Omit<Stored, "path">, sha256: Uint8Array): string {
   const fields =
-    piece.kind === "snapshot"
-      ? [padded(piece.last), piece.lostFrom, piece.lastMs, piece.bytes, piece.setup]
-      : [padded(piece.first), padded(piece.last), piece.firstMs, piece.lastMs];
-  const stem = `${piece.history}/${piece.kind}-${fields.join("-")}-${piece.mark}`;
-  return `${stem}-${digestOf(stem, sha256)}.gz${piece.isEncrypted ? ".age" : ""}`;
+    segment.kind === "snapshot"
+      ? [padded(segment.last), segment.lostFrom, segment.lastMs, segment.bytes, segment.setup]
+      : [padded(segment.first), padded(segment.last), segment.firstMs, segment.lastMs];
+  const stem = `${segment.timeline}/${segment.kind}-${fields.join("-")}-${segment.mark}`;
+  return `${stem}-${digestOf(stem, sha256)}.gz${segment.isEncrypted ? ".age" : ""}`;
 }
 
-const pieceName =
+const segmentName =
   /^(snapshot-\d{16}-\d{1,16}(-\d{1,14}){2}-[\da-f]{16}|events(-\d{16}){2}(-\d{1,14}){2})(-[\da-f]{16}){2}\.gz(\.age)?(\.[\da-f]{8}\.part)?$/;
 
 /** Returns undefined for a file with another name. */
-export function parsePiece(history: string, listed: string): Piece | undefined {
-  if (!pieceName.test(listed)) return undefined;
-  // Without this copy, the piece would keep the whole page of a listing in memory.
+export function parseSegment(timeline: string, listed: string): Segment | undefined {
+  if (!segmentName.test(listed)) return undefined;
+  // Without this copy, the segment would keep the whole page of a listing in memory.
   const name = Buffer.from(listed).toString();
   const fields = name.split("-");
   const [kind, a, b, c, d, setup = ""] = fields;
-  const shared = { history, path: `${history}/${name}`, mark: fields.at(-2) ?? "", isEncrypted: name.includes(".age") };
+  const shared = {
+    timeline,
+    path: `${timeline}/${name}`,
+    mark: fields.at(-2) ?? "",
+    isEncrypted: name.includes(".age"),
+  };
   return kind === "snapshot"
     ? { kind, last: Number(a), lostFrom: Number(b), lastMs: Number(c), bytes: Number(d), setup, ...shared }
     : { kind: "events", first: Number(a), last: Number(b), firstMs: Number(c), lastMs: Number(d), ...shared };
 }
 
-export const isUnfinished = ({ path }: Piece): boolean => path.endsWith(".part");
+export const isUnfinished = ({ path }: Segment): boolean => path.endsWith(".part");
 
-export const snapshotsOf = (pieces: readonly Piece[]): SnapshotPiece[] =>
-  pieces.filter((piece) => piece.kind === "snapshot");
+export const snapshotsOf = (segments: readonly Segment[]): SnapshotSegment[] =>
+  segments.filter((segment) => segment.kind === "snapshot");
 
-export const eventsOf = (pieces: readonly Piece[]): EventsPiece[] => pieces.filter((piece) => piece.kind === "events");
+export const eventsOf = (segments: readonly Segment[]): EventsSegment[] =>
+  segments.filter((segment) => segment.kind === "events");

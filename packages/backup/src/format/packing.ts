@@ -1,4 +1,4 @@
-/** A stored piece is gzip, and optionally age around that. So `age -d | gunzip` reads it too. */
+/** A stored segment is gzip, and optionally age around that. So `age -d | gunzip` reads it too. */
 import { pipeline, type Transform } from "node:stream";
 import { ReadableStream } from "node:stream/web";
 import { createGunzip, createGzip } from "node:zlib";

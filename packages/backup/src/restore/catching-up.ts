@@ -1,5 +1,5 @@
 import type { ClusterHead } from "../cluster.ts";
-import type { History } from "../format/names.ts";
+import type { Timeline } from "../format/names.ts";
 import { emptyIfDamaged, readRecord, settingsFile, type StoredSettings } from "../format/records.ts";
 import type { Target } from "../target.ts";
 import { pause, type Work } from "../work.ts";
@@ -16,23 +16,23 @@ const pollMs = 500;
 export const storedSettings = ({ store }: Target): Promise<StoredSettings> =>
   readRecord(store, settingsFile).catch(emptyIfDamaged);
 
-/** Lists the target until its newest history is as wanted, or until a working agent would have made it so. */
+/** Lists the target until its newest timeline is as wanted, or until a working agent would have made it so. */
 export async function waitForAgent(
   target: Target,
-  isWanted: (newest: History) => boolean,
+  isWanted: (newest: Timeline) => boolean,
   work: Waiting,
-): Promise<History[]> {
+): Promise<Timeline[]> {
   const { signal, graceMs = graceMsDefault } = work;
   const startedMs = performance.now();
   for (let settings: StoredSettings | undefined; ; await pause(pollMs, signal)) {
     signal.throwIfAborted();
     const waitedMs = performance.now() - startedMs;
-    const histories = await target.existingHistories();
-    if (histories.slice(-1).every(isWanted)) return histories;
+    const timelines = await target.existingTimelines();
+    if (timelines.slice(-1).every(isWanted)) return timelines;
     settings ??= await storedSettings(target);
-    if (waitedMs >= graceMs + (settings.intervalMs ?? 0)) return histories;
+    if (waitedMs >= graceMs + (settings.intervalMs ?? 0)) return timelines;
   }
 }
 
-export const isBehind = (history: History, head: ClusterHead): boolean =>
-  history.clusterId === head.clusterId && endOf(history) < head.revision;
+export const isBehind = (timeline: Timeline, head: ClusterHead): boolean =>
+  timeline.clusterId === head.clusterId && endOf(timeline) < head.revision;

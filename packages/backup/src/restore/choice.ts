@@ -1,19 +1,19 @@
-/** What an operator sees and decides when the cluster has left a history. */
+/** What an operator sees and decides when the cluster has left a timeline. */
 import { allKeys } from "../cluster.ts";
 import { BackupError, UnrestorableError } from "../errors.ts";
 import { liveKeys, withDatabase } from "../format/database.ts";
-import type { History } from "../format/names.ts";
+import type { Timeline } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { Target } from "../target.ts";
 import { timeText } from "../times.ts";
 import type { Work } from "../work.ts";
-import { endOf, heldHistories } from "./held.ts";
-import { chooseHistory, type Wish } from "./point.ts";
+import { endOf, retainedTimelines } from "./held.ts";
+import { chooseTimeline, type RestoreRequest } from "./point.ts";
 import { rebuild } from "./rebuild.ts";
 
-async function keysText(target: Target, history: History, path: string, work: Work): Promise<string> {
+async function keysText(target: Target, timeline: Timeline, path: string, work: Work): Promise<string> {
   try {
-    await rebuild(target, history, {}, path, work);
+    await rebuild(target, timeline, {}, path, work);
   } catch (error) {
     if (error instanceof UnrestorableError) return `an unknown number of keys (${error.message})`;
     throw error;
@@ -22,36 +22,36 @@ async function keysText(target: Target, history: History, path: string, work: Wo
   return `${size} ${size === 1 ? "key" : "keys"}`;
 }
 
-/** Returns a line for each held history and for those after it, with the number of keys at its end. */
-export async function historyLines(target: Target, histories: readonly History[], work: Work): Promise<string[]> {
-  const from = heldHistories(histories)[0]?.number ?? Infinity;
+/** Returns a line for each retained timeline and for those after it, with the number of keys at its end. */
+export async function timelineLines(target: Target, timelines: readonly Timeline[], work: Work): Promise<string[]> {
+  const from = retainedTimelines(timelines)[0]?.number ?? Infinity;
   const lines: string[] = [];
-  for (const history of histories.filter(({ number }) => number >= from)) {
-    const keys = await withScratchFile((path) => keysText(target, history, path, work));
-    const time = timeText(history.pieces.at(-1)?.lastMs ?? 0);
-    lines.push(`  history ${history.name} has ${keys}, and ends with revision ${endOf(history)} of ${time}`);
+  for (const timeline of timelines.filter(({ number }) => number >= from)) {
+    const keys = await withScratchFile((path) => keysText(target, timeline, path, work));
+    const time = timeText(timeline.segments.at(-1)?.lastMs ?? 0);
+    lines.push(`  timeline ${timeline.name} has ${keys}, and ends with revision ${endOf(timeline)} of ${time}`);
   }
   return lines;
 }
 
-/** Like `chooseHistory`, but the user must name a history that follows a held one. @throws BackupError */
+/** Like `chooseTimeline`, but the user must name a timeline that follows a retained one. @throws BackupError */
 export async function chooseSafely(
   target: Target,
-  histories: readonly History[],
-  wish: Wish,
+  timelines: readonly Timeline[],
+  request: RestoreRequest,
   work: Work,
-): Promise<History> {
-  const chosen = chooseHistory(histories, wish);
-  const held = heldHistories(histories).find(({ number }) => number < chosen.number);
-  if (held === undefined || wish.history !== undefined || wish.revision !== undefined) return chosen;
+): Promise<Timeline> {
+  const chosen = chooseTimeline(timelines, request);
+  const retained = retainedTimelines(timelines).find(({ number }) => number < chosen.number);
+  if (retained === undefined || request.timeline !== undefined || request.revision !== undefined) return chosen;
   const error = new BackupError(
-    `the cluster has left history ${held.name}, so the newer state may lack writes`,
-    `Choose a history by its number, such as --history ${held.number}.`,
+    `the cluster has left timeline ${retained.name}, so the newer state may lack writes`,
+    `Choose a timeline by its number, such as --history ${retained.number}.`,
   );
-  error.details = await historyLines(target, histories, work);
+  error.details = await timelineLines(target, timelines, work);
   throw error;
 }
 
-/** Records that an operator has agreed. The history then expires like any other. */
-export const release = (target: Target, history: History): Promise<void> =>
-  target.writeNote(history.name, { kind: "released", value: endOf(history) });
+/** Records that an operator has agreed. The timeline then expires like any other. */
+export const release = (target: Target, timeline: Timeline): Promise<void> =>
+  target.writeNote(timeline.name, { kind: "released", value: endOf(timeline) });

@@ -1,11 +1,11 @@
-/** Which revisions the pieces of one history can restore, judged by their names. The pieces are sorted as in `History`. */
-import { type EventsPiece, eventsOf, type Piece, type SnapshotPiece, snapshotsOf } from "../format/names.ts";
+/** Which revisions the segments of one timeline can restore, judged by their names. The segments are sorted as in `Timeline`. */
+import { type EventsSegment, eventsOf, type Segment, type SnapshotSegment, snapshotsOf } from "../format/names.ts";
 
 /** Revisions from `first` up to and including `last`. */
 export interface Span {
   /**
    * - `unrecorded`: the cluster had compacted or skipped them, or did not send them.
-   * - `missing`: an agent has written a piece for `first`, which is not there.
+   * - `missing`: an agent has written a segment for `first`, which is not there.
    * - `baseless`: no snapshot precedes them, as during a pruning.
    */
   readonly state: "restorable" | "unrecorded" | "missing" | "baseless";
@@ -15,10 +15,10 @@ export interface Span {
   readonly lastMs: number;
 }
 
-/** Returns a function that gives the piece which continues furthest after a revision. The revisions must not fall. */
-function successors(pieces: readonly Piece[]): (revision: number) => EventsPiece | undefined {
-  const waiting = eventsOf(pieces).sort((a, b) => b.first - a.first);
-  let best: EventsPiece | undefined;
+/** Returns a function that gives the segment which continues furthest after a revision. The revisions must not fall. */
+function successors(segments: readonly Segment[]): (revision: number) => EventsSegment | undefined {
+  const waiting = eventsOf(segments).sort((a, b) => b.first - a.first);
+  let best: EventsSegment | undefined;
   return (revision) => {
     for (let next = waiting.at(-1); next !== undefined && next.first <= revision + 1; next = waiting.at(-1)) {
       if (next.last > (best?.last ?? 0)) best = next;
@@ -28,12 +28,12 @@ function successors(pieces: readonly Piece[]): (revision: number) => EventsPiece
   };
 }
 
-function holeAfter({ last, lastMs }: Span, state: Span["state"], end: number, endMs: number): Span {
+function gapAfter({ last, lastMs }: Span, state: Span["state"], end: number, endMs: number): Span {
   return { state, first: last + 1, firstMs: lastMs, last: end, lastMs: endMs };
 }
 
-function baselessSpans(pieces: readonly Piece[], base: SnapshotPiece | undefined): Span[] {
-  const early = eventsOf(pieces).filter(({ last }) => base === undefined || last < base.last);
+function baselessSpans(segments: readonly Segment[], base: SnapshotSegment | undefined): Span[] {
+  const early = eventsOf(segments).filter(({ last }) => base === undefined || last < base.last);
   const start = early[0];
   const end = early.at(-1);
   if (start === undefined || end === undefined) return [];
@@ -42,15 +42,15 @@ function baselessSpans(pieces: readonly Piece[], base: SnapshotPiece | undefined
 }
 
 /** Returns the spans in order, without gaps between them. */
-export function spansOf(pieces: readonly Piece[]): Span[] {
-  const snapshots = snapshotsOf(pieces);
-  const spans = baselessSpans(pieces, snapshots[0]);
-  const after = successors(pieces);
+export function spansOf(segments: readonly Segment[]): Span[] {
+  const snapshots = snapshotsOf(segments);
+  const spans = baselessSpans(segments, snapshots[0]);
+  const after = successors(segments);
   let open: Span | undefined;
   for (const { last, lastMs, lostFrom } of snapshots) {
     if (open !== undefined && last > open.last + 1) {
       const isKnown = lostFrom > 0 && lostFrom <= open.last + 1;
-      spans.push(open, holeAfter(open, isKnown ? "unrecorded" : "missing", last - 1, lastMs));
+      spans.push(open, gapAfter(open, isKnown ? "unrecorded" : "missing", last - 1, lastMs));
       open = undefined;
     }
     open ??= { state: "restorable", first: last, firstMs: lastMs, last, lastMs };
@@ -58,24 +58,24 @@ export function spansOf(pieces: readonly Piece[]): Span[] {
     for (let next = after(open.last); next !== undefined; next = after(next.last))
       open = { ...open, last: next.last, lastMs: next.lastMs };
   }
-  const end = pieces.at(-1);
+  const end = segments.at(-1);
   if (open === undefined || end === undefined) return spans;
-  return [...spans, open, ...(end.last > open.last ? [holeAfter(open, "missing", end.last, end.lastMs)] : [])];
+  return [...spans, open, ...(end.last > open.last ? [gapAfter(open, "missing", end.last, end.lastMs)] : [])];
 }
 
 export interface Route {
-  readonly snapshot: SnapshotPiece;
+  readonly snapshot: SnapshotSegment;
   /** They may overlap. */
-  readonly events: readonly EventsPiece[];
+  readonly events: readonly EventsSegment[];
 }
 
 /** @param atMs a snapshot after this time is the last choice, because it may have later users. */
-export function routeTo(pieces: readonly Piece[], revision: number, atMs: number = Infinity): Route | undefined {
-  const bases = snapshotsOf(pieces).filter(({ last }) => last <= revision);
-  const from = (snapshot: SnapshotPiece | undefined): Route | undefined => {
+export function routeTo(segments: readonly Segment[], revision: number, atMs: number = Infinity): Route | undefined {
+  const bases = snapshotsOf(segments).filter(({ last }) => last <= revision);
+  const from = (snapshot: SnapshotSegment | undefined): Route | undefined => {
     if (snapshot === undefined) return undefined;
-    const after = successors(pieces);
-    const events: EventsPiece[] = [];
+    const after = successors(segments);
+    const events: EventsSegment[] = [];
     for (let at = snapshot.last; at < revision; ) {
       const next = after(at);
       if (next === undefined) return undefined;

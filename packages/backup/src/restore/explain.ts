@@ -1,15 +1,15 @@
 /** Why a revision cannot be restored, and which one can. */
 import { UnrestorableError } from "../errors.ts";
-import type { History } from "../format/names.ts";
+import type { Timeline } from "../format/names.ts";
 import { timeText } from "../times.ts";
 import { type Span, spansOf } from "./coverage.ts";
 
-export function holeText(history: string, { state, first, last }: Span): string {
-  const revisions = `revisions ${first} to ${last} of history ${history}`;
+export function gapText(timeline: string, { state, first, last }: Span): string {
+  const revisions = `revisions ${first} to ${last} of timeline ${timeline}`;
   if (state === "unrecorded")
     return `the cluster had compacted or skipped the ${revisions}, or did not send them to an agent`;
   if (state === "baseless") return `the snapshot before the ${revisions} is missing`;
-  return `the piece with revision ${first} is missing, and the ${revisions} need it`;
+  return `the segment with revision ${first} is missing, and the ${revisions} need it`;
 }
 
 /** Names the nearest revisions that can be restored. */
@@ -21,13 +21,13 @@ export function nearestText(spans: readonly Span[], revision: number): string {
     before && `The last revision before it that can be restored is ${before.last}, of ${timeText(before.lastMs)}.`,
     after && `The first revision after it that can be restored is ${after.first}, of ${timeText(after.firstMs)}.`,
   ];
-  return sentences.filter(Boolean).join(" ") || "No revision of this history can be restored.";
+  return sentences.filter(Boolean).join(" ") || "No revision of this timeline can be restored.";
 }
 
-/** @param damage the problems of the pieces that were taken out of `history`. */
-export function unrestorable(history: History, revision: number, damage: readonly string[] = []): UnrestorableError {
-  const spans = spansOf(history.pieces);
-  const hole = spans.find(({ first, last }) => first <= revision && revision <= last);
-  const cause = damage.slice(0, 3).join("; ") || (hole ? holeText(history.name, hole) : "the backup does not have it");
+/** @param damage the problems of the segments that were taken out of `timeline`. */
+export function unrestorable(timeline: Timeline, revision: number, damage: readonly string[] = []): UnrestorableError {
+  const spans = spansOf(timeline.segments);
+  const gap = spans.find(({ first, last }) => first <= revision && revision <= last);
+  const cause = damage.slice(0, 3).join("; ") || (gap ? gapText(timeline.name, gap) : "the backup does not have it");
   return new UnrestorableError(`revision ${revision} cannot be restored: ${cause}`, nearestText(spans, revision));
 }

@@ -3,14 +3,19 @@ import { publishFile } from "../stores/folder.ts";
 import type { Target } from "../target.ts";
 import type { Work } from "../work.ts";
 import { chooseSafely } from "./choice.ts";
-import type { Wish } from "./point.ts";
+import type { RestoreRequest } from "./point.ts";
 import { rebuild, type Rebuilt } from "./rebuild.ts";
 
 /** Writes an ordinary snapshot file. An existing file is replaced only by a complete one. @throws BackupError */
-export async function exportSnapshot(target: Target, wish: Wish, path: string, work: Work): Promise<Rebuilt> {
-  const history = await chooseSafely(target, await target.existingHistories(), wish, work);
+export async function exportSnapshot(
+  target: Target,
+  request: RestoreRequest,
+  path: string,
+  work: Work,
+): Promise<Rebuilt> {
+  const timeline = await chooseSafely(target, await target.existingTimelines(), request, work);
   return await publishFile(path, async (part) => {
-    const rebuilt = await rebuild(target, history, wish, part, work);
+    const rebuilt = await rebuild(target, timeline, request, part, work);
     await sealDatabase(part, work);
     return rebuilt;
   });

@@ -1,47 +1,48 @@
-/** A history is *held* from the moment that the cluster leaves it, until an operator agrees. Nothing of it is pruned. */
+/** A timeline is *retained* from the moment that the cluster leaves it, until an operator agrees. Nothing of it is pruned. */
 import { shellWord } from "@quorate/api";
-import type { History } from "../format/names.ts";
+import type { Timeline } from "../format/names.ts";
 import type { Target } from "../target.ts";
 
-export const endOf = ({ pieces }: History): number => pieces.at(-1)?.last ?? 0;
+export const endOf = ({ segments }: Timeline): number => segments.at(-1)?.last ?? 0;
 
-export interface HeldHistory extends History {
-  /** The newest history is known to have its revisions up to this one. */
+export interface RetainedTimeline extends Timeline {
+  /** The newest timeline is known to have its revisions up to this one. */
   readonly shared: number;
 }
 
-const partings = ({ notes }: History): number[] => notes.flatMap(({ kind, value }) => (kind === "parted" ? value : []));
+const divergences = ({ notes }: Timeline): number[] =>
+  notes.flatMap(({ kind, value }) => (kind === "parted" ? value : []));
 
-/** The cluster may have gone back further with each later history. Nothing is known of one that has no note, or has expired. */
-function sharedSince({ number }: History, histories: readonly History[]): number {
-  const left = histories.slice(0, -1).filter((one) => one.number >= number);
-  const isKnown = number + left.length === histories.at(-1)?.number && left.every((one) => partings(one).length > 0);
-  return isKnown ? Math.min(...left.flatMap(partings)) : 1;
+/** The cluster may have gone back further with each later timeline. Nothing is known of one that has no note, or has expired. */
+function sharedSince({ number }: Timeline, timelines: readonly Timeline[]): number {
+  const left = timelines.slice(0, -1).filter((one) => one.number >= number);
+  const isKnown = number + left.length === timelines.at(-1)?.number && left.every((one) => divergences(one).length > 0);
+  return isKnown ? Math.min(...left.flatMap(divergences)) : 1;
 }
 
-function isHeld(history: History, next: History | undefined): boolean {
+function isRetained(timeline: Timeline, next: Timeline | undefined): boolean {
   if (next === undefined) return false;
   // Another ID gets into a target only through --accept-cluster. A note says that the old cluster was running all the same.
-  const isReplaced = next.number === history.number + 1 && next.clusterId !== history.clusterId;
-  if (isReplaced && partings(history).length === 0) return false;
-  return !history.notes.some(({ kind, value }) => kind === "released" && value >= endOf(history));
+  const isReplaced = next.number === timeline.number + 1 && next.clusterId !== timeline.clusterId;
+  if (isReplaced && divergences(timeline).length === 0) return false;
+  return !timeline.notes.some(({ kind, value }) => kind === "released" && value >= endOf(timeline));
 }
 
-export const heldHistories = (histories: readonly History[]): HeldHistory[] =>
-  histories
-    .filter((history, at) => isHeld(history, histories[at + 1]))
-    .map((history) => ({ ...history, shared: sharedSince(history, histories) }));
+export const retainedTimelines = (timelines: readonly Timeline[]): RetainedTimeline[] =>
+  timelines
+    .filter((timeline, at) => isRetained(timeline, timelines[at + 1]))
+    .map((timeline) => ({ ...timeline, shared: sharedSince(timeline, timelines) }));
 
-export function heldText(history: HeldHistory): string {
-  const first = history.shared + 1;
-  const last = endOf(history);
+export function retainedText(timeline: RetainedTimeline): string {
+  const first = timeline.shared + 1;
+  const last = endOf(timeline);
   const lacking = first > last ? "" : `, and may lack the writes of its revisions ${first} to ${last}`;
-  return `the cluster does not continue history ${history.name}${lacking}`;
+  return `the cluster does not continue timeline ${timeline.name}${lacking}`;
 }
 
-export function heldAdvice({ store }: Target, history: HeldHistory): string {
-  const identity = history.pieces.some(({ isEncrypted }) => isEncrypted) ? " --identity KEY-FILE" : "";
+export function retainedAdvice({ store }: Target, timeline: RetainedTimeline): string {
+  const identity = timeline.segments.some(({ isEncrypted }) => isEncrypted) ? " --identity KEY-FILE" : "";
   const target = shellWord(store.name) + identity;
-  const undo = `quoratectl undo --all-keys --from ${target} --history ${history.number} --lost-after ${history.shared}`;
+  const undo = `quoratectl undo --all-keys --from ${target} --history ${timeline.number} --lost-after ${timeline.shared}`;
   return `\`${undo}\` brings them back. When the cluster is as it should be, run \`quoratectl backup accept ${target}\`.`;
 }

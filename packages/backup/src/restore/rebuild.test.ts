@@ -7,18 +7,18 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { decodeKeyValue, encodeKeyValue } from "@quorate/api";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { mergedPiecesMax, Merger } from "../agent/merger.ts";
+import { mergedSegmentsMax, Merger } from "../agent/merger.ts";
 import { allKeys } from "../cluster.ts";
 import { addRevision, liveKeys, tailOf, withDatabase } from "../format/database.ts";
 import { encodeChanges, type Events, type Recorded } from "../format/events.ts";
-import { digestOf, historyName, noMark } from "../format/names.ts";
+import { digestOf, timelineName, noMark } from "../format/names.ts";
 import { openTarget, type Target } from "../target.ts";
-import type { Wish } from "./point.ts";
+import type { RestoreRequest } from "./point.ts";
 import { exportSnapshot } from "./export.ts";
-import { checkPieces } from "./verify-pieces.ts";
+import { checkSegments } from "./verify-pieces.ts";
 import { rebuild } from "./rebuild.ts";
 
-const history = historyName(1, "a");
+const timeline = timelineName(1, "a");
 const work = { signal: new AbortController().signal, onProgress: () => undefined };
 let dir: string;
 let target: Target;
@@ -26,7 +26,7 @@ let target: Target;
 beforeEach(async () => {
   dir = mkdtempSync(join(tmpdir(), "quorate-rebuild-"));
   target = await openTarget(dir, {});
-  await target.begin(history);
+  await target.begin(timeline);
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
@@ -41,7 +41,7 @@ function eventsFrom(first: number, last: number): Events {
 }
 
 const events = async (first: number, last: number, more: Partial<Events> = {}): Promise<string> =>
-  join(dir, (await target.writeEvents(history, { ...eventsFrom(first, last), ...more })).path);
+  join(dir, (await target.writeEvents(timeline, { ...eventsFrom(first, last), ...more })).path);
 
 async function snapshot(revision: number, setup = noMark): Promise<string> {
   const path = join(dir, `${revision}.db`);
@@ -52,14 +52,14 @@ async function snapshot(revision: number, setup = noMark): Promise<string> {
   });
   const bytes = readFileSync(path);
   const facts = { kind: "snapshot", ...tail, lastMs: revision, lostFrom: 0, bytes: bytes.length, setup } as const;
-  return join(dir, await target.write(history, facts, [bytes], createHash("sha256").update(bytes).digest()));
+  return join(dir, await target.write(timeline, facts, [bytes], createHash("sha256").update(bytes).digest()));
 }
 
 /** Returns the value of `k` and the warnings, or the error. */
-async function exported(wish: Wish = {}, from = target): Promise<string> {
+async function exported(request: RestoreRequest = {}, from = target): Promise<string> {
   const path = join(dir, "out.db");
   try {
-    const { warnings } = await exportSnapshot(from, wish, path, work);
+    const { warnings } = await exportSnapshot(from, request, path, work);
     const valueOf = (row: Uint8Array): string => Buffer.from(decodeKeyValue(row).value).toString();
     const keys = await withDatabase(path, "read", (database) => liveKeys(database, [allKeys], valueOf));
     return [keys.get("k"), ...warnings].join("; ");
@@ -76,21 +76,21 @@ function flipped(bytes: Buffer): Buffer {
 const named = /events-0+5-0+7-\S+ is cut or altered/;
 
 test.each([
-  ["missing", (path) => rmSync(path), /the piece with revision 5 is missing/],
+  ["missing", (path) => rmSync(path), /the segment with revision 5 is missing/],
   ["empty", (path) => truncateSync(path), named],
   ["cut", (path) => truncateSync(path, 40), named],
   ["altered", (path) => writeFileSync(path, flipped(readFileSync(path))), named],
   ["altered and packed again", (path) => writeFileSync(path, gzipSync(flipped(gunzipSync(readFileSync(path))))), named],
   ["renamed", (path) => renameSync(path, path.replace("-5-7-", "-6-7-")), named],
 ])(
-  "a piece that is %s is named with the last good revision, until another one has its events",
+  "a segment that is %s is named with the last good revision, until another one has its events",
   async (_how, harm, text) => {
     await Promise.all([snapshot(2), events(3, 4), events(8, 9)]);
     harm(await events(5, 7));
     expect(await exported({ revision: 4 })).toBe("4");
     const before = readFileSync(join(dir, "out.db"));
-    for (const wish of [{}, { revision: 5 }, { atMs: 6 }, { atMs: 8 }]) {
-      const said = await exported(wish);
+    for (const request of [{}, { revision: 5 }, { atMs: 6 }, { atMs: 8 }]) {
+      const said = await exported(request);
       expect(said).toMatch(text);
       expect(said).toContain("can be restored is 4,");
     }
@@ -112,7 +112,7 @@ test("an older snapshot replaces a damaged or missing one, with a warning about 
   expect(await exported()).toMatch(/^9; the snapshot of .* is lost/);
 });
 
-test("events of another history are not joined to a piece with the same revisions", async () => {
+test("events of another timeline are not joined to a segment with the same revisions", async () => {
   await Promise.all([snapshot(2), events(3, 4), events(5, 6, { previous: digestOf("a fork") })]);
   expect(await exported()).toContain("continues another revision 4");
 });
@@ -126,7 +126,7 @@ test("a time gives the last revision before it, and a warning if no agent was fo
   expect(await exported({ atMs: 1 })).toContain("the backup begins after");
   expect([await exported({ atMs: 2 }), await exported({ atMs: 4 })]).toEqual(["2", "4"]);
   expect(await exported({ atMs: 49 })).toMatch(/^5; no agent was following when revision 6/);
-  expect(await exported({ atMs: 60 })).toMatch(/^6; this history has no write after/);
+  expect(await exported({ atMs: 60 })).toMatch(/^6; this timeline has no write after/);
 });
 
 const future = 4_000_000_000;
@@ -149,32 +149,32 @@ test.each([
   expect(await exported({ atMs: wanted * 1000 })).toMatch(expected);
 });
 
-test("small pieces replace a damaged merged one, although a folded listing has left them out", async () => {
+test("small segments replace a damaged merged one, although a folded listing has left them out", async () => {
   const [merged] = await Promise.all([events(3, 4), snapshot(2), events(3, 3), events(4, 4)]);
   truncateSync(merged, 20);
-  const [listed] = await target.histories({ foldStep: 1 });
-  expect(listed.pieces).toHaveLength(2);
+  const [listed] = await target.timelines({ foldStep: 1 });
+  expect(listed.segments).toHaveLength(2);
   expect(await rebuild(target, listed, {}, join(dir, "out.db"), work)).toMatchObject({ revision: 4 });
 });
 
-test("merged pieces replace small ones, and a reader with an older listing finds them", async () => {
+test("merged segments replace small ones, and a reader with an older listing finds them", async () => {
   await snapshot(2);
   const errors: unknown[] = [];
-  const merger = new Merger(target, history, (error) => errors.push(error));
+  const merger = new Merger(target, timeline, (error) => errors.push(error));
   const paths: string[] = [];
-  for (let at = 3; at <= 3 + 2 * mergedPiecesMax; at++)
-    paths.push((await target.writeEvents(history, eventsFrom(at, at))).path);
-  const [listed] = await target.histories();
+  for (let at = 3; at <= 3 + 2 * mergedSegmentsMax; at++)
+    paths.push((await target.writeEvents(timeline, eventsFrom(at, at))).path);
+  const [listed] = await target.timelines();
   for (const [at, path] of paths.entries()) {
     merger.add(eventsFrom(at + 3, at + 3), path);
     await merger.whenIdle();
   }
-  expect([errors, readdirSync(join(dir, history)).length]).toEqual([[], 4 + mergedPiecesMax]);
+  expect([errors, readdirSync(join(dir, timeline)).length]).toEqual([[], 4 + mergedSegmentsMax]);
   expect(await rebuild(target, listed, { atMs: 77 }, join(dir, "old.db"), work)).toMatchObject({
     revision: 77,
     warnings: [],
   });
-  expect(await exported()).toBe(`${3 + 2 * mergedPiecesMax}`);
+  expect(await exported()).toBe(`${3 + 2 * mergedSegmentsMax}`);
 });
 
 test("an encrypted target needs its secret key, and shows damage", async () => {
@@ -185,8 +185,8 @@ test("an encrypted target needs its secret key, and shows damage", async () => {
   expect(await exported()).toContain("is encrypted. Name the file");
   expect(await exported({}, await openTarget(dir, {}, { identities: other }))).toContain("fits no key in --identity");
   const stranger = await openTarget(dir, {}, { identities: other });
-  expect(await checkPieces(stranger, (await stranger.histories())[0], work)).toEqual([
-    { level: "error", text: expect.stringContaining("2 pieces were not checked, because they fit no key") },
+  expect(await checkSegments(stranger, (await stranger.timelines())[0], work)).toEqual([
+    { level: "error", text: expect.stringContaining("2 segments were not checked, because they fit no key") },
   ]);
   const reader = await openTarget(dir, {}, { identities: `# keys\r\n${other}\r\n${identity}\r\n` });
   expect(await exported({}, reader)).toBe("4");

@@ -1,15 +1,15 @@
 /** Writes the events as rows into a copy of a snapshot. No member runs meanwhile, so no lease can end. */
 import type { Backend } from "@quorate/backend";
-import { BackupError, LockedPieceError, PieceError, UnrestorableError } from "../errors.ts";
+import { BackupError, LockedSegmentError, SegmentError, UnrestorableError } from "../errors.ts";
 import { addRevision, markExport, withDatabase, writeDatabase } from "../format/database.ts";
 import {
   digestOf,
   eventsOf,
-  type EventsPiece,
-  type History,
-  type HistoryName,
+  type EventsSegment,
+  type Timeline,
+  type TimelineName,
   noMark,
-  type SnapshotPiece,
+  type SnapshotSegment,
   snapshotsOf,
 } from "../format/names.ts";
 import type { Target } from "../target.ts";
@@ -17,22 +17,22 @@ import { timeText } from "../times.ts";
 import { mapAhead, type Work } from "../work.ts";
 import { type Route, routeTo, spansOf } from "./coverage.ts";
 import { nearestText, unrestorable } from "./explain.ts";
-import { type Point, pointAt, type Wish } from "./point.ts";
+import { type Point, pointAt, type RestoreRequest } from "./point.ts";
 
 export interface Rebuilt {
   readonly revision: number;
   readonly warnings: readonly string[];
-  readonly history: HistoryName;
+  readonly timeline: TimelineName;
   /** When the agent has received the revision. */
   readonly atMs: number;
   /** As in `Point`. It is also one of the warnings. */
   readonly doubt: string | undefined;
 }
 
-/** Number of pieces that are read at once. */
+/** Number of segments that are read at once. */
 export const readsMax = 8;
 
-async function* download(target: Target, snapshot: SnapshotPiece, work: Work): AsyncGenerator<Uint8Array, void> {
+async function* download(target: Target, snapshot: SnapshotSegment, work: Work): AsyncGenerator<Uint8Array, void> {
   let done = 0;
   for await (const chunk of target.read(snapshot)) {
     work.signal.throwIfAborted();
@@ -42,7 +42,7 @@ async function* download(target: Target, snapshot: SnapshotPiece, work: Work): A
   }
 }
 
-/** @returns the time of `goal`, and `snapshotMs` of its piece. */
+/** @returns the time of `goal`, and `snapshotMs` of its segment. */
 async function replay(
   target: Target,
   route: Route,
@@ -53,20 +53,20 @@ async function replay(
   const base = route.snapshot.last;
   let { last, lastMs, mark } = route.snapshot;
   let newestMs = 0;
-  const read = async (piece: EventsPiece) => ({ piece, ...(await target.readEvents(piece)) });
-  for await (const { piece, previous, snapshotMs, leases, revisions } of mapAhead(route.events, readsMax, read)) {
+  const read = async (segment: EventsSegment) => ({ segment, ...(await target.readEvents(segment)) });
+  for await (const { segment, previous, snapshotMs, leases, revisions } of mapAhead(route.events, readsMax, read)) {
     work.signal.throwIfAborted();
-    const shared = revisions[last - piece.first];
+    const shared = revisions[last - segment.first];
     const expected = shared === undefined ? previous : digestOf(shared.changes);
     if (mark !== expected && mark !== noMark && expected !== noMark)
-      throw new PieceError(piece.path, `continues another revision ${last} than the piece before it`);
-    for (const recorded of revisions.slice(last + 1 - piece.first, goal + 1 - piece.first)) {
+      throw new SegmentError(segment.path, `continues another revision ${last} than the segment before it`);
+    for (const recorded of revisions.slice(last + 1 - segment.first, goal + 1 - segment.first)) {
       addRevision(database, recorded, leases);
       if (database.isFull) await database.commit();
       last = recorded.revision;
       lastMs = recorded.atMs;
     }
-    mark = piece.mark;
+    mark = segment.mark;
     newestMs = snapshotMs;
     work.onProgress("Adding revisions:", last - base, goal - base, "items");
   }
@@ -76,28 +76,34 @@ async function replay(
 
 export const identityAdvice = "Name the file with the secret key that belongs to the agent's --encrypt-to.";
 
-function wrongKey(failed: ReadonlyMap<string, PieceError>): UnrestorableError | undefined {
-  const locked = [...failed.values()].find((error) => error instanceof LockedPieceError);
+function wrongKey(failed: ReadonlyMap<string, SegmentError>): UnrestorableError | undefined {
+  const locked = [...failed.values()].find((error) => error instanceof LockedSegmentError);
   return locked && new UnrestorableError(locked.message, identityAdvice);
 }
 
-/** Damage never changes the result: other pieces give the same state, or the rebuild fails. */
-export async function rebuild(target: Target, listed: History, wish: Wish, path: string, work: Work): Promise<Rebuilt> {
-  const failed = new Map<string, PieceError>();
+/** Damage never changes the result: other segments give the same state, or the rebuild fails. */
+export async function rebuild(
+  target: Target,
+  listed: Timeline,
+  request: RestoreRequest,
+  path: string,
+  work: Work,
+): Promise<Rebuilt> {
+  const failed = new Map<string, SegmentError>();
   const damage = (): string[] => [...failed.values()].filter(({ isGone }) => !isGone).map(({ message }) => message);
-  const named = { revision: wish.revision ?? listed.pieces.at(-1)?.last ?? 0, doubt: undefined };
+  const named = { revision: request.revision ?? listed.segments.at(-1)?.last ?? 0, doubt: undefined };
   let point: Point | undefined;
-  for (let history = listed; ; ) {
+  for (let timeline = listed; ; ) {
     try {
-      point ??= wish.atMs === undefined ? named : await pointAt(target, history, wish.atMs);
+      point ??= request.atMs === undefined ? named : await pointAt(target, timeline, request.atMs);
       const { revision } = point;
-      const route = routeTo(history.pieces, revision, wish.atMs);
-      if (route === undefined) throw wrongKey(failed) ?? unrestorable(history, revision, damage());
+      const route = routeTo(timeline.segments, revision, request.atMs);
+      if (route === undefined) throw wrongKey(failed) ?? unrestorable(timeline, revision, damage());
       const warnings = [
         ...(point.doubt === undefined ? [] : [point.doubt]),
-        ...damage().map((text) => `${text}; other pieces were used`),
+        ...damage().map((text) => `${text}; other segments were used`),
       ];
-      if (route.snapshot.setup !== routeTo(listed.pieces, revision, wish.atMs)?.snapshot.setup)
+      if (route.snapshot.setup !== routeTo(listed.segments, revision, request.atMs)?.snapshot.setup)
         warnings.push(`the users and roles are those of revision ${route.snapshot.last}, and may have changed since`);
       await writeDatabase(path, download(target, route.snapshot, work));
       const { atMs, snapshotMs } = await withDatabase(path, "write", (database) =>
@@ -105,20 +111,20 @@ export async function rebuild(target: Target, listed: History, wish: Wish, path:
       );
       if (
         snapshotMs > route.snapshot.lastMs &&
-        !snapshotsOf(history.pieces).some(({ lastMs }) => lastMs === snapshotMs)
+        !snapshotsOf(timeline.segments).some(({ lastMs }) => lastMs === snapshotMs)
       )
         warnings.push(`the snapshot of ${timeText(snapshotMs)} is lost, so users and roles may be older than the keys`);
-      return { history, revision, atMs, warnings, doubt: point.doubt };
+      return { timeline, revision, atMs, warnings, doubt: point.doubt };
     } catch (error) {
-      if (!(error instanceof PieceError)) throw error;
+      if (!(error instanceof SegmentError)) throw error;
       failed.set(error.path, error);
-      const lost = history.pieces.find((piece) => piece.path === error.path)?.last ?? 0;
-      if (error.isGone || (history.isFolded && !(error instanceof LockedPieceError)))
-        history = await target.history(history, { without: failed });
-      history = { ...history, pieces: history.pieces.filter((piece) => !failed.has(piece.path)) };
-      // Without the times in this piece, an earlier revision would seem to be the wanted one.
-      if (point === undefined && !eventsOf(history.pieces).some(({ first, last }) => first <= lost && lost <= last))
-        throw wrongKey(failed) ?? new BackupError(error.message, nearestText(spansOf(history.pieces), lost));
+      const lost = timeline.segments.find((segment) => segment.path === error.path)?.last ?? 0;
+      if (error.isGone || (timeline.isFolded && !(error instanceof LockedSegmentError)))
+        timeline = await target.timeline(timeline, { without: failed });
+      timeline = { ...timeline, segments: timeline.segments.filter((segment) => !failed.has(segment.path)) };
+      // Without the times in this segment, an earlier revision would seem to be the wanted one.
+      if (point === undefined && !eventsOf(timeline.segments).some(({ first, last }) => first <= lost && lost <= last))
+        throw wrongKey(failed) ?? new BackupError(error.message, nearestText(spansOf(timeline.segments), lost));
     }
   }
 }

@@ -1,9 +1,9 @@
-import { LockedPieceError, PieceError } from "../errors.ts";
-import type { History, Piece } from "../format/names.ts";
+import { LockedSegmentError, SegmentError } from "../errors.ts";
+import type { Timeline, Segment } from "../format/names.ts";
 import type { Target } from "../target.ts";
 import { mapAhead, type Work } from "../work.ts";
 import { routeTo, spansOf } from "./coverage.ts";
-import { holeText, nearestText } from "./explain.ts";
+import { gapText, nearestText } from "./explain.ts";
 import { identityAdvice, readsMax } from "./rebuild.ts";
 
 export interface Check {
@@ -13,46 +13,50 @@ export interface Check {
   readonly isUncompared?: true;
 }
 
-async function damageOf(target: Target, piece: Piece, { signal }: Work): Promise<[Piece, PieceError] | undefined> {
+async function damageOf(
+  target: Target,
+  segment: Segment,
+  { signal }: Work,
+): Promise<[Segment, SegmentError] | undefined> {
   try {
-    for await (const _chunk of target.read(piece)) signal.throwIfAborted();
+    for await (const _chunk of target.read(segment)) signal.throwIfAborted();
     return undefined;
   } catch (error) {
-    if (!(error instanceof PieceError)) throw error;
-    return error.isGone ? undefined : [piece, error];
+    if (!(error instanceof SegmentError)) throw error;
+    return error.isGone ? undefined : [segment, error];
   }
 }
 
 const damageShownMax = 20;
 
-/** Reads every piece, and names the holes. */
-export async function checkPieces(target: Target, { name, pieces }: History, work: Work): Promise<Check[]> {
-  const damaged = new Map<Piece, string>();
+/** Reads every segment, and names the gaps. */
+export async function checkSegments(target: Target, { name, segments }: Timeline, work: Work): Promise<Check[]> {
+  const damaged = new Map<Segment, string>();
   let done = 0;
   let locked = 0;
-  for await (const damage of mapAhead(pieces, readsMax, (piece) => damageOf(target, piece, work))) {
-    if (damage?.[1] instanceof LockedPieceError) locked += 1;
+  for await (const damage of mapAhead(segments, readsMax, (segment) => damageOf(target, segment, work))) {
+    if (damage?.[1] instanceof LockedSegmentError) locked += 1;
     else if (damage !== undefined) damaged.set(damage[0], damage[1].message);
-    work.onProgress("Reading pieces:", ++done, pieces.length, "items");
+    work.onProgress("Reading segments:", ++done, segments.length, "items");
   }
-  const intact = pieces.filter((piece) => !damaged.has(piece));
+  const intact = segments.filter((segment) => !damaged.has(segment));
   const spans = spansOf(intact);
   const checks: Check[] = [];
   const add = (isOk: boolean, text: string): number =>
-    checks.push({ level: isOk ? "ok" : "error", text: `history ${name}: ${text}` });
-  if (locked < pieces.length)
-    add(damaged.size === 0, `${intact.length - locked} of ${pieces.length - locked} pieces are intact`);
+    checks.push({ level: isOk ? "ok" : "error", text: `timeline ${name}: ${text}` });
+  if (locked < segments.length)
+    add(damaged.size === 0, `${intact.length - locked} of ${segments.length - locked} segments are intact`);
   if (locked > 0)
-    add(false, `${locked} pieces were not checked, because they fit no key in --identity. ${identityAdvice}`);
-  for (const [piece, problem] of [...damaged].slice(0, damageShownMax)) {
-    const first = piece.kind === "events" ? piece.first : piece.last;
-    const lost = [first, piece.last].find((revision) => routeTo(intact, revision) === undefined);
-    const effect = lost === undefined ? "Other pieces have its revisions." : nearestText(spans, lost);
+    add(false, `${locked} segments were not checked, because they fit no key in --identity. ${identityAdvice}`);
+  for (const [segment, problem] of [...damaged].slice(0, damageShownMax)) {
+    const first = segment.kind === "events" ? segment.first : segment.last;
+    const lost = [first, segment.last].find((revision) => routeTo(intact, revision) === undefined);
+    const effect = lost === undefined ? "Other segments have its revisions." : nearestText(spans, lost);
     checks.push({ level: "error", text: `${problem}. ${effect}` });
   }
-  for (const hole of spansOf(pieces).filter(({ state }) => state !== "restorable")) {
-    const level = hole.state === "missing" ? "error" : "warning";
-    checks.push({ level, text: `${holeText(name, hole)}. ${nearestText(spans, hole.first)}` });
+  for (const gap of spansOf(segments).filter(({ state }) => state !== "restorable")) {
+    const level = gap.state === "missing" ? "error" : "warning";
+    checks.push({ level, text: `${gapText(name, gap)}. ${nearestText(spans, gap.first)}` });
   }
   return checks;
 }

@@ -7,16 +7,16 @@ import { NodeDisk } from "@quorate/platform";
 import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "../cluster.ts";
 import { UnrestorableError } from "../errors.ts";
 import { type AuthState, authStateOf, liveKeys, withDatabase } from "../format/database.ts";
-import { digestOf, hasNote, type History, snapshotsOf } from "../format/names.ts";
+import { digestOf, hasNote, type Timeline, snapshotsOf } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { Target } from "../target.ts";
 import { skewMsMax, timeText } from "../times.ts";
 import type { Work } from "../work.ts";
 import { isBehind, storedSettings, waitForAgent, type Waiting } from "./catching-up.ts";
-import { endOf, heldAdvice, heldHistories, heldText } from "./held.ts";
-import { chooseHistory } from "./point.ts";
+import { endOf, retainedAdvice, retainedTimelines, retainedText } from "./held.ts";
+import { chooseTimeline } from "./point.ts";
 import { rebuild } from "./rebuild.ts";
-import { type Check, checkPieces } from "./verify-pieces.ts";
+import { type Check, checkSegments } from "./verify-pieces.ts";
 
 const failed = (text: string): Check => ({ level: "error", text });
 const seeLog = "See whether `quoratectl backup run` is running, and read its log.";
@@ -65,14 +65,14 @@ function notCompared(client: Client, error: unknown): Check {
   };
 }
 
-function checkAge(history: History, goal: Goal): Check {
-  if (history.clusterId !== goal.clusterId)
+function checkAge(timeline: Timeline, goal: Goal): Check {
+  if (timeline.clusterId !== goal.clusterId)
     return failed(
-      `this is the backup of cluster ${history.clusterId}, but the endpoints belong to cluster ${goal.clusterId}`,
+      `this is the backup of cluster ${timeline.clusterId}, but the endpoints belong to cluster ${goal.clusterId}`,
     );
-  if (isBehind(history, goal))
+  if (isBehind(timeline, goal))
     return failed(
-      `the backup ends at revision ${endOf(history)}, but the cluster is at revision ${goal.revision}. ${seeLog}`,
+      `the backup ends at revision ${endOf(timeline)}, but the cluster is at revision ${goal.revision}. ${seeLog}`,
     );
   return { level: "ok", text: `the backup has every write from before ${timeText(goal.atMs)}` };
 }
@@ -109,8 +109,12 @@ interface Verifying {
   readonly goal: Goal | Check;
 }
 
-async function checkState({ target, client, work, goal }: Verifying, history: History, path: string): Promise<Check[]> {
-  const { revision, atMs, warnings } = await rebuild(target, history, {}, path, work);
+async function checkState(
+  { target, client, work, goal }: Verifying,
+  timeline: Timeline,
+  path: string,
+): Promise<Check[]> {
+  const { revision, atMs, warnings } = await rebuild(target, timeline, {}, path, work);
   const [problem] = check(new NodeDisk(), path);
   if (problem !== undefined) return [failed(`the rebuilt database is damaged: ${problem.message}`)];
   const rows = await withDatabase(path, "read", (database) => liveKeys(database, [allKeys], digestOf));
@@ -124,7 +128,7 @@ async function checkState({ target, client, work, goal }: Verifying, history: Hi
     checks.push({ level: "level" in goal ? "error" : "warning", text });
   }
   if ("level" in goal) return [...checks, goal];
-  const age = checkAge(history, goal);
+  const age = checkAge(timeline, goal);
   if (age.level !== "ok") return [...checks, age];
   const comparison = await compare(client, revision, rows, work).catch((error: unknown) => notCompared(client, error));
   if (comparison.level === "error") return [...checks, comparison];
@@ -133,8 +137,8 @@ async function checkState({ target, client, work, goal }: Verifying, history: Hi
   return [...checks, comparison, isOlder(await withDatabase(path, "read", authStateOf), goal.auth) ? lacksUsers : age];
 }
 
-const checkNewest = (verifying: Verifying, histories: readonly History[]): Promise<Check[]> =>
-  withScratchFile((path) => checkState(verifying, chooseHistory(histories, {}), path)).catch((error: unknown) => {
+const checkNewest = (verifying: Verifying, timelines: readonly Timeline[]): Promise<Check[]> =>
+  withScratchFile((path) => checkState(verifying, chooseTimeline(timelines, {}), path)).catch((error: unknown) => {
     if (!(error instanceof UnrestorableError)) throw error;
     return [failed(`${error.message}. ${error.advice}`)];
   });
@@ -143,30 +147,31 @@ const checkNewest = (verifying: Verifying, histories: readonly History[]): Promi
 const snapshotDelayMsMax = 3_600_000;
 
 /** A snapshot that hangs leaves no note, but the events go on. */
-export function checkSnapshots(history: History, intervalMs: number = Infinity): Check[] {
-  const base = snapshotsOf(history.pieces).at(-1);
-  const end = history.pieces.at(-1);
+export function checkSnapshots(timeline: Timeline, intervalMs: number = Infinity): Check[] {
+  const base = snapshotsOf(timeline.segments).at(-1);
+  const end = timeline.segments.at(-1);
   if (base === undefined || end === undefined) return [];
   const isLate = Math.min(end.lastMs, Date.now()) - base.lastMs > intervalMs + snapshotDelayMsMax;
-  if (!isLate && !hasNote(history, "overdue", base.lastMs)) return [];
+  if (!isLate && !hasNote(timeline, "overdue", base.lastMs)) return [];
   return [failed(`the agent has failed to save a snapshot after that of ${timeText(base.lastMs)}. ${seeLog}`)];
 }
 
-/** Rebuilds the newest state, compares it with the cluster if that answers, and reads every piece. */
+/** Rebuilds the newest state, compares it with the cluster if that answers, and reads every segment. */
 export async function verifyTarget(target: Target, client: Client, work: Waiting): Promise<Check[]> {
   const goal = await readGoal(client, work).catch((error: unknown) => notCompared(client, error));
   const verifying = { target, client, work, goal };
-  let histories = await waitForAgent(target, (newest) => "level" in goal || !isBehind(newest, goal), work);
+  let timelines = await waitForAgent(target, (newest) => "level" in goal || !isBehind(newest, goal), work);
   // This comes first, because the cluster may soon compact the revision.
-  let checks = await checkNewest(verifying, histories);
+  let checks = await checkNewest(verifying, timelines);
   if (checks.includes(lacksUsers)) {
-    const setupOf = ({ pieces }: History): string | undefined => snapshotsOf(pieces).at(-1)?.setup;
-    const old = setupOf(chooseHistory(histories, {}));
-    histories = await waitForAgent(target, (newest) => setupOf(newest) !== old, work);
-    checks = await checkNewest(verifying, histories);
+    const setupOf = ({ segments }: Timeline): string | undefined => snapshotsOf(segments).at(-1)?.setup;
+    const old = setupOf(chooseTimeline(timelines, {}));
+    timelines = await waitForAgent(target, (newest) => setupOf(newest) !== old, work);
+    checks = await checkNewest(verifying, timelines);
   }
-  checks.push(...checkSnapshots(chooseHistory(histories, {}), (await storedSettings(target)).snapshotIntervalMs));
-  for (const held of heldHistories(histories)) checks.push(failed(`${heldText(held)}. ${heldAdvice(target, held)}`));
-  for (const history of histories) checks.push(...(await checkPieces(target, history, work)));
+  checks.push(...checkSnapshots(chooseTimeline(timelines, {}), (await storedSettings(target)).snapshotIntervalMs));
+  for (const retained of retainedTimelines(timelines))
+    checks.push(failed(`${retainedText(retained)}. ${retainedAdvice(target, retained)}`));
+  for (const timeline of timelines) checks.push(...(await checkSegments(target, timeline, work)));
   return checks;
 }

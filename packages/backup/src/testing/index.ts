@@ -1,5 +1,5 @@
 export { generateIdentity, identityToRecipient } from "age-encryption";
 export { StoreError } from "../errors.ts";
 export { liveKeys, withDatabase } from "../format/database.ts";
-export { historyName, noMark, pathOf } from "../format/names.ts";
+export { timelineName, noMark, pathOf } from "../format/names.ts";
 export { namesIn } from "../stores/store.ts";

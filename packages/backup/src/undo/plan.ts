@@ -23,9 +23,9 @@ export interface Skipped extends Difference {
 export interface Selection {
   /** Only puts back the keys that do not exist. */
   readonly isDeletedOnly?: boolean;
-  /** Only repeats the writes after this revision, at which the cluster has left the history of `past`. */
+  /** Only repeats the writes after this revision, at which the cluster has left the timeline of `past`. */
   readonly lostAfter?: number | undefined;
-  /** Tells whether the history of `past` has had this very state. `lostAfter` may be lower than the true revision. */
+  /** Tells whether the timeline of `past` has had this very state. `lostAfter` may be lower than the true revision. */
   readonly isInBackup?: ((state: KeyValue) => boolean) | undefined;
   /** The keys that the cluster has deleted after that, by `textOfBytes`. */
   readonly deletedSince?: { readonly keys: ReadonlySet<string>; readonly isComplete: boolean } | undefined;

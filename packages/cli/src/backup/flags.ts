@@ -10,6 +10,6 @@ export const identityOption: Option = string(
 export const pointOptions: readonly Option[] = [
   string("to-revision", "The last revision to include"),
   string("to-time", 'The time of the state: "10m ago", a local time such as 14:05, or RFC 3339'),
-  string("history", "A history from backup list, if the cluster was restored before"),
+  string("history", "A timeline from backup list, if the cluster was restored before"),
   identityOption,
 ];

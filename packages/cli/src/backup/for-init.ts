@@ -1,14 +1,14 @@
 import { exportSnapshot, withScratchFile } from "@quorate/backup";
-import { type Invocation, printRebuilt, throwExplained, wishOf, withTarget } from "./invocation.ts";
+import { type Invocation, printRebuilt, throwExplained, restoreRequestOf, withTarget } from "./invocation.ts";
 
 /** Exports the target in `--from` to a temporary snapshot file, for `quorate init`. */
 export function withExport<Result>(c: Invocation, use: (path: string) => Promise<Result>): Promise<Result> {
   return withScratchFile(async (path) => {
-    const wish = wishOf(c);
+    const request = restoreRequestOf(c);
     const name = c.options.string("from");
-    const rebuilt = await withTarget(c, name, (target, work) => exportSnapshot(target, wish, path, work));
+    const rebuilt = await withTarget(c, name, (target, work) => exportSnapshot(target, request, path, work));
     c.io.out(`Read the backup in ${name}.\n`);
-    printRebuilt(c.io, wish, rebuilt);
+    printRebuilt(c.io, request, rebuilt);
     return await use(path);
   }).catch(throwExplained);
 }

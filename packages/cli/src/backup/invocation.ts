@@ -6,7 +6,7 @@ import {
   type Rebuilt,
   type Target,
   timeText,
-  type Wish,
+  type RestoreRequest,
   type Work,
 } from "@quorate/backup";
 import { CorruptError, errorText, escapeControls } from "@quorate/base";
@@ -55,18 +55,18 @@ export function formOf({ options }: Invocation, ...others: readonly string[]): s
 export function givenRevision(c: Invocation, name: string): number | undefined {
   const text = givenText(c, name);
   if (text === undefined) return undefined;
-  // Names of pieces have leading zeros, which must not mean an octal number.
+  // Names of segments have leading zeros, which must not mean an octal number.
   if (/^0*[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
   throw badArgs(`--${name} must be a whole number of 1 or more, not ${JSON.stringify(text)}`);
 }
 
-export function wishOf(c: Invocation): Wish {
+export function restoreRequestOf(c: Invocation): RestoreRequest {
   const revision = givenRevision(c, "to-revision");
   const time = givenText(c, "to-time");
-  const history = givenText(c, "history");
-  if (time === undefined) return { history, revision };
+  const timeline = givenText(c, "history");
+  if (time === undefined) return { timeline, revision };
   if (revision !== undefined) throw badArgs("--to-revision and --to-time exclude each other");
-  return { history, atMs: parseTime(time, Date.now()) };
+  return { timeline, atMs: parseTime(time, Date.now()) };
 }
 
 function identitiesOf(c: Invocation): string | undefined {
@@ -118,9 +118,9 @@ export function withTarget<Result>(
 }
 
 /** Tells which state was taken from a backup. */
-export function printRebuilt(io: Io, wish: Wish, { history, revision, atMs, warnings }: Rebuilt): void {
-  const subject = wish.atMs === undefined ? "This" : `The state of ${timeText(wish.atMs)}`;
-  io.out(`${subject} is revision ${revision} of history ${history.name}.\n`);
+export function printRebuilt(io: Io, request: RestoreRequest, { timeline, revision, atMs, warnings }: Rebuilt): void {
+  const subject = request.atMs === undefined ? "This" : `The state of ${timeText(request.atMs)}`;
+  io.out(`${subject} is revision ${revision} of timeline ${timeline.name}.\n`);
   io.out(`The agent has received it at ${timeText(atMs)}, by its own clock.\n`);
   for (const warning of warnings) io.err(`Warning: ${escapeControls(warning)}.\n`);
 }

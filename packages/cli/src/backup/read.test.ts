@@ -17,5 +17,5 @@ test.each([
   vi.spyOn(Date, "now").mockReturnValue(Date.parse("2030-01-01"));
   const io = new FakeIo({ variables });
   expect(await runCtl(["backup", "verify", target, ...flags], io)).toBe(code);
-  expect(io.output.toString()).toMatch(/pieces are intact.*\nwarning +only the files were checked.*\n$/);
+  expect(io.output.toString()).toMatch(/segments are intact.*\nwarning +only the files were checked.*\n$/);
 });

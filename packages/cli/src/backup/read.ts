@@ -1,9 +1,9 @@
 /** backup list, verify and export */
 import {
   exportSnapshot,
-  heldAdvice,
-  heldHistories,
-  heldText,
+  retainedAdvice,
+  retainedTimelines,
+  retainedText,
   type Span,
   spansOf,
   timeText,
@@ -15,26 +15,26 @@ import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
 import { asciiTable, columns } from "../print/table.ts";
-import { badArgs, expectArguments, formOf, printRebuilt, wishOf, withTarget } from "./invocation.ts";
+import { badArgs, expectArguments, formOf, printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
 const stateTexts: Readonly<Record<Span["state"], string>> = {
   restorable: "can be restored",
-  unrecorded: "HOLE: compacted or skipped before an agent read it",
-  missing: "HOLE: a piece is missing",
-  baseless: "HOLE: its snapshot is missing",
+  unrecorded: "GAP: compacted or skipped before an agent read it",
+  missing: "GAP: a segment is missing",
+  baseless: "GAP: its snapshot is missing",
 };
 
 export async function list(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = formOf(c, "json", "table");
-  const [target, histories] = await withTarget(
+  const [target, timelines] = await withTarget(
     c,
     name,
-    async (one) => [one, await one.existingHistories({ isOutline: true })] as const,
+    async (one) => [one, await one.existingTimelines({ isOutline: true })] as const,
   );
-  const spans = histories.flatMap(({ name: history, pieces }) =>
-    spansOf(pieces).map(({ state, first, last, firstMs, lastMs }) => ({
-      history,
+  const spans = timelines.flatMap(({ name: timeline, segments }) =>
+    spansOf(segments).map(({ state, first, last, firstMs, lastMs }) => ({
+      history: timeline,
       state,
       firstRevision: first,
       lastRevision: last,
@@ -47,8 +47,8 @@ export async function list(c: Context): Promise<number> {
   const note = "The times are from the agent's clock. This list is made from names; backup verify reads the content.";
   if (form === "json") c.io.out(`${JSON.stringify({ spans })}\n`);
   else c.io.out(form === "table" ? asciiTable(header, rows) : `${columns([header, ...rows])}\n${note}\n`);
-  for (const held of heldHistories(histories))
-    c.io.err(`Warning: ${heldText(held)}. ${escapeControls(heldAdvice(target, held))}\n`);
+  for (const retained of retainedTimelines(timelines))
+    c.io.err(`Warning: ${retainedText(retained)}. ${escapeControls(retainedAdvice(target, retained))}\n`);
   return Exit.success;
 }
 
@@ -81,14 +81,14 @@ export async function verify(c: Context): Promise<number> {
 export async function exportFile(c: Context): Promise<number> {
   const [name = "", path = ""] = expectArguments(c.args, "a target", "a file name");
   formOf(c);
-  const wish = wishOf(c);
+  const request = restoreRequestOf(c);
   if (path === "" || hasOtherBytes(path)) throw badArgs("the file name must be valid UTF-8, and not empty");
   warnOfStrayCharacters("the file name", path, (text) => c.io.err(text));
   // The complete file replaces an existing one. For root, this could be /dev/null.
   if (((await c.io.openDisk()).info(path)?.kind ?? "file") !== "file")
     throw badArgs(`${path} exists and is not a regular file`);
-  const rebuilt = await withTarget(c, name, (target, work) => exportSnapshot(target, wish, path, work));
+  const rebuilt = await withTarget(c, name, (target, work) => exportSnapshot(target, request, path, work));
   c.io.out(`Snapshot saved at ${path}\n`);
-  printRebuilt(c.io, wish, rebuilt);
+  printRebuilt(c.io, request, rebuilt);
   return Exit.success;
 }

@@ -26,7 +26,7 @@ import {
   givenRevision,
   givenText,
   printRebuilt,
-  wishOf,
+  restoreRequestOf,
   withTarget,
   withWork,
 } from "./invocation.ts";
@@ -71,10 +71,10 @@ async function withoutRevision(c: Context, client: Client, message: string): Pro
 
 async function planOf(c: Context, client: Client): Promise<UndoPlan> {
   const ranges = rangesOf(c);
-  const wish = wishOf(c);
+  const request = restoreRequestOf(c);
   const from = givenText(c, "from");
   const lostAfter = givenRevision(c, "lost-after");
-  const request = {
+  const settings = {
     ranges,
     lostAfter,
     isDeletedOnly: c.options.bool("deleted-only"),
@@ -84,15 +84,15 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
   const unused =
     from === undefined ? ["history", "identity", "lost-after"].find((name) => c.options.given(name)) : undefined;
   if (unused !== undefined) throw badArgs(`--${unused} needs --from`);
-  if (lostAfter !== undefined && wish.history === undefined)
+  if (lostAfter !== undefined && request.timeline === undefined)
     throw badArgs("--lost-after needs --history", "`quoratectl backup list` prints the whole command.");
-  if (wish.revision === undefined && wish.atMs === undefined && lostAfter === undefined)
+  if (request.revision === undefined && request.atMs === undefined && lostAfter === undefined)
     throw await withoutRevision(c, client, "undo needs --to-revision or --to-time");
   if (from !== undefined) {
     const found = await withTarget(c, from, (target, work) =>
-      keysInBackup(client, target, { ...wish, ranges, lostAfter }, work),
+      keysInBackup(client, target, { ...request, ranges, lostAfter }, work),
     );
-    printRebuilt(c.io, wish, found);
+    printRebuilt(c.io, request, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
     const deletedSince =
       lostAfter === undefined
@@ -108,22 +108,22 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
           `To put back all missing keys, also deleted ones, replace --lost-after with \`--to-revision ${found.revision} --deleted-only\`.\n`,
       );
     return await planUndo(client, {
-      ...request,
+      ...settings,
       deletedSince,
       isInBackup: found.isInBackup,
       past: found.keys.values(),
     });
   }
-  if (wish.revision === undefined)
+  if (request.revision === undefined)
     throw await withoutRevision(
       c,
       client,
       "--to-time needs --from, because only a backup knows the times of revisions",
     );
-  return await planUndo(client, { ...request, past: wish.revision }).catch((error: unknown) => {
+  return await planUndo(client, { ...settings, past: request.revision }).catch((error: unknown) => {
     if (!isCompactedError(error)) throw error;
     const advice = "Add --from with the target of `quoratectl backup run`.";
-    throw new CommandError(Exit.error, `the cluster has compacted revision ${wish.revision}`, advice);
+    throw new CommandError(Exit.error, `the cluster has compacted revision ${request.revision}`, advice);
   });
 }
 
