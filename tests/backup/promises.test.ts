@@ -8,7 +8,7 @@
  */
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { allKeys, exportSnapshot, keysInBackup, openTarget, type Target, verifyTarget } from "@quorate/backup";
+import { allKeys, exportSnapshot, keysInBackup, openTarget, type BackupTarget, verifyTarget } from "@quorate/backup";
 import { SeededRandom } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
@@ -40,7 +40,7 @@ class Story {
   readonly member: ServerMember;
   readonly client: Client;
   readonly operator: Operator;
-  readonly target: Target;
+  readonly target: BackupTarget;
   readonly random: SeededRandom;
   readonly wall = { aheadMs: 0 };
   readonly file = join(scope.dir(), "export.db");
@@ -51,7 +51,7 @@ class Story {
   /** The cluster has compacted revisions since its last loss, so an undo cannot know its deletions. */
   isLossCompacted = false;
 
-  constructor(cluster: ServerCluster, target: Target, seed: number) {
+  constructor(cluster: ServerCluster, target: BackupTarget, seed: number) {
     [this.member] = cluster.members;
     this.client = clientOf(scope, cluster.members);
     this.operator = new Operator(scope, cluster.endpoints, target.store.name);

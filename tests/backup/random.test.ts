@@ -4,7 +4,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { decodeKeyValue, type KeyValue } from "@quorate/api";
-import { allKeys, keysInBackup, openTarget, type Span } from "@quorate/backup";
+import { allKeys, keysInBackup, openTarget, type RevisionSpan } from "@quorate/backup";
 import { type LeaseId, SeededRandom, toHex, toLeaseId } from "@quorate/base";
 import { type Client, isTemporary } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
@@ -103,9 +103,9 @@ class Story {
   /** Waits until the backup has every revision that no compaction has taken away. */
   async shipped(): Promise<number> {
     const revision = await this.operator.shipped(this.client, this.states.length);
-    const isNeedless = ({ state, first, last }: Span): boolean =>
+    const isNeedless = ({ state, first, last }: RevisionSpan): boolean =>
       state !== "restorable" && !this.compactions.some((at) => first - 1 <= at && at <= last + 1);
-    const gaps = async (): Promise<Span[]> => (await this.operator.spans()).flat().filter(isNeedless);
+    const gaps = async (): Promise<RevisionSpan[]> => (await this.operator.spans()).flat().filter(isNeedless);
     await expect.poll(gaps, { timeout: patient.timeoutMs, message: this.operator.logs() }).toEqual([]);
     return revision;
   }

@@ -129,7 +129,7 @@ describe.runIf(servesS3)("S3", () => {
     expect([String(await buffer(store.read("file"))), faults]).toEqual(["stored", []]);
     expect(performance.now() - startedMs).toBeGreaterThan(1990);
 
-    const hasty = (await openTarget("s3://bucket", env, { patienceMs: 0 })).store;
+    const hasty = (await openTarget("s3://bucket", env, { retryWindowMs: 0 })).store;
     faults.push(...Array(5).fill([/^PUT/, (response: ServerResponse) => response.end()]));
     await expect(hasty.write("file", [Buffer.from("lost")])).rejects.toThrow("has no ETag");
   });

@@ -1,4 +1,12 @@
-import { AgentClock, newMetrics, openTarget, runAgent, type Span, spansOf, type Target } from "@quorate/backup";
+import {
+  AgentClock,
+  newMetrics,
+  openTarget,
+  runAgent,
+  type RevisionSpan,
+  spansOf,
+  type BackupTarget,
+} from "@quorate/backup";
 import type { Client } from "@quorate/client";
 import { expect } from "vitest";
 import { ownBinary, type Program, runProgram, type Scope, type ServerMember, waitFor } from "../support/index.ts";
@@ -45,7 +53,7 @@ export class Operator {
   }
 
   /** Returns the spans of each timeline. */
-  async spans(): Promise<Span[][]> {
+  async spans(): Promise<RevisionSpan[][]> {
     const timelines = await (await openTarget(this.target, this.env)).timelines();
     return timelines.map(({ segments }) => spansOf(segments));
   }
@@ -53,7 +61,7 @@ export class Operator {
   /** Waits until a timeline can restore a revision, or the current one of a client. Returns that revision. */
   async shipped(upTo: Client | number, timeline = 1): Promise<number> {
     const revision = typeof upTo === "number" ? upTo : await revisionOf(upTo);
-    const hasIt = ({ state, last }: Span): boolean => state === "restorable" && last >= revision;
+    const hasIt = ({ state, last }: RevisionSpan): boolean => state === "restorable" && last >= revision;
     await waitFor(`revision ${revision}`, async () => (await this.spans())[timeline - 1]?.some(hasIt), patient).catch(
       (error: unknown) => expect.unreachable(String(error) + this.logs()),
     );
@@ -82,7 +90,7 @@ export async function restart(member: ServerMember, client: Client, meanwhile?: 
 export async function runAgentHere(
   scope: Scope,
   client: Client,
-  folder: string | Target,
+  folder: string | BackupTarget,
   settings = {},
   wall = { aheadMs: 0 },
 ) {

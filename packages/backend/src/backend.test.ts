@@ -1,7 +1,7 @@
 import { utf8Decode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { bytes, contentOf, newDisk, path, testOptions } from "./testing/harness.ts";
 import { bboltCheck, bboltKeys, haveBbolt } from "./testing/real.ts";
 
@@ -86,7 +86,7 @@ describe("nested buckets", () => {
     for (let i = 0; i < 500; i++) backend.batch.put(large, bytes(`row ${i}`), new Uint8Array(50));
     for (let i = 0; i < 500; i++) backend.batch.put(deep, bytes(`row ${i}`), new Uint8Array(50));
     await backend.close();
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     if (haveBbolt) {
       expect(bboltCheck(contentOf(disk))).toContain("OK");
       expect(bboltKeys(contentOf(disk), "outer", "small")).toEqual(["73"]);
@@ -108,7 +108,7 @@ describe("nested buckets", () => {
     backend.batch.createBucket(bytes("large"), again);
     expect(backend.batch.bucket(bytes("deep"), backend.bucket(bytes("large"), again))).toBeUndefined();
     await backend.close();
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     if (haveBbolt) expect(bboltCheck(contentOf(disk))).toContain("OK");
     backend = await Backend.open(disk, path, testOptions());
     expect(backend.sizeInUse()).toBeLessThan(8 * 4096);

@@ -17,7 +17,7 @@ import { openLocked } from "./lock.ts";
 import { findFreePages } from "./free-pages.ts";
 import { type BackendSnapshot, StoreSnapshot } from "./snapshot.ts";
 import { createFile, updateBothMetas, parentOf, readMeta } from "./meta.ts";
-import { Store } from "./store.ts";
+import { PageStore } from "./store.ts";
 import type { BackendOptions, BatchTx, CheckedPages, ReadTx } from "./types.ts";
 
 const mebibyte = 1024 * 1024;
@@ -61,14 +61,14 @@ export class Backend {
   readonly #registry: BucketRegistry = new BucketRegistry();
   readonly #commits: CommitPipeline;
   readonly #growBytes: number;
-  #store: Store;
+  #store: PageStore;
   #closed: Promise<void> | undefined;
   #isFileClosed = false;
   #defragmenting: Promise<void> | undefined;
   /** Files that a defragmentation has replaced, but that still have readers. */
-  readonly #replacedStores: Store[] = [];
+  readonly #replacedStores: PageStore[] = [];
 
-  private constructor(disk: Disk, path: string, options: BackendOptions, store: Store, checked?: CheckedPages) {
+  private constructor(disk: Disk, path: string, options: BackendOptions, store: PageStore, checked?: CheckedPages) {
     this.path = path;
     this.checked = checked;
     this.#disk = disk;
@@ -103,7 +103,7 @@ export class Backend {
       if (!readOnly && !isNew && options.noSync !== true) {
         await Promise.all([file.sync(), disk.syncDirectory(parentOf(path))]);
       }
-      const store = new Store(file, readMeta(file), {
+      const store = new PageStore(file, readMeta(file), {
         pageCacheBytesMax: options.pageCacheBytesMax,
         growBytes: options.growBytes ?? 16 * mebibyte,
       });
@@ -241,7 +241,7 @@ export class Backend {
     const view = this.#batch.read();
     const journal = new Journal(this.#options.journalBytesMax);
     this.#batch.journal = journal;
-    let store: Store | undefined;
+    let store: PageStore | undefined;
     try {
       store = await createStore(this.#disk, temporary, this.#options);
       let wasFull = false;
@@ -299,7 +299,7 @@ export class Backend {
   }
 
   /** Replaces the current file with `store`, which has all changes except those in `journal`. */
-  #switchTo(store: Store, journal: Journal): void {
+  #switchTo(store: PageStore, journal: Journal): void {
     this.#commits.cancelTimer();
     const old = this.#store;
     store.path = this.path;
@@ -314,7 +314,7 @@ export class Backend {
       this.#replacedStores.shift()?.close(new FileReplacedError(this.path));
   }
 
-  #onReadClosed(store: Store): void {
+  #onReadClosed(store: PageStore): void {
     if (store === this.#store || store.pinned > 0) return;
     const at = this.#replacedStores.indexOf(store);
     if (at < 0) return;

@@ -4,10 +4,10 @@ import { bucketElement, keyBytesMax, valueBytesMax } from "./format.ts";
 import type { Journal } from "./journal.ts";
 import { TreeNode } from "./node.ts";
 import { emptyBucketRecord, writeBucket } from "./spill.ts";
-import type { Store } from "./store.ts";
+import type { PageStore } from "./store.ts";
 import { TreeWriter } from "./tree-writer.ts";
 import type { BatchTx } from "./types.ts";
-import { type ReadOwner, ReadView, View } from "./view.ts";
+import { type ReadOwner, ReadView, TreeView } from "./view.ts";
 
 /** Limits of a batch, and the receiver of its events. */
 export interface BatchHost extends ReadOwner {
@@ -27,7 +27,7 @@ const deletedBytesMax = 256 * 1024;
 /**
  * The open write transaction. Changed parts of the trees are nodes in memory. The rest are pages of the newest tree.
  */
-export class Batch extends View implements BatchTx {
+export class Batch extends TreeView implements BatchTx {
   pending = 0;
   pendingBytes = 0;
   /** Records all changes during a defragmentation. */
@@ -37,7 +37,7 @@ export class Batch extends View implements BatchTx {
   #statesGeneration = 0;
   #full = false;
 
-  constructor(store: Store, registry: BucketRegistry, host: BatchHost) {
+  constructor(store: PageStore, registry: BucketRegistry, host: BatchHost) {
     super(store, registry, rootStates(store));
     this.#host = host;
     this.#writer = new TreeWriter(store);
@@ -142,7 +142,7 @@ export class Batch extends View implements BatchTx {
   }
 
   /** Continues with another store that has the same rows. The batch must be empty. */
-  adopt(store: Store): void {
+  adopt(store: PageStore): void {
     this.store = store;
     this.#writer.store = store;
     this.#reset(rootStates(store));
@@ -233,6 +233,6 @@ export class Batch extends View implements BatchTx {
   }
 }
 
-function rootStates(store: Store): (BucketState | undefined)[] {
+function rootStates(store: PageStore): (BucketState | undefined)[] {
   return [new BucketState(true, store.meta.root, 0, noSequence, false)];
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { decodeMeta, encodeMeta, freelistFlag, type Meta, writePageHeader, writeU64 } from "./format.ts";
 import { bytes, contentOf, newDisk, path, testOptions, withoutChecksums } from "./testing/harness.ts";
 import { bboltCheck, haveBbolt } from "./testing/real.ts";
@@ -35,7 +35,7 @@ function childOf(image: Uint8Array, page: number, index: number): number {
 
 async function problems(image: Uint8Array): Promise<string> {
   const disk = await newDisk(image);
-  const found = [...check(disk, path)];
+  const found = [...checkDatabase(disk, path)];
   return found.map(({ page, message }) => `${page}: ${message}`).join("\n");
 }
 
@@ -180,7 +180,7 @@ describe("check", () => {
       expect(backend.sizeInUse()).toBeLessThan(backend.size());
       backend.batch.put(bytes("key"), bytes("k"), bytes("v"));
       await backend.close();
-      expect([...check(disk, path)]).toEqual([]);
+      expect([...checkDatabase(disk, path)]).toEqual([]);
       if (haveBbolt) expect(bboltCheck(contentOf(disk))).toContain("OK");
     });
 

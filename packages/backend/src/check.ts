@@ -2,10 +2,10 @@ import { CorruptError, compareBytes, type Disk, type DiskFile, toHex } from "@qu
 import { freelistFlag, type Meta, pageHeaderSize, readU32, readU64 } from "./format.ts";
 import { decodeBucket, type Page } from "./page.ts";
 import { readMeta } from "./meta.ts";
-import { Store } from "./store.ts";
+import { PageStore } from "./store.ts";
 
 /** A fault in a database file. */
-export interface Problem {
+export interface DatabaseProblem {
   /** Undefined if the problem does not belong to one page. */
   readonly page: number | undefined;
   readonly message: string;
@@ -20,7 +20,7 @@ export interface Problem {
  *
  * @throws DiskError if the file cannot be read.
  */
-export function* check(disk: Disk, path: string): Generator<Problem, void, undefined> {
+export function* checkDatabase(disk: Disk, path: string): Generator<DatabaseProblem, void, undefined> {
   const file = disk.open(path, "read");
   try {
     let meta: Meta;
@@ -41,7 +41,7 @@ const reachedBit = 1;
 const freeBit = 2;
 
 class Checker {
-  readonly #store: Store;
+  readonly #store: PageStore;
   readonly #file: DiskFile;
   readonly #meta: Meta;
   /** One byte for each page, with the two bits above. */
@@ -50,11 +50,11 @@ class Checker {
   constructor(file: DiskFile, meta: Meta) {
     this.#file = file;
     this.#meta = meta;
-    this.#store = new Store(file, meta, { pageCacheBytesMax: 0, growBytes: 0 });
+    this.#store = new PageStore(file, meta, { pageCacheBytesMax: 0, growBytes: 0 });
     this.#seen = new Uint8Array(meta.highWaterMark);
   }
 
-  *run(): Generator<Problem, void, undefined> {
+  *run(): Generator<DatabaseProblem, void, undefined> {
     yield* this.#readFreelist();
     yield* this.#tree(this.#meta.root);
     for (let page = 2; page < this.#meta.highWaterMark; page++) {
@@ -65,7 +65,7 @@ class Checker {
     }
   }
 
-  *#readFreelist(): Generator<Problem, void, undefined> {
+  *#readFreelist(): Generator<DatabaseProblem, void, undefined> {
     const first = this.#meta.freelist;
     if (first === undefined) return;
     const { pageSize, highWaterMark } = this.#meta;
@@ -86,7 +86,7 @@ class Checker {
     yield* this.#freeIds(first, whole);
   }
 
-  *#freeIds(first: number, list: Uint8Array): Generator<Problem, void, undefined> {
+  *#freeIds(first: number, list: Uint8Array): Generator<DatabaseProblem, void, undefined> {
     let count = readU32(list, 8) >>> 16;
     let at = pageHeaderSize;
     if (count === 0xffff) {
@@ -109,7 +109,7 @@ class Checker {
   }
 
   /** Checks a bucket that has its own pages, and its nested buckets. */
-  *#tree(root: number): Generator<Problem, void, undefined> {
+  *#tree(root: number): Generator<DatabaseProblem, void, undefined> {
     const depths: { leaf: number | undefined } = { leaf: undefined };
     yield* this.#node(root, undefined, undefined, 0, depths);
   }
@@ -121,7 +121,7 @@ class Checker {
     high: Uint8Array | undefined,
     depth: number,
     depths: { leaf: number | undefined },
-  ): Generator<Problem, void, undefined> {
+  ): Generator<DatabaseProblem, void, undefined> {
     let page: Page;
     try {
       page = this.#store.readPage(id);
@@ -156,7 +156,11 @@ class Checker {
     }
   }
 
-  *#keys(page: Page, low: Uint8Array | undefined, high: Uint8Array | undefined): Generator<Problem, void, undefined> {
+  *#keys(
+    page: Page,
+    low: Uint8Array | undefined,
+    high: Uint8Array | undefined,
+  ): Generator<DatabaseProblem, void, undefined> {
     const where = `page(${page.id})`;
     let previous: Uint8Array | undefined;
     for (let i = 0; i < page.count; i++) {
@@ -183,7 +187,7 @@ class Checker {
     }
   }
 
-  *#nested(page: Page): Generator<Problem, void, undefined> {
+  *#nested(page: Page): Generator<DatabaseProblem, void, undefined> {
     for (let i = 0; i < page.count; i++) {
       if (!page.isBucket(i)) continue;
       try {
@@ -197,7 +201,7 @@ class Checker {
     }
   }
 
-  *#inline(inline: Page, id: number, element: number): Generator<Problem, void, undefined> {
+  *#inline(inline: Page, id: number, element: number): Generator<DatabaseProblem, void, undefined> {
     for (const { message } of this.#keys(inline, undefined, undefined)) {
       yield { page: id, message: `page ${id}: inline bucket ${element}: ${message}` };
     }

@@ -1,6 +1,6 @@
 import { AbortError, type Clock, type Logger, type Timer } from "@quorate/base";
 import type { Batch } from "./batch.ts";
-import type { Store } from "./store.ts";
+import type { PageStore } from "./store.ts";
 import type { BackendOptions, BatchTx } from "./types.ts";
 
 /** Receives the events of commits. */
@@ -144,7 +144,7 @@ export class CommitPipeline {
     return run;
   }
 
-  async #publish(store: Store): Promise<void> {
+  async #publish(store: PageStore): Promise<void> {
     const startedMs = this.#clock.nowMs();
     try {
       await store.publish(this.#sync);

@@ -2,7 +2,7 @@ import { DiskError, utf8Decode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { bytes, contentOf, newDisk, path, settle, testOptions } from "./testing/harness.ts";
 
 const key = bytes("key");
@@ -217,7 +217,7 @@ describe("deleteSome", () => {
     expect(backend.batch.count(key)).toBe(200);
     expect(backend.sizeInUse()).toBeLessThan(before / 10);
     await backend.close();
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
   });
 
   test("deleteSome stops after a limited number of pages", async () => {

@@ -1,15 +1,15 @@
 import { AbortError, DiskError, toHex, utf8Decode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { decodeMeta } from "./format.ts";
 import { bytes, contentOf, newDisk, path, settle, testOptions } from "./testing/harness.ts";
 import { bboltCheck, bboltKeys, haveBbolt } from "./testing/real.ts";
-import type { Reader } from "./types.ts";
+import type { DatabaseReader } from "./types.ts";
 
 const key = bytes("key");
 
-function rowsOf(reader: Reader): string[] {
+function rowsOf(reader: DatabaseReader): string[] {
   const rows: string[] = [];
   reader.range(key, new Uint8Array(0), undefined, (k, v) => void rows.push(`${toHex(k)}=${toHex(v)}`));
   return rows;
@@ -59,7 +59,7 @@ describe("snapshots", () => {
     expect(first.txid).toBe(snapshot.txid);
     expect(second).toEqual({ ...first, txid: first.txid - 1 });
     const other = await newDisk(copy);
-    expect([...check(other, path)]).toEqual([]);
+    expect([...checkDatabase(other, path)]).toEqual([]);
     if (haveBbolt) expect(bboltCheck(copy)).toContain("OK");
     const opened = await Backend.open(other, path, testOptions());
     expect(rowsOf(opened.batch)).toEqual(expected);
@@ -133,7 +133,7 @@ describe("defragmentation", () => {
     const rows = rowsOf(backend.batch);
     backend.onBeforeCommit = undefined;
     await backend.close();
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     if (haveBbolt) {
       expect(bboltCheck(contentOf(disk))).toContain("OK");
       expect(bboltKeys(contentOf(disk), "outer", "inner")).toEqual(["6e"]);
@@ -177,7 +177,7 @@ describe("defragmentation", () => {
       expect(again.batch.count(key)).toBeGreaterThanOrEqual(300 + acknowledged.length);
       for (const i of acknowledged) expect(again.batch.get(key, bytes(`m${i}`))).toBeDefined();
       await again.close();
-      expect([...check(disk, path)]).toEqual([]);
+      expect([...checkDatabase(disk, path)]).toEqual([]);
       if (ended === "done") break;
       expect(failAt).toBeLessThan(500);
     }
@@ -243,7 +243,7 @@ describe("defragmentation", () => {
     const closed = backend.close();
     await expect(closing).rejects.toThrow(AbortError);
     await closed;
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
   });
 
   test("a defragmentation makes writers wait while half a million changes are not copied yet", async () => {

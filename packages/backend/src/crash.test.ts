@@ -2,13 +2,13 @@ import { SeededRandom, toHex } from "@quorate/base";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { bytes, contentOf, damage, newDisk, path, testOptions } from "./testing/harness.ts";
-import type { Reader } from "./types.ts";
+import type { DatabaseReader } from "./types.ts";
 
 const name = bytes("key");
 
-function stateOf(reader: Reader): string {
+function stateOf(reader: DatabaseReader): string {
   let text = "";
   if (reader.bucket(name) === undefined) return text;
   reader.range(name, new Uint8Array(0), undefined, (key, value) => {
@@ -57,7 +57,7 @@ describe("crashes", () => {
             if (random.below(4) < odds) return true;
             return operation.kind === "write" && random.below(2) === 0 ? random.below(operation.length) : false;
           });
-          expect([...check(disk, path)]).toEqual([]);
+          expect([...checkDatabase(disk, path)]).toEqual([]);
         }
       }),
       { numRuns: 150 },
@@ -83,7 +83,7 @@ describe("crashes", () => {
           if (i < 3) continue;
           const copy = await newDisk(contentOf(disk));
           damage(copy, (i % 2) * 1024 + 60, 0xff);
-          expect([...check(copy, path)]).toEqual([]);
+          expect([...checkDatabase(copy, path)]).toEqual([]);
           const older = await Backend.open(copy, path, testOptions());
           expect(stateOf(older.batch)).toBe(states[i - 3]);
           await older.close();
@@ -117,7 +117,7 @@ describe("crashes", () => {
     // Transaction 9 has written its pages, but no meta page. The file has the meta pages of 8 and 7.
     const copy = await newDisk(contentOf(disk));
     damage(copy, 60, 0xff);
-    expect([...check(copy, path)]).toEqual([]);
+    expect([...checkDatabase(copy, path)]).toEqual([]);
     const older = await Backend.open(copy, path, testOptions());
     expect(stateOf(older.batch)).toBe(states[5]);
     await older.close();
@@ -168,7 +168,7 @@ describe("crashes", () => {
         for (let turns = 0; turns < 20; turns++) await Promise.resolve();
         stuckAt = Number.POSITIVE_INFINITY;
         memory.crash(() => random.below(2) === 0);
-        expect([...check(disk, path)]).toEqual([]);
+        expect([...checkDatabase(disk, path)]).toEqual([]);
         const last = await Backend.open(disk, path, options);
         expect(states.slice(3)).toContain(stateOf(last.batch));
         await last.close();

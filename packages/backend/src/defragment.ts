@@ -6,8 +6,8 @@ import type { Journal, JournalEntry } from "./journal.ts";
 import { openLocked } from "./lock.ts";
 import { findFreePages } from "./free-pages.ts";
 import { createFile, updateBothMetas, parentOf, readMeta } from "./meta.ts";
-import { Store } from "./store.ts";
-import type { BackendOptions, Reader } from "./types.ts";
+import { PageStore } from "./store.ts";
+import type { BackendOptions, DatabaseReader } from "./types.ts";
 
 /** Limits for the work in one turn of the event loop. */
 const rowsPerTurn = 1000;
@@ -51,7 +51,7 @@ export function checkSpace(disk: Disk, path: string, bytesInUse: number, spareBy
 
 /** Writes a new database file that has no readers yet. */
 export class FileBuilder {
-  readonly store: Store;
+  readonly store: PageStore;
   readonly #registry: BucketRegistry;
   readonly #batch: Batch;
   readonly #clock: Clock;
@@ -62,7 +62,7 @@ export class FileBuilder {
   #unsyncedBytes = 0;
 
   /** @param check called in every turn; throws to abort. */
-  constructor(store: Store, registry: BucketRegistry, clock: Clock, check: () => void) {
+  constructor(store: PageStore, registry: BucketRegistry, clock: Clock, check: () => void) {
     const host: BatchHost = {
       readOnly: false,
       batchLimit: Number.POSITIVE_INFINITY,
@@ -80,13 +80,13 @@ export class FileBuilder {
   }
 
   /** Copies all buckets with their content, in order. */
-  async copy(from: Reader): Promise<void> {
+  async copy(from: DatabaseReader): Promise<void> {
     const buckets: Bucket[] = [];
     from.forEachBucket((_name, bucket) => buckets.push(bucket));
     for (const bucket of buckets) await this.#copyBucket(from, bucket);
   }
 
-  async #copyBucket(from: Reader, bucket: Bucket): Promise<void> {
+  async #copyBucket(from: DatabaseReader, bucket: Bucket): Promise<void> {
     this.#batch.createBucket(bucket.name, bucket.parent);
     const nested: Bucket[] = [];
     const cursor = from.cursor(bucket, "all");
@@ -168,12 +168,12 @@ export function applyEntry(batch: Batch, entry: JournalEntry): void {
 }
 
 /** Creates an empty database as the target of a copy. Replaces the file of an earlier attempt. */
-export async function createStore(disk: Disk, path: string, options: BackendOptions): Promise<Store> {
+export async function createStore(disk: Disk, path: string, options: BackendOptions): Promise<PageStore> {
   disk.remove(path);
   await createFile(disk, path, pageSizeOf(options.initialPageSize));
   const { file, lock } = await openLocked(disk, path, options);
   try {
-    const store = new Store(file, readMeta(file), { pageCacheBytesMax: options.pageCacheBytesMax, growBytes: 0 });
+    const store = new PageStore(file, readMeta(file), { pageCacheBytesMax: options.pageCacheBytesMax, growBytes: 0 });
     store.lock = lock;
     await findFreePages(store, options.clock);
     return store;

@@ -1,20 +1,20 @@
 /** Leaves that were filled in ascending order are encoded as pages long before the commit. */
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { createStore } from "./defragment.ts";
 import { TreeNode } from "./node.ts";
 import { writeNode } from "./spill.ts";
 import { bytes, newDisk, path, settle, testOptions } from "./testing/harness.ts";
 import { TreeWriter } from "./tree-writer.ts";
-import type { Reader } from "./types.ts";
+import type { DatabaseReader } from "./types.ts";
 
 const key = bytes("key");
 const rows = 2_000;
 const name = (i: number): Uint8Array => bytes(`${100_000 + i}`);
 
 /** Returns the first byte of each value by the number of its row. */
-function read(reader: Reader): Map<number, number> {
+function read(reader: DatabaseReader): Map<number, number> {
   const found = new Map<number, number>();
   reader.range(key, bytes("1"), bytes("2"), (row, value) => {
     found.set(Number(new TextDecoder().decode(row)) - 100_000, value[0] as number);
@@ -40,7 +40,7 @@ async function filled(): Promise<{ backend: Backend; problems: () => unknown[]; 
     };
   });
   for (let i = 0; i < rows; i++) backend.batch.put(key, name(i), value(1));
-  return { backend, problems: () => [...check(disk, path)], release };
+  return { backend, problems: () => [...checkDatabase(disk, path)], release };
 }
 
 const expected = (version: (i: number) => number | undefined): Map<number, number> => {

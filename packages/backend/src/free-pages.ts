@@ -1,7 +1,7 @@
 import { budgets, type Clock, CorruptError, equalBytes, type LongStep, TurnBudget } from "@quorate/base";
 import { decodeBucket, type Page, pageMemory } from "./page.ts";
 import { PageRuns } from "./page-runs.ts";
-import type { Store } from "./store.ts";
+import type { PageStore } from "./store.ts";
 import type { BackendOptions, CheckedPages, FirstReader } from "./types.ts";
 
 const bytesPerStep = 256 * 1024;
@@ -21,7 +21,11 @@ interface SearchOptions extends Pick<BackendOptions, "isFlat" | "firstReader" | 
  * @throws CorruptError if a page is damaged or has two parents, or if its keys are out of order or outside the range of
  *   its branch.
  */
-export async function findFreePages(store: Store, clock: Clock, options: SearchOptions = {}): Promise<CheckedPages> {
+export async function findFreePages(
+  store: PageStore,
+  clock: Clock,
+  options: SearchOptions = {},
+): Promise<CheckedPages> {
   const { txid } = store.meta;
   let budget = new TurnBudget(clock, budgets.restore);
   const endTurn = async (visited: number): Promise<void> => {
@@ -66,14 +70,14 @@ class ReachWalk {
   readonly reached: Uint32Array;
   /** Whether all visited pages have checksums. */
   allHaveChecksums = true;
-  readonly #store: Store;
+  readonly #store: PageStore;
   readonly #isFlat: boolean;
   readonly #levels: Level[] = [];
   readonly #runs: PageRuns;
   readonly #reader: FirstReader | undefined;
   #visited = 0;
 
-  constructor(store: Store, { isFlat = false, firstReader }: SearchOptions) {
+  constructor(store: PageStore, { isFlat = false, firstReader }: SearchOptions) {
     this.#runs = new PageRuns(store);
     this.#reader = firstReader;
     this.#store = store;
@@ -155,7 +159,7 @@ class ReachWalk {
   }
 }
 
-function mark(store: Store, reached: Uint32Array, first: number, count: number): void {
+function mark(store: PageStore, reached: Uint32Array, first: number, count: number): void {
   for (let page = first; page < first + count; page++) {
     const word = page >>> 5;
     const bit = 1 << (page & 31);
@@ -166,7 +170,7 @@ function mark(store: Store, reached: Uint32Array, first: number, count: number):
   }
 }
 
-function freeStoredFreelist(store: Store, reached: Uint32Array): void {
+function freeStoredFreelist(store: PageStore, reached: Uint32Array): void {
   const first = store.meta.freelist;
   if (first === undefined) return;
   const pages = store.storedFreelistPages();
@@ -174,7 +178,7 @@ function freeStoredFreelist(store: Store, reached: Uint32Array): void {
   store.freelist.free(store.meta.txid + 1, first, pages);
 }
 
-function addUnusedPages(store: Store, reached: Uint32Array): void {
+function addUnusedPages(store: PageStore, reached: Uint32Array): void {
   let first = 0;
   for (let page = 2; page <= store.highWaterMark; page++) {
     const free = page < store.highWaterMark && ((reached[page >>> 5] as number) & (1 << (page & 31))) === 0;

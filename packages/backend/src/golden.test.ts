@@ -4,7 +4,7 @@ import { crc32cUpdate, type Disk, SeededRandom, toHex, utf8Decode } from "@quora
 import type { MemoryDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { bytes, contentOf, newDisk, path, testOptions } from "./testing/harness.ts";
 import {
   bboltCheck,
@@ -16,7 +16,7 @@ import {
   haveBbolt,
   haveEtcdutl,
 } from "./testing/real.ts";
-import type { Reader } from "./types.ts";
+import type { DatabaseReader } from "./types.ts";
 
 const buckets = [
   "alarm",
@@ -41,7 +41,7 @@ interface Manifest {
 }
 
 /** Computes etcd's hash of a whole database: bucket names, keys and values in order. */
-function statusHash(reader: Reader): number {
+function statusHash(reader: DatabaseReader): number {
   let crc = 0;
   reader.forEachBucket((name, bucket) => {
     crc = crc32cUpdate(crc, name);
@@ -75,9 +75,9 @@ async function work(disk: Disk): Promise<string[]> {
 }
 
 async function expectValidAfterWork(disk: MemoryDisk): Promise<void> {
-  expect([...check(disk, path)]).toEqual([]);
+  expect([...checkDatabase(disk, path)]).toEqual([]);
   const left = await work(disk);
-  expect([...check(disk, path)]).toEqual([]);
+  expect([...checkDatabase(disk, path)]).toEqual([]);
   if (!haveBbolt) return;
   expect(bboltCheck(contentOf(disk))).toContain("OK");
   expect(bboltKeys(contentOf(disk), "key")).toEqual(left);
@@ -86,7 +86,7 @@ async function expectValidAfterWork(disk: MemoryDisk): Promise<void> {
 describe("databases of etcd", () => {
   test("a snapshot of etcd 3.7 opens, and has the hash that etcd computed", async () => {
     const disk = await newDisk(goldenSnapshot(join(goldenFolder, "etcd-3.7/final.snapshot.db.gz")));
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     const backend = await Backend.open(disk, path, testOptions({ readOnly: true }));
     expect(statusHash(backend.batch)).toBe(3470377773);
     const names: string[] = [];
@@ -132,7 +132,7 @@ describe("databases of etcd", () => {
       expect(stages.length).toBeGreaterThan(3);
       for (const stage of stages) {
         const disk = await newDisk(goldenSnapshot(join(folder, `${stage.snapshot_file}${suffix}`)));
-        expect([...check(disk, path)]).toEqual([]);
+        expect([...checkDatabase(disk, path)]).toEqual([]);
         const backend = await Backend.open(disk, path, testOptions({ readOnly: true }));
         expect(statusHash(backend.batch)).toBe(stage.snapshot_status.hash);
         expect(backend.size()).toBe(stage.snapshot_status.totalSize);

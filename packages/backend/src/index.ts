@@ -1,6 +1,6 @@
 export { Backend } from "./backend.ts";
 export { Bucket } from "./bucket.ts";
-export { check, type Problem } from "./check.ts";
+export { checkDatabase, type DatabaseProblem } from "./check.ts";
 export { FileReplacedError, NoSpaceError } from "./defragment.ts";
 export { BackendLockedError } from "./lock.ts";
 export * from "./types.ts";

@@ -1,4 +1,4 @@
-import { invariant, largestLimits, MemoryAccount } from "@quorate/base";
+import { invariant, largestLimits, MemoryBudget } from "@quorate/base";
 import type { Bucket } from "./bucket.ts";
 
 /** A change of the database during a defragmentation. */
@@ -21,7 +21,7 @@ const costOf = ({ key, value }: JournalEntry): number => key.length + value.leng
 /** The changes of a database since a defragmentation started to copy it. */
 export class Journal {
   #entries: JournalEntry[] = [];
-  readonly memory: MemoryAccount;
+  readonly memory: MemoryBudget;
   /**
    * `open`: writers continue. `ending`: no change begins until the new file has all earlier ones. `last`: the new file gets
    * its last sync, and few changes may follow.
@@ -29,7 +29,7 @@ export class Journal {
   phase: "open" | "ending" | "last" = "open";
 
   constructor(bytesMax: number = largestLimits.journal) {
-    this.memory = new MemoryAccount(bytesMax);
+    this.memory = new MemoryBudget(bytesMax);
   }
 
   get length(): number {

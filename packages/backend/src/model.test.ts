@@ -2,10 +2,10 @@ import { compareBytes, SeededRandom, toHex } from "@quorate/base";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { bytes, contentOf, newDisk, path, testOptions } from "./testing/harness.ts";
 import { bboltCheck, haveBbolt } from "./testing/real.ts";
-import type { Reader, ReadTx } from "./types.ts";
+import type { DatabaseReader, ReadTx } from "./types.ts";
 
 const names = [bytes("a"), bytes("key"), bytes("meta")];
 
@@ -14,7 +14,7 @@ type Model = Map<string, Uint8Array>[];
 
 const copyOf = (model: Model): Model => model.map((rows) => new Map(rows));
 
-function expectSame(reader: Reader, model: Model): void {
+function expectSame(reader: DatabaseReader, model: Model): void {
   for (const [i, name] of names.entries()) {
     const expected = [...(model[i] as Map<string, Uint8Array>)].sort(([a], [b]) => (a < b ? -1 : 1));
     const bucket = reader.bucket(name);
@@ -102,7 +102,7 @@ describe("random changes", () => {
           if (step < 3) readers.push({ tx: backend.read(), model: copyOf(model) });
           else if (step < 7) {
             await backend.commit();
-            expect([...check(disk, path)]).toEqual([]);
+            expect([...checkDatabase(disk, path)]).toEqual([]);
           } else if (step < 8) commits.push(backend.commit());
           else if (step < 9 && readers.length > 0) readers.splice(random.below(readers.length), 1)[0]?.tx.close();
           expectSame(backend.batch, model);
@@ -112,7 +112,7 @@ describe("random changes", () => {
         for (const { tx } of readers) tx.close();
         expect(backend.openReads()).toBe(0);
         await backend.close();
-        expect([...check(disk, path)]).toEqual([]);
+        expect([...checkDatabase(disk, path)]).toEqual([]);
         // Starting bbolt takes longer than a whole run, so check only every fourth result.
         if (haveBbolt && seed % 4 === 0) expect(bboltCheck(contentOf(disk))).toContain("OK");
         backend = await Backend.open(disk, path, options);
@@ -126,7 +126,7 @@ describe("random changes", () => {
         model = names.map(() => new Map());
         expectSame(backend.batch, model);
         await backend.close();
-        expect([...check(disk, path)]).toEqual([]);
+        expect([...checkDatabase(disk, path)]).toEqual([]);
       }),
       { numRuns: 40 },
     );

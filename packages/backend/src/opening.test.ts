@@ -2,7 +2,7 @@ import { DiskError, utf8Decode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { encodeMeta } from "./format.ts";
 import { BackendLockedError } from "./lock.ts";
 import { bytes, contentOf, damage, newDisk, path, settle, testOptions } from "./testing/harness.ts";
@@ -17,7 +17,7 @@ describe("opening a database", () => {
     expect(backend.size()).toBe(4 * 4096);
     await backend.close();
     expect(disk.list("/data")).toEqual(["db"]);
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     if (haveBbolt) expect(bboltCheck(contentOf(disk))).toContain("OK");
   });
 
@@ -109,12 +109,12 @@ describe("opening a database", () => {
     await backend.close();
     // Transactions 2, 3 and 4 were written to meta pages 0, 1 and 0.
     damage(disk, 64, 0xff);
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     backend = await Backend.open(disk, path, testOptions());
     expect(utf8Decode(backend.batch.get(key, bytes("k")) as Uint8Array)).toBe("v1");
     backend.batch.put(key, bytes("k"), bytes("v9"));
     await backend.close();
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     if (haveBbolt) expect(bboltCheck(contentOf(disk))).toContain("OK");
   });
 
@@ -175,6 +175,6 @@ describe("opening a database", () => {
     backend.batch.put(key, bytes("k"), new Uint8Array(100_000));
     await backend.close();
     expect(disk.info(path)?.size).toBe(size);
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { isChecksumWrong, hasChecksum, checksumBytes, writeChecksum } from "./page-checksum.ts";
 import { bytes, contentOf, newDisk, path, testOptions, withoutChecksums } from "./testing/harness.ts";
 import { bboltCheck, haveBbolt } from "./testing/real.ts";
@@ -52,7 +52,7 @@ beforeAll(async () => {
 
 describe("page checksums", () => {
   test("pages with checksums are valid for bbolt and for check", async () => {
-    expect([...check(await newDisk(image), path)]).toEqual([]);
+    expect([...checkDatabase(await newDisk(image), path)]).toEqual([]);
     if (haveBbolt) expect(bboltCheck(image)).toContain("OK");
   });
 

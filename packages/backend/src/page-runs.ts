@@ -1,13 +1,13 @@
 import { CorruptError } from "@quorate/base";
 import { Page, type PageMemory, pageMemory } from "./page.ts";
-import type { Store } from "./store.ts";
+import type { PageStore } from "./store.ts";
 
 /** A run of this size is still in the processor's cache when its checksums are computed. */
 const runBytesMax = 256 * 1024;
 
 /** Reads many pages into memory that it reuses. While they follow each other in the file, each read is twice as long. */
 export class PageRuns {
-  readonly #store: Store;
+  readonly #store: PageStore;
   #memory: PageMemory = pageMemory(0);
   /** The pages [first, end) are in the memory. */
   #first = 0;
@@ -15,7 +15,7 @@ export class PageRuns {
   /** The number of pages that were returned since the last read. */
   #used = 0;
 
-  constructor(store: Store) {
+  constructor(store: PageStore) {
     this.#store = store;
   }
 

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import type { BackendSnapshot } from "./snapshot.ts";
 import { bytes, newDisk, path, settle, testOptions } from "./testing/harness.ts";
-import type { Reader } from "./types.ts";
+import type { DatabaseReader } from "./types.ts";
 
 // These tests repeat an operation, because some bugs appear only in the second round or after a failure.
 
@@ -16,7 +16,7 @@ async function opened(disk: Awaited<ReturnType<typeof newDisk>>): Promise<Backen
   return backend;
 }
 
-function rowsOf(reader: Reader): Map<string, string> {
+function rowsOf(reader: DatabaseReader): Map<string, string> {
   const rows = new Map<string, string>();
   reader.range(key, new Uint8Array(0), undefined, (k, v) => {
     rows.set(toHex(k), toHex(v));

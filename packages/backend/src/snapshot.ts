@@ -1,6 +1,6 @@
 import { CorruptError, invariant } from "@quorate/base";
 import { encodeMeta } from "./format.ts";
-import type { Pin, Store } from "./store.ts";
+import type { Pin, PageStore } from "./store.ts";
 
 /** A consistent copy of the durable state, as a complete database file. Reading may take any time. */
 export interface BackendSnapshot {
@@ -26,12 +26,12 @@ export class StoreSnapshot implements BackendSnapshot {
   readonly size: number;
   readonly txid: number;
   position = 0;
-  readonly #store: Store;
+  readonly #store: PageStore;
   readonly #head: Uint8Array;
-  readonly #onClose: (store: Store) => void;
+  readonly #onClose: (store: PageStore) => void;
   #pin: Pin | undefined;
 
-  constructor(store: Store, onClose: (store: Store) => void) {
+  constructor(store: PageStore, onClose: (store: PageStore) => void) {
     const meta = store.durable;
     this.#store = store;
     this.#onClose = onClose;

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { encodeHeader, leafFlag } from "./format.ts";
 import { Freelist } from "./freelist.ts";
 import { Page } from "./page.ts";
@@ -291,7 +291,7 @@ describe("after a compaction", () => {
     expect(backend.batch.count(key)).toBe(rows / every + 1);
     expect(backend.sizeInUse()).toBeLessThan((rows / every) * 122 * 2.5 + 10 * 4096);
     await backend.close();
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
   });
 });
 
@@ -356,7 +356,7 @@ describe("space in the file", () => {
       backend.batch.put(key, bytes(`small${i}`), bytes("v"));
     }
     await backend.close();
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     if (haveBbolt) expect(bboltCheck(contentOf(disk))).toContain("OK");
     backend = await Backend.open(disk, path, testOptions());
     // `toEqual` takes seconds for an array of this size.

@@ -13,7 +13,7 @@ import {
 import { TreeNode } from "./node.ts";
 import { decodeBucket, type Page } from "./page.ts";
 import { writeChecksum } from "./page-checksum.ts";
-import type { Store } from "./store.ts";
+import type { PageStore } from "./store.ts";
 
 /** The record of an empty bucket: no root page, sequence 0, an empty inline leaf. */
 export const emptyBucketRecord: Uint8Array = (() => {
@@ -30,7 +30,7 @@ export interface WrittenBucket {
 }
 
 /** Writes the changed nodes of a bucket. A small bucket becomes an inline page, unless `inline` is false. */
-export function writeBucket(store: Store, state: BucketState, inline = true): WrittenBucket {
+export function writeBucket(store: PageStore, state: BucketState, inline = true): WrittenBucket {
   const root = state.root;
   if (root instanceof TreeNode) {
     if (inline && root.leaf && root.size <= store.pageSize / 4 && !root.hasBuckets()) {
@@ -75,7 +75,7 @@ export const canEncodeEarly = (node: TreeNode): boolean => node.leaf && !node.ha
  *
  * @returns the number of the node's page.
  */
-export function writeNode(store: Store, node: TreeNode): number {
+export function writeNode(store: PageStore, node: TreeNode): number {
   let children: number[] | undefined;
   if (!node.leaf) {
     children = [];

@@ -38,7 +38,7 @@ export interface PageSpace {
  * One open database file: its pages, the cache, the free space, and the two steps of a commit. It knows nothing about
  * trees.
  */
-export class Store {
+export class PageStore {
   readonly file: DiskFile;
   /** Path for error messages. A rename changes it. */
   path: string;

@@ -3,7 +3,7 @@ import { pageHeaderSize } from "./format.ts";
 import { TreeNode } from "./node.ts";
 import { Page } from "./page.ts";
 import { canEncodeEarly, writeNode } from "./spill.ts";
-import type { Store } from "./store.ts";
+import type { PageStore } from "./store.ts";
 
 /** After a split, the lower page is filled to this share: for ascending keys, and for any other order. */
 const sequentialFill = 0.9;
@@ -30,7 +30,7 @@ export interface Removal {
  * a branch with up to three children. Branches have at least two children. All leaves have the same depth.
  */
 export class TreeWriter {
-  store: Store;
+  store: PageStore;
   /** Only nodes of this generation can be changed in place. */
   generation = 1;
   /** Size of the pages that became nodes. The commit must write them again. */
@@ -43,7 +43,7 @@ export class TreeWriter {
     bytes: 0,
   };
 
-  constructor(store: Store) {
+  constructor(store: PageStore) {
     this.store = store;
   }
 

@@ -66,7 +66,7 @@ export type RowVisitor = (key: Uint8Array, value: Uint8Array) => boolean | undef
  *
  * Every method except `bucket` throws if the bucket does not exist in this view.
  */
-export interface Reader {
+export interface DatabaseReader {
   /** Returns the handle of a bucket, or undefined if the bucket does not exist in this view. */
   bucket(name: Uint8Array, parent?: Bucket): Bucket | undefined;
   /** Returns the value of `key`, or undefined if there is no such row or if it is a nested bucket. */
@@ -112,7 +112,7 @@ export interface Cursor {
 }
 
 /** A view of one moment. Later writes do not change it. */
-export interface ReadTx extends Reader {
+export interface ReadTx extends DatabaseReader {
   /** Releases the pages. The view throws if it is used afterwards. Idempotent. */
   close(): void;
 }
@@ -123,7 +123,7 @@ export interface ReadTx extends Reader {
  *
  * The backend keeps keys and values without copying them. The caller must not change them afterwards.
  */
-export interface BatchTx extends Reader {
+export interface BatchTx extends DatabaseReader {
   /** Creates a bucket. Does nothing if it exists. */
   createBucket(name: Uint8Array, parent?: Bucket): Bucket;
   /** Deletes a bucket with its content. Throws if it does not exist. */

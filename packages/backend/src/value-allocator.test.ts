@@ -1,11 +1,11 @@
 /** A large value from the value allocator is copied only if its page cannot be encoded around it. */
 import { expect, test } from "vitest";
 import { Backend } from "./backend.ts";
-import { check } from "./check.ts";
+import { checkDatabase } from "./check.ts";
 import { createStore } from "./defragment.ts";
 import { TreeNode } from "./node.ts";
 import { writeNode } from "./spill.ts";
-import type { Store } from "./store.ts";
+import type { PageStore } from "./store.ts";
 import { bytes, contentOf, newDisk, path, testOptions } from "./testing/harness.ts";
 
 const size = 150_000;
@@ -17,7 +17,7 @@ function leafOf(value: Uint8Array): TreeNode {
   return leaf;
 }
 
-const valueOn = (store: Store, page: number): Uint8Array => store.page(page).value(0);
+const valueOn = (store: PageStore, page: number): Uint8Array => store.page(page).value(0);
 
 test("the first page with a value is encoded around it, and later pages copy it", async () => {
   const store = await createStore(await newDisk(), path, testOptions());
@@ -78,7 +78,7 @@ test("the file is the same for values from the value allocator and from other me
       if (i % 2 === 0) await backend.commit();
     }
     await backend.close();
-    expect([...check(disk, path)]).toEqual([]);
+    expect([...checkDatabase(disk, path)]).toEqual([]);
     files.push(contentOf(disk));
   }
   expect(Buffer.compare(files[0] as Uint8Array, files[1] as Uint8Array)).toBe(0);

@@ -4,12 +4,12 @@ import { TreeCursor } from "./cursor.ts";
 import type { TreeNode } from "./node.ts";
 import { decodeBucket, type Page } from "./page.ts";
 import { countRows, RowScan } from "./scan.ts";
-import type { Pin, Store } from "./store.ts";
-import type { Cursor, Reader, ReadTx, RowVisitor } from "./types.ts";
+import type { Pin, PageStore } from "./store.ts";
+import type { Cursor, DatabaseReader, ReadTx, RowVisitor } from "./types.ts";
 
 /** Reads the trees of `states`. Base class of the batch and of read transactions. */
-export class View implements Reader {
-  store: Store;
+export class TreeView implements DatabaseReader {
+  store: PageStore;
   readonly registry: BucketRegistry;
   /**
    * The buckets by ID. Undefined for buckets that were not looked up yet. Views of the same trees share this array:
@@ -19,7 +19,7 @@ export class View implements Reader {
   /** Increases when rows move. Cursors and scans are then invalid. */
   version: number = 0;
 
-  constructor(store: Store, registry: BucketRegistry, states: (BucketState | undefined)[]) {
+  constructor(store: PageStore, registry: BucketRegistry, states: (BucketState | undefined)[]) {
     this.store = store;
     this.registry = registry;
     this.states = states;
@@ -122,15 +122,21 @@ const closedStates: (BucketState | undefined)[] = [];
 
 /** Is notified when a read transaction closes. */
 export interface ReadOwner {
-  onReadClosed(store: Store): void;
+  onReadClosed(store: PageStore): void;
 }
 
 /** A read transaction: the trees of one moment. A pin protects their pages. */
-export class ReadView extends View implements ReadTx {
+export class ReadView extends TreeView implements ReadTx {
   #pin: Pin | undefined;
   readonly #owner: ReadOwner;
 
-  constructor(store: Store, registry: BucketRegistry, states: (BucketState | undefined)[], pin: Pin, owner: ReadOwner) {
+  constructor(
+    store: PageStore,
+    registry: BucketRegistry,
+    states: (BucketState | undefined)[],
+    pin: Pin,
+    owner: ReadOwner,
+  ) {
     super(store, registry, states);
     this.#pin = pin;
     this.#owner = owner;

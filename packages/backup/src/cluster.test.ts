@@ -1,6 +1,6 @@
 import { encodeKeyValue } from "@quorate/api";
 import { expect, test } from "vitest";
-import { allKeys, contains, rangesOfPrefixes, readKeys } from "./cluster.ts";
+import { allKeys, isInRequestRange, rangesOfPrefixes, readKeys } from "./cluster.ts";
 
 test.each([
   [["b"], "b b1"],
@@ -8,7 +8,7 @@ test.each([
   [["\xff"], "\xff1"],
 ])("the prefixes %j contain the keys %s, each once and in order", (prefixes, expected) => {
   const bytes = (text: string) => Buffer.from(text, "latin1");
-  const keysIn = (range) => ["a", "b", "b1", "c", "\xff1"].filter((key) => contains(range, bytes(key)));
+  const keysIn = (range) => ["a", "b", "b1", "c", "\xff1"].filter((key) => isInRequestRange(range, bytes(key)));
   expect(rangesOfPrefixes(prefixes.map(bytes)).flatMap(keysIn).join(" ")).toBe(expected);
 });
 

@@ -4,23 +4,23 @@ import { compareBytes, concatBytes, equalBytes, hexId } from "@quorate/base";
 import { type Client, ClientError, prefixEnd, Status } from "@quorate/client";
 
 /** As in etcd's requests. Without `rangeEnd`, it is one key. */
-export interface KeyRange {
+export interface RequestRange {
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array;
 }
 
 const zero = Uint8Array.of(0);
-export const allKeys: KeyRange = { key: zero, rangeEnd: zero };
+export const allKeys: RequestRange = { key: zero, rangeEnd: zero };
 
-export function contains({ key: start, rangeEnd }: KeyRange, key: Uint8Array): boolean {
+export function isInRequestRange({ key: start, rangeEnd }: RequestRange, key: Uint8Array): boolean {
   if (rangeEnd === undefined) return equalBytes(start, key);
   return compareBytes(start, key) <= 0 && (equalBytes(rangeEnd, zero) || compareBytes(key, rangeEnd) < 0);
 }
 
 /** Returns the ranges of prefixes in order, without those inside another one. */
-export function rangesOfPrefixes(prefixes: readonly Uint8Array[]): KeyRange[] {
+export function rangesOfPrefixes(prefixes: readonly Uint8Array[]): RequestRange[] {
   const ranges = prefixes.toSorted(compareBytes).map((key) => ({ key, rangeEnd: prefixEnd(key) }));
-  return ranges.filter(({ key }, at) => !ranges.slice(0, at).some((range) => contains(range, key)));
+  return ranges.filter(({ key }, at) => !ranges.slice(0, at).some((range) => isInRequestRange(range, key)));
 }
 
 export interface ClusterHead {
@@ -61,7 +61,7 @@ const pageKeysMax = 4096;
 /** Yields the keys of a range at one revision, in order. The pages adapt to the size of the values. */
 export async function* readKeys(
   client: Client,
-  range: KeyRange,
+  range: RequestRange,
   revision: number,
   signal?: AbortSignal,
 ): AsyncGenerator<KeyValue, void> {

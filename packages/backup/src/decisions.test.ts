@@ -1,15 +1,15 @@
 import { newKeyValue } from "@quorate/api";
 import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
-import { decideStart, snapshotReason, tailBeforeGap } from "./agent/decisions.ts";
+import { decideAgentStart, snapshotReason, tailBeforeGap } from "./agent/decisions.ts";
 import { Ages, defaultKeepMs, expiryOf } from "./agent/expiry.ts";
-import { Listing } from "./format/listing.ts";
+import { SegmentListing } from "./format/listing.ts";
 import { type Timeline, pathOf, snapshotsOf } from "./format/names.ts";
-import { retainedTimelines, retainedText } from "./restore/held.ts";
+import { retainedTimelines, retainedText } from "./restore/retained.ts";
 import { checkSnapshots } from "./restore/verify.ts";
 import { routeTo, spansOf } from "./restore/coverage.ts";
 import { chooseTimeline } from "./restore/point.ts";
-import { timelinesOf, segmentsOf, wordsOf } from "./testing/pieces.ts";
+import { timelinesOf, segmentsOf, wordsOf } from "./testing/segments.ts";
 import { differencesOf, planLines, select, toTransactions } from "./undo/plan.ts";
 
 /** As if agents had seen each segment at its time. */
@@ -97,7 +97,7 @@ test.each([
 test("pruning removes an unfinished file after a day, and never a file with another name", () => {
   const [timeline] = timelinesOf("2-3");
   const name = pathOf(timeline.segments[0], new Uint8Array(32)).slice(1);
-  const listing = new Listing(timeline.name).add([
+  const listing = new SegmentListing(timeline.name).add([
     `${name}.0123abcd.part`,
     `${name}.bak`,
     `copy of ${name}`,
@@ -171,7 +171,7 @@ test.each([
   const segments = segmentsOf("s1 2-2 3-3 4-4 2-4 4-5 6-6 8-8 9-9 8-9").map((one) => ({ ...one, setup: one.mark }));
   const names = segments.map((segment) => pathOf(segment, new Uint8Array(32)).slice(1));
   for (const order of [names, names.toReversed()]) {
-    const listed = new Listing("h", { isOutline, foldStep: 3 }).add(order).finish();
+    const listed = new SegmentListing("h", { isOutline, foldStep: 3 }).add(order).finish();
     expect(listed.segments.map(({ first, last }) => `${first ?? last}-${last}`).join(" ")).toBe(expected);
     expect([listed.isFolded, spansOf(listed.segments)]).toEqual([true, spansOf(segments)]);
   }
@@ -195,7 +195,7 @@ test.each([
   ["an encrypted target and a key", { newest: encrypted, encrypts: true }, { kind: "compare" }],
 ] as const)("an agent decides its start with %s", (_title, facts, verdict) => {
   const usual = { newest, head: { clusterId: "a", revision: 9 }, acceptedClusterId: undefined, overlap: undefined };
-  expect(decideStart({ ...usual, encrypts: false, ...facts })).toMatchObject(verdict);
+  expect(decideAgentStart({ ...usual, encrypts: false, ...facts })).toMatchObject(verdict);
 });
 
 test.each([

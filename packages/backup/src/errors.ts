@@ -24,7 +24,7 @@ export class StoreError extends BackupError {
   }
 }
 
-export const isMissing = (error: unknown): boolean => error instanceof StoreError && error.failure === "missing";
+export const isMissingFile = (error: unknown): boolean => error instanceof StoreError && error.failure === "missing";
 
 /** One segment cannot be used. Other segments may have the same revisions. */
 export class SegmentError extends BackupError {

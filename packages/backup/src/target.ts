@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { errorText, invariant } from "@quorate/base";
 import type { Decrypter, Encrypter } from "age-encryption";
-import { BackupError, isMissing, LockedSegmentError, SegmentError, StoreError } from "./errors.ts";
+import { BackupError, isMissingFile, LockedSegmentError, SegmentError, StoreError } from "./errors.ts";
 import { decodeEvents, encodeEvents, type Events } from "./format/events.ts";
 import {
   digestOf,
@@ -10,7 +10,7 @@ import {
   type EventsSegment,
   type Timeline,
   type TimelineName,
-  type Note,
+  type TimelineNote,
   noteName,
   notesOf,
   parseTimelineName,
@@ -18,18 +18,18 @@ import {
   type Segment,
   type SnapshotFacts,
 } from "./format/names.ts";
-import { Listing, type ListingOptions } from "./format/listing.ts";
-import type { Patience } from "./stores/s3-requests.ts";
+import { SegmentListing, type ListingOptions } from "./format/listing.ts";
+import type { RetryWindow } from "./stores/s3-requests.ts";
 import { decrypterOf, encrypterOf, pack, unpack } from "./format/packing.ts";
 import { findLocation } from "./stores/aws-profile.ts";
 import { FolderStore } from "./stores/folder.ts";
 import type { Variables } from "./stores/location.ts";
-import { type Chunks, joined, namesIn, type Store } from "./stores/store.ts";
+import { type Chunks, concatChunks, namesIn, type ObjectStore } from "./stores/store.ts";
 
 const formatFile = "quorate-backup.json";
 const formatVersion = 1;
 
-export interface TargetOptions extends Patience {
+export interface TargetOptions extends RetryWindow {
   /** Public keys of age, to which new segments are encrypted. */
   readonly recipients?: readonly string[];
   /** The content of a file with secret keys of age. */
@@ -37,7 +37,11 @@ export interface TargetOptions extends Patience {
 }
 
 /** Checks the settings, and does not touch the target yet. @throws BackupError */
-export async function openTarget(name: string, variables: Variables, options: TargetOptions = {}): Promise<Target> {
+export async function openTarget(
+  name: string,
+  variables: Variables,
+  options: TargetOptions = {},
+): Promise<BackupTarget> {
   const { recipients = [], identities } = options;
   const location = await findLocation(name, variables);
   const store =
@@ -45,16 +49,21 @@ export async function openTarget(name: string, variables: Variables, options: Ta
       ? new (await import("./stores/s3.ts")).S3Store(location, options)
       : new FolderStore(location.name);
   const encrypter = recipients.length === 0 ? undefined : await encrypterOf(recipients);
-  return new Target(store, recipients, encrypter, identities === undefined ? undefined : await decrypterOf(identities));
+  return new BackupTarget(
+    store,
+    recipients,
+    encrypter,
+    identities === undefined ? undefined : await decrypterOf(identities),
+  );
 }
 
-export class Target {
-  readonly store: Store;
+export class BackupTarget {
+  readonly store: ObjectStore;
   readonly recipients: readonly string[];
   readonly #encrypter: Encrypter | undefined;
   readonly #decrypter: Decrypter | undefined;
 
-  constructor(store: Store, recipients: readonly string[] = [], encrypter?: Encrypter, decrypter?: Decrypter) {
+  constructor(store: ObjectStore, recipients: readonly string[] = [], encrypter?: Encrypter, decrypter?: Decrypter) {
     this.store = store;
     this.recipients = recipients;
     this.#encrypter = encrypter;
@@ -81,18 +90,18 @@ export class Target {
 
   /** Lists the segments again. */
   async timeline(folder: TimelineName & Pick<Timeline, "notes">, options: ListingOptions = {}): Promise<Timeline> {
-    const listing = new Listing(folder.name, options);
+    const listing = new SegmentListing(folder.name, options);
     for await (const page of this.store.pages(folder.name)) listing.add(page);
     return { ...folder, ...listing.finish() };
   }
 
-  writeNote(timeline: string, note: Note): Promise<void> {
+  writeNote(timeline: string, note: TimelineNote): Promise<void> {
     return this.store.write(noteName(timeline, note), [Buffer.from("\n")]);
   }
 
   async #checkFormat(exists: boolean): Promise<void> {
     const { store } = this;
-    const version = /"format":\s*(\d+)/.exec(exists ? String(await joined(store.read(formatFile))) : "")?.[1];
+    const version = /"format":\s*(\d+)/.exec(exists ? String(await concatChunks(store.read(formatFile))) : "")?.[1];
     if (Number(version) === formatVersion) return;
     if (version !== undefined)
       throw new BackupError(`${store.name} has the unknown format ${version}`, "Use a newer release of Quorate.");
@@ -154,7 +163,7 @@ export class Target {
         yield chunk;
       }
     } catch (error) {
-      if (isMissing(error)) throw new SegmentError(path, "is missing", true);
+      if (isMissingFile(error)) throw new SegmentError(path, "is missing", true);
       if (error instanceof StoreError) throw error;
       const cause = errorText(error);
       if (cause.startsWith("no identity matched")) throw new LockedSegmentError(path, "fits no key in --identity");
@@ -164,6 +173,6 @@ export class Target {
   }
 
   async readEvents(segment: EventsSegment): Promise<Events> {
-    return decodeEvents(await joined(this.read(segment)), segment.first);
+    return decodeEvents(await concatChunks(this.read(segment)), segment.first);
   }
 }

@@ -1,7 +1,7 @@
 /** What long operations share. */
 import { setTimeout } from "node:timers/promises";
 
-export interface Work {
+export interface LongTask {
   readonly signal: AbortSignal;
   readonly onProgress: (step: string, done: number, all: number, unit: "bytes" | "items") => void;
 }

@@ -113,5 +113,5 @@ export class Asker {
   }
 }
 
-export const sleep = (clock: Clock, ms: number): Promise<void> =>
+export const sleepOn = (clock: Clock, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.startTimer(ms, resolve));

@@ -5,7 +5,7 @@ export {
   brokenOff,
   type Deadlines,
   deadlinesFor,
-  sleep,
+  sleepOn,
   timedOut,
   type Unanswered,
   type Unknown,
@@ -25,14 +25,14 @@ export * from "./fair-queue.ts";
 export * from "./fifo.ts";
 export * from "./free-space.ts";
 export * from "./go-quote.ts";
-export * from "./holder.ts";
+export * from "./fake-file-lock.ts";
 export * from "./ids.ts";
 export * from "./ip-address.ts";
 export * from "./json-scanner.ts";
 export * from "./listen-host.ts";
 export * from "./log-limit.ts";
 export * from "./long-step.ts";
-export * from "./memory-accounts.ts";
+export * from "./memory-budgets.ts";
 export * from "./memory-limits.ts";
 export * from "./ports.ts";
 export * from "./random.ts";

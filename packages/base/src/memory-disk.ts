@@ -4,12 +4,12 @@
  * It guarantees only what POSIX guarantees. The content of a file is durable after `sync` of the file. Its name is durable
  * after `syncDirectory` of its directory. `crash` loses everything else, or a chosen part of it.
  */
-import { takeLock } from "./holder.ts";
+import { takeLock } from "./fake-file-lock.ts";
 import { type Disk, DiskError, type DiskFile, type FileInfo, type FileLock, type OpenMode } from "./ports.ts";
 import type { SparseBytes } from "./sparse-bytes.ts";
-import { type FileOperation, Inode } from "./memory-file.ts";
+import { type FileOperation, MemoryInode } from "./memory-file.ts";
 
-type Node = Inode | Directory;
+type Node = MemoryInode | Directory;
 
 /** One name that changes. A rename changes two names together. */
 interface NameChange {
@@ -96,7 +96,7 @@ export class MemoryDisk implements Disk {
     }
     if (how === "read" || how === "write") throw new DiskError("open", path, "ENOENT");
     this.step("create", path, this.#crashes);
-    const node = new Inode(mode, this.nowMs());
+    const node = new MemoryInode(mode, this.nowMs());
     this.#change(`create ${path}`, [{ directory, name, node }]);
     return new MemoryFile(this, path, node, true);
   }
@@ -116,7 +116,7 @@ export class MemoryDisk implements Disk {
     let directory = this.#root;
     for (const name of parts(path)) {
       let next = directory.seen.get(name);
-      if (next instanceof Inode) throw new DiskError("makeDirectory", path, "ENOTDIR");
+      if (next instanceof MemoryInode) throw new DiskError("makeDirectory", path, "ENOTDIR");
       if (next === undefined) {
         this.step("makeDirectory", path, this.#crashes);
         next = new Directory(mode, this.nowMs());
@@ -134,8 +134,8 @@ export class MemoryDisk implements Disk {
     const replaced = target.directory.seen.get(target.name);
     if (replaced === node) return;
     if (replaced instanceof Directory && replaced.seen.size > 0) throw new DiskError("rename", to, "ENOTEMPTY");
-    if (replaced instanceof Directory && node instanceof Inode) throw new DiskError("rename", to, "EISDIR");
-    if (replaced instanceof Inode && node instanceof Directory) throw new DiskError("rename", to, "ENOTDIR");
+    if (replaced instanceof Directory && node instanceof MemoryInode) throw new DiskError("rename", to, "EISDIR");
+    if (replaced instanceof MemoryInode && node instanceof Directory) throw new DiskError("rename", to, "ENOTDIR");
     this.step("rename", from, this.#crashes);
     this.#change(`rename ${from} ${to}`, [
       { ...source, node: undefined },
@@ -215,8 +215,8 @@ export class MemoryDisk implements Disk {
     loseNames(this.#root);
   }
 
-  #allFiles(): Map<Inode, string> {
-    const found = new Map<Inode, string>();
+  #allFiles(): Map<MemoryInode, string> {
+    const found = new Map<MemoryInode, string>();
     const visited = new Set<Directory>();
     const visit = (directory: Directory, path: string): void => {
       if (visited.has(directory)) return;
@@ -312,13 +312,13 @@ function parts(path: string): string[] {
 class MemoryFile implements DiskFile {
   readonly path: string;
   readonly #disk: MemoryDisk;
-  readonly #inode: Inode;
+  readonly #inode: MemoryInode;
   readonly #writable: boolean;
   /** The crashes of the disk when the file was opened. */
   readonly #crashes: number;
   #open = true;
 
-  constructor(disk: MemoryDisk, path: string, inode: Inode, writable: boolean) {
+  constructor(disk: MemoryDisk, path: string, inode: MemoryInode, writable: boolean) {
     this.#disk = disk;
     this.path = path;
     this.#inode = inode;

@@ -11,7 +11,7 @@ export type FileOperation =
   | { readonly kind: "resize"; readonly size: number };
 
 /** A file without its names. */
-export class Inode {
+export class MemoryInode {
   readonly kind = "file";
   readonly mode: number;
   modifiedMs: number;

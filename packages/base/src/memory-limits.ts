@@ -57,9 +57,9 @@ const proxyShares = {
   leasedKeys: [25, 64],
 } as const;
 
-export type AccountName = keyof typeof servingShares | keyof typeof memberShares;
+export type MemoryBudgetName = keyof typeof servingShares | keyof typeof memberShares;
 /** A number of bytes for each account of a member. */
-export type MemorySizes = Readonly<Record<AccountName, number>>;
+export type MemorySizes = Readonly<Record<MemoryBudgetName, number>>;
 /** The same for a proxy. */
 export type ProxyMemorySizes = Readonly<Record<keyof typeof servingShares | keyof typeof proxyShares, number>>;
 /** The accounts that members and proxies have in common. */

@@ -1,6 +1,6 @@
 /** The queues and accounts that connections share. */
 import { expect, test } from "vitest";
-import { EvictingAccount, isWithinShare, SharedAccount } from "./memory-accounts.ts";
+import { EvictingMemoryBudget, isWithinShare, SharedMemoryBudget } from "./memory-budgets.ts";
 import { newScheduler } from "./scheduler.ts";
 import { VirtualClock } from "./testing/virtual-clock.ts";
 
@@ -20,7 +20,7 @@ test.each([
 });
 
 test("after thirty leaks in a row, a shared account has room for a new connection, and names the first leak", () => {
-  const account = new SharedAccount(78_000);
+  const account = new SharedMemoryBudget(78_000);
   const leaks = Array.from({ length: 30 }, (_, at) => ({ address: String(at) }));
   for (const peer of leaks) while (account.tryAdd(1, peer));
   expect([account.hasRoom(1, quiet), account.largest()?.peer]).toEqual([true, leaks[0]]);
@@ -33,7 +33,7 @@ test.each([
   ["the oldest holder if no connection has most of it", () => ({ address: "" }), ["old"]],
 ])("an evicting account takes memory from %s", (_, peerOf, expected) => {
   const evicted: string[] = [];
-  const account = new EvictingAccount<string>(100, "oldest", (holder) => evicted.push(holder));
+  const account = new EvictingMemoryBudget<string>(100, "oldest", (holder) => evicted.push(holder));
   account.set("old", 30, quiet);
   for (const holder of ["a", "b", "c"]) account.set(holder, 30, peerOf());
   expect([evicted, account.bytes]).toEqual([expected, 90]);

@@ -1,4 +1,4 @@
-import type { Clock, Logger, SharedAccount } from "@quorate/base";
+import type { Clock, Logger, SharedMemoryBudget } from "@quorate/base";
 import { clientFields } from "./client-names.ts";
 
 /** A client can be refused thousands of times a second. */
@@ -6,7 +6,7 @@ const repeatMs = 10_000;
 
 /** Names the largest holder in the log whenever one of these accounts refuses a client, or lets it wait. */
 export function logWhenFull(
-  accounts: Readonly<Record<string, SharedAccount>>,
+  accounts: Readonly<Record<string, SharedMemoryBudget>>,
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
 ): void {
   for (const [name, account] of Object.entries(accounts)) {

@@ -4,7 +4,7 @@ import { ConsoleServer, type Target } from "@quorate/console";
 import { systemConnect } from "./connect.ts";
 import type { Context } from "./ctl/context.ts";
 import { commandStartOf, diagnosisOf } from "./ctl/diagnosis.ts";
-import { globalOptions, prepare } from "./ctl/main.ts";
+import { globalOptions, prepareContext } from "./ctl/main.ts";
 import { CommandError, Exit, type Io } from "./io.ts";
 import { guestIo, nodeIo } from "./node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "./pflag.ts";
@@ -67,7 +67,7 @@ async function start(args: readonly string[], io: Io): Promise<RunningConsole | 
   if (word !== undefined)
     throw new UsageError(`unknown argument ${JSON.stringify(word)}; name members with --endpoints`);
   for (const name of unused) if (given.given(name)) throw new UsageError(`--${name} has no effect on the console`);
-  return await serve(await prepare(io, given, []));
+  return await serve(await prepareContext(io, given, []));
 }
 
 /** Serves the console of `quorate dev`. The variables of the user are for another cluster. */

@@ -6,7 +6,7 @@ import { humanBytes } from "./print/go-text.ts";
 const intervalMs = 200;
 
 /** Shows on a terminal how far long work is. Where standard error is no terminal, it prints nothing. */
-export class Progress {
+export class ProgressBar {
   readonly #io: Io;
   readonly #block: LiveBlock;
   readonly #what: string;

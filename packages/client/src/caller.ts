@@ -1,7 +1,7 @@
 /** The calls and streams of a client: their credentials, limits and time. The parts in `calling/` send them. */
 import { AuthMethods, type Explained, Status } from "@quorate/api";
 import type { Contact } from "./calling/contact.ts";
-import { type Attempt, Failover } from "./calling/failover.ts";
+import { type CallAttempt, Failover } from "./calling/failover.ts";
 import type { CallerOptions, CallerRequest, RequestOptions } from "./calling/options.ts";
 import { RepeatedCall } from "./calling/repeated-call.ts";
 import { type CallerStream, type CallerStreamListener, openStream } from "./calling/stream.ts";
@@ -233,7 +233,7 @@ export class Caller {
     message: Uint8Array,
     repeat: Repeat,
     request: CallerRequest,
-    first?: Attempt & { readonly startedMs: number },
+    first?: CallAttempt & { readonly startedMs: number },
   ): Promise<Uint8Array> {
     this.#check(message);
     expectManyListeners(request.signal);

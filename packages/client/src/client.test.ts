@@ -16,7 +16,7 @@ import {
 import { expect, test, vi } from "vitest";
 import { Client, prefixEnd } from "./client.ts";
 import { parseEndpoint } from "./endpoint.ts";
-import { ClientError, closedError, explanationIn, isTemporary, toError, withOutcome } from "./errors.ts";
+import { ClientError, closedError, explanationIn, isTemporary, toCallError, withOutcome } from "./errors.ts";
 import { isOutcomeUnknown } from "./outcome.ts";
 import { firstOf, unlessAborted } from "./signals.ts";
 import { failed, fakeConnect } from "./testing/index.ts";
@@ -332,7 +332,7 @@ test.each<[string, unknown, boolean, boolean]>([
   ["no leader", new KvError("noLeader"), true, false],
   ["a missing permission", new KvError("permissionDenied"), false, false],
   ["a full database", new KvError("noSpace"), false, true],
-  ["a reset stream", toError(failed(Status.internal, "RST_STREAM"), "a:1"), true, true],
+  ["a reset stream", toCallError(failed(Status.internal, "RST_STREAM"), "a:1"), true, true],
   ["a deadline", withStatus(Status.deadlineExceeded), true, true],
   ["a lost connection", withStatus(Status.unavailable), true, true],
   ["a lost connection before the write", withOutcome(withStatus(Status.unavailable), "not-applied"), true, false],
@@ -350,7 +350,7 @@ test("a deadline has one text for all servers, and is a ClientError like a cance
     failed(Status.deadlineExceeded, "too late"),
     failed(Status.deadlineExceeded, "context deadline exceeded"),
     failed(Status.canceled, "context canceled"),
-  ].map((failure) => toError(failure, "a:1"));
+  ].map((failure) => toCallError(failure, "a:1"));
   expect(errors.map(String)).toEqual([
     "ClientError: context deadline exceeded",
     "ClientError: context deadline exceeded",

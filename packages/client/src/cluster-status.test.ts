@@ -17,7 +17,7 @@ import { toClusterId, toMemberId } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { Client } from "./client.ts";
 import { parseEndpoint } from "./endpoint.ts";
-import { addressesOf } from "./etcd-status.ts";
+import { statusEndpoints } from "./etcd-status.ts";
 import { withMembers } from "./testing/test-members.ts";
 import {
   answer,
@@ -429,6 +429,6 @@ describe("the status of etcd", () => {
       { clientUrls: ["http://a:1", "unix:path", "not a URL"] },
       { clientUrls: ["https://b:1", "http://a:1"] },
     ];
-    expect(addressesOf(parseEndpoint(from), members).map(({ text }) => text)).toEqual(expected);
+    expect(statusEndpoints(parseEndpoint(from), members).map(({ text }) => text)).toEqual(expected);
   });
 });

@@ -10,7 +10,7 @@ import { timedOut } from "@quorate/base";
 import type { Caller } from "./caller.ts";
 import type { CallerRequest } from "./calling/options.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { ClientError, deadlineError, failureOf, isTemporary, noEndpointsError, toError } from "./errors.ts";
+import { ClientError, deadlineError, failureOf, isTemporary, noEndpointsError, toCallError } from "./errors.ts";
 import { statusFromEtcd, withLagFromEtcd } from "./etcd-status.ts";
 import { throwIfAborted } from "./signals.ts";
 import { StatusCalls } from "./status-calls.ts";
@@ -24,7 +24,7 @@ async function askEndpoint(calls: StatusCalls, endpoint: Endpoint): Promise<Clus
   const outcome = await calls.send(endpoint, MembershipMethods.status, encodeClusterStatusRequest({}));
   if (outcome.ok) return withLagFromEtcd(calls, endpoint, decodeClusterStatusResponse(outcome.message));
   if (outcome.status === Status.unimplemented) return statusFromEtcd(calls, endpoint);
-  throw toError(outcome, endpoint.text);
+  throw toCallError(outcome, endpoint.text);
 }
 
 /** Asks all endpoints at once, so that a dead one costs no time. Returns the errors if none answers. */

@@ -3,10 +3,10 @@ import type { Endpoint } from "./endpoint.ts";
 import type { StreamTransport } from "./transport.ts";
 
 /** Creates the transport of a connection. */
-export type ConnectTo = (connection: Connection) => StreamTransport;
+export type ConnectTo = (connection: EndpointConnection) => StreamTransport;
 
 /** One address of the cluster. */
-export class Connection {
+export class EndpointConnection {
   readonly endpoint: Endpoint;
   /** True for an address from the user, false for one that the client has learnt from the member list. */
   readonly isGiven: boolean;
@@ -40,34 +40,34 @@ export class Connection {
 const addressOf = ({ host, port, tls }: Endpoint): string => `${tls} ${host} ${port}`;
 
 /** The connections of a client in the order in which it tries them. All calls use the current one until it fails. */
-export class Connections {
+export class EndpointConnections {
   readonly #connect: ConnectTo;
-  #all: readonly Connection[];
+  #all: readonly EndpointConnection[];
   #current = 0;
   /** The current connection has failed, and there was no other one. A search is looking for one. */
   #isStuck = false;
 
   constructor(given: readonly Endpoint[], connect: ConnectTo) {
     this.#connect = connect;
-    this.#all = given.map((endpoint) => new Connection(endpoint, true, connect));
+    this.#all = given.map((endpoint) => new EndpointConnection(endpoint, true, connect));
   }
 
-  get all(): readonly Connection[] {
+  get all(): readonly EndpointConnection[] {
     return this.#all;
   }
 
   /** Undefined if the user gave no address. */
-  get current(): Connection | undefined {
+  get current(): EndpointConnection | undefined {
     return this.#all[this.#current];
   }
 
   /** All connections, starting with the current one. */
-  fromCurrent(): readonly Connection[] {
+  fromCurrent(): readonly EndpointConnection[] {
     return [...this.#all.slice(this.#current), ...this.#all.slice(0, this.#current)];
   }
 
   /** The connections to addresses from the user, starting with the current one. */
-  given(): readonly Connection[] {
+  given(): readonly EndpointConnection[] {
     return this.fromCurrent().filter((connection) => connection.isGiven);
   }
 
@@ -76,7 +76,7 @@ export class Connections {
   }
 
   /** Lets the next call use the connection after `failed`, unless another call has moved on already. */
-  leave(failed: Connection): void {
+  leave(failed: EndpointConnection): void {
     if (this.current !== failed) return;
     const others = this.fromCurrent().slice(1);
     const next = others.find(({ isSilent, isDown }) => !isSilent && !isDown);
@@ -85,7 +85,7 @@ export class Connections {
   }
 
   /** Lets the next call use this one of `all`. */
-  use(connection: Connection): void {
+  use(connection: EndpointConnection): void {
     this.#current = this.#all.indexOf(connection);
     this.#isStuck = false;
     connection.isDown = false;
@@ -97,17 +97,17 @@ export class Connections {
   }
 
   /** Creates a connection that no call uses until it is added. */
-  prepare(endpoint: Endpoint): Connection {
-    return new Connection(endpoint, false, this.#connect);
+  prepare(endpoint: Endpoint): EndpointConnection {
+    return new EndpointConnection(endpoint, false, this.#connect);
   }
 
-  add(learnt: Connection): void {
+  add(learnt: EndpointConnection): void {
     this.#all = [...this.#all, learnt];
     this.onUp(learnt);
   }
 
   /** Called when a learnt address has answered a search. */
-  onUp(learnt: Connection): void {
+  onUp(learnt: EndpointConnection): void {
     learnt.isDown = false;
     if (this.#isStuck && this.#all.includes(learnt)) this.use(learnt);
   }
@@ -116,7 +116,7 @@ export class Connections {
   keepLearnt(endpoints: readonly Endpoint[]): void {
     const wanted = new Set(endpoints.map(addressOf));
     const { current } = this;
-    const isKept = ({ isGiven, endpoint }: Connection): boolean => isGiven || wanted.has(addressOf(endpoint));
+    const isKept = ({ isGiven, endpoint }: EndpointConnection): boolean => isGiven || wanted.has(addressOf(endpoint));
     const removed = this.#all.filter((connection) => !isKept(connection));
     if (removed.length === 0) return;
     this.#all = this.#all.filter(isKept);

@@ -72,7 +72,7 @@ export function failureOf(error: Error): Failure | undefined {
 }
 
 /** Converts a failed call to the error for the caller. */
-export function toError(failure: Failure, endpoint: string): KvError | ClientError {
+export function toCallError(failure: Failure, endpoint: string): KvError | ClientError {
   const error = convert(failure, endpoint);
   failures.set(error, failure);
   return error;

@@ -32,7 +32,7 @@ import {
   utf8Encode,
 } from "@quorate/base";
 import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
-import { codeOfMessage, toError } from "./errors.ts";
+import { codeOfMessage, toCallError } from "./errors.ts";
 import type { StatusCalls } from "./status-calls.ts";
 import type { Outcome } from "./transport.ts";
 
@@ -50,7 +50,7 @@ const missingGuarantees: readonly string[] = [
 ];
 
 /** Returns `from`, which may lead through a port mapping, and the client URLs of these members. */
-export function addressesOf(from: Endpoint, members: readonly Pick<Member, "clientUrls">[]): Endpoint[] {
+export function statusEndpoints(from: Endpoint, members: readonly Pick<Member, "clientUrls">[]): Endpoint[] {
   const listed = members
     .flatMap(({ clientUrls }) => clientUrls)
     .flatMap((url) => {
@@ -93,7 +93,7 @@ async function askListed(
   const outcome = await calls.send(to, path, emptyBytes, { timeoutMs });
   // Without the right to ask, every member would look unreachable.
   const code = outcome.ok ? undefined : codeOfMessage(outcome.message);
-  if (!outcome.ok && (code === "userEmpty" || code === "permissionDenied")) throw toError(outcome, to.text);
+  if (!outcome.ok && (code === "userEmpty" || code === "permissionDenied")) throw toCallError(outcome, to.text);
   return outcome;
 }
 
@@ -188,7 +188,7 @@ export async function withLagFromEtcd(
 ): Promise<ClusterStatusResponse> {
   const unknown = status.members.filter((member) => member.isLagUnknown && member.state === "healthy");
   if (unknown.length === 0 || status.header === undefined) return status;
-  return withLag(status, await statusesAt(calls, addressesOf(from, unknown), status.header.clusterId));
+  return withLag(status, await statusesAt(calls, statusEndpoints(from, unknown), status.header.clusterId));
 }
 
 /** Returns the status of the cluster of `from`, which does not have Quorate's call. */
@@ -196,12 +196,12 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
   const listed = await calls.send(from, ClusterMethods.memberList, encodeMemberListRequest({}));
   if (!listed.ok && codeOfMessage(listed.message) === "notSupportedForLearner") {
     const explanation = `${from.text} is a learner of etcd, which does not list the members. Ask a voter instead.`;
-    throw toError({ ...listed, explanation }, from.text);
+    throw toCallError({ ...listed, explanation }, from.text);
   }
-  if (!listed.ok) throw toError(listed, from.text);
+  if (!listed.ok) throw toCallError(listed, from.text);
   const list = decodeMemberListResponse(listed.message);
   const clusterId = list.header?.clusterId ?? (0n as ClusterId);
-  const addresses = addressesOf(from, list.members);
+  const addresses = statusEndpoints(from, list.members);
   const [statuses, read, better] = await Promise.all([
     statusesAt(calls, addresses, clusterId),
     tryRead(calls, from),

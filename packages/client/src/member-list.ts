@@ -7,7 +7,7 @@ import {
 } from "@quorate/api";
 import { type ClusterId, findFastest, type Timer } from "@quorate/base";
 import { askCluster } from "./cluster-guard.ts";
-import type { Connection, Connections } from "./connections.ts";
+import type { EndpointConnection, EndpointConnections } from "./connections.ts";
 import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 import type { Time } from "./time.ts";
 import type { Fields } from "./transport.ts";
@@ -54,8 +54,8 @@ const textsOf = (endpoints: readonly Endpoint[]): string[] => endpoints.map(({ t
  * A learnt address is used only after it has answered with the ID of the cluster, because another cluster may have
  * taken over the address of a removed member.
  */
-export class MemberList {
-  readonly #connections: Connections;
+export class MemberDiscovery {
+  readonly #connections: EndpointConnections;
   readonly #metadata: () => Fields;
   readonly #time: Time;
   readonly #onChange: ((addresses: readonly string[]) => void) | undefined;
@@ -74,7 +74,7 @@ export class MemberList {
   #searching: Promise<void> | undefined = undefined;
 
   constructor(
-    connections: Connections,
+    connections: EndpointConnections,
     metadata: () => Fields,
     time: Time,
     onChange?: (addresses: readonly string[]) => void,
@@ -96,12 +96,12 @@ export class MemberList {
   }
 
   /** Tells whether a member has answered recently. Its list is read every two seconds while the client is in use. */
-  isAnswering({ answeredAtMs }: Connection): boolean {
+  isAnswering({ answeredAtMs }: EndpointConnection): boolean {
     return this.#time.nowMs() - answeredAtMs < 2 * listIntervalMs;
   }
 
   /** Called after a successful call. Reads the list in the background if it is old. */
-  onAnswer(connection: Connection): void {
+  onAnswer(connection: EndpointConnection): void {
     const nowMs = this.#time.nowMs();
     connection.answeredAtMs = nowMs;
     const isOld = nowMs - this.#readAtMs >= listIntervalMs;
@@ -134,7 +134,7 @@ export class MemberList {
   }
 
   /** Reads the list in the background. */
-  #refresh(connections: readonly Connection[]): void {
+  #refresh(connections: readonly EndpointConnection[]): void {
     if (this.#isReading || this.#closing.signal.aborted) return;
     this.#isReading = true;
     const finish = (): void => {
@@ -178,7 +178,7 @@ export class MemberList {
   }
 
   /** Reads the list from the first of these connections that answers. Returns false if none does. */
-  async #read(connections: readonly Connection[]): Promise<boolean> {
+  async #read(connections: readonly EndpointConnection[]): Promise<boolean> {
     this.#readAtMs = this.#time.nowMs();
     for (const connection of connections) {
       const list = await this.#listAt(connection);
@@ -209,11 +209,11 @@ export class MemberList {
     ]);
   }
 
-  async #useIfBack(connection: Connection): Promise<void> {
+  async #useIfBack(connection: EndpointConnection): Promise<void> {
     if ((await this.#clusterIdAt(connection)) === this.#clusterId) this.#connections.onUp(connection);
   }
 
-  async #addIfMember(connection: Connection): Promise<void> {
+  async #addIfMember(connection: EndpointConnection): Promise<void> {
     const isMember = (await this.#clusterIdAt(connection)) === this.#clusterId;
     connection.answeredAtMs = this.#time.nowMs();
     if (isMember && !this.#closing.signal.aborted) this.#connections.add(connection);
@@ -221,13 +221,13 @@ export class MemberList {
   }
 
   /** The address gets no credentials before it is known to be a member. */
-  async #clusterIdAt({ transport }: Connection): Promise<bigint | undefined> {
+  async #clusterIdAt({ transport }: EndpointConnection): Promise<bigint | undefined> {
     const facts = await askCluster(transport, this.#closing.signal);
     return facts.ok ? facts.id : undefined;
   }
 
   /** Returns undefined if the call fails. */
-  #listAt({ transport }: Connection): Promise<MemberListResponse | undefined> {
+  #listAt({ transport }: EndpointConnection): Promise<MemberListResponse | undefined> {
     const options = { metadata: this.#metadata(), timeoutMs, signal: this.#closing.signal };
     return new Promise((resolve) => {
       transport.unary(ClusterMethods.memberList, encodeMemberListRequest({}), options, (outcome) => {

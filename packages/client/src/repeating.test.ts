@@ -1,6 +1,6 @@
 import { errorTable, type KvErrorCode, Status } from "@quorate/api";
 import { expect, test } from "vitest";
-import { explainDeadline, givesUp, isShutOut, judge, mayResume, roundPauseMs } from "./repeating.ts";
+import { explainDeadline, givesUp, isShutOut, decideRetry, mayResume, roundPauseMs } from "./repeating.ts";
 import { failed } from "./testing/index.ts";
 
 const refusal = (code: KvErrorCode) => failed(errorTable[code][0], errorTable[code][1]);
@@ -49,7 +49,7 @@ test.each<[string, Name, string, string]>([
   ["read", "a missing permission", "fail", "stays at"],
   ["read", "an internal error", "fail", "stays at"],
 ])("the verdict on a %s after %s is %s, and the client %s the member", (call, name, next, move) => {
-  const verdict = judge(failures[name], {
+  const verdict = decideRetry(failures[name], {
     repeat: call === "read" ? "read" : "write",
     waitsForLeader: call.endsWith("leader"),
     waitsForOthers: call.endsWith("others"),

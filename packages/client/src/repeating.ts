@@ -33,7 +33,7 @@ export interface CallFacts {
   readonly waitsForOthers: boolean;
 }
 
-export interface Verdict {
+export interface RetryVerdict {
   /** The call is sent again, fails with this error, or fails with its deadline. */
   readonly next: "repeat" | "fail" | "time-out";
   /** The next attempt, and all later calls, start at another member. */
@@ -41,7 +41,7 @@ export interface Verdict {
 }
 
 /** Decides what follows a failed attempt. */
-export function judge(failure: Failure, { repeat, waitsForLeader, waitsForOthers }: CallFacts): Verdict {
+export function decideRetry(failure: Failure, { repeat, waitsForLeader, waitsForOthers }: CallFacts): RetryVerdict {
   const isLate = failure.status === Status.deadlineExceeded;
   const isRepeatable = mayRepeat(failure, repeat) || (waitsForLeader && foundNoLeader(failure));
   const isSuspect = (isLate && !waitsForOthers) || isRepeatable || failure.status === Status.unavailable;
@@ -85,7 +85,7 @@ export function explainDeadline(before: Why, { explanation, reason, details }: E
 }
 
 /** How long a call is repeated. */
-export interface Patience {
+export interface RetryLimits {
   readonly hasDeadline: boolean;
   /** The caller wants to know at once that there is no leader. */
   readonly requiresLeader: boolean;
@@ -98,7 +98,7 @@ export interface Patience {
 /** Tells whether a call that may be repeated ends before its deadline, after it was sent to each address. */
 export function givesUp(
   failure: Failure,
-  { hasDeadline, requiresLeader, isForwarded, hasSearched }: Patience,
+  { hasDeadline, requiresLeader, isForwarded, hasSearched }: RetryLimits,
 ): boolean {
   const code = codeOfMessage(failure.message);
   if (code === "leaderChanged") return false;

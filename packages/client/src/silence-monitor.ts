@@ -16,7 +16,7 @@
  */
 import { encodeStatusRequest, MaintenanceMethods, Status } from "@quorate/api";
 import type { Timer } from "@quorate/base";
-import type { Connection, Connections } from "./connections.ts";
+import type { EndpointConnection, EndpointConnections } from "./connections.ts";
 import { codeOfMessage } from "./errors.ts";
 import type { Time } from "./time.ts";
 import { type CallOptions, isLeaderField, type Outcome, requireLeader } from "./transport.ts";
@@ -57,7 +57,7 @@ class Traffic {
   /** Time of the last probe that showed a working member. */
   workedAt = Number.NEGATIVE_INFINITY;
   /** Each sends a running read to another member too. */
-  readonly reads: Set<(to: Connection) => void> = new Set();
+  readonly reads: Set<(to: EndpointConnection) => void> = new Set();
   /** Each ends a running read that requires a leader. */
   readonly leaderReads: Set<Done> = new Set();
   /** Each ends a stream that its owner will open again. */
@@ -72,7 +72,7 @@ class Traffic {
   }
 }
 
-type Done = (outcome: Outcome, from: Connection) => void;
+type Done = (outcome: Outcome, from: EndpointConnection) => void;
 
 /** The client ends calls with these statuses by itself, so they do not prove that the member runs. */
 const isOwnEnd = (outcome: Outcome): boolean =>
@@ -86,15 +86,15 @@ const showsWorkingMember = (outcome: Outcome): boolean =>
     codeOfMessage(outcome.message) !== "notSupportedForLearner");
 
 export class SilenceMonitor {
-  readonly #connections: Connections;
+  readonly #connections: EndpointConnections;
   readonly #owner: MonitorOwner;
-  readonly #traffic = new WeakMap<Connection, Traffic>();
+  readonly #traffic = new WeakMap<EndpointConnection, Traffic>();
   /** Connections that may owe an answer. The timer runs while there is one. */
-  readonly #watched = new Set<Connection>();
+  readonly #watched = new Set<EndpointConnection>();
   #timer: Timer | undefined = undefined;
   #now = 0;
 
-  constructor(connections: Connections, owner: MonitorOwner) {
+  constructor(connections: EndpointConnections, owner: MonitorOwner) {
     this.#connections = connections;
     this.#owner = owner;
   }
@@ -104,7 +104,14 @@ export class SilenceMonitor {
    *
    * @param mayMove if the member is silent, another one gets the call too. The first response counts.
    */
-  unary(to: Connection, path: string, message: Uint8Array, options: CallOptions, mayMove: boolean, done: Done): void {
+  unary(
+    to: EndpointConnection,
+    path: string,
+    message: Uint8Array,
+    options: CallOptions,
+    mayMove: boolean,
+    done: Done,
+  ): void {
     const { transport } = to;
     const { reads, leaderReads } = this.#ask(to);
     const startedMs = mayMove ? this.#owner.time.nowMs() : 0;
@@ -115,7 +122,7 @@ export class SilenceMonitor {
       isDone = true;
       done(outcome, from);
     };
-    const move = (other: Connection): void => {
+    const move = (other: EndpointConnection): void => {
       const timeoutMs = options.timeoutMs - (this.#owner.time.nowMs() - startedMs);
       if (timeoutMs <= 0) return;
       last = other;
@@ -136,19 +143,19 @@ export class SilenceMonitor {
    *
    * @returns a function to call when the stream has ended.
    */
-  follow(connection: Connection, move: () => void): () => void {
+  follow(connection: EndpointConnection, move: () => void): () => void {
     const { streams } = this.#ask(connection);
     streams.add(move);
     return () => streams.delete(move);
   }
 
   /** Called when a stream sends a request. */
-  onRequest(connection: Connection): void {
+  onRequest(connection: EndpointConnection): void {
     this.#ask(connection);
   }
 
   /** Called when a member has sent something, or its connection has failed. */
-  onAnswer(connection: Connection): void {
+  onAnswer(connection: EndpointConnection): void {
     const traffic = this.#trafficOf(connection);
     traffic.isAsked = false;
     traffic.quietSince = this.#now;
@@ -160,13 +167,13 @@ export class SilenceMonitor {
     this.#timer?.cancel();
   }
 
-  #trafficOf(connection: Connection): Traffic {
+  #trafficOf(connection: EndpointConnection): Traffic {
     let traffic = this.#traffic.get(connection);
     if (traffic === undefined) this.#traffic.set(connection, (traffic = new Traffic(this.#now)));
     return traffic;
   }
 
-  #ask(connection: Connection): Traffic {
+  #ask(connection: EndpointConnection): Traffic {
     const traffic = this.#trafficOf(connection);
     if (traffic.isAsked) return traffic;
     traffic.isAsked = true;
@@ -190,7 +197,7 @@ export class SilenceMonitor {
     this.#timer = undefined;
   }
 
-  #check(connection: Connection, traffic: Traffic): void {
+  #check(connection: EndpointConnection, traffic: Traffic): void {
     const patience = traffic.isAsked || traffic.leaderReads.size > 0 ? askedTicks : idleTicks;
     if (traffic.probedAt === undefined && this.#now - traffic.quietSince < patience) return;
     const unanswered = this.#now - (traffic.probedAt ??= this.#now);
@@ -207,9 +214,9 @@ export class SilenceMonitor {
   }
 
   /** Returns a member that has just answered. Otherwise probes all, so that the next tick may find one. */
-  #findWorking(): Connection | undefined {
+  #findWorking(): EndpointConnection | undefined {
     const others = this.#connections.fromCurrent().filter(({ isSilent }) => !isSilent);
-    const isWorking = (other: Connection): boolean =>
+    const isWorking = (other: EndpointConnection): boolean =>
       this.#now - this.#trafficOf(other).workedAt <= workingTicks ||
       this.#owner.time.nowMs() - other.answeredAtMs <= workingTicks * tickMs;
     const working = others.find(isWorking);
@@ -217,7 +224,7 @@ export class SilenceMonitor {
     return working;
   }
 
-  #probe(connection: Connection): void {
+  #probe(connection: EndpointConnection): void {
     const traffic = this.#trafficOf(connection);
     if (traffic.isProbing) return;
     traffic.isProbing = true;

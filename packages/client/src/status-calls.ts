@@ -3,7 +3,7 @@ import { deadlinesFor } from "@quorate/base";
 import type { Caller } from "./caller.ts";
 import type { CallerRequest } from "./calling/options.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { toError } from "./errors.ts";
+import { toCallError } from "./errors.ts";
 import { isStaleToken } from "./login.ts";
 import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
 import type { Outcome, Transport } from "./transport.ts";
@@ -62,7 +62,12 @@ export class StatusCalls {
   /** A login needs a quorum, so it comes only after a member has asked for it. */
   async send(to: Endpoint, path: string, message: Uint8Array, options: SendOptions = {}): Promise<Outcome> {
     const outcome = await this.#send(to, path, message, options);
-    if (outcome.ok || options.isAnonymous === true || !this.#caller.hasUser || !isStaleToken(toError(outcome, to.text)))
+    if (
+      outcome.ok ||
+      options.isAnonymous === true ||
+      !this.#caller.hasUser ||
+      !isStaleToken(toCallError(outcome, to.text))
+    )
       return outcome;
     await this.#caller.logIn();
     return await this.#send(to, path, message, options);

@@ -1,6 +1,6 @@
 /** A change has two halves: one tells what it would do, and the other does it. */
 import type { Client } from "@quorate/client";
-import type { Look } from "@quorate/doctor";
+import type { Observation } from "@quorate/doctor";
 import type { Change, Preview, Undoable } from "./messages.ts";
 import type { Operations } from "./operations.ts";
 
@@ -12,7 +12,7 @@ export interface Tools {
   readonly ctlAt: (endpoint: string, ...words: readonly string[]) => string;
   /** Runs calls at one member. */
   readonly at: <Result>(endpoint: string, use: (client: Client) => Promise<Result>) => Promise<Result>;
-  readonly look: () => Promise<Look>;
+  readonly look: () => Promise<Observation>;
   readonly operations: Operations;
 }
 

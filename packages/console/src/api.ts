@@ -6,7 +6,7 @@ import {
   type CommandStart,
   type DatabaseUsage,
   type Diagnosis,
-  type Look,
+  type Observation,
   sampleCluster,
   type Top,
   usageOfCluster,
@@ -77,7 +77,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     },
     look: async () => {
       await monitor.health();
-      return monitor.look as Look;
+      return monitor.look as Observation;
     },
   };
   const actionOf = (change: Change): Action => {

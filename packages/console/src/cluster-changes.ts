@@ -2,7 +2,7 @@
 import { AlarmAction, canLoseText, editText, newMemberEdit, survivesLess } from "@quorate/api";
 import { hexId, toMemberId } from "@quorate/base";
 import type { Edit } from "@quorate/client";
-import { alarmsIn, type Patient, sizeText } from "@quorate/doctor";
+import { alarmsIn, type ObservedMember, sizeText } from "@quorate/doctor";
 import type { Actions, Tools } from "./actions.ts";
 import type { Change } from "./messages.ts";
 import { counterOf, idOf, Refusal, stepRow } from "./rows.ts";
@@ -24,13 +24,13 @@ function editsOf({ add, remove }: Extract<Change, { kind: "members" }>): Edit[] 
   return edits;
 }
 
-function endpointOf({ label, view }: Patient): string {
+function endpointOf({ label, view }: ObservedMember): string {
   if (view === undefined) throw new Refusal(`The console does not reach ${label}.`);
   return view.endpoint.text;
 }
 
 /** etcd does not serve while it defragments, so the leader comes last. */
-async function inDefragmentOrder({ look }: Tools): Promise<Patient[]> {
+async function inDefragmentOrder({ look }: Tools): Promise<ObservedMember[]> {
   const { members, status } = await look();
   const ill = members.find(({ state }) => state !== "healthy");
   if (ill !== undefined)
@@ -43,7 +43,7 @@ async function inDefragmentOrder({ look }: Tools): Promise<Patient[]> {
 export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"> = {
   moveLeader: ({ look, at, ctlAt }, change) => {
     const id = toMemberId(idOf(change.id));
-    const find = async (): Promise<{ from: Patient; to: Patient }> => {
+    const find = async (): Promise<{ from: ObservedMember; to: ObservedMember }> => {
       const { members, status } = await look();
       const [from, to] = [status.leader, id].map((wanted) => members.find((member) => member.id === wanted));
       if (from === undefined || to === undefined)
@@ -134,7 +134,8 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
   defragment: (tools) => ({
     preview: async () => {
       const members = await inDefragmentOrder(tools);
-      const freeOf = ({ view }: Patient): number => (view?.status?.dbSize ?? 0) - (view?.status?.dbSizeInUse ?? 0);
+      const freeOf = ({ view }: ObservedMember): number =>
+        (view?.status?.dbSize ?? 0) - (view?.status?.dbSizeInUse ?? 0);
       const effects = members.map((member) => `${member.label} gives back about ${sizeText(freeOf(member))}.`);
       return {
         title: "Defragment the members one by one",
@@ -150,7 +151,7 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
 
   disarm: ({ client, ctl, look }) => ({
     preview: async () => {
-      const types = new Set(alarmsIn({ look: await look() }).map(({ type }) => type));
+      const types = new Set(alarmsIn({ observation: await look() }).map(({ type }) => type));
       const effects = [...types].map((type) =>
         type === "CORRUPT"
           ? "CORRUPT ends, and a member with wrong data serves again. Replace that member first."

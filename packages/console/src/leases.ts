@@ -2,7 +2,7 @@
 import { KvError } from "@quorate/api";
 import { compareIds, hexId, type LeaseId } from "@quorate/base";
 import { type Client, decodeKeyValue, SortOrder, SortTarget } from "@quorate/client";
-import { claimOf, holderCount } from "@quorate/client/queue-rules";
+import { lockModeOf, holderCount } from "@quorate/client/queue-rules";
 import { rangeOf } from "./keys.ts";
 import type { LockSearch } from "./lock-search.ts";
 import { type LeasePage, type LeaseRow, type LockRow, rowsPerPage } from "./messages.ts";
@@ -22,7 +22,7 @@ export async function readLease(
   // A lock or an election has the key NAME/LEASE for each of its candidates. Shared locks add to this.
   const suffix = Buffer.from(`/${id.toString(16)}`);
   const names = keys
-    .filter((key) => suffix.equals(key.subarray(-suffix.length)) || claimOf({ key, lease: id }).mode !== "write")
+    .filter((key) => suffix.equals(key.subarray(-suffix.length)) || lockModeOf({ key, lease: id }).mode !== "write")
     .map((key) => toBase64(key.subarray(0, Buffer.from(key).lastIndexOf("/"))));
   const row = {
     id: hexId(id),

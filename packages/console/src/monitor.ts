@@ -1,6 +1,14 @@
 /** Lets doctor look at the cluster as long as a page asks, and keeps the curves. */
 import { hexId } from "@quorate/base";
-import { alarmsIn, type Diagnosis, type Finding, type Look, type Patient, quotaOf, startOf } from "@quorate/doctor";
+import {
+  alarmsIn,
+  type Diagnosis,
+  type Finding,
+  type Observation,
+  type ObservedMember,
+  quotaOf,
+  startOf,
+} from "@quorate/doctor";
 import type { Health, Point } from "./messages.ts";
 
 /** Pages that ask sooner share the last look. */
@@ -12,7 +20,7 @@ const gapMs = 30_000;
 const compareMs = 600_000;
 
 /** Returns how much a counter has grown. Undefined if the member has restarted. */
-function growth(name: string, now: Patient, before: Look): number | undefined {
+function growth(name: string, now: ObservedMember, before: Observation): number | undefined {
   const old = before.members.find(({ id }) => id === now.id)?.view;
   const from = old?.metrics?.value(name);
   const to = now.view?.metrics?.value(name);
@@ -20,7 +28,7 @@ function growth(name: string, now: Patient, before: Look): number | undefined {
   return from === undefined || to === undefined || !isSame ? undefined : to - from;
 }
 
-function pointOf(look: Look, before: Look | undefined): Point {
+function pointOf(look: Observation, before: Observation | undefined): Point {
   const seconds = look.wallMs / 1000;
   if (before === undefined || look.wallMs - before.wallMs > gapMs)
     return { seconds, requestsPerSecond: null, syncMs: null };
@@ -41,7 +49,7 @@ function pointOf(look: Look, before: Look | undefined): Point {
 
 export class Monitor {
   /** Undefined before the first one. */
-  look: Look | undefined;
+  look: Observation | undefined;
   readonly #diagnosis: Diagnosis;
   readonly #hashTimeoutMs: number;
   readonly #points: Point[] = [];
@@ -97,7 +105,9 @@ export class Monitor {
       isSettled,
       revision: Math.max(0, ...look.own.map(({ status }) => status?.header?.revision ?? 0)),
       space,
-      alarms: alarmsIn({ look }).map(({ type, member }) => `${type} (${member?.label ?? "no present member"})`),
+      alarms: alarmsIn({ observation: look }).map(
+        ({ type, member }) => `${type} (${member?.label ?? "no present member"})`,
+      ),
       points: [...this.#points],
     };
   }

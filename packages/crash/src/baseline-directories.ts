@@ -2,18 +2,18 @@ import { VirtualClock } from "@quorate/base/testing";
 import { openMember } from "@quorate/member";
 import type { HardState } from "@quorate/raft";
 import type { Baseline } from "./damage.ts";
-import type { DiskImage } from "./disk-image.ts";
-import type { Command } from "./log-commands.ts";
-import { record, type Run } from "./recorder.ts";
+import type { CrashImage } from "./disk-image.ts";
+import type { LogCommand } from "./log-commands.ts";
+import { record, type CrashRun } from "./recorder.ts";
 import { RecordingDisk } from "./recording-disk.ts";
-import { fourth, fourthUrl, memberOptions, portsOf, self, type Setting } from "./setting.ts";
+import { fourth, fourthUrl, runMemberOptions, portsOf, self, type RunSetting } from "./setting.ts";
 
-const put = (key: string, value: string): Command => ({ kind: "put", key, value });
+const put = (key: string, value: string): LogCommand => ({ kind: "put", key, value });
 
 /**
  * A small directory with files of all kinds: two log segments, a raft snapshot, and a database with all kinds of pages.
  */
-const stopped: Run = {
+const stopped: CrashRun = {
   name: "at-rest",
   scenarios: "D04 D14",
   about: "a member that has stopped",
@@ -39,7 +39,7 @@ const stopped: Run = {
 };
 
 /** A log whose last 10 KiB contain entries that the database does not have yet. The process was killed. */
-const longTail: Run = {
+const longTail: CrashRun = {
   name: "long-tail",
   scenarios: "D01",
   about: "a member that was killed with a long tail of its log",
@@ -60,7 +60,7 @@ const longTail: Run = {
 /**
  * A log whose last batch contains two changes of members, and the commit index of the second one, in separate sectors.
  */
-export const lastBatch: Run = {
+export const lastBatch: CrashRun = {
   name: "last-batch",
   scenarios: "D02 D03 M05",
   about: "a member that was killed while its last batch was written",
@@ -95,9 +95,9 @@ export async function stoppedBaseline(): Promise<Baseline> {
 }
 
 /** Returns the directory that a run leaves when everything is durable. */
-export async function baselineOf(run: Run): Promise<Baseline> {
+export async function baselineOf(run: CrashRun): Promise<Baseline> {
   const { base, journal, reference, lastIndex, setting } = await record(run);
-  const image: DiskImage = base.fork();
+  const image: CrashImage = base.fork();
   for (const operation of journal) {
     if (operation.kind !== "synced" && operation.kind !== "namesSynced") image.apply(operation);
   }
@@ -110,10 +110,10 @@ export async function baselineOf(run: Run): Promise<Baseline> {
   };
 }
 
-async function hardStateOf(image: DiskImage, setting: Setting): Promise<HardState> {
+async function hardStateOf(image: CrashImage, setting: RunSetting): Promise<HardState> {
   const clock = new VirtualClock();
   const disk = new RecordingDisk(image.fork(), { record: false });
-  const storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
+  const storage = await clock.finish(openMember(runMemberOptions(setting), portsOf(setting, clock, disk)));
   const { hardState } = storage.initial;
   await clock.finish(storage.close());
   return hardState;

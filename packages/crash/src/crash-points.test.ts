@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
 import { sectorBytes } from "@quorate/base";
 import { CrashPoints, type Kept } from "./crash-points.ts";
-import { DiskImage } from "./disk-image.ts";
+import { CrashImage } from "./disk-image.ts";
 import { lossPatternsAt, keptBy } from "./loss-patterns.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 
 const bytes = (length: number, value: number): Uint8Array => new Uint8Array(length).fill(value);
 
 function afterAll(disk: RecordingDisk): CrashPoints {
-  const points = new CrashPoints(DiskImage.empty(), disk.journal);
+  const points = new CrashPoints(CrashImage.empty(), disk.journal);
   while (points.advance());
   return points;
 }
@@ -22,7 +22,7 @@ function sectors(points: CrashPoints, kept: Kept): number[] | undefined {
 
 describe("the disk images after a crash", () => {
   test("contain synced data, and a name only if its directory was synced", async () => {
-    const disk = new RecordingDisk(DiskImage.empty());
+    const disk = new RecordingDisk(CrashImage.empty());
     const file = disk.open("/f", "create");
     file.writeAt(bytes(512, 1), 0);
     await file.sync();
@@ -35,7 +35,7 @@ describe("the disk images after a crash", () => {
   });
 
   test("contain any combination of the sectors that were not synced", async () => {
-    const disk = new RecordingDisk(DiskImage.empty());
+    const disk = new RecordingDisk(CrashImage.empty());
     const file = disk.open("/f", "create");
     await disk.syncDirectory("/");
     file.writeAt(bytes(3 * 512, 1), 0);
@@ -48,7 +48,7 @@ describe("the disk images after a crash", () => {
   });
 
   test("never contain half a sector: a later write to it includes the earlier ones", async () => {
-    const disk = new RecordingDisk(DiskImage.empty());
+    const disk = new RecordingDisk(CrashImage.empty());
     const file = disk.open("/f", "create");
     await disk.syncDirectory("/");
     file.writeAt(bytes(100, 1), 0);
@@ -59,7 +59,7 @@ describe("the disk images after a crash", () => {
 
   test("can lose writes from during a sync", async () => {
     let finish = (): void => undefined;
-    const disk = new RecordingDisk(DiskImage.empty(), {
+    const disk = new RecordingDisk(CrashImage.empty(), {
       syncDelay: () =>
         new Promise<void>((resolve) => {
           finish = resolve;
@@ -78,7 +78,7 @@ describe("the disk images after a crash", () => {
   });
 
   test("keep a rename's two names together", async () => {
-    const disk = new RecordingDisk(DiskImage.empty());
+    const disk = new RecordingDisk(CrashImage.empty());
     disk.makeDirectory("/d");
     disk.open("/d/a", "create").close();
     await disk.syncDirectory("/");
@@ -89,7 +89,7 @@ describe("the disk images after a crash", () => {
   });
 
   test("have equal keys exactly when the same operations reached the disk", async () => {
-    const disk = new RecordingDisk(DiskImage.empty());
+    const disk = new RecordingDisk(CrashImage.empty());
     const file = disk.open("/f", "create");
     await disk.syncDirectory("/");
     file.writeAt(bytes(1024, 1), 0);
@@ -104,7 +104,7 @@ describe("the disk images after a crash", () => {
   });
 
   test("have names that reproduce them, and other names are refused", async () => {
-    const disk = new RecordingDisk(DiskImage.empty());
+    const disk = new RecordingDisk(CrashImage.empty());
     const file = disk.open("/f", "create");
     file.writeAt(bytes(2048, 1), 0);
     file.truncate(4096);
@@ -117,10 +117,10 @@ describe("the disk images after a crash", () => {
   });
 
   test("can lose writes that a killed process did not sync", async () => {
-    const first = new RecordingDisk(DiskImage.empty());
+    const first = new RecordingDisk(CrashImage.empty());
     const file = first.open("/f", "create");
     file.writeAt(bytes(512, 1), 0);
-    const second = RecordingDisk.afterKill(DiskImage.empty(), first.journal);
+    const second = RecordingDisk.afterKill(CrashImage.empty(), first.journal);
     expect(second.info("/f")?.size).toBe(512);
     await second.open("/f", "write").sync();
     expect(sectors(afterAll(second), keptBy("none"))).toBeUndefined();

@@ -1,5 +1,5 @@
-import type { DiskImage } from "./disk-image.ts";
-import { type LosableOperation, type NamesOperation, type Operation, sectorsOf } from "./journal.ts";
+import type { CrashImage } from "./disk-image.ts";
+import { type LosableOperation, type NamesOperation, type JournalOperation, sectorsOf } from "./journal.ts";
 
 /**
  * Returns whether a sector of a pending operation reached the disk. Operations are numbered from the oldest pending
@@ -35,8 +35,8 @@ interface Named {
  * synced.
  */
 export class CrashPoints {
-  readonly #journal: readonly Operation[];
-  readonly #durable: DiskImage;
+  readonly #journal: readonly JournalOperation[];
+  readonly #durable: CrashImage;
   /** Changes of names that are not in `#durable` yet. A durable change waits for the older ones. */
   #names: Named[] = [];
   #pending: Pending[] = [];
@@ -45,7 +45,7 @@ export class CrashPoints {
   at = 0;
 
   /** @param base the initial disk, all of it durable. */
-  constructor(base: DiskImage, journal: readonly Operation[]) {
+  constructor(base: CrashImage, journal: readonly JournalOperation[]) {
     this.#journal = journal;
     this.#durable = base.fork();
   }
@@ -113,7 +113,7 @@ export class CrashPoints {
     return `${sum.high.toString(16)}.${sum.low.toString(16)}`;
   }
 
-  image(kept: Kept): DiskImage {
+  image(kept: Kept): CrashImage {
     const image = this.#durable.fork();
     const keptNames = new Set<number>();
     this.#pending.forEach(({ operation, number }, i) => {

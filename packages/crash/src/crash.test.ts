@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { scaled, testSeed } from "../../../tests/support/index.ts";
-import { explore, type Recording } from "./explorer.ts";
+import { explore, type RecordedRun } from "./explorer.ts";
 import { defaultBounds } from "./loss-patterns.ts";
 import { exploreSecondCrashes, openNamedImage } from "./second-crash.ts";
 import { record } from "./recorder.ts";
@@ -14,8 +14,8 @@ const seed = testSeed;
 const secondCrashBounds = { pairs: 3, sectors: 2, random: 1 };
 
 describe.each(runs)("$name", (run) => {
-  let recording: Promise<Recording> | undefined;
-  const recorded = (): Promise<Recording> => {
+  let recording: Promise<RecordedRun> | undefined;
+  const recorded = (): Promise<RecordedRun> => {
     recording ??= record(run);
     return recording;
   };

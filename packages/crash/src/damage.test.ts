@@ -6,16 +6,16 @@ import { readRecords, RecordType, Wal } from "@quorate/wal";
 import { beforeAll, describe, expect, test } from "vitest";
 import { baselineOf, lastBatch, longTailBaseline, stoppedBaseline } from "./baseline-directories.ts";
 import { type Baseline, bitsOf, isFailure, judgeDamage, type Judgement, withBit } from "./damage.ts";
-import type { DiskImage } from "./disk-image.ts";
-import { pointsAt, type Recording } from "./explorer.ts";
-import { inspect, judge } from "./inspect.ts";
-import { tailCuts, tailOf, tailProblem, withCut } from "./log-tail.ts";
+import type { CrashImage } from "./disk-image.ts";
+import { pointsAt, type RecordedRun } from "./explorer.ts";
+import { inspect, judgeRestart } from "./inspect.ts";
+import { tailCuts, lastSegmentOf, tailProblem, withCut } from "./log-tail.ts";
 import { keptBy } from "./loss-patterns.ts";
 import { MemberHarness } from "./member-harness.ts";
 import { record } from "./recorder.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 import { runNamed } from "./runs.ts";
-import { databasePath, memberOptions, portsOf, snapDir, walDir } from "./setting.ts";
+import { databasePath, runMemberOptions, portsOf, snapDir, walDir } from "./setting.ts";
 
 interface Place {
   readonly file: string;
@@ -25,7 +25,7 @@ interface Place {
   readonly index: number;
 }
 
-function recordsOf(image: DiskImage): Place[] {
+function recordsOf(image: CrashImage): Place[] {
   const places: Place[] = [];
   readRecords(new RecordingDisk(image.fork(), { record: false }), walDir, ({ file, offset, type, data }) => {
     const index = type === RecordType.entry ? decodeEntry(data, 0, data.length, "entry").index : 0;
@@ -34,7 +34,7 @@ function recordsOf(image: DiskImage): Place[] {
   return places;
 }
 
-function overwrite(image: DiskImage, path: string, at: number, bytes: Uint8Array): DiskImage {
+function overwrite(image: CrashImage, path: string, at: number, bytes: Uint8Array): CrashImage {
   const damaged = image.fork();
   const content = damaged.fileAt(path);
   if (content === undefined) throw new Error(`${path} is not there`);
@@ -43,7 +43,7 @@ function overwrite(image: DiskImage, path: string, at: number, bytes: Uint8Array
 }
 
 const zeros = (length: number): Uint8Array => new Uint8Array(length);
-const named = (image: DiskImage, end: string): string => image.files().find((path) => path.endsWith(end)) ?? "none";
+const named = (image: CrashImage, end: string): string => image.files().find((path) => path.endsWith(end)) ?? "none";
 
 describe("the tail of the log", () => {
   let baseline: Baseline;
@@ -71,7 +71,7 @@ describe("the tail of the log", () => {
   });
 
   test("D01 a member whose log is cut off or zero from any byte of its last 8 KiB on starts with all entries before that byte", async () => {
-    const tail = tailOf(baseline.image);
+    const tail = lastSegmentOf(baseline.image);
     let repaired = 0;
     for (const cut of tailCuts(baseline.image, 9)) {
       const about = `${cut.how} at ${cut.at}`;
@@ -90,7 +90,7 @@ describe("the tail of the log", () => {
 });
 
 describe("the last batch", () => {
-  let recording: Recording;
+  let recording: RecordedRun;
   /** Place in the journal, and number of the pending operation that writes the batch. */
   let at: number;
   let batch: number;
@@ -110,7 +110,7 @@ describe("the last batch", () => {
     for (let kept = 0; kept < subsets; kept++) {
       const image = points.image((operation, sector) => operation !== batch || (kept & (1 << sector)) !== 0);
       const facts = await inspect(image, recording.reference, recording.setting, kept % 16 === 0);
-      expect(judge(facts, recording.guaranteeLog.at(at)), `sectors ${kept.toString(2)}`).toBeUndefined();
+      expect(judgeRestart(facts, recording.guaranteeLog.at(at)), `sectors ${kept.toString(2)}`).toBeUndefined();
     }
   });
 
@@ -123,7 +123,7 @@ describe("the last batch", () => {
     );
     const { reference, setting } = recording;
     const clock = new VirtualClock();
-    const storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
+    const storage = await clock.finish(openMember(runMemberOptions(setting), portsOf(setting, clock, disk)));
     const { entries, hardState } = storage.initial;
     const changes = entries.filter((entry) => entry.type === EntryType.confChange).slice(-2);
     expect(changes.map(({ index }) => index)).toHaveLength(2);
@@ -143,7 +143,7 @@ describe("the directory of a stopped member", () => {
     places = recordsOf(baseline.image);
   });
 
-  const refusal = async (image: DiskImage): Promise<string> => {
+  const refusal = async (image: CrashImage): Promise<string> => {
     const { verdict, about } = await judgeDamage(image, baseline);
     return verdict === "refused" ? about : `${verdict}: ${about}`;
   };
@@ -202,10 +202,12 @@ describe("the directory of a stopped member", () => {
   });
 
   test("D13 a member with one torn meta page uses the other one and its log, and refuses a database with two torn ones", async () => {
-    const meta = (page: number): DiskImage => overwrite(baseline.image, databasePath, page * 4096, zeros(512));
+    const meta = (page: number): CrashImage => overwrite(baseline.image, databasePath, page * 4096, zeros(512));
     for (const page of [0, 1]) {
       const facts = await inspect(meta(page), baseline.reference, baseline.setting, true);
-      expect(judge(facts, { log: { term: 0, index: 0 }, term: 0, vote: baseline.hardState.vote })).toBeUndefined();
+      expect(
+        judgeRestart(facts, { log: { term: 0, index: 0 }, term: 0, vote: baseline.hardState.vote }),
+      ).toBeUndefined();
     }
     const both = overwrite(meta(0), databasePath, 4096, zeros(512));
     expect(await refusal(both)).toContain(`${databasePath}: both meta pages are damaged`);
@@ -221,7 +223,7 @@ describe("the directory of a stopped member", () => {
         for (const value of [0x00, 0xff, 0x5a]) {
           const image = overwrite(points.image(keptBy("all")), databasePath, meta.position, zeros(512).fill(value));
           const facts = await inspect(image, recording.reference, recording.setting, true);
-          expect(judge(facts, recording.guaranteeLog.at(at)), `${at} ${value}`).toBeUndefined();
+          expect(judgeRestart(facts, recording.guaranteeLog.at(at)), `${at} ${value}`).toBeUndefined();
           torn += 1;
         }
       }
@@ -259,7 +261,7 @@ describe("a directory without its oldest segments", () => {
     expect(segments.length).toBeGreaterThanOrEqual(2);
   });
 
-  const refused = async (image: DiskImage): Promise<Judgement> => {
+  const refused = async (image: CrashImage): Promise<Judgement> => {
     const judgement = await judgeDamage(image, baseline);
     expect(judgement.verdict, judgement.about).toBe("refused");
     return judgement;

@@ -11,22 +11,22 @@
  * | silent | the member starts with an error that no comparison detects |
  * | wrong | any other failure: a hang, a bug, too much memory, a refusal that names no file |
  */
-import { check } from "@quorate/backend";
+import { checkDatabase } from "@quorate/backend";
 import { equalBytes, InvariantError } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { BootError, openMember, Storage } from "@quorate/member";
 import type { HardState } from "@quorate/raft";
-import type { DiskImage } from "./disk-image.ts";
+import type { CrashImage } from "./disk-image.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 import type { Reference } from "./reference.ts";
-import { databasePath, memberOptions, portsOf, type Setting } from "./setting.ts";
+import { databasePath, runMemberOptions, portsOf, type RunSetting } from "./setting.ts";
 import { stateDifference, stateFacts, type StateFacts } from "./state-facts.ts";
 
 export const verdicts = ["harmless", "repaired", "refused", "shortened", "hashed", "silent", "wrong"] as const;
-export type Verdict = (typeof verdicts)[number];
+export type DamageVerdict = (typeof verdicts)[number];
 
 export interface Judgement {
-  readonly verdict: Verdict;
+  readonly verdict: DamageVerdict;
   readonly about: string;
   /** Last index of the log; 0 when the member did not start. */
   readonly lastIndex: number;
@@ -34,9 +34,9 @@ export interface Judgement {
 
 /** An undamaged directory, and what a member finds in it. */
 export interface Baseline {
-  readonly image: DiskImage;
+  readonly image: CrashImage;
   readonly reference: Reference;
-  readonly setting: Setting;
+  readonly setting: RunSetting;
   readonly lastIndex: number;
   readonly hardState: HardState;
 }
@@ -49,13 +49,13 @@ export function isFailure({ verdict, lastIndex }: Judgement, baseline: Baseline)
 }
 
 /** Starts a member from a damaged image. Changes the image. */
-export async function judgeDamage(image: DiskImage, baseline: Baseline): Promise<Judgement> {
+export async function judgeDamage(image: CrashImage, baseline: Baseline): Promise<Judgement> {
   const { reference, setting } = baseline;
   const disk = new RecordingDisk(image, { record: false });
   const clock = new VirtualClock();
   let storage: Storage;
   try {
-    storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
+    storage = await clock.finish(openMember(runMemberOptions(setting), portsOf(setting, clock, disk)));
   } catch (error) {
     return refusal(error);
   }
@@ -79,7 +79,7 @@ function judgeLog(
   lastIndex: number,
   { hardState, lastIndex: meant }: Baseline,
   hasCopy: boolean,
-): { readonly verdict: Verdict; readonly about: string } {
+): { readonly verdict: DamageVerdict; readonly about: string } {
   const whole = lastIndex === meant;
   const { term, vote, commit } = found;
   const same = term === hardState.term && vote === hardState.vote && commit === hardState.commit;
@@ -103,7 +103,7 @@ async function compare(
   reference: Reference,
   clock: VirtualClock,
   disk: RecordingDisk,
-): Promise<{ readonly verdict: Verdict; readonly about: string } | undefined> {
+): Promise<{ readonly verdict: DamageVerdict; readonly about: string } | undefined> {
   const { entries } = storage.initial;
   for (const entry of entries) {
     const meant = reference.leaderLogs.logEndingIn(entry.term, entry.index)?.at(-1);
@@ -124,7 +124,7 @@ async function compare(
     const hashed = found.hash !== expected.hash || found.revision !== expected.revision;
     return { verdict: hashed ? "hashed" : "silent", about: difference };
   }
-  const [problem] = check(disk, databasePath);
+  const [problem] = checkDatabase(disk, databasePath);
   return problem === undefined ? undefined : { verdict: "silent", about: problem.message };
 }
 
@@ -140,7 +140,7 @@ export interface Bit {
  *
  * @param shard selects one of `shards` parts of equal size.
  */
-export function* bitsOf(image: DiskImage, shards = 1, shard = 0): Generator<Bit, void, undefined> {
+export function* bitsOf(image: CrashImage, shards = 1, shard = 0): Generator<Bit, void, undefined> {
   let number = 0;
   for (const path of image.files()) {
     const content = image.fileAt(path);
@@ -156,7 +156,7 @@ export function* bitsOf(image: DiskImage, shards = 1, shard = 0): Generator<Bit,
 }
 
 /** Returns a copy of the image with one flipped bit. */
-export function withBit(image: DiskImage, { path, byte, bit }: Bit): DiskImage {
+export function withBit(image: CrashImage, { path, byte, bit }: Bit): CrashImage {
   const damaged = image.fork();
   const content = damaged.fileAt(path);
   const value = new Uint8Array(1);

@@ -1,17 +1,17 @@
 import { sectorBytes, SparseBytes } from "@quorate/base";
-import type { DiskNode, LosableOperation, NameChange, WriteOperation } from "./journal.ts";
+import type { JournalNode, LosableOperation, JournalNameChange, WriteOperation } from "./journal.ts";
 
 /** The number of the root directory. */
 export const rootNode = 1;
 
 /** The content of a disk. Forks are cheap and independent. */
-export class DiskImage {
-  readonly nodes: Map<number, DiskNode>;
+export class CrashImage {
+  readonly nodes: Map<number, JournalNode>;
   readonly names: Map<number, Map<string, number>>;
   readonly contents: Map<number, SparseBytes>;
 
   private constructor(
-    nodes: Map<number, DiskNode>,
+    nodes: Map<number, JournalNode>,
     names: Map<number, Map<string, number>>,
     contents: Map<number, SparseBytes>,
   ) {
@@ -20,17 +20,17 @@ export class DiskImage {
     this.contents = contents;
   }
 
-  static empty(): DiskImage {
-    const root: DiskNode = { id: rootNode, kind: "directory", mode: 0o755, modifiedMs: 0 };
-    return new DiskImage(new Map([[rootNode, root]]), new Map([[rootNode, new Map<string, number>()]]), new Map());
+  static empty(): CrashImage {
+    const root: JournalNode = { id: rootNode, kind: "directory", mode: 0o755, modifiedMs: 0 };
+    return new CrashImage(new Map([[rootNode, root]]), new Map([[rootNode, new Map<string, number>()]]), new Map());
   }
 
-  fork(): DiskImage {
+  fork(): CrashImage {
     const names = new Map<number, Map<string, number>>();
     for (const [directory, entries] of this.names) names.set(directory, new Map(entries));
     const contents = new Map<number, SparseBytes>();
     for (const [file, content] of this.contents) contents.set(file, content.fork());
-    return new DiskImage(new Map(this.nodes), names, contents);
+    return new CrashImage(new Map(this.nodes), names, contents);
   }
 
   /** Returns the names in a directory with their nodes. */
@@ -60,7 +60,7 @@ export class DiskImage {
     else this.content(operation.file).write(operation.bytes, operation.start);
   }
 
-  applyNames(changes: readonly NameChange[]): void {
+  applyNames(changes: readonly JournalNameChange[]): void {
     for (const { directory, name, node } of changes) {
       if (node === undefined) this.entries(directory).delete(name);
       else this.entries(directory).set(name, node);

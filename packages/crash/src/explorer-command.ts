@@ -1,10 +1,10 @@
 /** The command `npm run crash-explorer`. */
 import { errorText } from "@quorate/base";
-import { bitsOf, isFailure, judgeDamage, type Baseline, type Verdict, withBit } from "./damage.ts";
-import { type Explored, explore, type Failure } from "./explorer.ts";
+import { bitsOf, isFailure, judgeDamage, type Baseline, type DamageVerdict, withBit } from "./damage.ts";
+import { type Explored, explore, type RecoveryFailure } from "./explorer.ts";
 import { defaultBounds, fullBounds } from "./loss-patterns.ts";
 import { exploreSecondCrashes, openNamedImage } from "./second-crash.ts";
-import { record, type Run } from "./recorder.ts";
+import { record, type CrashRun } from "./recorder.ts";
 import { runNamed, runs } from "./runs.ts";
 import { stoppedBaseline, longTailBaseline } from "./baseline-directories.ts";
 import { tailCuts, tailProblem, withCut } from "./log-tail.ts";
@@ -88,7 +88,7 @@ export async function crashExplorer(
 
 function report(
   run: string,
-  { image, problem, pending }: Failure,
+  { image, problem, pending }: RecoveryFailure,
   count: number,
   { seed }: Choice,
   print: (line: string) => void,
@@ -108,7 +108,7 @@ async function exploreRun(name: string, choice: Choice): Promise<RunOutcome> {
   if (name === "tail") return await exploreTail(choice);
   if (name === "flips") return await exploreFlips(await stoppedBaseline(), choice);
   if (name === "log-flips") return await exploreFlips(await longTailBaseline(), choice, ".wal");
-  const run: Run = runNamed(name);
+  const run: CrashRun = runNamed(name);
   const recording = await record(run);
   const note = `${recording.journal.length} operations`;
   const { full, seed, images, image } = choice;
@@ -139,7 +139,7 @@ async function exploreRun(name: string, choice: Choice): Promise<RunOutcome> {
 
 async function exploreTail({ full, seed, image }: Choice): Promise<RunOutcome> {
   const baseline = await longTailBaseline();
-  const failures: Failure[] = [];
+  const failures: RecoveryFailure[] = [];
   let images = 0;
   const stride = full || image !== undefined ? 1 : 5;
   for (const cut of tailCuts(baseline.image, stride, seed % stride)) {
@@ -156,8 +156,8 @@ async function exploreTail({ full, seed, image }: Choice): Promise<RunOutcome> {
 const flipShards = 19;
 
 async function exploreFlips(baseline: Baseline, { full, seed, image }: Choice, end = ""): Promise<RunOutcome> {
-  const failures: Failure[] = [];
-  const counts = new Map<Verdict, number>();
+  const failures: RecoveryFailure[] = [];
+  const counts = new Map<DamageVerdict, number>();
   let images = 0;
   const shards = full || image !== undefined ? 1 : flipShards;
   for (const bit of bitsOf(baseline.image, shards, seed % shards)) {

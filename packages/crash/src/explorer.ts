@@ -1,24 +1,24 @@
 import { invariant, type LogIndex, SeededRandom } from "@quorate/base";
 import { CrashPoints } from "./crash-points.ts";
-import type { DiskImage } from "./disk-image.ts";
+import type { CrashImage } from "./disk-image.ts";
 import { type LossBounds, lossPatternsAt, keptBy } from "./loss-patterns.ts";
-import { type StartFacts, inspect, judge } from "./inspect.ts";
-import { describe, type Operation } from "./journal.ts";
+import { type RestartOutcome, inspect, judgeRestart } from "./inspect.ts";
+import { describe, type JournalOperation } from "./journal.ts";
 import type { GuaranteeLog } from "./guarantees.ts";
 import type { Reference } from "./reference.ts";
-import type { Setting } from "./setting.ts";
+import type { RunSetting } from "./setting.ts";
 
 /** A recorded run, ready to be explored. */
-export interface Recording {
+export interface RecordedRun {
   /** The initial disk, all of it durable. */
-  readonly base: DiskImage;
-  readonly journal: readonly Operation[];
+  readonly base: CrashImage;
+  readonly journal: readonly JournalOperation[];
   readonly guaranteeLog: GuaranteeLog;
   /** The expected states. Every entry of the last leader is committed. */
   readonly reference: Reference;
   /** Last index that the run wrote. The leader after a restart has more entries. */
   readonly lastIndex: LogIndex;
-  readonly setting: Setting;
+  readonly setting: RunSetting;
   /** Exploration starts at this operation. Earlier ones belong to another recording. */
   readonly from: number;
 }
@@ -33,7 +33,7 @@ export interface ExploreOptions {
 }
 
 /** An image from which the member did not recover, and how to reproduce it. */
-export interface Failure {
+export interface RecoveryFailure {
   /**
    * `at:pattern`: the number of operations before the crash, and the loss pattern of the pending ones. See
    * `second-crash.ts` for images after two crashes.
@@ -49,20 +49,20 @@ export interface Explored {
   readonly images: number;
   /** Number of images that failed at one place or more. */
   readonly failed: number;
-  readonly failures: readonly Failure[];
+  readonly failures: readonly RecoveryFailure[];
 }
 
 /** Further failures are only counted. */
 const failuresMax = 20;
 
 /** Opens disk images of crashes at every operation of a recording. */
-export async function explore(recording: Recording, options: ExploreOptions): Promise<Explored> {
+export async function explore(recording: RecordedRun, options: ExploreOptions): Promise<Explored> {
   const { bounds, seed, imagesMax = Number.POSITIVE_INFINITY, goOnEvery = 1 } = options;
   const all = imagesMax === Number.POSITIVE_INFINITY ? 0 : countImages(recording, options);
   const share = all <= imagesMax ? 1 : imagesMax / all;
   const random = new SeededRandom(seed);
-  const known = new Map<string, StartFacts>();
-  const failures: Failure[] = [];
+  const known = new Map<string, RestartOutcome>();
+  const failures: RecoveryFailure[] = [];
   const failed = new Set<string>();
   const points = new CrashPoints(recording.base, recording.journal);
   do {
@@ -80,7 +80,7 @@ export async function explore(recording: Recording, options: ExploreOptions): Pr
         facts = await inspect(points.image(kept), recording.reference, recording.setting, goOn);
         known.set(key, facts);
       }
-      const problem = judge(facts, guarantees);
+      const problem = judgeRestart(facts, guarantees);
       if (problem === undefined) continue;
       failed.add(key);
       if (failures.length < failuresMax) failures.push(failureAt(points, pattern, problem));
@@ -89,7 +89,7 @@ export async function explore(recording: Recording, options: ExploreOptions): Pr
   return { images: known.size, failed: failed.size, failures };
 }
 
-function countImages(recording: Recording, { bounds, seed }: ExploreOptions): number {
+function countImages(recording: RecordedRun, { bounds, seed }: ExploreOptions): number {
   const points = new CrashPoints(recording.base, recording.journal);
   const keys = new Set<string>();
   do {
@@ -99,22 +99,26 @@ function countImages(recording: Recording, { bounds, seed }: ExploreOptions): nu
   return keys.size;
 }
 
-function failureAt(points: CrashPoints, pattern: string, problem: string): Failure {
+function failureAt(points: CrashPoints, pattern: string, problem: string): RecoveryFailure {
   const pending = points.pending.map((operation, i) => `${i}: ${describe(operation)}`);
   return { image: `${points.at}:${pattern}`, problem, pending };
 }
 
 /** Returns the crash points after `at` operations of a recording. */
-export function pointsAt(recording: Recording, at: number): CrashPoints {
+export function pointsAt(recording: RecordedRun, at: number): CrashPoints {
   const points = new CrashPoints(recording.base, recording.journal);
   while (points.at < at) invariant(points.advance(), "the recording has so many operations", () => ({ at }));
   return points;
 }
 
 /** Opens one image again. Returns its failure, or undefined. */
-export async function openImage(recording: Recording, at: number, pattern: string): Promise<Failure | undefined> {
+export async function openImage(
+  recording: RecordedRun,
+  at: number,
+  pattern: string,
+): Promise<RecoveryFailure | undefined> {
   const points = pointsAt(recording, at);
   const facts = await inspect(points.image(keptBy(pattern)), recording.reference, recording.setting, true);
-  const problem = judge(facts, recording.guaranteeLog.at(at));
+  const problem = judgeRestart(facts, recording.guaranteeLog.at(at));
   return problem === undefined ? undefined : failureAt(points, pattern, problem);
 }

@@ -4,13 +4,13 @@ import { Member, type MemberOptions, openMember } from "@quorate/member";
 import { describe, expect, test } from "vitest";
 import { longTailBaseline, stoppedBaseline } from "./baseline-directories.ts";
 import { CrashPoints } from "./crash-points.ts";
-import type { DiskImage } from "./disk-image.ts";
+import type { CrashImage } from "./disk-image.ts";
 import { keptBy, lossPatternsAt } from "./loss-patterns.ts";
 import { RecordingDisk } from "./recording-disk.ts";
-import { linkTo, memberOptions, portsOf } from "./setting.ts";
+import { linkTo, runMemberOptions, portsOf } from "./setting.ts";
 
 const bounds = { pairs: 2, sectors: 2, random: 1 };
-const lonely: MemberOptions = { ...memberOptions({}), electionMs: 1000, forceNewCluster: true };
+const lonely: MemberOptions = { ...runMemberOptions({}), electionMs: 1000, forceNewCluster: true };
 
 /** Starts a member alone. Returns its keys after it has applied its log and leads. */
 async function goOnAlone(disk: RecordingDisk, options: MemberOptions): Promise<{ members: number; keys: number }> {
@@ -55,7 +55,7 @@ describe.each([
     expect(keys).toBeGreaterThan(10);
     const points = new CrashPoints(base, disk.journal);
     const seen = new Set<string>();
-    const restart = async (image: DiskImage, where: string): Promise<void> => {
+    const restart = async (image: CrashImage, where: string): Promise<void> => {
       const found = await goOnAlone(new RecordingDisk(image, { record: false }), options);
       expect(found, where).toEqual({ members: 1, keys });
     };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { leader, third } from "./setting.ts";
-import { isBehind, GuaranteeLog } from "./guarantees.ts";
+import { isLogBehind, GuaranteeLog } from "./guarantees.ts";
 
 test("guarantees start with the operation at which the member gave them, and never get weaker", () => {
   const guaranteeLog = new GuaranteeLog();
@@ -18,7 +18,7 @@ test("guarantees start with the operation at which the member gave them, and nev
 });
 
 test("a log with a lower last term is behind a longer one", () => {
-  expect(isBehind({ term: 2, index: 9 }, { term: 3, index: 1 })).toBe(true);
-  expect(isBehind({ term: 3, index: 1 }, { term: 2, index: 9 })).toBe(false);
-  expect(isBehind({ term: 3, index: 1 }, { term: 3, index: 1 })).toBe(false);
+  expect(isLogBehind({ term: 2, index: 9 }, { term: 3, index: 1 })).toBe(true);
+  expect(isLogBehind({ term: 3, index: 1 }, { term: 2, index: 9 })).toBe(false);
+  expect(isLogBehind({ term: 3, index: 1 }, { term: 3, index: 1 })).toBe(false);
 });

@@ -36,7 +36,7 @@ export class GuaranteeLog {
 
   add(at: number, more: Partial<Guarantees>): void {
     const old = this.#current;
-    const log = more.log !== undefined && isBehind(old.log, more.log) ? more.log : old.log;
+    const log = more.log !== undefined && isLogBehind(old.log, more.log) ? more.log : old.log;
     const term = Math.max(old.term, more.term ?? 0);
     const vote = more.vote ?? (term > old.term ? noMember : old.vote);
     this.#current = { log, term, vote };
@@ -54,6 +54,6 @@ export class GuaranteeLog {
 }
 
 /** Whether a log that ends at `a` is behind one that ends at `b`, in the order that Raft defines for votes. */
-export function isBehind(a: LogEnd, b: LogEnd): boolean {
+export function isLogBehind(a: LogEnd, b: LogEnd): boolean {
   return a.term < b.term || (a.term === b.term && a.index < b.index);
 }

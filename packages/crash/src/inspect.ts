@@ -1,19 +1,19 @@
 /** Starts a member from a disk image, and checks what it recovers. */
-import { check } from "@quorate/backend";
+import { checkDatabase } from "@quorate/backend";
 import { emptyBytes, equalBytes, errorText, noMember, toHex, utf8Encode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { type Member, openMember, Storage, storedMember } from "@quorate/member";
 import { EntryType, type HardState } from "@quorate/raft";
-import type { DiskImage } from "./disk-image.ts";
-import { type Guarantees, isBehind, type LogEnd } from "./guarantees.ts";
+import type { CrashImage } from "./disk-image.ts";
+import { type Guarantees, isLogBehind, type LogEnd } from "./guarantees.ts";
 import { MemberHarness } from "./member-harness.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 import type { Reference } from "./reference.ts";
-import { databasePath, memberOptions, portsOf, self, type Setting } from "./setting.ts";
+import { databasePath, runMemberOptions, portsOf, self, type RunSetting } from "./setting.ts";
 import { rowCount, stateDifference, stateFacts } from "./state-facts.ts";
 
 /** The result of a start. */
-export interface StartFacts {
+export interface RestartOutcome {
   /** Error message of a member that refused to start. */
   readonly refused: string | undefined;
   /** An error that no guarantee of the member is needed to detect. */
@@ -35,19 +35,19 @@ class Fault extends Error {}
  * missing entries.
  */
 export async function inspect(
-  image: DiskImage,
+  image: CrashImage,
   reference: Reference,
-  setting: Setting,
+  setting: RunSetting,
   goOn: boolean,
-): Promise<StartFacts> {
+): Promise<RestartOutcome> {
   const disk = new RecordingDisk(image, { record: false });
   const clock = new VirtualClock();
   let storage: Storage;
   try {
-    checkDatabase(disk, "before the start");
+    expectIntactDatabase(disk, "before the start");
     // `quorate start` first reads its name and its address from the files.
-    await clock.finish(storedMember(memberOptions(setting), portsOf(setting, clock, disk)));
-    storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
+    await clock.finish(storedMember(runMemberOptions(setting), portsOf(setting, clock, disk)));
+    storage = await clock.finish(openMember(runMemberOptions(setting), portsOf(setting, clock, disk)));
   } catch (error) {
     if (error instanceof Fault) return { refused: undefined, fault: error.message, ...nothing };
     return { refused: errorText(error), fault: undefined, ...nothing };
@@ -71,7 +71,7 @@ export async function inspect(
     await checkState(storage, reference, clock);
     if (goOn) await replay(new MemberHarness(disk, clock, reference, setting), storage);
     await clock.finish(storage.close());
-    checkDatabase(disk, "after the start");
+    expectIntactDatabase(disk, "after the start");
   } catch (error) {
     fault = error instanceof Fault ? error.message : `it broke: ${String(error)}`;
   }
@@ -82,10 +82,10 @@ function expect(condition: boolean, fault: () => string): void {
   if (!condition) throw new Fault(fault());
 }
 
-function checkDatabase(disk: RecordingDisk, when: string): void {
+function expectIntactDatabase(disk: RecordingDisk, when: string): void {
   const info = disk.info(databasePath);
   if (info === undefined || info.size === 0) return;
-  const [problem] = check(disk, databasePath);
+  const [problem] = checkDatabase(disk, databasePath);
   expect(problem === undefined, () => `the database is damaged ${when}: ${problem?.message ?? ""}`);
 }
 
@@ -168,11 +168,11 @@ async function replay(harness: MemberHarness, storage: Storage): Promise<void> {
 }
 
 /** Compares a start with the guarantees that the member had given. Returns what is wrong, or undefined. */
-export function judge(facts: StartFacts, guarantees: Guarantees): string | undefined {
+export function judgeRestart(facts: RestartOutcome, guarantees: Guarantees): string | undefined {
   if (facts.refused !== undefined) return `it refuses to start: ${facts.refused}`;
   if (facts.fault !== undefined) return facts.fault;
   const { log, hardState } = facts;
-  if (isBehind(log, guarantees.log)) {
+  if (isLogBehind(log, guarantees.log)) {
     return (
       `entries up to ${guarantees.log.index} of term ${guarantees.log.term} were acknowledged, ` +
       `but the log ends at ${log.index} of term ${log.term}`

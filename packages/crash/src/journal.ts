@@ -8,14 +8,14 @@
  */
 import { sectorBytes } from "@quorate/base";
 
-export interface DiskNode {
+export interface JournalNode {
   readonly id: number;
   readonly kind: "file" | "directory";
   readonly mode: number;
   readonly modifiedMs: number;
 }
 
-export interface NameChange {
+export interface JournalNameChange {
   readonly directory: number;
   readonly name: string;
   /** Undefined removes the name. */
@@ -46,8 +46,8 @@ export interface NamesOperation {
   readonly kind: "names";
   readonly text: string;
   /** The file or directory that the operation created. */
-  readonly made: DiskNode | undefined;
-  readonly changes: readonly NameChange[];
+  readonly made: JournalNode | undefined;
+  readonly changes: readonly JournalNameChange[];
 }
 
 /** All operations on the file with a lower number than `before` are durable. */
@@ -65,7 +65,12 @@ export interface NamesSyncedOperation {
   readonly before: number;
 }
 
-export type Operation = WriteOperation | ResizeOperation | NamesOperation | SyncedOperation | NamesSyncedOperation;
+export type JournalOperation =
+  | WriteOperation
+  | ResizeOperation
+  | NamesOperation
+  | SyncedOperation
+  | NamesSyncedOperation;
 
 /** An operation that a crash can lose. */
 export type LosableOperation = WriteOperation | ResizeOperation | NamesOperation;
@@ -79,7 +84,7 @@ export function sectorsOf(operation: LosableOperation): number {
 }
 
 /** Describes an operation in one line. */
-export function describe(operation: Operation): string {
+export function describe(operation: JournalOperation): string {
   switch (operation.kind) {
     case "write":
       return `write ${operation.path} at ${operation.position}, ${operation.length} bytes`;

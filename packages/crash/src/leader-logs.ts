@@ -1,6 +1,6 @@
 import { invariant, type LogIndex, type Term } from "@quorate/base";
 import { type Entry, newEntry } from "@quorate/raft";
-import { type Command, entryOf } from "./log-commands.ts";
+import { type LogCommand, entryOf } from "./log-commands.ts";
 
 /** The log of one leader. */
 interface LeaderLog {
@@ -11,7 +11,7 @@ interface LeaderLog {
 /** The logs of all leaders of a run. Each member's log is a prefix of one of them. */
 export class LeaderLogs {
   readonly #logs: LeaderLog[];
-  readonly #commands: Map<Entry, Command> = new Map();
+  readonly #commands: Map<Entry, LogCommand> = new Map();
   #serial = 1000;
 
   /** @param initialEntries first entries of every member in the new cluster. */
@@ -38,7 +38,7 @@ export class LeaderLogs {
     this.add({ kind: "empty" });
   }
 
-  add(command: Command): Entry {
+  add(command: LogCommand): Entry {
     this.#serial += 1;
     const { type, data } = entryOf(command, this.#serial);
     const entry = newEntry(type, this.term, this.lastIndex + 1, data);
@@ -60,7 +60,7 @@ export class LeaderLogs {
   }
 
   /** Returns the command of an entry, or undefined for the initial entries. */
-  command(entry: Entry): Command | undefined {
+  command(entry: Entry): LogCommand | undefined {
     return this.#commands.get(entry);
   }
 

@@ -27,7 +27,7 @@ import {
   toRaftChange,
 } from "@quorate/state";
 
-export type Command =
+export type LogCommand =
   /** The first entry of a leader has no content. */
   | { readonly kind: "empty" }
   | { readonly kind: "put"; readonly key: string; readonly value: string; readonly lease?: bigint }
@@ -52,7 +52,7 @@ export type Command =
   | { readonly kind: "joint"; readonly change: JointChange };
 
 /** Encodes a command as type and data of an entry. `serial` is the unique ID of the request. */
-export function entryOf(command: Command, serial: number): { readonly type: EntryType; readonly data: Uint8Array } {
+export function entryOf(command: LogCommand, serial: number): { readonly type: EntryType; readonly data: Uint8Array } {
   if (command.kind === "empty") return { type: EntryType.normal, data: emptyBytes };
   if (command.kind === "joint")
     return { type: EntryType.confChangeV2, data: encodeConfChangeV2(toRaftChange(command.change)) };
@@ -67,7 +67,7 @@ export function entryOf(command: Command, serial: number): { readonly type: Entr
 }
 
 function changeOf(
-  command: Command,
+  command: LogCommand,
 ): { readonly type: ConfChangeType; readonly nodeId: MemberId; readonly context: Uint8Array } | undefined {
   const record = (id: MemberId, url: string, isLearner: boolean): MemberRecord => ({
     id,
@@ -97,7 +97,7 @@ function changeOf(
   }
 }
 
-function requestOf(command: Command): [kind: number, body: Uint8Array] {
+function requestOf(command: LogCommand): [kind: number, body: Uint8Array] {
   switch (command.kind) {
     case "put": {
       const { key, value, lease = 0n } = command;

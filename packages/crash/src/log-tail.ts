@@ -1,6 +1,6 @@
 import { invariant } from "@quorate/base";
 import type { Judgement, Baseline } from "./damage.ts";
-import type { DiskImage } from "./disk-image.ts";
+import type { CrashImage } from "./disk-image.ts";
 import { walDir } from "./setting.ts";
 
 /** Damage to the end of a log: everything from `at` on is cut off or zero. */
@@ -14,7 +14,7 @@ export interface TailCut {
 export const tailBytes = 8192;
 
 /** Returns the path of the last segment. */
-export function tailOf(image: DiskImage): string {
+export function lastSegmentOf(image: CrashImage): string {
   const path = image.files().findLast((name) => name.startsWith(`${walDir}/`) && name.endsWith(".wal"));
   invariant(path !== undefined, "a member has a log");
   return path;
@@ -23,8 +23,8 @@ export function tailOf(image: DiskImage): string {
 /**
  * Returns a cut and a zeroed tail for every `stride`-th byte of the last 8 KiB of records, starting with byte `first`.
  */
-export function* tailCuts(image: DiskImage, stride = 1, first = 0): Generator<TailCut, void, undefined> {
-  const content = image.fileAt(tailOf(image));
+export function* tailCuts(image: CrashImage, stride = 1, first = 0): Generator<TailCut, void, undefined> {
+  const content = image.fileAt(lastSegmentOf(image));
   const end = content?.end() ?? 0;
   for (let at = Math.max(0, end - tailBytes) + first; at < end; at += stride) {
     yield { how: "cut", at };
@@ -32,9 +32,9 @@ export function* tailCuts(image: DiskImage, stride = 1, first = 0): Generator<Ta
   }
 }
 
-export function withCut(image: DiskImage, { how, at }: TailCut): DiskImage {
+export function withCut(image: CrashImage, { how, at }: TailCut): CrashImage {
   const damaged = image.fork();
-  const content = damaged.fileAt(tailOf(image));
+  const content = damaged.fileAt(lastSegmentOf(image));
   if (how === "cut") content?.resize(at);
   else content?.write(new Uint8Array(content.size - at), at);
   return damaged;

@@ -3,10 +3,10 @@ import type { VirtualClock } from "@quorate/base/testing";
 import { Member, openMember, type StopReason, Storage } from "@quorate/member";
 import { type Message, MessageType, newMessage } from "@quorate/raft";
 import { GuaranteeLog, type Guarantees } from "./guarantees.ts";
-import type { Command } from "./log-commands.ts";
+import type { LogCommand } from "./log-commands.ts";
 import type { RecordingDisk } from "./recording-disk.ts";
 import type { Reference, SentSnapshot } from "./reference.ts";
-import { leader, linkTo, memberOptions, portsOf, self, type Setting } from "./setting.ts";
+import { leader, linkTo, runMemberOptions, portsOf, self, type RunSetting } from "./setting.ts";
 
 /** Duration of a sync on a recorded disk. */
 export const syncMs = 1;
@@ -19,7 +19,7 @@ export class MemberHarness {
   readonly disk: RecordingDisk;
   readonly clock: VirtualClock;
   readonly reference: Reference;
-  readonly setting: Setting;
+  readonly setting: RunSetting;
   readonly guaranteeLog: GuaranteeLog;
   stopped: StopReason | undefined;
   #member: Member | undefined;
@@ -32,7 +32,7 @@ export class MemberHarness {
     disk: RecordingDisk,
     clock: VirtualClock,
     reference: Reference,
-    setting: Setting,
+    setting: RunSetting,
     guarantees?: Guarantees,
   ) {
     this.disk = disk;
@@ -53,7 +53,7 @@ export class MemberHarness {
 
   /** Starts the member from its disk. */
   async boot(): Promise<void> {
-    const options = memberOptions(this.setting);
+    const options = runMemberOptions(this.setting);
     const ports = portsOf(this.setting, this.clock, this.disk);
     const storage = await this.clock.finish(openMember(options, ports));
     this.adopt(storage);
@@ -61,7 +61,7 @@ export class MemberHarness {
 
   /** Starts the member with an open storage. */
   adopt(storage: Storage): void {
-    const options = memberOptions(this.setting);
+    const options = runMemberOptions(this.setting);
     const ports = portsOf(this.setting, this.clock, this.disk);
     const link = linkTo((message) => this.#onMessage(message));
     this.#member = new Member(options, ports, storage, link, (reason) => {
@@ -122,7 +122,7 @@ export class MemberHarness {
     this.#acknowledged = Math.min(this.#acknowledged, this.#sent);
   }
 
-  add(...commands: Command[]): void {
+  add(...commands: LogCommand[]): void {
     for (const command of commands) this.reference.leaderLogs.add(command);
   }
 
@@ -143,7 +143,7 @@ export class MemberHarness {
   }
 
   /** Sends all entries, and waits until the member has acknowledged and applied them. */
-  async replicate(...commands: Command[]): Promise<void> {
+  async replicate(...commands: LogCommand[]): Promise<void> {
     this.add(...commands);
     const { lastIndex } = this.reference.leaderLogs;
     await this.send(lastIndex);

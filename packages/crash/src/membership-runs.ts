@@ -1,15 +1,15 @@
 /** Recorded runs in which the member receives a snapshot, joins a cluster, or sees changes of members. */
-import type { Command } from "./log-commands.ts";
+import type { LogCommand } from "./log-commands.ts";
 import type { MemberHarness } from "./member-harness.ts";
-import type { Run } from "./recorder.ts";
-import { prepared, put, text } from "./run-steps.ts";
+import type { CrashRun } from "./recorder.ts";
+import { prepared, put, fillerText } from "./run-steps.ts";
 import { fourth, fourthUrl, self, third } from "./setting.ts";
 
 /** Commits entries while the member is disconnected. */
 async function missed(harness: MemberHarness): Promise<void> {
   const { reference } = harness;
   harness.add(
-    ...Array.from({ length: 8 }, (_, i): Command => put(`missed${i}`, text(400, i))),
+    ...Array.from({ length: 8 }, (_, i): LogCommand => put(`missed${i}`, fillerText(400, i))),
     { kind: "add", member: fourth, url: fourthUrl, learner: true },
     { kind: "grant", lease: 5n, ttl: 20_000 },
     { kind: "put", key: "leased", value: "1", lease: 5n },
@@ -19,7 +19,7 @@ async function missed(harness: MemberHarness): Promise<void> {
   await reference.commit(reference.leaderLogs.lastIndex);
 }
 
-export const snapshotInstall: Run = {
+export const snapshotInstall: CrashRun = {
   name: "snapshot-install",
   scenarios: "D09 D11 D12",
   about: "the member installs two snapshots of the leader, each followed by entries",
@@ -31,9 +31,9 @@ export const snapshotInstall: Run = {
     await harness.replicate(put("before"));
     await missed(harness);
     await harness.sendSnapshot(await harness.reference.snapshot());
-    await harness.replicate(put("after", text(700)));
+    await harness.replicate(put("after", fillerText(700)));
     await harness.clock.advance(3);
-    harness.add(...Array.from({ length: 6 }, (_, i): Command => put(`again${i}`, text(600, i))));
+    harness.add(...Array.from({ length: 6 }, (_, i): LogCommand => put(`again${i}`, fillerText(600, i))));
     await harness.reference.commit(harness.reference.leaderLogs.lastIndex);
     await harness.sendSnapshot(await harness.reference.snapshot());
     await harness.replicate(put("end"));
@@ -41,7 +41,7 @@ export const snapshotInstall: Run = {
   },
 };
 
-export const join: Run = {
+export const joinRun: CrashRun = {
   name: "join",
   scenarios: "D11 D12",
   about: "a member joins an existing cluster: an empty log, a snapshot, then entries",
@@ -49,7 +49,7 @@ export const join: Run = {
   act: async (harness) => {
     const { reference } = harness;
     reference.leaderLogs.startTerm(2);
-    harness.add({ kind: "clusterVersion", text: "3.6.0" }, put("old", "1"), put("large", text(3000)));
+    harness.add({ kind: "clusterVersion", text: "3.6.0" }, put("old", "1"), put("large", fillerText(3000)));
     await reference.commit(reference.leaderLogs.lastIndex);
     await harness.boot();
     await harness.sendSnapshot(await reference.snapshot());
@@ -58,7 +58,7 @@ export const join: Run = {
   },
 };
 
-export const membership: Run = {
+export const membership: CrashRun = {
   name: "membership",
   scenarios: "D17 M23",
   about:
@@ -85,7 +85,7 @@ export const membership: Run = {
   },
 };
 
-export const jointChange: Run = {
+export const jointChange: CrashRun = {
   name: "joint-change",
   scenarios: "D17 M41",
   about: "one joint change replaces a member, and a second one demotes this member and reaches it in a snapshot",
@@ -93,7 +93,7 @@ export const jointChange: Run = {
   prepare: prepared,
   act: async (harness) => {
     const { reference } = harness;
-    const leave: Command = { kind: "joint", change: { kind: "leave", isForced: false } };
+    const leave: LogCommand = { kind: "joint", change: { kind: "leave", isForced: false } };
     const member = { id: fourth, peerUrls: [fourthUrl], isLearner: true, name: "", clientUrls: [] };
     await harness.boot();
     await harness.elect(3);
@@ -103,7 +103,7 @@ export const jointChange: Run = {
       kind: "joint",
       change: { kind: "enter", promoted: [fourth], demoted: [], removed: [third] },
     });
-    await harness.replicate(...Array.from({ length: 6 }, (_, i): Command => put(`joint${i}`, text(200, i))));
+    await harness.replicate(...Array.from({ length: 6 }, (_, i): LogCommand => put(`joint${i}`, fillerText(200, i))));
     await harness.clock.advance(5);
     await harness.replicate(leave, put("b"));
     await harness.clock.advance(5);
@@ -119,7 +119,7 @@ export const jointChange: Run = {
   },
 };
 
-export const lostState: Run = {
+export const lostState: CrashRun = {
   name: "lost-state",
   scenarios: "M05 D03",
   about: "batches contain a new term and two changes of members, and the hard state after them can be lost",
@@ -133,13 +133,13 @@ export const lostState: Run = {
     // The member learns of the new term only from the entries, because it did not vote.
     const known = leaderLogs.lastIndex;
     leaderLogs.startTerm(4);
-    harness.add(put("large", text(1500)));
+    harness.add(put("large", fillerText(1500)));
     await harness.send(known);
     await harness.clock.advance(3);
     // The member receives both changes at once. The leader has applied the first one before it proposed the second.
     harness.add({ kind: "add", member: fourth, url: fourthUrl, learner: true });
     const first = leaderLogs.lastIndex;
-    harness.add(put("between"), { kind: "promote", member: fourth }, put("behind", text(1500)));
+    harness.add(put("between"), { kind: "promote", member: fourth }, put("behind", fillerText(1500)));
     await harness.send(first);
     await harness.replicate(put("end"));
     await harness.stop();

@@ -1,20 +1,20 @@
 import { VirtualClock } from "@quorate/base/testing";
-import { DiskImage } from "./disk-image.ts";
-import type { Recording } from "./explorer.ts";
+import { CrashImage } from "./disk-image.ts";
+import type { RecordedRun } from "./explorer.ts";
 import type { Guarantees } from "./guarantees.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 import { Reference } from "./reference.ts";
 import { MemberHarness, syncMs } from "./member-harness.ts";
-import type { Setting } from "./setting.ts";
+import type { RunSetting } from "./setting.ts";
 
 /** A run to record. */
-export interface Run {
+export interface CrashRun {
   readonly name: string;
   /** Scenarios of the fault catalogue that its crashes cover. */
   readonly scenarios: string;
   /** A description in one line. */
   readonly about: string;
-  readonly setting: Setting;
+  readonly setting: RunSetting;
   /** Runs before the recording, on a disk that syncs at once. Everything that it writes is durable. */
   prepare?(harness: MemberHarness): Promise<void>;
   act(harness: MemberHarness): Promise<void>;
@@ -24,10 +24,10 @@ export interface Run {
 export const lastTerm = 90;
 
 /** Runs a member and records its disk operations. */
-export async function record(run: Run): Promise<Recording> {
+export async function record(run: CrashRun): Promise<RecordedRun> {
   const clock = new VirtualClock();
   const reference = await Reference.start(clock);
-  let base = DiskImage.empty();
+  let base = CrashImage.empty();
   let guarantees: Guarantees | undefined;
   if (run.prepare !== undefined) {
     const disk = new RecordingDisk(base, { record: false });

@@ -8,8 +8,8 @@ import {
   type OpenMode,
   sectorBytes,
 } from "@quorate/base";
-import { type DiskImage, pathParts, rootNode } from "./disk-image.ts";
-import type { DiskNode, LosableOperation, NameChange, Operation } from "./journal.ts";
+import { type CrashImage, pathParts, rootNode } from "./disk-image.ts";
+import type { JournalNode, LosableOperation, JournalNameChange, JournalOperation } from "./journal.ts";
 
 export interface RecordingOptions {
   /** Waits for the duration of a sync; by default syncs end at once. */
@@ -19,23 +19,23 @@ export interface RecordingOptions {
 }
 
 /** A name in a directory. */
-interface Place {
+interface DirectoryEntry {
   readonly directory: number;
   readonly name: string;
 }
 
 export class RecordingDisk implements Disk {
   /** The disk as a process sees it. */
-  readonly image: DiskImage;
+  readonly image: CrashImage;
   /** The operations so far. */
-  readonly journal: Operation[] = [];
+  readonly journal: JournalOperation[] = [];
   readonly #syncDelay: (() => Promise<void>) | undefined;
   readonly #record: boolean;
   readonly #locked: Map<number, object> = new Map();
   #lastNode: number;
 
   /** @param image the disk takes ownership and changes it. */
-  constructor(image: DiskImage, options: RecordingOptions = {}) {
+  constructor(image: CrashImage, options: RecordingOptions = {}) {
     this.image = image;
     this.#syncDelay = options.syncDelay;
     this.#record = options.record !== false;
@@ -48,7 +48,11 @@ export class RecordingDisk implements Disk {
    *
    * @param image the disk before the journal.
    */
-  static afterKill(image: DiskImage, journal: readonly Operation[], options: RecordingOptions = {}): RecordingDisk {
+  static afterKill(
+    image: CrashImage,
+    journal: readonly JournalOperation[],
+    options: RecordingOptions = {},
+  ): RecordingDisk {
     const disk = new RecordingDisk(image.fork(), options);
     for (const operation of journal) {
       if (operation.kind !== "synced" && operation.kind !== "namesSynced") disk.image.apply(operation);
@@ -191,16 +195,16 @@ export class RecordingDisk implements Disk {
     if (this.#locked.get(node) === holder) this.#locked.delete(node);
   }
 
-  #node(id: number): DiskNode {
-    return this.image.nodes.get(id) as DiskNode;
+  #node(id: number): JournalNode {
+    return this.image.nodes.get(id) as JournalNode;
   }
 
-  #makeNode(kind: DiskNode["kind"], mode: number): DiskNode {
+  #makeNode(kind: JournalNode["kind"], mode: number): JournalNode {
     this.#lastNode += 1;
     return { id: this.#lastNode, kind, mode, modifiedMs: 0 };
   }
 
-  #change(text: string, changes: readonly NameChange[], made?: DiskNode): void {
+  #change(text: string, changes: readonly JournalNameChange[], made?: JournalNode): void {
     this.perform({ kind: "names", text, made, changes });
   }
 
@@ -211,7 +215,7 @@ export class RecordingDisk implements Disk {
     return found;
   }
 
-  #parent(path: string, operation: string): Place {
+  #parent(path: string, operation: string): DirectoryEntry {
     const names = pathParts(path);
     const name = names.pop();
     if (name === undefined) throw new DiskError(operation, path, "EINVAL");

@@ -4,12 +4,12 @@ import { Member, openMember } from "@quorate/member";
 import { MessageType, newMessage, type Snapshot } from "@quorate/raft";
 import { KeyValueModel } from "@quorate/sim";
 import { encodeV2Store } from "@quorate/state";
-import { DiskImage } from "./disk-image.ts";
+import { CrashImage } from "./disk-image.ts";
 import { LeaderLogs } from "./leader-logs.ts";
-import type { Command } from "./log-commands.ts";
+import type { LogCommand } from "./log-commands.ts";
 import { hashKvOf, keptRowCount, rowOfChange, rowsAt } from "./model-rows.ts";
 import { RecordingDisk } from "./recording-disk.ts";
-import { leader, linkTo, memberOptions, portsOf, self, type Setting } from "./setting.ts";
+import { leader, linkTo, runMemberOptions, portsOf, self, type RunSetting } from "./setting.ts";
 import { checksumOf, oldestRevision, rowCount, stateDifference, stateFacts, type StateFacts } from "./state-facts.ts";
 
 /** A snapshot that a leader sends. */
@@ -41,13 +41,13 @@ export class Reference {
 
   /** Creates a new cluster of three members. */
   static async start(clock: VirtualClock): Promise<Reference> {
-    const disk = (): RecordingDisk => new RecordingDisk(DiskImage.empty(), { record: false });
-    const born = await clock.finish(openMember(memberOptions({}), portsOf({}, clock, disk())));
+    const disk = (): RecordingDisk => new RecordingDisk(CrashImage.empty(), { record: false });
+    const born = await clock.finish(openMember(runMemberOptions({}), portsOf({}, clock, disk())));
     const leaderLogs = new LeaderLogs(born.initial.entries);
     await clock.finish(born.close());
     // A joining member receives the first entries one by one, which shows the state after each.
-    const setting: Setting = { joins: true };
-    const options = memberOptions(setting);
+    const setting: RunSetting = { joins: true };
+    const options = runMemberOptions(setting);
     const ports = portsOf(setting, clock, disk());
     const storage = await clock.finish(openMember(options, ports));
     const member = new Member(
@@ -118,7 +118,7 @@ export class Reference {
   }
 
   /** Checks that no removed member returns. */
-  #checkMembers(command: Command | undefined): void {
+  #checkMembers(command: LogCommand | undefined): void {
     if (command?.kind === "remove") this.#removed.add(command.member);
     for (const { id } of this.#member.machine.membership.list()) {
       invariant(!this.#removed.has(id), "a removed member is back", () => ({ id }));

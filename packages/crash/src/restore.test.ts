@@ -1,6 +1,6 @@
 /** A restore of a backup that a full disk, a failed operation or a power cut ends. */
 import { createHash } from "node:crypto";
-import { Backend, check } from "@quorate/backend";
+import { Backend, checkDatabase } from "@quorate/backend";
 import { DiskError, hexId, silentLogger } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import {
@@ -14,10 +14,10 @@ import {
 import { beforeAll, describe, expect, test } from "vitest";
 import { stoppedBaseline } from "./baseline-directories.ts";
 import { CrashPoints } from "./crash-points.ts";
-import { DiskImage } from "./disk-image.ts";
+import { CrashImage } from "./disk-image.ts";
 import { defaultBounds, keptBy, lossPatternsAt } from "./loss-patterns.ts";
 import { RecordingDisk } from "./recording-disk.ts";
-import { databasePath, memberOptions, portsOf } from "./setting.ts";
+import { databasePath, runMemberOptions, portsOf } from "./setting.ts";
 
 const cluster = newCluster(
   new Map([
@@ -47,7 +47,7 @@ const portsFor = (disk: RestorePorts["disk"], clock: VirtualClock): RestorePorts
   sha256: () => createHash("sha256"),
 });
 
-const started: MemberOptions = { ...memberOptions({}), name: "a", dataDir: "/new/a.etcd" };
+const started: MemberOptions = { ...runMemberOptions({}), name: "a", dataDir: "/new/a.etcd" };
 
 let backup: Uint8Array;
 beforeAll(async () => {
@@ -77,7 +77,7 @@ async function start(disk: RestorePorts["disk"], walDir?: string): Promise<strin
     const { clusterId, memberId, machine } = storage;
     const members = machine.membership.list().map(({ name }) => name);
     await clock.finish(storage.close());
-    const [problem] = check(disk, "/new/a.etcd/member/snap/db");
+    const [problem] = checkDatabase(disk, "/new/a.etcd/member/snap/db");
     if (problem !== undefined) return problem.message;
     return `${hexId(memberId)} of ${hexId(clusterId)} with ${members.sort().join()} at ${machine.store.revision}`;
   } catch (error) {
@@ -93,7 +93,7 @@ describe("a restore of a backup", () => {
     "D12 a power cut at any disk operation leaves a complete member, or one that refuses to start (log in %s)",
     async (walDir) => {
       const clock = new VirtualClock();
-      const base = DiskImage.empty();
+      const base = CrashImage.empty();
       addBackup(new RecordingDisk(base, { record: false }));
       const disk = new RecordingDisk(base.fork());
       await clock.finish(restoreBackup(options(walDir), portsFor(disk, clock)));

@@ -1,10 +1,10 @@
-import type { Command } from "./log-commands.ts";
+import type { LogCommand } from "./log-commands.ts";
 import type { MemberHarness } from "./member-harness.ts";
 
-export const put = (key: string, value = "v"): Command => ({ kind: "put", key, value });
+export const put = (key: string, value = "v"): LogCommand => ({ kind: "put", key, value });
 
 /** Returns text of this length that contains no zero bytes. */
-export const text = (length: number, seed = 0): string =>
+export const fillerText = (length: number, seed = 0): string =>
   Array.from({ length }, (_, i) => String.fromCharCode(97 + ((i * 7 + seed) % 26))).join("");
 
 export async function start(harness: MemberHarness): Promise<void> {
@@ -14,7 +14,7 @@ export async function start(harness: MemberHarness): Promise<void> {
 }
 
 /** Starts a member, replicates some entries, and stops it. The recorded run then starts with durable data. */
-export async function prepared(harness: MemberHarness, ...commands: Command[]): Promise<void> {
+export async function prepared(harness: MemberHarness, ...commands: LogCommand[]): Promise<void> {
   await start(harness);
   if (commands.length > 0) await harness.replicate(...commands);
   await harness.stop();

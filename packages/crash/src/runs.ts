@@ -1,15 +1,15 @@
 /** The recorded runs. Each is small and covers one part of the storage. */
-import { check } from "@quorate/backend";
-import type { Command } from "./log-commands.ts";
-import type { Run } from "./recorder.ts";
+import { checkDatabase } from "@quorate/backend";
+import type { LogCommand } from "./log-commands.ts";
+import type { CrashRun } from "./recorder.ts";
 import type { MemberHarness } from "./member-harness.ts";
-import { DiskImage } from "./disk-image.ts";
+import { CrashImage } from "./disk-image.ts";
 import { RecordingDisk } from "./recording-disk.ts";
-import { join, jointChange, lostState, membership, snapshotInstall } from "./membership-runs.ts";
-import { prepared, put, start, text } from "./run-steps.ts";
+import { joinRun, jointChange, lostState, membership, snapshotInstall } from "./membership-runs.ts";
+import { prepared, put, start, fillerText } from "./run-steps.ts";
 import { self, third } from "./setting.ts";
 
-const firstStart: Run = {
+const firstStart: CrashRun = {
   name: "first-start",
   scenarios: "D09 D25",
   about:
@@ -21,7 +21,7 @@ const firstStart: Run = {
   },
 };
 
-const walBatch: Run = {
+const walBatch: CrashRun = {
   name: "wal-batch",
   scenarios: "D02 D25",
   about: "batches of all sizes, also during a sync; votes, terms, and entries that a new leader replaces",
@@ -31,26 +31,26 @@ const walBatch: Run = {
     await harness.boot();
     await harness.elect(3);
     for (const [i, size] of [0, 40, 600, 1, 1500, 90, 3000, 10].entries()) {
-      harness.add(put(`k${i}`, text(size, i)), put(`l${i}`, "x"));
+      harness.add(put(`k${i}`, fillerText(size, i)), put(`l${i}`, "x"));
       await harness.send(harness.reference.leaderLogs.lastIndex - 2);
       if (i % 3 === 2) await harness.clock.advance(2);
     }
     await harness.replicate(put("whole"));
     // The next leader replaces the uncommitted entries of this one.
     const kept = harness.reference.leaderLogs.lastIndex;
-    harness.add(put("lost", text(700)), put("lost too"));
+    harness.add(put("lost", fillerText(700)), put("lost too"));
     await harness.send(kept);
     await harness.clock.advance(3);
     await harness.elect(4, kept);
-    await harness.replicate(put("found", text(300)));
+    await harness.replicate(put("found", fillerText(300)));
     await harness.askVote(6, third);
     await harness.elect(7);
-    await harness.replicate(put("end", text(5000)));
+    await harness.replicate(put("end", fillerText(5000)));
     await harness.stop();
   },
 };
 
-const segmentCut: Run = {
+const segmentCut: CrashRun = {
   name: "segment-cut",
   scenarios: "D08 D09 D25",
   about: "the log continues in new segments, one of them during a sync",
@@ -59,15 +59,15 @@ const segmentCut: Run = {
   act: async (harness) => {
     await harness.boot();
     for (let i = 0; i < 12; i++) {
-      harness.add(put(`k${i}`, text(250 + ((i * 397) % 900), i)));
+      harness.add(put(`k${i}`, fillerText(250 + ((i * 397) % 900), i)));
       await harness.send(harness.reference.leaderLogs.lastIndex);
       if (i % 4 !== 1) await harness.clock.advance(3);
     }
     await harness.elect(3);
-    await harness.replicate(put("large", text(5000)), put("behind it"));
+    await harness.replicate(put("large", fillerText(5000)), put("behind it"));
     // The member fills more than two segments during one sync.
     for (let i = 0; i < 8; i++) {
-      harness.add(put(`burst${i}`, text(2300, i)));
+      harness.add(put(`burst${i}`, fillerText(2300, i)));
       await harness.send(harness.reference.leaderLogs.lastIndex);
     }
     await harness.replicate(put("end"));
@@ -75,7 +75,7 @@ const segmentCut: Run = {
   },
 };
 
-const dbCommit: Run = {
+const dbCommit: CrashRun = {
   name: "db-commit",
   scenarios: "D13 D16 D17 D25",
   about: "the database is committed repeatedly while entries of all kinds are applied",
@@ -84,7 +84,7 @@ const dbCommit: Run = {
   act: async (harness) => {
     await harness.boot();
     await harness.elect(3);
-    await harness.replicate({ kind: "grant", lease: 7n, ttl: 20_000 }, put("a", text(200)));
+    await harness.replicate({ kind: "grant", lease: 7n, ttl: 20_000 }, put("a", fillerText(200)));
     await harness.replicate(
       { kind: "put", key: "leased", value: "1", lease: 7n },
       { kind: "publish", member: self, name: "m1" },
@@ -92,7 +92,7 @@ const dbCommit: Run = {
     await harness.clock.advance(3);
     await harness.replicate({
       kind: "txn",
-      puts: Array.from({ length: 20 }, (_, i) => [`t${i}`, text(150, i)] as const),
+      puts: Array.from({ length: 20 }, (_, i) => [`t${i}`, fillerText(150, i)] as const),
     });
     await harness.replicate(
       put("t3", "again"),
@@ -104,7 +104,7 @@ const dbCommit: Run = {
     await harness.replicate({ kind: "alarm", member: third, raise: false }, { kind: "delete", key: "t", end: "t5" });
     await harness.replicate({ kind: "compact", revision: 8 }, { kind: "revoke", lease: 7n });
     await harness.clock.advance(3);
-    harness.add({ kind: "txn", puts: Array.from({ length: 60 }, (_, i) => [`u${i}`, text(300, i)] as const) });
+    harness.add({ kind: "txn", puts: Array.from({ length: 60 }, (_, i) => [`u${i}`, fillerText(300, i)] as const) });
     await harness.send(harness.reference.leaderLogs.lastIndex);
     await harness.clock.advance(1);
     await harness.replicate(put("end"), { kind: "grant", lease: 9n, ttl: 20_000 });
@@ -115,7 +115,7 @@ const dbCommit: Run = {
 
 /** Throws when the database has changed under an open snapshot. Closes the snapshot. */
 function checkUnchanged(openSnapshot: ReturnType<MemberHarness["member"]["storage"]["backend"]["snapshot"]>): void {
-  const disk = new RecordingDisk(DiskImage.empty(), { record: false });
+  const disk = new RecordingDisk(CrashImage.empty(), { record: false });
   const copy = disk.open("/copy", "createNew");
   let position = 0;
   for (const chunk of openSnapshot.chunks(16 * 1024)) {
@@ -124,11 +124,11 @@ function checkUnchanged(openSnapshot: ReturnType<MemberHarness["member"]["storag
   }
   openSnapshot.close();
   copy.close();
-  const [problem] = check(disk, "/copy");
+  const [problem] = checkDatabase(disk, "/copy");
   if (problem !== undefined) throw new Error(`a database changed while it was held: ${problem.message}`);
 }
 
-const compaction: Run = {
+const compaction: CrashRun = {
   name: "compaction",
   scenarios: "D16 D17 D28",
   about: "compactions delete rows in steps between commits, including the last rows of some keys",
@@ -138,9 +138,9 @@ const compaction: Run = {
       harness,
       ...Array.from(
         { length: 12 },
-        (_, i): Command => ({
+        (_, i): LogCommand => ({
           kind: "txn",
-          puts: Array.from({ length: 60 }, (_row, j) => [`k${(i * 7 + j) % 90}`, text(40, i + j)] as const),
+          puts: Array.from({ length: 60 }, (_row, j) => [`k${(i * 7 + j) % 90}`, fillerText(40, i + j)] as const),
         }),
       ),
       { kind: "delete", key: "k1", end: "k3" },
@@ -168,7 +168,7 @@ const compaction: Run = {
   },
 };
 
-const defrag: Run = {
+const defrag: CrashRun = {
   name: "defrag",
   scenarios: "D25 D27",
   about: "the database is defragmented while entries are applied",
@@ -178,9 +178,9 @@ const defrag: Run = {
       harness,
       ...Array.from(
         { length: 6 },
-        (_, i): Command => ({
+        (_, i): LogCommand => ({
           kind: "txn",
-          puts: Array.from({ length: 50 }, (_row, j) => [`k${j}`, text(100, i + j)] as const),
+          puts: Array.from({ length: 50 }, (_row, j) => [`k${j}`, fillerText(100, i + j)] as const),
         }),
       ),
       { kind: "compact", revision: 8 },
@@ -189,7 +189,7 @@ const defrag: Run = {
     await harness.boot();
     await harness.elect(3);
     const first = harness.member.storage.backend.defragment();
-    await harness.replicate(put("during", text(2000)));
+    await harness.replicate(put("during", fillerText(2000)));
     await harness.clock.finish(first);
     await harness.replicate(put("between"));
     harness.add(put("applied but not committed"));
@@ -203,7 +203,7 @@ const defrag: Run = {
   },
 };
 
-const purge: Run = {
+const purge: CrashRun = {
   name: "purge",
   scenarios: "D08 D09 D25",
   about: "the member creates snapshots, and removes old segments and snapshots",
@@ -220,7 +220,7 @@ const purge: Run = {
     await harness.elect(3);
     for (let round = 0; round < 3; round++) {
       for (let i = 0; i < 10; i++) {
-        harness.add(put(`k${i}`, text(150 + i * 40, round)));
+        harness.add(put(`k${i}`, fillerText(150 + i * 40, round)));
         await harness.send(harness.reference.leaderLogs.lastIndex);
         if (i % 3 === 0) await harness.clock.advance(2);
       }
@@ -231,7 +231,7 @@ const purge: Run = {
   },
 };
 
-export const runs: readonly Run[] = [
+export const runs: readonly CrashRun[] = [
   firstStart,
   walBatch,
   segmentCut,
@@ -240,14 +240,14 @@ export const runs: readonly Run[] = [
   defrag,
   purge,
   snapshotInstall,
-  join,
+  joinRun,
   membership,
   jointChange,
   lostState,
 ];
 
 /** Returns the run with this name. Throws when there is none. */
-export function runNamed(name: string): Run {
+export function runNamed(name: string): CrashRun {
   const run = runs.find((one) => one.name === name);
   if (run === undefined)
     throw new Error(`no run is called ${name}; there are ${runs.map((one) => one.name).join(", ")}`);

@@ -15,10 +15,10 @@ import {
   type Explored,
   explore,
   type ExploreOptions,
-  type Failure,
+  type RecoveryFailure,
   openImage,
   pointsAt,
-  type Recording,
+  type RecordedRun,
 } from "./explorer.ts";
 import { lossPatternsAt, type LossBounds, keptBy } from "./loss-patterns.ts";
 import { lastTerm } from "./recorder.ts";
@@ -39,12 +39,12 @@ export interface SecondCrashOptions {
 export const killed = "killed";
 
 /** Explores second crashes after restarts at all places of a recording. */
-export async function exploreSecondCrashes(recording: Recording, options: SecondCrashOptions): Promise<Explored> {
+export async function exploreSecondCrashes(recording: RecordedRun, options: SecondCrashOptions): Promise<Explored> {
   const { seed, restartsMax = Number.POSITIVE_INFINITY, bounds, imagesMax } = options;
   const crashes = firstCrashes(recording, seed);
   const share = crashes.length <= restartsMax ? 1 : restartsMax / crashes.length;
   const random = new SeededRandom(seed);
-  const failures: Failure[] = [];
+  const failures: RecoveryFailure[] = [];
   let images = 0;
   let failed = 0;
   for (const firstCrash of crashes) {
@@ -61,7 +61,7 @@ export async function exploreSecondCrashes(recording: Recording, options: Second
  * Returns the first crashes to try: for each operation a kill, a power cut that loses everything, and one with random
  * losses.
  */
-function firstCrashes(recording: Recording, seed: number): string[] {
+function firstCrashes(recording: RecordedRun, seed: number): string[] {
   const crashes: string[] = [];
   const points = pointsAt(recording, recording.from);
   do {
@@ -73,7 +73,7 @@ function firstCrashes(recording: Recording, seed: number): string[] {
   return crashes;
 }
 
-async function exploreRestart(recording: Recording, firstCrash: string, options: ExploreOptions): Promise<Explored> {
+async function exploreRestart(recording: RecordedRun, firstCrash: string, options: ExploreOptions): Promise<Explored> {
   const restarted = await tryRestart(recording, firstCrash);
   if ("problem" in restarted) return { images: 1, failed: 1, failures: [restarted] };
   const { images, failed, failures } = await explore(restarted, options);
@@ -87,7 +87,7 @@ async function exploreRestart(recording: Recording, firstCrash: string, options:
 /** Names a restart that has no second crash. */
 const noCrash = "lived";
 
-async function tryRestart(recording: Recording, firstCrash: string): Promise<Recording | Failure> {
+async function tryRestart(recording: RecordedRun, firstCrash: string): Promise<RecordedRun | RecoveryFailure> {
   try {
     return await restart(recording, firstCrash);
   } catch (error) {
@@ -96,7 +96,7 @@ async function tryRestart(recording: Recording, firstCrash: string): Promise<Rec
 }
 
 /** Restarts a member after the first crash, lets it receive all missing entries, and stops it. */
-async function restart(recording: Recording, firstCrash: string): Promise<Recording> {
+async function restart(recording: RecordedRun, firstCrash: string): Promise<RecordedRun> {
   const { at, pattern } = splitImage(firstCrash);
   const { reference, setting, guaranteeLog } = recording;
   const clock = new VirtualClock();
@@ -129,7 +129,7 @@ function splitImage(text: string): { readonly at: number; readonly pattern: stri
 }
 
 /** Opens the image with this name. Returns its failure, or undefined. */
-export async function openNamedImage(recording: Recording, name: string): Promise<Failure | undefined> {
+export async function openNamedImage(recording: RecordedRun, name: string): Promise<RecoveryFailure | undefined> {
   const [first = "", second] = name.split("/");
   const { at, pattern } = splitImage(first);
   if (pattern !== killed && second === undefined) return await openImage(recording, at, pattern);

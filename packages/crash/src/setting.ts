@@ -40,7 +40,7 @@ export const fourth: MemberId = idOf("m4");
 export const fourthUrl: string = urlOf("m4");
 
 /** Options that differ between runs. */
-export interface Setting {
+export interface RunSetting {
   readonly alone?: boolean;
   /** The member joins an existing cluster. */
   readonly joins?: boolean;
@@ -53,7 +53,7 @@ export interface Setting {
   readonly backendBatchLimit?: number;
 }
 
-export function memberOptions(setting: Setting): MemberOptions {
+export function runMemberOptions(setting: RunSetting): MemberOptions {
   const members = setting.alone === true ? ["m1"] : names;
   return {
     name: "m1",
@@ -100,7 +100,7 @@ const remote: RemoteCluster = {
   })),
 };
 
-function directoryOf(setting: Setting): ClusterDirectory {
+function directoryOf(setting: RunSetting): ClusterDirectory {
   return {
     members: () => Promise.resolve(setting.joins === true ? answered(remote) : { kind: "closed" }),
     versions: () =>
@@ -114,7 +114,7 @@ function directoryOf(setting: Setting): ClusterDirectory {
   };
 }
 
-export function portsOf(setting: Setting, clock: Clock, disk: Disk): MemberPorts {
+export function portsOf(setting: RunSetting, clock: Clock, disk: Disk): MemberPorts {
   return {
     clock,
     scheduler: newScheduler(clock),

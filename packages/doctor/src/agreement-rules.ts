@@ -1,27 +1,27 @@
 /** Finds addresses that lead nowhere or to another cluster, and members that disagree. */
 import { connectionFaultOf, historiesToKeep } from "@quorate/api";
 import { hexId, noMember } from "@quorate/base";
-import type { Case } from "./case.ts";
+import type { RuleContext } from "./rule-context.ts";
 import { repairNames } from "./connection-rules.ts";
 import { critical, type Finding, groupsOf, type Step, warning } from "./finding.ts";
-import { addressOf, endpointsIn, type Patient, processesIn, startOf } from "./look.ts";
-import type { View } from "./prober.ts";
+import { addressOf, endpointsIn, type ObservedMember, processesIn, startOf } from "./observation.ts";
+import type { EndpointView } from "./prober.ts";
 
-const textsOf = (views: readonly View[]): string => views.map(({ endpoint }) => endpoint.text).join(", ");
-const labelsOf = (members: readonly Patient[]): string => members.map(({ label }) => label).join(", ");
+const textsOf = (views: readonly EndpointView[]): string => views.map(({ endpoint }) => endpoint.text).join(", ");
+const labelsOf = (members: readonly ObservedMember[]): string => members.map(({ label }) => label).join(", ");
 
-const backupOf = (c: Case, { endpoint, id = noMember }: View, at = 0): Step => ({
+const backupOf = (c: RuleContext, { endpoint, id = noMember }: EndpointView, at = 0): Step => ({
   text: `Save what ${endpoint.text} holds.`,
   command: c.ctlAt(
     endpoint.text,
     "snapshot",
     "save",
-    `backup-${hexId(id)}-${at + 1}-${Math.floor(c.look.wallMs / 1000)}.db`,
+    `backup-${hexId(id)}-${at + 1}-${Math.floor(c.observation.wallMs / 1000)}.db`,
   ),
 });
 
 /** Two clusters that were started from the same flags or the same data have equal IDs. */
-function twinsIn(own: readonly View[]): View[][] | undefined {
+function twinsIn(own: readonly EndpointView[]): EndpointView[][] | undefined {
   const twice = groupsOf(own, ({ id }) => id).find((views) => processesIn(views).length > 1);
   if (twice !== undefined) return processesIn(twice).map((start) => twice.filter((view) => startOf(view) === start));
   const byLeader = groupsOf(
@@ -31,10 +31,10 @@ function twinsIn(own: readonly View[]): View[][] | undefined {
   return byLeader.length > 1 ? byLeader : undefined;
 }
 
-function clusterFindings(c: Case): Finding[] {
-  const { given, own } = c.look;
-  const describe = (views: readonly View[]): string => {
-    const [{ clusterId = 0n, status, members } = {} as View] = views;
+function clusterFindings(c: RuleContext): Finding[] {
+  const { given, own } = c.observation;
+  const describe = (views: readonly EndpointView[]): string => {
+    const [{ clusterId = 0n, status, members } = {} as EndpointView] = views;
     const names = members?.map(({ name, id }) => name || hexId(id)).join(", ") ?? "unknown";
     return `${textsOf(views)}: cluster ${hexId(clusterId)}, members ${names}, revision ${status?.header?.revision ?? "unknown"}`;
   };
@@ -70,13 +70,13 @@ function clusterFindings(c: Case): Finding[] {
   ];
 }
 
-function listFindings(c: Case): Finding[] {
-  const listOf = ({ members = [] }: View): string =>
+function listFindings(c: RuleContext): Finding[] {
+  const listOf = ({ members = [] }: EndpointView): string =>
     members
       .map(({ id, peerUrls, isLearner }) => `${hexId(id)}=${peerUrls.join()}${isLearner ? " (learner)" : ""}`)
       .sort()
       .join(" ");
-  const listing = c.look.own.filter(
+  const listing = c.observation.own.filter(
     ({ members, health }) => members !== undefined && members.length > 0 && health?.members.length !== 0,
   );
   const groups = groupsOf(listing, listOf).sort(
@@ -85,7 +85,7 @@ function listFindings(c: Case): Finding[] {
   if (groups.length < 2) return [];
   const others = groups.slice(1).flat();
   const steps = others.flatMap((view): Step[] => {
-    const member = c.look.members.find(({ id }) => id === view.id);
+    const member = c.observation.members.find(({ id }) => id === view.id);
     if (member === undefined)
       return [{ text: `Stop the process at ${view.endpoint.text}, which is no member any more. Keep its directory.` }];
     return view.canRead
@@ -96,19 +96,20 @@ function listFindings(c: Case): Finding[] {
   return [critical("members-disagree", "", { title: "the members disagree about who is a member", evidence, steps })];
 }
 
-function dataFindings(c: Case): Finding[] {
-  const hashed = c.look.members.filter(({ hash }) => hash !== undefined);
+function dataFindings(c: RuleContext): Finding[] {
+  const hashed = c.observation.members.filter(({ hash }) => hash !== undefined);
   // Hashes are comparable only after the same compaction.
   const [comparable = []] = groupsOf(hashed, ({ hash }) => hash?.compactRevision);
-  const isQuiet = (member: Patient): boolean => member.view?.status?.raftAppliedIndex === c.look.status.commitIndex;
+  const isQuiet = (member: ObservedMember): boolean =>
+    member.view?.status?.raftAppliedIndex === c.observation.status.commitIndex;
   // At the same entry, all members have the same revision.
   const hasRevisions = comparable.every(isQuiet);
-  const stateOf = ({ hash, view }: Patient): string =>
+  const stateOf = ({ hash, view }: ObservedMember): string =>
     `hash ${hash?.hash}${hasRevisions ? `, revision ${view?.status?.header?.revision}` : ""}`;
   const groups = groupsOf(comparable, stateOf);
   if (groups.length < 2) return [];
   const [largest = [], ...rest] = groups;
-  const hasMajority = largest.filter(({ role }) => role === "voter").length >= c.look.status.quorum;
+  const hasMajority = largest.filter(({ role }) => role === "voter").length >= c.observation.status.quorum;
   const saved = (hasMajority ? rest : groups).flatMap(([{ view }], at) =>
     view === undefined ? [] : [backupOf(c, view, at)],
   );
@@ -128,10 +129,10 @@ function dataFindings(c: Case): Finding[] {
   ];
 }
 
-function addressFindings({ look }: Case): Finding[] {
-  const { members, given, views } = look;
+function addressFindings({ observation }: RuleContext): Finding[] {
+  const { members, given, views } = observation;
   const findings: Finding[] = [];
-  const advertised = new Set<View>();
+  const advertised = new Set<EndpointView>();
   for (const member of members) {
     const { label, clientUrls, peers, state } = member;
     const addresses = new Set(endpointsIn(clientUrls).map(addressOf));
@@ -173,7 +174,7 @@ function addressFindings({ look }: Case): Finding[] {
     }
   }
   const failed = given.filter((view) => view.id === undefined && !view.isDenied && !advertised.has(view));
-  const evidenceOf = ({ endpoint, error }: View): string => `${endpoint.text}: ${error}`;
+  const evidenceOf = ({ endpoint, error }: EndpointView): string => `${endpoint.text}: ${error}`;
   if (failed.length === given.length) {
     if (failed.every(({ error }) => connectionFaultOf(error) === "name")) {
       const title = "the host names of the endpoints do not resolve on this machine";
@@ -225,13 +226,13 @@ function addressFindings({ look }: Case): Finding[] {
 }
 
 /** A single member often keeps the default peer URL at localhost, which tells nothing on another machine. */
-const isNear = ({ view, peers }: Patient): boolean =>
+const isNear = ({ view, peers }: ObservedMember): boolean =>
   peers.every(({ url }) => url.includes(`//${view?.endpoint.host}:`));
 
 /** While the endpoints belong to several clusters, other findings about them would mislead. */
-export function agreementFindings(c: Case): { readonly findings: Finding[]; readonly isOneCluster: boolean } {
+export function agreementFindings(c: RuleContext): { readonly findings: Finding[]; readonly isOneCluster: boolean } {
   const clusters = clusterFindings(c);
-  const { given, own, members } = c.look;
+  const { given, own, members } = c.observation;
   // One cluster counts a member of the other one as its own, and would advise replacing it.
   const isClaimed = given.some((view) => !own.includes(view) && members.some(({ id }) => id === view.id));
   if (clusters.some(({ code }) => code === "split-cluster" || isClaimed))

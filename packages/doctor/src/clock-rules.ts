@@ -1,5 +1,5 @@
 /** Finds clocks that differ. Raft and leases do not use them, but certificates and JSON Web Tokens do. */
-import type { Case } from "./case.ts";
+import type { RuleContext } from "./rule-context.ts";
 import { counted, type Finding, warning } from "./finding.ts";
 
 const differenceMsMax = 30_000;
@@ -15,11 +15,11 @@ function differenceText(aheadMs: number): string {
 }
 
 /** The clock that most others agree with counts as right. In a tie, it is that of this machine. */
-export function clockFindings({ look }: Case): Finding[] {
+export function clockFindings({ observation }: RuleContext): Finding[] {
   const here = { label: "this machine", aheadMs: 0 };
   const clocks = [
     here,
-    ...look.members.flatMap(({ label, view }) =>
+    ...observation.members.flatMap(({ label, view }) =>
       view?.clockAheadMs === undefined ? [] : { label, aheadMs: view.clockAheadMs },
     ),
   ];

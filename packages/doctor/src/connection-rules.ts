@@ -1,26 +1,26 @@
 /** Finds names and certificates that keep members from connecting, now or after their next restart. */
 import { connectionFaultOf, usesClusterKey } from "@quorate/api";
-import type { Case } from "./case.ts";
+import type { RuleContext } from "./rule-context.ts";
 import { type Finding, groupsOf, type Step, warning } from "./finding.ts";
 import { keyRepair } from "./key-rules.ts";
-import { checksConnections, type Look, type Patient } from "./look.ts";
+import { checksConnections, type Observation, type ObservedMember } from "./observation.ts";
 
-export interface Obstacle {
+export interface ConnectionFault {
   readonly kind: "name" | "certificate";
   readonly from: string;
-  readonly to: Patient;
+  readonly to: ObservedMember;
   readonly error: string;
 }
 
 /** Something answers at one of its addresses. */
-export const isRunning = ({ view, peers }: Patient): boolean =>
+export const isAnswering = ({ view, peers }: ObservedMember): boolean =>
   view !== undefined || peers.some(({ isAlive }) => isAlive);
 
-function triedByMember({ label: from, view }: Patient, to: Patient): Obstacle[] {
+function triedByMember({ label: from, view }: ObservedMember, to: ObservedMember): ConnectionFault[] {
   const checks = view?.health?.connections.filter(({ peerUrl }) => to.peerUrls.includes(peerUrl)) ?? [];
   // One URL is enough, as during a move to TLS.
   if (checks.some(({ error }) => error === "")) return [];
-  return checks.flatMap(({ peerUrl, error }): Obstacle[] => {
+  return checks.flatMap(({ peerUrl, error }): ConnectionFault[] => {
     const kind = connectionFaultOf(error);
     if (kind === "name" || kind === "certificate") return [{ kind, from, to, error }];
     // An alert can get lost, and a certificate without the address of its sender gets none.
@@ -29,24 +29,24 @@ function triedByMember({ label: from, view }: Patient, to: Patient): Obstacle[] 
   });
 }
 
-function distrusted({ label: from, trust }: Patient, to: Patient): Obstacle[] {
+function distrusted({ label: from, trust }: ObservedMember, to: ObservedMember): ConnectionFault[] {
   const { authorities = [] } = to.trust ?? {};
   if (trust === undefined || authorities.length === 0 || authorities.some((name) => trust.chain.includes(name)))
     return [];
   return [{ kind: "certificate", from, to, error: `${to.label} does not trust the authority of their certificate` }];
 }
 
-function unresolvedHere({ members, status, own }: Look): Obstacle[] {
+function unresolvedHere({ members, status, own }: Observation): ConnectionFault[] {
   const unresolved = members.filter(
     ({ peers }) => peers.length > 0 && peers.every(({ error }) => connectionFaultOf(error) === "name"),
   );
-  const isWorking = ({ state }: Patient): boolean => state === "healthy";
+  const isWorking = ({ state }: ObservedMember): boolean => state === "healthy";
   // Members know better. And the names of a working cluster are often unknown outside of it.
   if (own.some(checksConnections) || (status.hasQuorum && unresolved.some(isWorking))) return [];
   return unresolved.map((to) => ({ kind: "name", from: "this machine", to, error: to.peers[0]?.error ?? "" }));
 }
 
-export function obstaclesIn(look: Look): Obstacle[] {
+export function connectionFaultsIn(look: Observation): ConnectionFault[] {
   const between = look.members.flatMap((to) =>
     look.members
       .filter((from) => from !== to)
@@ -93,14 +93,15 @@ const withKey = {
   ],
 };
 
-export function connectionFindings({ look }: Case): Finding[] {
-  return groupsOf(obstaclesIn(look), ({ kind }) => kind).map((obstacles) => {
+export function connectionFindings({ observation }: RuleContext): Finding[] {
+  return groupsOf(connectionFaultsIn(observation), ({ kind }) => kind).map((obstacles) => {
     const [{ kind }] = obstacles;
-    const { code, title, steps } = kind === "certificate" && usesClusterKey(look.members) ? withKey : kinds[kind];
+    const { code, title, steps } =
+      kind === "certificate" && usesClusterKey(observation.members) ? withKey : kinds[kind];
     const evidence = groupsOf(obstacles, ({ to, error }) => `${to.id} ${error}`).map(
       (same) => `from ${same.map(({ from }) => from).join(", ")} to ${same[0].to.label}: ${same[0].error}`,
     );
-    const isHidden = look.status.hasQuorum && obstacles.some(({ to }) => to.state === "healthy");
+    const isHidden = observation.status.hasQuorum && obstacles.some(({ to }) => to.state === "healthy");
     const hold = {
       text: "Restart no member while new connections fail. Only the open ones keep the cluster together.",
     };

@@ -1,26 +1,26 @@
 /** Finds credentials of a cluster key that can do more than the operator may think. */
 import { enablingWords, limitingWords } from "@quorate/api";
-import type { Case } from "./case.ts";
+import type { RuleContext } from "./rule-context.ts";
 import { counted, type Finding, warning } from "./finding.ts";
-import type { Look, Patient } from "./look.ts";
+import type { Observation, ObservedMember } from "./observation.ts";
 
 const usersShownMax = 10;
 
 /** Undefined if the member has not told. Empty for etcd and earlier releases, which read no revocations. */
-function revocationsAt({ view, isForeign }: Patient): readonly string[] | undefined {
+function revocationsAt({ view, isForeign }: ObservedMember): readonly string[] | undefined {
   if (view?.health !== undefined) return view.health.clusterKey?.revocations ?? [];
   return isForeign && view?.metrics?.samples("quorate_cluster_key_signs").length === 0 ? [] : undefined;
 }
 
-const allRevocations = ({ members }: Look, own: readonly string[]): string[] => [
+const allRevocations = ({ members }: Observation, own: readonly string[]): string[] => [
   ...new Set([...own, ...members.flatMap((member) => revocationsAt(member) ?? [])]),
 ];
 
 /** @param own those in the cluster key that doctor was given. */
-export function revocationFindings({ look }: Case, own: readonly string[]): Finding[] {
-  const all = allRevocations(look, own);
-  const hasWholeFile = [own, ...look.members.map(revocationsAt)].some((some) => some?.length === all.length);
-  return look.members.flatMap((member) => {
+export function revocationFindings({ observation }: RuleContext, own: readonly string[]): Finding[] {
+  const all = allRevocations(observation, own);
+  const hasWholeFile = [own, ...observation.members.map(revocationsAt)].some((some) => some?.length === all.length);
+  return observation.members.flatMap((member) => {
     const { label, view } = member;
     const missing = all.filter((one) => revocationsAt(member)?.includes(one) === false);
     if (missing.length === 0) return [];
@@ -48,19 +48,19 @@ export function revocationFindings({ look }: Case, own: readonly string[]): Find
 }
 
 /** Returns the members that may lack a revocation. */
-export const withUnknownRevocations = (look: Look, own: readonly string[]): Patient[] =>
+export const withUnknownRevocations = (look: Observation, own: readonly string[]): ObservedMember[] =>
   allRevocations(look, own).length === 0 ? [] : look.members.filter((one) => revocationsAt(one) === undefined);
 
 /** Returns the users without the role root that have connected. Undefined unless all credentials have all rights. */
-function unlimitedUsers({ members }: Look): string[] | undefined {
+function unlimitedUsers({ members }: Observation): string[] | undefined {
   const keys = members.flatMap(({ view }) => view?.health?.clusterKey ?? []);
   if (keys.length === 0 || keys.some(({ isAuthEnabled }) => isAuthEnabled)) return undefined;
   const limited = keys.flatMap(({ uses }) => uses).filter(({ user, isRoot }) => user !== "" && !isRoot);
   return [...new Set(limited.map(({ user }) => user))].sort();
 }
 
-export function rightsFindings(c: Case): Finding[] {
-  const users = unlimitedUsers(c.look) ?? [];
+export function rightsFindings(c: RuleContext): Finding[] {
+  const users = unlimitedUsers(c.observation) ?? [];
   if (users.length === 0) return [];
   // A user or a role may exist already, so a failed command does not stop the next one.
   const line = (all: readonly string[][]): string => all.map((words) => c.ctl(words)).join("; ");
@@ -83,7 +83,7 @@ export function rightsFindings(c: Case): Finding[] {
 }
 
 /** A cluster that only administrators use needs no action, so it gets a note instead of a finding. */
-export function rightsNotes(look: Look): string[] {
+export function rightsNotes(look: Observation): string[] {
   if (unlimitedUsers(look)?.length !== 0) return [];
   const commands = [...limitingWords("NAME"), ...enablingWords].map((words) => `quoratectl ${words.join(" ")}`);
   return [

@@ -2,19 +2,19 @@
 import { X509Certificate } from "node:crypto";
 import { lagText, policyLines } from "@quorate/api";
 import { hexId } from "@quorate/base";
-import { accountFindings } from "./account-rules.ts";
+import { memoryBudgetFindings } from "./memory-budget-rules.ts";
 import { agreementFindings } from "./agreement-rules.ts";
-import { Case, type CommandStart } from "./case.ts";
-import { withChoice } from "./choice-rules.ts";
+import { RuleContext, type CommandStart } from "./rule-context.ts";
+import { withSplitBrain } from "./split-brain-rules.ts";
 import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings } from "./connection-rules.ts";
 import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations } from "./credential-rules.ts";
 import { blockedFindings, deletedFileFindings } from "./disk-rules.ts";
-import { bySeverity, counted, type Finding, needsAction, type Report, warning } from "./finding.ts";
+import { bySeverity, counted, type Finding, needsAction, type DoctorReport, warning } from "./finding.ts";
 import { keyFindings } from "./key-rules.ts";
-import { type Look, lookAt } from "./look.ts";
+import { type Observation, observeCluster } from "./observation.ts";
 import { memberFindings } from "./member-rules.ts";
-import type { Prober } from "./prober.ts";
+import type { EndpointProber } from "./prober.ts";
 import { certificateFinding, setupFindings } from "./setup-rules.ts";
 import { spaceFindings } from "./space-rules.ts";
 
@@ -47,7 +47,7 @@ const pausesMs = [1500, 2500];
 
 const keyOf = ({ code, subject }: Finding): string => `${code} ${subject}`;
 
-function accessFindings({ own }: Look, { loginError, tls }: Prober, nowMs: number): Finding[] {
+function accessFindings({ own }: Observation, { loginError, tls }: EndpointProber, nowMs: number): Finding[] {
   const cert = (tls?.renewed?.() ?? tls)?.cert;
   const ends = new Map(cert === undefined ? [] : [["--cert", Date.parse(new X509Certificate(cert).validTo)]]);
   const denied = own.filter(({ isDenied }) => isDenied);
@@ -74,7 +74,7 @@ function accessFindings({ own }: Look, { loginError, tls }: Prober, nowMs: numbe
   ];
 }
 
-function summaryOf({ members, status, own }: Look): string {
+function summaryOf({ members, status, own }: Observation): string {
   if (members.length === 0) return "Doctor could not list the members.";
   const leader = members.find(({ id }) => id === status.leader)?.label ?? "being elected";
   const state = status.hasQuorum
@@ -85,7 +85,7 @@ function summaryOf({ members, status, own }: Look): string {
   return `Cluster ${hexId(own[0]?.clusterId ?? 0n)} has ${counted(members.length, "member")}; ${state}.`;
 }
 
-function policyIn(look: Look): Pick<Report, "policy"> {
+function policyIn(look: Observation): Pick<DoctorReport, "policy"> {
   const { members, status } = look;
   const spares = members
     .filter(({ isSpare }) => isSpare)
@@ -97,7 +97,7 @@ function policyIn(look: Look): Pick<Report, "policy"> {
   return policy.length === 0 ? {} : { policy };
 }
 
-function uncheckedIn(look: Look, isHashed: boolean, revocations: readonly string[]): string[] {
+function uncheckedIn(look: Observation, isHashed: boolean, revocations: readonly string[]): string[] {
   const { members, status } = look;
   const running = members.filter(({ view }) => view?.status !== undefined);
   const line = (what: string, missing: typeof members, why: string): string[] =>
@@ -120,9 +120,9 @@ function uncheckedIn(look: Look, isHashed: boolean, revocations: readonly string
 }
 
 export interface Examination {
-  readonly look: Look;
+  readonly look: Observation;
   /** Lacks the faults that may pass and that are new. */
-  readonly report: Report;
+  readonly report: DoctorReport;
   /** Also has those. */
   readonly suspected: readonly Finding[];
   /** Nothing was seen that may pass. */
@@ -131,14 +131,14 @@ export interface Examination {
 
 /** Keeps the last looks, so that it can tell lasting faults from passing ones. */
 export class Diagnosis {
-  readonly #prober: Prober;
+  readonly #prober: EndpointProber;
   readonly #start: CommandStart;
   readonly #revocations: readonly string[];
-  readonly #looks: Look[] = [];
+  readonly #looks: Observation[] = [];
   #findings: readonly Finding[] = [];
 
   /** @param revocations those in the cluster key of the user, which all members must have. */
-  constructor(prober: Prober, start: CommandStart, revocations: readonly string[] = []) {
+  constructor(prober: EndpointProber, start: CommandStart, revocations: readonly string[] = []) {
     this.#revocations = revocations;
     this.#prober = prober;
     this.#start = start;
@@ -150,10 +150,10 @@ export class Diagnosis {
    * @param hashTimeoutMs undefined compares no data.
    */
   async next(hashTimeoutMs?: number): Promise<Examination> {
-    const look = await lookAt(this.#prober, hashTimeoutMs);
-    const c = new Case(look, [...this.#looks], this.#start);
+    const look = await observeCluster(this.#prober, hashTimeoutMs);
+    const c = new RuleContext(look, [...this.#looks], this.#start);
     const { findings: agreement, isOneCluster } = agreementFindings(c);
-    const all = withChoice(look, [
+    const all = withSplitBrain(look, [
       // The steps of other findings may restart a member.
       ...deletedFileFindings(c),
       // Causes come before their effects.
@@ -161,7 +161,7 @@ export class Diagnosis {
       ...agreement,
       ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c), ...keyFindings(c)] : []),
       ...(isOneCluster
-        ? [...revocationFindings(c, this.#revocations), ...rightsFindings(c), ...accountFindings(c)]
+        ? [...revocationFindings(c, this.#revocations), ...rightsFindings(c), ...memoryBudgetFindings(c)]
         : []),
       ...accessFindings(look, this.#prober, look.wallMs),
     ]);
@@ -191,7 +191,7 @@ export class Diagnosis {
   }
 
   /** Looks once at a healthy cluster, and up to three times at another one. */
-  async examine(hashTimeoutMs: number, sleep: (ms: number) => Promise<void>): Promise<Report> {
+  async examine(hashTimeoutMs: number, sleep: (ms: number) => Promise<void>): Promise<DoctorReport> {
     let last = await this.next(hashTimeoutMs);
     // A fault that has only just appeared needs one more look.
     for (const pauseMs of [...pausesMs, pausesMs[0] ?? 0]) {

@@ -15,9 +15,9 @@ import {
 } from "@quorate/api";
 import { type FreeSpace, hexId, type MemberId } from "@quorate/base";
 import { type DirectoryHolder, type DirectoryInspection, isUnreadable, partsOf } from "@quorate/member";
-import { counted, type Report, type Step } from "./finding.ts";
+import { counted, type DoctorReport, type Step } from "./finding.ts";
 
-export interface Directory extends DirectoryInspection {
+export interface ExaminedDirectory extends DirectoryInspection {
   readonly path: string;
   /** Of the data directory, and of a separate directory of the log. */
   readonly freeSpace?: readonly FreeSpace[];
@@ -25,14 +25,15 @@ export interface Directory extends DirectoryInspection {
   readonly aside?: readonly string[];
 }
 
-export type Held = DirectoryHolder<Directory>;
-type MemberRecord = Directory["members"][number];
+export type StoppedMember = DirectoryHolder<ExaminedDirectory>;
+type MemberRecord = ExaminedDirectory["members"][number];
 
-const membersOf = ({ sources, directory }: Held): Directory["members"] => (sources.database ?? directory).members;
-const recordIn = (one: Held, id: MemberId | undefined): MemberRecord | undefined =>
+const membersOf = ({ sources, directory }: StoppedMember): ExaminedDirectory["members"] =>
+  (sources.database ?? directory).members;
+const recordIn = (one: StoppedMember, id: MemberId | undefined): MemberRecord | undefined =>
   membersOf(one).find((member) => member.id === id);
 
-export const nameOf = (one: Held): string =>
+export const stoppedMemberName = (one: StoppedMember): string =>
   recordIn(one, one.id)?.name || (one.id === undefined ? one.directory.path : hexId(one.id));
 
 /** Returns the start line of a member as this directory knows it. Only `quorate start` publishes a reserve. */
@@ -42,20 +43,28 @@ function lineIn(directory: DirectoryInspection, id: MemberId | undefined): Start
   return directory.identity === undefined ? "etcd" : "unknown";
 }
 
-const ctlOf = (one: Held): string =>
+const ctlOf = (one: StoppedMember): string =>
   shellCommand("quoratectl", "--endpoints", recordIn(one, one.id)?.clientUrls.join() || "CLIENT_URL");
 
 /** @param guide a directory of the cluster that goes on. It knows the members, while a damaged one may not. */
-export function machineOf(one: Held, guide: Held = one): Machine {
+export function machineOf(one: StoppedMember, guide: StoppedMember = one): Machine {
   const { id, directory } = one;
   const source = recordIn(guide, id) === undefined ? one : guide;
   const { name, peerUrls = [] } = recordIn(source, id) ?? {};
   const walDir = directory.walDir === `${directory.path}/member/wal` ? undefined : directory.walDir;
   const line = lineIn(source.directory, id);
-  return { id, name: name || nameOf(one), line, peerUrls, dataDir: directory.path, walDir, ctl: ctlOf(guide) };
+  return {
+    id,
+    name: name || stoppedMemberName(one),
+    line,
+    peerUrls,
+    dataDir: directory.path,
+    walDir,
+    ctl: ctlOf(guide),
+  };
 }
 
-const forEach = (all: readonly Held[], act: Action): Step[] =>
+const forEach = (all: readonly StoppedMember[], act: Action): Step[] =>
   all.flatMap((one) => {
     const isRefused = act === "start" && one.directory.identity?.refusedFor !== undefined;
     return actionSteps(machineOf(one), [isRefused ? "trust-copy" : act]);
@@ -63,7 +72,7 @@ const forEach = (all: readonly Held[], act: Action): Step[] =>
 const giveUp = "Keep the other machines off. Writes that only they had are lost.";
 
 /** Returns the machines of the voters that have ever started. */
-function votersOf(best: Held, all: readonly Held[]): Machine[] {
+function votersOf(best: StoppedMember, all: readonly StoppedMember[]): Machine[] {
   const started = membersOf(best).filter(({ isLearner, name }) => !isLearner && name !== "");
   return started.map(({ id, name, peerUrls }) => {
     const own = started.length === 1 && best.id === undefined ? best : [best, ...all].find((one) => one.id === id);
@@ -72,7 +81,7 @@ function votersOf(best: Held, all: readonly Held[]): Machine[] {
 }
 
 /** Returns the steps that bring the machines of unusable directories into the cluster of `kept`. */
-function replacementSteps(kept: readonly Held[], replace: readonly Held[]): Step[] {
+function replacementSteps(kept: readonly StoppedMember[], replace: readonly StoppedMember[]): Step[] {
   const [guide] = kept;
   if (guide === undefined) return [];
   const unused = replace.filter(({ id, condition }) => condition !== "removed" && kept.every((one) => one.id !== id));
@@ -93,7 +102,7 @@ function replacementSteps(kept: readonly Held[], replace: readonly Held[]): Step
 }
 
 /** Returns the steps that start these members, and recover them. Undefined if one is of etcd. */
-function recoverSteps(survivors: readonly Held[]): Step[] | undefined {
+function recoverSteps(survivors: readonly StoppedMember[]): Step[] | undefined {
   const machines = survivors.map((one) => machineOf(one));
   const peerUrls = machines.flatMap((machine) => machine.peerUrls).filter((url) => url.startsWith("http"));
   const isTls = peerUrls[0]?.startsWith("https") === true;
@@ -104,7 +113,7 @@ function recoverSteps(survivors: readonly Held[]): Step[] | undefined {
   return [...forEach(survivors, "start"), { text, command }];
 }
 
-function forceSteps(best: Held, all: readonly Held[], recover: readonly Step[] | undefined): Step[] {
+function forceSteps(best: StoppedMember, all: readonly StoppedMember[], recover: readonly Step[] | undefined): Step[] {
   const machine = machineOf(best);
   const doubtful = best.last.index - best.commit;
   const dropped = {
@@ -149,8 +158,8 @@ export function restoreSteps(backup: string, machines: readonly Machine[]): Step
 }
 
 /** Returns the step for the newest log that no database reaches, if it ends after `index`. */
-function strandedSteps(all: readonly Held[], index: number): Step[] {
-  const endOf = ({ directory }: Held): number => partsOf(directory).log?.last.index ?? 0;
+function strandedSteps(all: readonly StoppedMember[], index: number): Step[] {
+  const endOf = ({ directory }: StoppedMember): number => partsOf(directory).log?.last.index ?? 0;
   const stranded = all.filter((one) => endOf(one) > Math.max(index, one.last.index));
   return stranded
     .sort((a, b) => endOf(b) - endOf(a))
@@ -163,7 +172,7 @@ function strandedSteps(all: readonly Held[], index: number): Step[] {
 }
 
 /** Returns the steps for the only member, if its start can build the database again. It then keeps its IDs. */
-function replaySteps(one: Held): Step[] | undefined {
+function replaySteps(one: StoppedMember): Step[] | undefined {
   const { log, database, databasePath, members, identity, isEnded } = one.directory;
   if (isUnreadable(log) || log.needsNoDatabase !== true || !isUnreadable(database)) return undefined;
   if (members.length !== 1 || members[0]?.id !== one.id || isEnded === true || identity?.loss?.isFenced === true)
@@ -178,7 +187,7 @@ function replaySteps(one: Held): Step[] | undefined {
   return actionSteps(machineOf(one), ["stop", move, "start"]);
 }
 
-function lastResortSteps(remedy: LastResort<Held>, all: readonly Held[]): Step[] {
+function lastResortSteps(remedy: LastResort<StoppedMember>, all: readonly StoppedMember[]): Step[] {
   if (remedy.kind === "restore-backup") {
     const take = {
       text: "These directories yield no data by themselves. Unless another member has its data, take the newest backup. Writes after it are lost.",
@@ -211,7 +220,7 @@ function lastResortSteps(remedy: LastResort<Held>, all: readonly Held[]): Step[]
   ];
 }
 
-function stepsOf(remedy: Exclude<Remedy<Held>, { kind: "choose" }>, all: readonly Held[]): Step[] {
+function stepsOf(remedy: Exclude<Remedy<StoppedMember>, { kind: "choose" }>, all: readonly StoppedMember[]): Step[] {
   if (remedy.kind === "bring-back") {
     const names = remedy.missing.map((id) => all.map((one) => recordIn(one, id)?.name).find(Boolean) ?? hexId(id));
     const unseen = `If files of ${names.join(" or ")} are left, even damaged ones, first run doctor again with them too.`;
@@ -239,15 +248,15 @@ const conditionText = {
   damaged: ", damaged",
 };
 
-function rankText(one: Held, at: number): string {
+function rankText(one: StoppedMember, at: number): string {
   const { last, commit, directory, condition, sources } = one;
   const role = recordIn(one, one.id)?.isLearner === true ? ", a learner" : "";
   const revision = partsOf(sources.database ?? directory).database?.revision ?? 1;
-  return `rank ${at + 1}: ${nameOf(one)}${role}${conditionText[condition]} in ${directory.path}: last entry ${last.index} of term ${last.term}, committed ${commit}, revision ${revision} or later`;
+  return `rank ${at + 1}: ${stoppedMemberName(one)}${role}${conditionText[condition]} in ${directory.path}: last entry ${last.index} of term ${last.term}, committed ${commit}, revision ${revision} or later`;
 }
 
 /** Undefined while the operator must choose a history. */
-export function recoveryOf(remedy: Remedy<Held>, all: readonly Held[]): Report["recovery"] {
+export function recoveryAdvice(remedy: Remedy<StoppedMember>, all: readonly StoppedMember[]): DoctorReport["recovery"] {
   if (remedy.kind === "choose") return undefined;
   const written = all.find(({ hasWrites, condition }) => hasWrites && condition !== "empty");
   const compared = ranked(all.filter(({ history }) => history === (written?.history ?? history)));
@@ -255,9 +264,9 @@ export function recoveryOf(remedy: Remedy<Held>, all: readonly Held[]): Report["
 }
 
 /** Returns one step for each history, with the writes that its choice sets aside. */
-export function choiceSteps(histories: readonly History<Held>[]): Step[] {
-  const pathsOf = ({ holders }: History<Held>): string[] => holders.map(({ directory }) => directory.path);
-  const writesOf = (history: History<Held>): string => {
+export function choiceSteps(histories: readonly History<StoppedMember>[]): Step[] {
+  const pathsOf = ({ holders }: History<StoppedMember>): string[] => holders.map(({ directory }) => directory.path);
+  const writesOf = (history: History<StoppedMember>): string => {
     const revisions = history.holders.map(({ directory }) => partsOf(directory).database?.revision ?? 1);
     return `${pathsOf(history).join(", ")} since the histories parted, up to revision ${Math.max(...revisions)} or later`;
   };

@@ -21,23 +21,39 @@ import {
   partsOf,
   type Unreadable,
 } from "@quorate/member";
-import { choiceSteps, type Directory, type Held, machineOf, nameOf, recoveryOf } from "./directory-recovery.ts";
-import { asideFindings, freeSpaceFindings } from "./disk-rules.ts";
-import { bySeverity, critical, type Finding, groupsOf, type Report, sizeText, type Step, warning } from "./finding.ts";
+import {
+  choiceSteps,
+  type ExaminedDirectory,
+  type StoppedMember,
+  machineOf,
+  stoppedMemberName,
+  recoveryAdvice,
+} from "./directory-recovery.ts";
+import { quarantineFindings, freeSpaceFindings } from "./disk-rules.ts";
+import {
+  bySeverity,
+  critical,
+  type Finding,
+  groupsOf,
+  type DoctorReport,
+  sizeText,
+  type Step,
+  warning,
+} from "./finding.ts";
 import { isWasteful } from "./space-rules.ts";
 
 /** A directory whose member could start. */
-export interface Whole extends Directory {
+export interface Whole extends ExaminedDirectory {
   readonly log: LogFacts;
   readonly database: DatabaseFacts;
 }
 
 /** A hash of the keys at a revision that all whole directories have. */
-export type Hashes = ReadonlyMap<Directory, { readonly hash: number; readonly compactRevision: number }>;
+export type Hashes = ReadonlyMap<ExaminedDirectory, { readonly hash: number; readonly compactRevision: number }>;
 
-export const isWhole = (one: Directory): one is Whole => one.remains === undefined;
+export const isWhole = (one: ExaminedDirectory): one is Whole => one.remains === undefined;
 
-const pathsOf = (group: readonly Directory[]): string => group.map(({ path }) => path).join(", ");
+const pathsOf = (group: readonly ExaminedDirectory[]): string => group.map(({ path }) => path).join(", ");
 
 /** A finding describes the way in one sentence, because the end of the report has its steps. */
 function returnStep(machine: Machine, actions: Action[] = ["move-away", "rejoin"], lead = "Let the member"): Step {
@@ -46,7 +62,7 @@ function returnStep(machine: Machine, actions: Action[] = ["move-away", "rejoin"
   return { text, onlyIf: "the others have a quorum" };
 }
 
-function damageOf(one: Directory, machine: Machine, remedy: Remedy<Held>): Finding {
+function damageOf(one: ExaminedDirectory, machine: Machine, remedy: Remedy<StoppedMember>): Finding {
   const { path, log, database } = one;
   const parts = [database, log].filter(isUnreadable);
   const evidence = parts.map(({ text }) => text);
@@ -82,14 +98,14 @@ function damageOf(one: Directory, machine: Machine, remedy: Remedy<Held>): Findi
   return critical(`${part}-${problem}`, path, { title: `the ${part} in ${path} is ${problem}`, evidence, steps });
 }
 
-function stateFindings(one: Held, { path, log, database }: Whole, remedy: Remedy<Held>): Finding[] {
+function stateFindings(one: StoppedMember, { path, log, database }: Whole, remedy: Remedy<StoppedMember>): Finding[] {
   const findings: Finding[] = [];
   if (one.condition === "removed") {
     const again = "run `quorate join` with an empty directory. With `quorate start`, add it again with `member apply`";
     const steps = [{ text: `Do not start it. To use the machine again, ${again}.` }];
     findings.push(
       warning("member-removed", path, {
-        title: `${nameOf(one)} was removed from its cluster`,
+        title: `${stoppedMemberName(one)} was removed from its cluster`,
         evidence: [`its ID ${hexId(log.memberId)} is recorded as removed`],
         steps,
       }),
@@ -98,7 +114,7 @@ function stateFindings(one: Held, { path, log, database }: Whole, remedy: Remedy
   if (one.condition === "replaced") {
     findings.push(
       warning("member-fenced", path, {
-        title: `${nameOf(one)} is fenced`,
+        title: `${stoppedMemberName(one)} is fenced`,
         evidence: ["the cluster knows another disk for this member"],
         steps: wayBackIn(remedy, machineOf(one)),
       }),
@@ -134,7 +150,7 @@ const choose: Step = {
   text: "Keep all directories. Decide which data is meant, and never start the others with the same peer URLs.",
 };
 
-function historyFindings(holders: readonly Held[], remedy: Remedy<Held>): Finding[] {
+function historyFindings(holders: readonly StoppedMember[], remedy: Remedy<StoppedMember>): Finding[] {
   const all = holders.filter(({ condition }) => condition !== "empty").map(({ directory }) => directory);
   const written = all.filter(({ hasWrites }) => hasWrites);
   const which = written.length === 0 ? "None of them has a write" : `All writes are in ${pathsOf(written)}`;
@@ -142,7 +158,7 @@ function historyFindings(holders: readonly Held[], remedy: Remedy<Held>): Findin
     remedy.kind === "choose"
       ? [choose, ...choiceSteps(remedy.histories)]
       : [{ text: `${which}. Take the steps at the end of this report.` }];
-  const idOf = (one: Directory): bigint | undefined => clusterIdOf(partsOf(one));
+  const idOf = (one: ExaminedDirectory): bigint | undefined => clusterIdOf(partsOf(one));
   const clusters = groupsOf(
     all.filter((one) => idOf(one) !== undefined),
     idOf,
@@ -187,20 +203,20 @@ function dataFindings(all: readonly Whole[], hashes: Hashes, machine: Machine): 
   ];
 }
 
-function twinFindings(holders: readonly Held[]): Finding[] {
+function twinFindings(holders: readonly StoppedMember[]): Finding[] {
   const startable = ranked(holders).filter(({ condition }) => condition === "intact" || condition === "copy");
   return groupsOf(startable, ({ id }) => id)
     .filter((group) => group.length > 1)
     .map((group) =>
-      warning("member-twice", nameOf(group[0]), {
-        title: `${group.length} directories belong to ${nameOf(group[0])}`,
+      warning("member-twice", stoppedMemberName(group[0]), {
+        title: `${group.length} directories belong to ${stoppedMemberName(group[0])}`,
         evidence: group.map(({ directory, last }) => `${directory.path} ends at entry ${last.index}`),
         steps: [{ text: `Start only ${group[0].directory.path}. An older copy has forgotten writes and votes.` }],
       }),
     );
 }
 
-function refusalFindings({ path, identity }: Directory, machine: Machine): Finding[] {
+function refusalFindings({ path, identity }: ExaminedDirectory, machine: Machine): Finding[] {
   if (identity?.refusedFor === undefined) return [];
   return [
     warning("copy-refused", path, {
@@ -212,7 +228,7 @@ function refusalFindings({ path, identity }: Directory, machine: Machine): Findi
 }
 
 /** A member that cannot start returns as a new one only if others hold the data, or may do so. */
-function wayBackIn({ kind }: Remedy<Held>, machine: Machine): Step[] {
+function wayBackIn({ kind }: Remedy<StoppedMember>, machine: Machine): Step[] {
   const rejoin = returnStep(machine);
   if (kind === "start") return [rejoin];
   if (kind === "choose") return [{ text: "Choose a history first." }];
@@ -222,16 +238,16 @@ function wayBackIn({ kind }: Remedy<Held>, machine: Machine): Step[] {
 }
 
 /** Such a directory may hold more than all others. */
-const isUnseen = ({ log, database }: Directory): boolean =>
+const isUnseen = ({ log, database }: ExaminedDirectory): boolean =>
   [log, database].filter(isUnreadable).some(({ problem }) => problem === "in-use" || problem === "no-access");
 
-export function directoryReport(directories: readonly Directory[], hashes: Hashes): Report {
+export function directoryReport(directories: readonly ExaminedDirectory[], hashes: Hashes): DoctorReport {
   const whole = directories.filter(isWhole);
   const holders = holdersOf(directories.filter((one) => !isUnseen(one)));
   const remedy = remedyFor(holders);
   const guide = ranked(holders).find(({ directory }) => isWhole(directory));
   const some: Machine = { name: "NAME", peerUrls: [], line: guide === undefined ? "unknown" : machineOf(guide).line };
-  const machineAt = (one: Directory): Machine => {
+  const machineAt = (one: ExaminedDirectory): Machine => {
     const held = holders.find(({ directory, id }) => directory === one && id !== undefined);
     return held === undefined ? { ...some, dataDir: one.path } : machineOf(held, guide);
   };
@@ -247,10 +263,10 @@ export function directoryReport(directories: readonly Directory[], hashes: Hashe
     ...(comparisons.length > 0 ? comparisons : twinFindings(holders)),
     ...holders.flatMap((one) => (isWhole(one.directory) ? stateFindings(one, one.directory, remedy) : [])),
     ...directories.flatMap((one) => refusalFindings(one, machineAt(one))),
-    ...directories.flatMap(({ path, aside = [] }) => asideFindings(path, aside)),
+    ...directories.flatMap(({ path, aside = [] }) => quarantineFindings(path, aside)),
   ];
   const isDecided = data.length === 0 && (remedy.kind === "start" || !directories.some(isUnseen));
-  const recovery = isDecided ? recoveryOf(remedy, holders) : undefined;
+  const recovery = isDecided ? recoveryAdvice(remedy, holders) : undefined;
   const summary = `${whole.length} of ${directories.length} ${directories.length === 1 ? "directory" : "directories"} can start a member.`;
   return { summary, findings: bySeverity(findings), unchecked: [], ...(recovery && { recovery }) };
 }

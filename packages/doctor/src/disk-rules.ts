@@ -1,10 +1,10 @@
 /** Finds disks that are full or slow, and files that lie aside or were deleted. */
 import { fullDiskAdvice, shellWord } from "@quorate/api";
 import type { FreeSpace } from "@quorate/base";
-import type { Case } from "./case.ts";
+import type { RuleContext } from "./rule-context.ts";
 import { restoreSteps } from "./directory-recovery.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
-import type { Patient } from "./look.ts";
+import type { ObservedMember } from "./observation.ts";
 import { type Buckets, countOf, quantileOf } from "./metrics.ts";
 
 /** The size of one file of the log. */
@@ -43,12 +43,12 @@ export function freeSpaceFindings(
 const mayHoldWrites = "They may hold writes that the cluster lacks, which `quorateutl salvage` reads.";
 
 /** Such a machine does not run, and may be no member. The members that it has asked tell about it. */
-export function blockedFindings({ look }: Case): Finding[] {
-  const samples = look.own.flatMap(({ metrics }) => metrics?.samples("quorate_machine_blocked_info") ?? []);
+export function blockedFindings({ observation }: RuleContext): Finding[] {
+  const samples = observation.own.flatMap(({ metrics }) => metrics?.samples("quorate_machine_blocked_info") ?? []);
   const reasons = new Map(samples.map(({ labels }) => [labels["name"] ?? "", labels["reason"] ?? ""]));
   const text = `Move one of these folders out of the data directory, and start the machine again. ${mayHoldWrites}`;
   return [...reasons]
-    .filter(([name]) => !look.members.some((one) => one.name === name && one.state === "healthy"))
+    .filter(([name]) => !observation.members.some((one) => one.name === name && one.state === "healthy"))
     .map(([name, reason]) =>
       warning("machine-blocked", name, {
         title: `${name} cannot set its old files aside, and so cannot join again`,
@@ -59,7 +59,7 @@ export function blockedFindings({ look }: Case): Finding[] {
 }
 
 /** @param on the member, if doctor runs on another machine. */
-export function asideFindings(subject: string, paths: readonly string[], on?: string): Finding[] {
+export function quarantineFindings(subject: string, paths: readonly string[], on?: string): Finding[] {
   if (paths.length === 0) return [];
   const text =
     paths.length > 1
@@ -87,7 +87,7 @@ function slowSyncs(buckets: Buckets): string | undefined {
   return undefined;
 }
 
-function slowDiskFindings(c: Case, member: Patient): Finding[] {
+function slowDiskFindings(c: RuleContext, member: ObservedMember): Finding[] {
   const { label, view } = member;
   const name = "etcd_disk_wal_fsync_duration_seconds";
   const recent = view?.metrics?.buckets(name, c.before(member)?.view?.metrics) ?? [];
@@ -105,12 +105,12 @@ function slowDiskFindings(c: Case, member: Patient): Finding[] {
   ];
 }
 
-const missingFolders = ({ view }: Patient): string[] =>
+const missingFolders = ({ view }: ObservedMember): string[] =>
   (view?.metrics?.samples("quorate_disk_files_missing") ?? []).map(({ labels }) => labels["path"] ?? "");
 
 /** One finding for all members, because the remedy depends on how many still have their files. */
-export function deletedFileFindings(c: Case): Finding[] {
-  const { members } = c.look;
+export function deletedFileFindings(c: RuleContext): Finding[] {
+  const { members } = c.observation;
   const affected = members.filter((one) => missingFolders(one).length > 0);
   const newestFirst = members.flatMap(({ view, role }) => (role === "voter" && view?.status ? view : []));
   newestFirst.sort((a, b) => (b.status?.raftAppliedIndex ?? 0) - (a.status?.raftAppliedIndex ?? 0));
@@ -144,7 +144,7 @@ export function deletedFileFindings(c: Case): Finding[] {
   ];
 }
 
-export function diskFindings(c: Case, member: Patient): Finding[] {
+export function diskFindings(c: RuleContext, member: ObservedMember): Finding[] {
   const { label, view } = member;
   const disks = (view?.metrics?.samples("quorate_disk_free_bytes") ?? []).map(({ labels, value }) => ({
     path: labels["path"] ?? "",
@@ -153,7 +153,7 @@ export function diskFindings(c: Case, member: Patient): Finding[] {
   const aside = (view?.metrics?.samples("quorate_disk_set_aside") ?? []).map(({ labels }) => labels["path"] ?? "");
   return [
     ...freeSpaceFindings(label, disks, view?.status?.dbSize ?? 0, label),
-    ...asideFindings(label, aside, label),
+    ...quarantineFindings(label, aside, label),
     ...slowDiskFindings(c, member),
   ];
 }

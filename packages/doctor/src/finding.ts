@@ -16,7 +16,7 @@ export interface Finding {
   readonly steps: readonly Step[];
 }
 
-export interface Report {
+export interface DoctorReport {
   /** One sentence about what was examined. */
   readonly summary: string;
   /** Whole sentences about spares, standbys, rights, and what the cluster will do by itself. They need no action. */

@@ -7,7 +7,7 @@ import { errorText, timedOut, type Unknown, withoutOpensslPrefix } from "@quorat
 import { type Endpoint, type TlsOptions, toNodeTls } from "@quorate/client";
 import { hostLookups, readSystemAuthorities } from "@quorate/platform";
 
-export interface HttpAnswer {
+export interface HttpProbeResult {
   /** Undefined unless the status is 200. */
   readonly body: string | undefined;
   /** Something has answered: with HTTP, or in the handshake of TLS. */
@@ -36,7 +36,7 @@ export function getText(
   path: string,
   tls: TlsOptions | undefined,
   timeoutMs: number,
-): Promise<HttpAnswer> {
+): Promise<HttpProbeResult> {
   const { host, port } = endpoint;
   const dns = hostLookups.forSocket();
   const where = endpoint.unix ? { path: host } : { host, port, lookup: dns.lookup };

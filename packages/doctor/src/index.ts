@@ -1,22 +1,22 @@
 export { findingCodes } from "./codes.ts";
-export type { CommandStart } from "./case.ts";
+export type { CommandStart } from "./rule-context.ts";
 export { Diagnosis } from "./diagnosis.ts";
-export type { Directory } from "./directory-recovery.ts";
+export type { ExaminedDirectory } from "./directory-recovery.ts";
 export { directoryReport, type Hashes, isWhole } from "./directory-rules.ts";
 export {
   type Amounts,
   counted,
   type Finding,
   needsAction,
-  type Report,
+  type DoctorReport,
   sizeText,
   type Top,
   topCells,
   topColumns,
 } from "./finding.ts";
-export { type Look, type Patient, startOf } from "./look.ts";
+export { type Observation, type ObservedMember, startOf } from "./observation.ts";
 export { reportText } from "./print.ts";
-export { Prober } from "./prober.ts";
+export { EndpointProber } from "./prober.ts";
 export { alarmsIn, quotaOf } from "./space-rules.ts";
 export { sampleCluster } from "./top/sampling.ts";
 export { bytesIn, type UsageQuery } from "./usage/count.ts";

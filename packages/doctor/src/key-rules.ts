@@ -1,12 +1,12 @@
 /** Tells when the next step of a rotation of the cluster key is safe. */
 import type { KeyGeneration, KeyUse } from "@quorate/api";
 import { durationText } from "@quorate/base";
-import type { Case } from "./case.ts";
+import type { RuleContext } from "./rule-context.ts";
 import { counted, type Finding, groupsOf, type Step, warning } from "./finding.ts";
-import type { Patient } from "./look.ts";
+import type { ObservedMember } from "./observation.ts";
 
 /** The cluster key as one member has it. */
-export interface KeyState {
+export interface ClusterKeyState {
   readonly label: string;
   /** Oldest first. Empty if the member does not tell. */
   readonly generations: readonly {
@@ -24,7 +24,7 @@ const quietMs = 10 * 60_000;
 const usesShownMax = 20;
 
 /** A client URL may serve no metrics. A member of 0.2.0, or one that refuses its status, tells its key only there. */
-function generationsOf({ view }: Patient): readonly KeyGeneration[] {
+function generationsOf({ view }: ObservedMember): readonly KeyGeneration[] {
   const told = view?.health?.clusterKey?.generations ?? [];
   if (told.length > 0) return told;
   return (view?.metrics?.samples("quorate_cluster_key_signs") ?? []).map(({ labels, value }) => ({
@@ -35,7 +35,7 @@ function generationsOf({ view }: Patient): readonly KeyGeneration[] {
   }));
 }
 
-function stateOf(member: Patient): KeyState {
+function stateOf(member: ObservedMember): ClusterKeyState {
   const { uses = [], watchedMs = 0 } = member.view?.health?.clusterKey ?? {};
   const generations = generationsOf(member)
     .toSorted((a, b) => a.number - b.number)
@@ -48,7 +48,7 @@ function stateOf(member: Patient): KeyState {
   return { label: member.label, generations, watchedMs };
 }
 
-const textOf = ({ generations }: KeyState): string =>
+const textOf = ({ generations }: ClusterKeyState): string =>
   generations.map(({ name, signs }) => `${signs ? "signs with" : "trusts"} ${name}`).join(", and ") ||
   "does not tell its key";
 
@@ -73,13 +73,13 @@ const rotate = (step: string): Step[] => [
 ];
 
 type Advice = Pick<Finding, "title" | "steps">;
-type Use = KeyState["generations"][number]["uses"][number] & { readonly label: string };
+type Use = ClusterKeyState["generations"][number]["uses"][number] & { readonly label: string };
 
 const secondsText = (ms: number): string => durationText(1000 * Math.ceil(ms / 1000));
 const whoOf = ({ user }: Use): string => (user === "" ? "a client without a user" : `the user ${JSON.stringify(user)}`);
 
 /** Returns the last use of the old generation by each user, the latest first. */
-function oldUses(states: readonly KeyState[]): Use[] {
+function oldUses(states: readonly ClusterKeyState[]): Use[] {
   const all = states.flatMap(({ label, generations: [older, newer] }) =>
     (newer === undefined ? [] : (older?.uses ?? [])).map((use) => ({ ...use, label })),
   );
@@ -89,7 +89,7 @@ function oldUses(states: readonly KeyState[]): Use[] {
     .sort(byAge);
 }
 
-function useEvidence(states: readonly KeyState[]): string[] {
+function useEvidence(states: readonly ClusterKeyState[]): string[] {
   const lines = oldUses(states).map((use) => {
     const when =
       use.connections > 0
@@ -102,7 +102,7 @@ function useEvidence(states: readonly KeyState[]): string[] {
 }
 
 /** Returns why a client may still depend on the old generation. */
-function dropDoubt(states: readonly KeyState[]): string | undefined {
+function dropDoubt(states: readonly ClusterKeyState[]): string | undefined {
   const open = states.reduce((sum, { generations }) => sum + (generations[0]?.clients ?? 0), 0);
   if (open > 0) return `the old one is in use on ${counted(open, "connection")} of clients`;
   const moved = new Set(states.flatMap(({ generations }) => generations[1]?.uses ?? []).map(({ user }) => user));
@@ -115,7 +115,7 @@ function dropDoubt(states: readonly KeyState[]): string | undefined {
   return blind && `${blind.label} knows only the clients since its start ${secondsText(blind.watchedMs)} ago`;
 }
 
-function dropAdvice(states: readonly KeyState[]): Advice {
+function dropAdvice(states: readonly ClusterKeyState[]): Advice {
   const signed = "all members sign with the new cluster key";
   const doubt = dropDoubt(states);
   const quiet = `${quietMs / 60_000} minutes`;
@@ -133,7 +133,7 @@ function dropAdvice(states: readonly KeyState[]): Advice {
 }
 
 /** Returns undefined unless a rotation is under way. */
-export function rotationAdvice(states: readonly KeyState[]): Advice | undefined {
+export function rotationAdvice(states: readonly ClusterKeyState[]): Advice | undefined {
   const known = states.filter(({ generations }) => generations.length > 0);
   if (new Set(known.map(textOf)).size > 1)
     return {
@@ -155,7 +155,7 @@ export function rotationAdvice(states: readonly KeyState[]): Advice | undefined 
   return dropAdvice(known);
 }
 
-export function keyFindings({ look: { members } }: Case): Finding[] {
+export function keyFindings({ observation: { members } }: RuleContext): Finding[] {
   const refusing = members.filter(
     ({ view }) =>
       view?.health?.clusterKey?.isFileRefused === true ||

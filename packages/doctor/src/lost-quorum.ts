@@ -13,30 +13,32 @@ import {
   usesStartLine,
   withoutMissing,
 } from "@quorate/api";
-import type { Case } from "./case.ts";
-import { connectionFindings, isRunning, obstaclesIn } from "./connection-rules.ts";
+import type { RuleContext } from "./rule-context.ts";
+import { connectionFindings, isAnswering, connectionFaultsIn } from "./connection-rules.ts";
 import { counted, critical, type Finding, type Step } from "./finding.ts";
-import type { Patient } from "./look.ts";
+import type { ObservedMember } from "./observation.ts";
 
-type Survivor = StatusHolder<Patient>;
+type Survivor = StatusHolder<ObservedMember>;
 
 const ifLost = (step: Step): Step => ({ ...step, onlyIf: "they are lost for good" });
 const giveUp = "Keep those machines off. Writes that only they had are lost.";
 const unlessFiles =
   "If files of theirs are left, even damaged ones, give all directories to `quorateutl doctor` instead.";
 
-const startedVoters = ({ look }: Case, without: readonly Patient[]): Patient[] =>
-  look.members.filter(({ id, name, role }) => name !== "" && role === "voter" && without.every((one) => one.id !== id));
+const startedVoters = ({ observation }: RuleContext, without: readonly ObservedMember[]): ObservedMember[] =>
+  observation.members.filter(
+    ({ id, name, role }) => name !== "" && role === "voter" && without.every((one) => one.id !== id),
+  );
 
 /** Returns the steps that add a stopped machine to the cluster of `best`. */
-function addAgain(c: Case, member: Patient, best: Patient): Step[] {
+function addAgain(c: RuleContext, member: ObservedMember, best: ObservedMember): Step[] {
   const ctl = c.ctlAt(best.view?.endpoint.text ?? best.clientUrls.join());
   return actionSteps({ ...c.machine(member), ctl }, ["move-away", "add"]);
 }
 
-function forceSteps(c: Case, best: Patient, holders: readonly Survivor[]): Step[] {
+function forceSteps(c: RuleContext, best: ObservedMember, holders: readonly Survivor[]): Step[] {
   const survivors = holders.map(({ row }) => row);
-  const fenced = c.look.members.filter((member) => member.state === "fenced" && !survivors.includes(member));
+  const fenced = c.observation.members.filter((member) => member.state === "fenced" && !survivors.includes(member));
   return [
     { text: `${giveUp} Continue from ${best.label}, which holds the most. ${unlessFiles}` },
     ...[...survivors, ...fenced].flatMap((one) => c.steps(one, "stop")),
@@ -52,13 +54,13 @@ function forceSteps(c: Case, best: Patient, holders: readonly Survivor[]): Step[
 }
 
 /** Returns how the members come back that `quorate recover` has removed. */
-function returnSteps(c: Case, from: Patient, survivors: readonly Patient[]): Step[] {
-  if (usesStartLine(c.look.members))
+function returnSteps(c: RuleContext, from: ObservedMember, survivors: readonly ObservedMember[]): Step[] {
+  if (usesStartLine(c.observation.members))
     return [{ text: "Then start those machines, or new ones, with the usual line. They join by themselves." }];
   return startedVoters(c, survivors).flatMap((one) => (one.isForeign ? addAgain(c, one, from) : c.replacement(one)));
 }
 
-function lastResortSteps(c: Case, remedy: Remedy<Survivor>, holders: readonly Survivor[]): Step[] {
+function lastResortSteps(c: RuleContext, remedy: Remedy<Survivor>, holders: readonly Survivor[]): Step[] {
   const last = withoutMissing(remedy);
   const again = { text: "When the cluster has a leader, run doctor again. It tells how to replace the lost members." };
   const survivors = holders.filter(({ history }) => history === 0).map(({ row }) => row);
@@ -83,24 +85,28 @@ function survivorText({ row, last, condition }: Survivor, at: number): string {
 }
 
 /** A member that is cut off from the others still tells doctor what it holds. */
-function asSeen(member: Patient): Patient {
+function asSeen(member: ObservedMember): ObservedMember {
   if (member.view?.status === undefined || (member.state !== "unreachable" && member.state !== "unstarted"))
     return member;
   return { ...member, state: "healthy", ...member.view.health?.members.find(({ id }) => id === member.id) };
 }
 
-const labelsOf = (some: readonly Patient[]): string => some.map(({ label }) => label).join(", ");
+const labelsOf = (some: readonly ObservedMember[]): string => some.map(({ label }) => label).join(", ");
 
 /** If names or certificates keep a quorum apart, a forced cluster would be the wrong remedy. */
-function blockedQuorum(c: Case, voters: readonly Patient[], evidence: readonly string[]): Finding | undefined {
-  const { status } = c.look;
+function blockedQuorum(
+  c: RuleContext,
+  voters: readonly ObservedMember[],
+  evidence: readonly string[],
+): Finding | undefined {
+  const { status } = c.observation;
   const causes = connectionFindings(c);
-  const blocked = obstaclesIn(c.look).map(({ to }) => to);
+  const blocked = connectionFaultsIn(c.observation).map(({ to }) => to);
   const usable = voters.filter(({ state }) => state !== "fenced");
-  const possible = usable.filter((one) => isRunning(one) || blocked.includes(one));
+  const possible = usable.filter((one) => isAnswering(one) || blocked.includes(one));
   if (causes.length === 0 || possible.length < status.quorum) return undefined;
   // Some platforms remove the name of a member that has stopped.
-  const unseen = usable.filter(isRunning).length >= status.quorum ? [] : usable.filter((one) => !isRunning(one));
+  const unseen = usable.filter(isAnswering).length >= status.quorum ? [] : usable.filter((one) => !isAnswering(one));
   const otherwise = [
     { text: `Start ${labelsOf(unseen)} with the data.`, onlyIf: "they do not run" },
     ifLost(compareDirectories),
@@ -113,8 +119,8 @@ function blockedQuorum(c: Case, voters: readonly Patient[], evidence: readonly s
   });
 }
 
-export function lostQuorum(c: Case): Finding {
-  const { members, status } = c.look;
+export function lostQuorum(c: RuleContext): Finding {
+  const { members, status } = c.observation;
   const voters = members.filter(({ role }) => role === "voter");
   const missing = voters.filter(({ state }) => state !== "healthy" && state !== "catching-up");
   const holders = statusHolders(

@@ -16,10 +16,10 @@ import {
   usesStartLine,
 } from "@quorate/api";
 import { hexId } from "@quorate/base";
-import type { Case } from "./case.ts";
-import { obstaclesIn } from "./connection-rules.ts";
+import type { RuleContext } from "./rule-context.ts";
+import { connectionFaultsIn } from "./connection-rules.ts";
 import { critical, type Finding, type Step, warning } from "./finding.ts";
-import { hasLeader, type Patient, processesIn, startOf, reachesQuorum } from "./look.ts";
+import { hasLeader, type ObservedMember, processesIn, startOf, reachesQuorum } from "./observation.ts";
 import { lostQuorum } from "./lost-quorum.ts";
 
 /** So many lost connections to a member, seen by another one that has run no longer than `recentSeconds`, are no plan. */
@@ -28,10 +28,10 @@ const recentSeconds = 600;
 const youngSeconds = 45;
 
 /** Tells what this machine has found at the addresses of a member. */
-function addressEvidence({ look }: Case, { clientUrls, peers, reason, view }: Patient): string[] {
+function addressEvidence({ observation }: RuleContext, { clientUrls, peers, reason, view }: ObservedMember): string[] {
   const failed =
     view === undefined
-      ? look.views.filter(
+      ? observation.views.filter(
           ({ endpoint, error }) => error !== "" && clientUrls.some((url) => url.includes(endpoint.text)),
         )
       : [];
@@ -43,19 +43,20 @@ function addressEvidence({ look }: Case, { clientUrls, peers, reason, view }: Pa
 }
 
 /** Without a quorum, no change of members works. */
-const withQuorum = ({ look }: Case, steps: readonly Step[]): readonly Step[] => (look.status.hasQuorum ? steps : []);
+const withQuorum = ({ observation }: RuleContext, steps: readonly Step[]): readonly Step[] =>
+  observation.status.hasQuorum ? steps : [];
 
-function flappingEvidence(c: Case, member: Patient): string | undefined {
-  const seen = [...c.earlier, c.look].map(({ members }) => members.find(({ id }) => id === member.id));
+function flappingEvidence(c: RuleContext, member: ObservedMember): string | undefined {
+  const seen = [...c.earlier, c.observation].map(({ members }) => members.find(({ id }) => id === member.id));
   const looping = seen.findLast((one) => one?.state === "crash-looping");
   if (looping !== undefined) return looping.reason;
   const views = seen.map((one) => one?.view);
   const restarts = processesIn(views).length - 1;
   if (restarts >= 2) return `it has restarted ${restarts} times while doctor watched`;
-  const ageOf = (view: Patient["view"]): number =>
-    (c.look.wallMs + (view?.clockAheadMs ?? 0)) / 1000 - (startOf(view) ?? 0);
+  const ageOf = (view: ObservedMember["view"]): number =>
+    (c.observation.wallMs + (view?.clockAheadMs ?? 0)) / 1000 - (startOf(view) ?? 0);
   if (member.view !== undefined && ageOf(member.view) > youngSeconds) return undefined;
-  const witnesses = c.look.members
+  const witnesses = c.observation.members
     .filter(({ id, view }) => id !== member.id && view !== undefined)
     .map(({ label, view }) => ({
       label,
@@ -72,26 +73,26 @@ function flappingEvidence(c: Case, member: Patient): string | undefined {
 }
 
 /** A member lags if it is too far behind for a read, or lacks what was committed at the look before. */
-function lagOf(c: Case, member: Patient): number {
+function lagOf(c: RuleContext, member: ObservedMember): number {
   const applied = member.view?.status?.raftAppliedIndex;
   const committed = c.earlier.at(-1)?.status.commitIndex;
   if (member.state === "catching-up") return Math.max(1, member.lagEntries);
-  if (member.view === undefined || applied === undefined || !c.look.status.hasQuorum) return 0;
-  return applied < (committed ?? 0) || !reachesQuorum(member.view) ? c.look.status.commitIndex - applied : 0;
+  if (member.view === undefined || applied === undefined || !c.observation.status.hasQuorum) return 0;
+  return applied < (committed ?? 0) || !reachesQuorum(member.view) ? c.observation.status.commitIndex - applied : 0;
 }
 
 /** etcd does not tell that its disk hangs. It has a leader, and answers, but its position stays. */
-function stallOf(c: Case, member: Patient): string | undefined {
+function stallOf(c: RuleContext, member: ObservedMember): string | undefined {
   const { state, reason, isForeign, view } = member;
   if (state === "stalled") return reason;
   const applied = view?.status?.raftAppliedIndex;
   if (!isForeign || view === undefined || applied === undefined || view.canRead || !hasLeader(view)) return undefined;
   const isStuck = applied === c.before(member)?.view?.status?.raftAppliedIndex;
   if (!isStuck || applied >= (c.earlier.at(-1)?.status.commitIndex ?? 0)) return undefined;
-  return `it stays at entry ${applied} of ${c.look.status.commitIndex}; its disk hangs, unless it is receiving a snapshot`;
+  return `it stays at entry ${applied} of ${c.observation.status.commitIndex}; its disk hangs, unless it is receiving a snapshot`;
 }
 
-function stalled(c: Case, member: Patient, evidence: string): Finding {
+function stalled(c: RuleContext, member: ObservedMember, evidence: string): Finding {
   const { label, isForeign } = member;
   const stop = actionSteps(c.machine(member), ["stop"], "the disk does not return soon");
   // A slow member of etcd moves between some looks and not between others, and its finding must keep one code.
@@ -103,15 +104,15 @@ function stalled(c: Case, member: Patient, evidence: string): Finding {
 }
 
 /** Only a closed port shows that a member has not started. Returns the error that leaves it open. */
-function doubtOf({ look }: Case, member: Patient): string | undefined {
-  const tried = look.own
+function doubtOf({ observation }: RuleContext, member: ObservedMember): string | undefined {
+  const tried = observation.own
     .flatMap(({ health }) => health?.connections ?? [])
     .filter(({ peerUrl }) => member.peerUrls.includes(peerUrl));
   const errors = (tried.length > 0 ? tried : member.peers).map(({ error }) => error);
   return errors.some((error) => connectionFaultOf(error) === "closed") ? undefined : errors[0];
 }
 
-function unstarted(c: Case, member: Patient): Finding {
+function unstarted(c: RuleContext, member: ObservedMember): Finding {
   const isVoter = member.role === "voter";
   const doubt = doubtOf(c, member);
   const steps = c.advice(member);
@@ -134,7 +135,7 @@ function unstarted(c: Case, member: Patient): Finding {
   });
 }
 
-function isolated(c: Case, member: Patient): Finding {
+function isolated(c: RuleContext, member: ObservedMember): Finding {
   const { label, peerUrls } = member;
   return warning("member-isolated", label, {
     title: `${label} runs, but has no contact with the others`,
@@ -150,13 +151,13 @@ function isolated(c: Case, member: Patient): Finding {
   });
 }
 
-function findingOf(c: Case, member: Patient): Finding | undefined {
+function findingOf(c: RuleContext, member: ObservedMember): Finding | undefined {
   const { label, state, view } = member;
   const flapping = flappingEvidence(c, member);
   const isCutOff = state === "unstarted" || state === "unreachable";
-  const isBlocked = obstaclesIn(c.look).some(({ to }) => to === member);
+  const isBlocked = connectionFaultsIn(c.observation).some(({ to }) => to === member);
   // The finding about the cause has the steps.
-  if (isCutOff && isBlocked && !c.look.status.hasQuorum) return undefined;
+  if (isCutOff && isBlocked && !c.observation.status.hasQuorum) return undefined;
   if (state === "unstarted") return view === undefined ? unstarted(c, member) : isolated(c, member);
   if (state === "fenced") {
     return warning("member-fenced", label, {
@@ -191,11 +192,15 @@ function findingOf(c: Case, member: Patient): Finding | undefined {
   });
 }
 
-function toleranceFindings(c: Case): Finding[] {
-  const { members, status } = c.look;
+function toleranceFindings(c: RuleContext): Finding[] {
+  const { members, status } = c.observation;
   if (!status.hasQuorum) return [lostQuorum(c)];
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy").map(({ label }) => label);
-  const command = shellCommand(...newMachineWords(members, [c.look.own[0]?.endpoint.text ?? "URL"]), "--name", "NAME");
+  const command = shellCommand(
+    ...newMachineWords(members, [c.observation.own[0]?.endpoint.text ?? "URL"]),
+    "--name",
+    "NAME",
+  );
   const grow =
     usesStartLine(members) && members.every(({ peerUrls }) => podAt(peerUrls) !== undefined)
       ? { text: "Add a voter. Raise the number of replicas." }
@@ -229,8 +234,8 @@ function toleranceFindings(c: Case): Finding[] {
   return [tolerance, ...findings];
 }
 
-export function memberFindings(c: Case): Finding[] {
-  const { members, own } = c.look;
+export function memberFindings(c: RuleContext): Finding[] {
+  const { members, own } = c.observation;
   if (members.length > 0) return [...toleranceFindings(c), ...members.flatMap((member) => findingOf(c, member) ?? [])];
   if (own.length === 0 || own.some(hasLeader)) return [];
   const evidence = own.map(({ endpoint }) => `${endpoint.text} has no leader, and does not list the members`);

@@ -1,6 +1,6 @@
 /** Reads Prometheus' text format, as far as etcd and Quorate use it. */
 
-export interface Sample {
+export interface ScrapedSample {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }
@@ -17,7 +17,7 @@ export class Metrics {
     this.#text = text;
   }
 
-  samples(name: string): Sample[] {
+  samples(name: string): ScrapedSample[] {
     return [...this.#text.matchAll(new RegExp(`^${name}(?:\\{(.*)\\})? (\\S+)$`, "gm"))].map(
       ([, labels = "", value = ""]) => ({
         labels: Object.fromEntries(
@@ -32,7 +32,7 @@ export class Metrics {
   }
 
   /** Returns the sum of the samples that have these labels. Undefined if there is none. */
-  value(name: string, labels: Sample["labels"] = {}): number | undefined {
+  value(name: string, labels: ScrapedSample["labels"] = {}): number | undefined {
     const found = this.samples(name).filter((sample) =>
       Object.entries(labels).every(([label, text]) => sample.labels[label] === text),
     );

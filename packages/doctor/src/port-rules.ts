@@ -1,9 +1,9 @@
 /** Finds peer ports that give more to a caller than the client port does. */
-import { type Case, flagOf } from "./case.ts";
+import { type RuleContext, flagOf } from "./rule-context.ts";
 import { type Finding, groupsOf, warning } from "./finding.ts";
-import type { Patient } from "./look.ts";
-import type { Sample } from "./metrics.ts";
-import type { View } from "./prober.ts";
+import type { ObservedMember } from "./observation.ts";
+import type { ScrapedSample } from "./metrics.ts";
+import type { EndpointView } from "./prober.ts";
 
 const weaknesses = {
   open: {
@@ -17,7 +17,7 @@ const weaknesses = {
 } as const;
 
 /** Returns the labels of `quorate_ports_info` for etcd, which shows only its command line and its URLs. */
-function guessedPorts({ peerUrls, clientUrls }: Patient, view: View): Sample["labels"] {
+function guessedPorts({ peerUrls, clientUrls }: ObservedMember, view: EndpointView): ScrapedSample["labels"] {
   const isSet = (name: string): boolean => !["", "false", undefined].includes(flagOf(view, name));
   const asks = (prefix: string): boolean => isSet(`${prefix}client-cert-auth`) || isSet(`${prefix}trusted-ca-file`);
   const requiresCertificates = asks("") && clientUrls.some((url) => url.startsWith("https:"));
@@ -34,14 +34,14 @@ function guessedPorts({ peerUrls, clientUrls }: Patient, view: View): Sample["la
   };
 }
 
-function portsOf(member: Patient): Sample["labels"] {
+function portsOf(member: ObservedMember): ScrapedSample["labels"] {
   const { view } = member;
   return view === undefined
     ? {}
     : (view.metrics?.samples("quorate_ports_info")[0]?.labels ?? guessedPorts(member, view));
 }
 
-function weaknessOf(member: Patient, all: readonly Patient[]): keyof typeof weaknesses | undefined {
+function weaknessOf(member: ObservedMember, all: readonly ObservedMember[]): keyof typeof weaknesses | undefined {
   const { client_port: client, peer_port: peer } = portsOf(member);
   // A move to TLS may have stopped halfway.
   const isProtected = all.some((one) => (portsOf(one)["client_port"] ?? "everyone") !== "everyone");
@@ -49,11 +49,13 @@ function weaknessOf(member: Patient, all: readonly Patient[]): keyof typeof weak
   return peer === "clients" && client === "users" ? "shared" : undefined;
 }
 
-export function portFindings({ look }: Case): Finding[] {
-  const groups = groupsOf(look.members, (member) => weaknessOf(member, look.members) ?? "").flatMap((members) => {
-    const kind = weaknessOf(members[0], look.members);
-    return kind === undefined ? [] : { ...weaknesses[kind], names: members.map(({ label }) => label).join(", ") };
-  });
+export function portFindings({ observation }: RuleContext): Finding[] {
+  const groups = groupsOf(observation.members, (member) => weaknessOf(member, observation.members) ?? "").flatMap(
+    (members) => {
+      const kind = weaknessOf(members[0], observation.members);
+      return kind === undefined ? [] : { ...weaknesses[kind], names: members.map(({ label }) => label).join(", ") };
+    },
+  );
   if (groups.length === 0) return [];
   return [
     warning("peer-port-weaker", "", {

@@ -1,6 +1,6 @@
 /** A report as text for people. */
 import { escapeControls } from "@quorate/base";
-import { counted, type Finding, needsAction, type Report, type Step } from "./finding.ts";
+import { counted, type Finding, needsAction, type DoctorReport, type Step } from "./finding.ts";
 
 function stepLines({ text, command, on, onlyIf }: Step, at: number): string[] {
   const where = [onlyIf === undefined ? "" : `only if ${onlyIf}`, on === undefined ? "" : `on ${on}`].filter(
@@ -17,7 +17,7 @@ const detailLines = ({ evidence, steps }: Pick<Finding, "evidence" | "steps">): 
   ...steps.flatMap(stepLines),
 ];
 
-export function reportText({ summary, policy = [], findings, unchecked, recovery }: Report): string {
+export function reportText({ summary, policy = [], findings, unchecked, recovery }: DoctorReport): string {
   const count = findings.filter(needsAction).length;
   const paragraphs = [
     [summary, ...policy],

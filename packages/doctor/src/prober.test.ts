@@ -26,7 +26,7 @@ import { parseEndpoint } from "@quorate/client";
 import { failed } from "@quorate/client/testing";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { getText } from "./http-probe.ts";
-import { Prober } from "./prober.ts";
+import { EndpointProber } from "./prober.ts";
 import { selfSigned } from "./testing/certificate.ts";
 
 vi.mock("./http-probe.ts", { spy: true });
@@ -88,7 +88,7 @@ describe("the prober", () => {
     const close = () => new Promise(() => undefined);
     const open = () => transports[transports.push({ unary, stream: vi.fn(), close: vi.fn(close) }) - 1];
     vi.mocked(getText).mockImplementation(async (_, path) => pages[path] ?? page(undefined));
-    const prober = new Prober(
+    const prober = new EndpointProber(
       { endpoints: [endpoint], connect: open, user: { name: "root", password: "p" }, tls },
       { firstMs: 2000, lastMs: 5000 },
     );
@@ -269,7 +269,10 @@ describe("the prober", () => {
   });
 
   test("an endpoint that is given twice counts once, and has no TLS without options for it", () => {
-    const prober = new Prober({ endpoints: ["m1:1", "m2:1", "m1:1"], connect: vi.fn() }, { firstMs: 1, lastMs: 1 });
+    const prober = new EndpointProber(
+      { endpoints: ["m1:1", "m2:1", "m1:1"], connect: vi.fn() },
+      { firstMs: 1, lastMs: 1 },
+    );
     onTestFinished(() => prober.close());
     expect(prober.given.map(({ text, tls }) => `${text} ${tls}`)).toEqual(["m1:1 false", "m2:1 false"]);
   });

@@ -48,12 +48,12 @@ import {
   parseEndpoint,
   type TlsOptions,
 } from "@quorate/client";
-import { getText, type HttpAnswer } from "./http-probe.ts";
+import { getText, type HttpProbeResult } from "./http-probe.ts";
 import { Metrics } from "./metrics.ts";
 import { type PortTrust, readTrust } from "./trust-probe.ts";
 
 /** What one client address has told. */
-export interface View {
+export interface EndpointView {
   readonly endpoint: Endpoint;
   /** Why it has told no status. Empty if it has. */
   readonly error: string;
@@ -79,7 +79,7 @@ export interface View {
   /** The command line, without variables and configuration files. */
   readonly args: readonly string[];
   readonly certificate: X509Certificate | undefined;
-  readonly clockAheadMs: HttpAnswer["clockAheadMs"];
+  readonly clockAheadMs: HttpProbeResult["clockAheadMs"];
 }
 
 const unverified: TlsOptions = { insecureSkipVerify: true };
@@ -113,7 +113,7 @@ function argsIn(vars: string | undefined): string[] {
 /** Leaves out the framing of gRPC. */
 const causeOf = (message: string): string => /Error while dialing: (.*)"$/s.exec(message)?.[1] ?? message;
 
-export class Prober {
+export class EndpointProber {
   /** The addresses from the user. */
   readonly given: readonly Endpoint[];
   readonly tls: TlsOptions | undefined;
@@ -132,7 +132,7 @@ export class Prober {
   }
 
   /** Returns the result also if it is late, because its other parts are evidence too. */
-  #paced<T extends Pick<View, "late">>(question: string, send: (ms: number) => Promise<T>): Promise<T> {
+  #paced<T extends Pick<EndpointView, "late">>(question: string, send: (ms: number) => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const attempt = async (ms: number) => {
         const result = await send(ms);
@@ -179,8 +179,8 @@ export class Prober {
   }
 
   /** @param clusterId an address that the user has not given gets a token only if it belongs to this cluster. */
-  async view(endpoint: Endpoint, clusterId?: bigint): Promise<View> {
-    const askHttp = (ms: number): Promise<[HttpAnswer, HttpAnswer, HttpAnswer | undefined]> =>
+  async view(endpoint: Endpoint, clusterId?: bigint): Promise<EndpointView> {
+    const askHttp = (ms: number): Promise<[HttpProbeResult, HttpProbeResult, HttpProbeResult | undefined]> =>
       Promise.all([
         getText(endpoint, "/metrics", this.tls, ms),
         getText(endpoint, "/debug/vars", this.tls, ms),
@@ -269,13 +269,13 @@ export class Prober {
     return decoded(outcome, decodeAuthStatusResponse)?.enabled === true;
   }
 
-  #errorOf({ status, message }: Extract<Outcome, { ok: false }>, http: HttpAnswer, ms: number): string {
+  #errorOf({ status, message }: Extract<Outcome, { ok: false }>, http: HttpProbeResult, ms: number): string {
     if (status === Status.deadlineExceeded && connectionFaultOf(http.error) === "name") return http.error;
     return status === Status.deadlineExceeded ? timedOut(ms, true).why : causeOf(message);
   }
 
   /** Tells whether something answers at a URL, and with which certificate. Sends no credentials. */
-  knock(endpoint: Endpoint): Promise<HttpAnswer> {
+  knock(endpoint: Endpoint): Promise<HttpProbeResult> {
     return this.#paced(endpoint.text, (ms) => getText(endpoint, "/version", unverified, ms));
   }
 
@@ -285,7 +285,7 @@ export class Prober {
   }
 
   /** The member reads its whole database for this. */
-  async hash({ endpoint }: View, revision: number, timeoutMs: number): Promise<HashKVResponse | undefined> {
+  async hash({ endpoint }: EndpointView, revision: number, timeoutMs: number): Promise<HashKVResponse | undefined> {
     return decoded(
       await this.#ask(endpoint, true, MaintenanceMethods.hashKV, encodeHashKVRequest({ revision }), timeoutMs),
       decodeHashKVResponse,

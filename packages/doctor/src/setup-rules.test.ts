@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { flagOf } from "./case.ts";
+import { flagOf } from "./rule-context.ts";
 import { Metrics } from "./metrics.ts";
 import { selfSigned } from "./testing/certificate.ts";
 import { certificateUntil, dayMs, examined, nowMs, quorate } from "./testing/cluster-facts.ts";

@@ -1,17 +1,17 @@
 /** Finds different versions, certificates that end, and TLS flags that enforce nothing. */
-import { type Case, flagOf } from "./case.ts";
+import { type RuleContext, flagOf } from "./rule-context.ts";
 import { counted, critical, type Finding, groupsOf, warning } from "./finding.ts";
-import type { Patient } from "./look.ts";
+import type { ObservedMember } from "./observation.ts";
 import { portFindings } from "./port-rules.ts";
-import type { View } from "./prober.ts";
+import type { EndpointView } from "./prober.ts";
 
 const dayMs = 24 * 3_600_000;
 const warningDays = 30;
 
-function versionFindings({ look }: Case): Finding[] {
-  const running = look.members.filter(({ view }) => view?.status !== undefined);
-  const versionOf = ({ view }: Patient): string => view?.status?.version ?? "";
-  const isQuorate = ({ view }: Patient): boolean => view?.health !== undefined;
+function versionFindings({ observation }: RuleContext): Finding[] {
+  const running = observation.members.filter(({ view }) => view?.status !== undefined);
+  const versionOf = ({ view }: ObservedMember): string => view?.status?.version ?? "";
+  const isQuorate = ({ view }: ObservedMember): boolean => view?.health !== undefined;
   // Quorate reports the minor version of its cluster, with a patch of its own choice.
   const differs =
     groupsOf(running, (member) => versionOf(member).split(".", 2).join()).length > 1 ||
@@ -20,7 +20,8 @@ function versionFindings({ look }: Case): Finding[] {
       versionOf,
     ).length > 1;
   if (!differs) return [];
-  const textOf = (member: Patient): string => `${isQuorate(member) ? "Quorate as " : ""}etcd ${versionOf(member)}`;
+  const textOf = (member: ObservedMember): string =>
+    `${isQuorate(member) ? "Quorate as " : ""}etcd ${versionOf(member)}`;
   const evidence = groupsOf(running, textOf).map(
     (members) => `${members.map(({ label }) => label).join(", ")}: ${textOf(members[0])}`,
   );
@@ -62,24 +63,24 @@ export function certificateFinding(
   ];
 }
 
-function certificateFindings({ look }: Case): Finding[] {
+function certificateFindings({ observation }: RuleContext): Finding[] {
   const shownAt = (url: string, validTo: string | undefined): [string, number][] =>
     validTo === undefined ? [] : [[url, Date.parse(validTo)]];
-  const ofMembers = look.members.flatMap(({ label, view, peers }) => {
+  const ofMembers = observation.members.flatMap(({ label, view, peers }) => {
     const files = view?.metrics?.samples("quorate_tls_certificate_expiry_timestamp_seconds") ?? [];
     const ends = new Map([
       ...shownAt(view?.endpoint.text ?? "", view?.certificate?.validTo),
       ...peers.flatMap(({ url, certificate }) => shownAt(url, certificate?.validTo)),
       ...files.map(({ labels, value }): [string, number] => [`${labels["file"]} (${labels["subject"]})`, value * 1000]),
     ]);
-    return certificateFinding(label, ends, look.wallMs, label);
+    return certificateFinding(label, ends, observation.wallMs, label);
   });
   // An expired certificate is the reason why such an address tells nothing.
-  const silent = look.views.filter(({ id }) => id === undefined);
+  const silent = observation.views.filter(({ id }) => id === undefined);
   return [
     ...ofMembers,
     ...silent.flatMap(({ endpoint: { text }, certificate }) =>
-      certificateFinding(text, new Map(shownAt(text, certificate?.validTo)), look.wallMs),
+      certificateFinding(text, new Map(shownAt(text, certificate?.validTo)), observation.wallMs),
     ),
   ];
 }
@@ -98,7 +99,7 @@ const restrictions = {
 } as const;
 
 /** etcd shows only its command line. Returns why each of its flags has no effect. */
-function unenforcedIn(view: View, side: "client" | "peer", advertised: readonly string[]): string[] {
+function unenforcedIn(view: EndpointView, side: "client" | "peer", advertised: readonly string[]): string[] {
   const isSet = (name: string): boolean => !["", "false", undefined].includes(flagOf(view, name));
   const { asking, other, prefix } = restrictions[side];
   const urls = flagOf(view, `listen-${side}-urls`)?.split(",") ?? advertised;
@@ -114,7 +115,7 @@ function unenforcedIn(view: View, side: "client" | "peer", advertised: readonly 
   return open.length === 0 ? [] : explain(asking, `${open.join(", ")} needs no certificate`);
 }
 
-function enforcementFindings({ label, view, clientUrls, peerUrls }: Patient): Finding[] {
+function enforcementFindings({ label, view, clientUrls, peerUrls }: ObservedMember): Finding[] {
   if (view === undefined) return [];
   const told = (view.metrics?.samples("quorate_tls_flag_not_enforced") ?? []).map(
     ({ labels }) => labels["message"] ?? "",
@@ -137,7 +138,7 @@ function enforcementFindings({ label, view, clientUrls, peerUrls }: Patient): Fi
   ];
 }
 
-function refusedFilesFindings({ label, view }: Patient): Finding[] {
+function refusedFilesFindings({ label, view }: ObservedMember): Finding[] {
   if (view?.metrics?.value("quorate_tls_files_refused") !== 1) return [];
   return [
     warning("tls-files-refused", label, {
@@ -151,12 +152,12 @@ function refusedFilesFindings({ label, view }: Patient): Finding[] {
   ];
 }
 
-export function setupFindings(c: Case): Finding[] {
+export function setupFindings(c: RuleContext): Finding[] {
   return [
     ...versionFindings(c),
     ...certificateFindings(c),
     ...portFindings(c),
-    ...c.look.members.flatMap(enforcementFindings),
-    ...c.look.members.flatMap(refusedFilesFindings),
+    ...c.observation.members.flatMap(enforcementFindings),
+    ...c.observation.members.flatMap(refusedFilesFindings),
   ];
 }

@@ -1,9 +1,9 @@
 /** Finds alarms, full or wasteful databases, and a key index that fills the memory. */
-import { type Case, flagOf } from "./case.ts";
+import { type RuleContext, flagOf } from "./rule-context.ts";
 import { diskFindings } from "./disk-rules.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
-import type { Patient } from "./look.ts";
-import type { View } from "./prober.ts";
+import type { ObservedMember } from "./observation.ts";
+import type { EndpointView } from "./prober.ts";
 
 /** The cycle of `compact-near-quota` turns at 80 %, so then only a higher level is a sign of trouble. */
 const fullPart = { plain: 0.8, compacting: 0.95 } as const;
@@ -19,29 +19,29 @@ export const isWasteful = (bytes: number, usedBytes: number): boolean =>
   usedBytes > 0 && bytes - usedBytes >= Math.max(freeBytesMin, bytes * freePart);
 
 /** etcd tells its quota in the status only since 3.6. */
-export function quotaOf({ view }: Patient): number | undefined {
+export function quotaOf({ view }: ObservedMember): number | undefined {
   const quota = view?.metrics?.value("etcd_server_quota_backend_bytes") ?? Number(view?.status?.dbSizeQuota ?? 0);
   return quota > 0 ? quota : undefined;
 }
 
 /** Returns the active alarms as `NOSPACE` or `CORRUPT`, each with the member that it names. */
 export function alarmsIn({
-  look,
-}: Pick<Case, "look">): { readonly type: string; readonly member: Patient | undefined }[] {
+  observation,
+}: Pick<RuleContext, "observation">): { readonly type: string; readonly member: ObservedMember | undefined }[] {
   const texts = new Set(
-    look.own.flatMap(({ status }) => status?.errors.map((text) => text.replaceAll(/\s+/g, " ").trim()) ?? []),
+    observation.own.flatMap(({ status }) => status?.errors.map((text) => text.replaceAll(/\s+/g, " ").trim()) ?? []),
   );
   return [...texts].flatMap((text) => {
     const type = /alarm: ?(\w+)/.exec(text)?.[1];
     const id = /memberID: ?(\d+)/.exec(text)?.[1];
-    return type === undefined ? [] : [{ type, member: look.members.find((member) => String(member.id) === id) }];
+    return type === undefined ? [] : [{ type, member: observation.members.find((member) => String(member.id) === id) }];
   });
 }
 
 /** The leader comes last, because etcd does not serve while it defragments. */
-const defragmentations = (c: Case, members: readonly Patient[]): Step[] =>
+const defragmentations = (c: RuleContext, members: readonly ObservedMember[]): Step[] =>
   members
-    .toSorted((a, b) => Number(a.id === c.look.status.leader) - Number(b.id === c.look.status.leader))
+    .toSorted((a, b) => Number(a.id === c.observation.status.leader) - Number(b.id === c.observation.status.leader))
     .flatMap(({ label, view }) =>
       view === undefined
         ? []
@@ -53,8 +53,8 @@ const defragmentations = (c: Case, members: readonly Patient[]): Step[] =>
           ],
     );
 
-function compaction(c: Case): Step[] {
-  const view = c.look.own.find(({ canRead }) => canRead) ?? c.look.own[0];
+function compaction(c: RuleContext): Step[] {
+  const view = c.observation.own.find(({ canRead }) => canRead) ?? c.observation.own[0];
   const revision = view?.status?.header?.revision ?? 0;
   if (view === undefined || view.metrics?.value("etcd_debugging_mvcc_compact_revision") === revision) return [];
   return [
@@ -73,22 +73,22 @@ const autoCompaction: Step = {
   text: "Give all members auto-compaction-mode=periodic and auto-compaction-retention=24h, unless a client such as Kubernetes compacts. Change each where it is set already: in its flag, its ETCD_AUTO_COMPACTION_ variable, or the configuration file. A member does not start with both the flag and the variable.",
 };
 
-const keepsRoom = (c: Case): boolean =>
-  c.look.members.some(({ view }) => view?.metrics?.value("quorate_compaction_keeps_room") === 1);
+const keepsRoom = (c: RuleContext): boolean =>
+  c.observation.members.some(({ view }) => view?.metrics?.value("quorate_compaction_keeps_room") === 1);
 
-const fullPartIn = (c: Case): number => (keepsRoom(c) ? fullPart.compacting : fullPart.plain);
+const fullPartIn = (c: RuleContext): number => (keepsRoom(c) ? fullPart.compacting : fullPart.plain);
 
-const fills = (member: Patient, part: number): boolean =>
+const fills = (member: ObservedMember, part: number): boolean =>
   (member.view?.status?.dbSize ?? 0) >= part * (quotaOf(member) ?? Number.POSITIVE_INFINITY);
 
-const compactNearQuota = (c: Case): Step => ({
+const compactNearQuota = (c: RuleContext): Step => ({
   text: "Let the cluster compact its oldest revisions when it comes near its quota or its memory limit.",
   command: c.ctl(["cluster", "set", "compact-near-quota=on"]),
 });
 
 /** @param isShrunk the steps of another finding already compact. */
-function indexFindings(c: Case, isShrunk: boolean): Finding[] {
-  const { members } = c.look;
+function indexFindings(c: RuleContext, isShrunk: boolean): Finding[] {
+  const { members } = c.observation;
   const evidence = members.flatMap(({ label, view }) => {
     const used = view?.metrics?.value("quorate_memory_index_used_bytes");
     const limit = view?.metrics?.value("quorate_memory_index_limit_bytes");
@@ -112,8 +112,8 @@ function indexFindings(c: Case, isShrunk: boolean): Finding[] {
   ];
 }
 
-function quotaFindings(c: Case): Finding[] {
-  const { members } = c.look;
+function quotaFindings(c: RuleContext): Finding[] {
+  const { members } = c.observation;
   const hasAlarm = alarmsIn(c).some(({ type }) => type === "NOSPACE");
   const full = members.filter((member) => fills(member, hasAlarm ? fullPart.plain : fullPartIn(c)));
   if (full.length === 0 && !hasAlarm) return [];
@@ -153,7 +153,7 @@ function quotaFindings(c: Case): Finding[] {
   ];
 }
 
-function corruptFindings(c: Case): Finding[] {
+function corruptFindings(c: RuleContext): Finding[] {
   const alarms = alarmsIn(c).filter(({ type }) => type === "CORRUPT");
   if (alarms.length === 0) return [];
   const evidence = alarms.map(({ member }) => `the alarm names ${member?.label ?? "no present member"}`);
@@ -169,7 +169,7 @@ function corruptFindings(c: Case): Finding[] {
 }
 
 /** Undefined if it is unknown, because etcd shows neither its variables nor its configuration file. */
-function plansCompaction(view: View): boolean | undefined {
+function plansCompaction(view: EndpointView): boolean | undefined {
   const told = view.metrics?.value("quorate_auto_compaction_enabled");
   if (told !== undefined) return told === 1;
   const retention = flagOf(view, "config-file") === undefined ? flagOf(view, "auto-compaction-retention") : undefined;
@@ -177,10 +177,10 @@ function plansCompaction(view: View): boolean | undefined {
 }
 
 /** @param isShrunk the steps of another finding already compact. */
-function compactionFindings(c: Case, isShrunk: boolean): Finding[] {
-  const telling = c.look.members.filter(({ view }) => view?.metrics !== undefined && view.status !== undefined);
+function compactionFindings(c: RuleContext, isShrunk: boolean): Finding[] {
+  const telling = c.observation.members.filter(({ view }) => view?.metrics !== undefined && view.status !== undefined);
   // Only the leader compacts.
-  const member = telling.find(({ id }) => id === c.look.status.leader) ?? telling[0];
+  const member = telling.find(({ id }) => id === c.observation.status.leader) ?? telling[0];
   const { status, metrics } = member?.view ?? {};
   const [compacted, keys] = ["compact_revision", "keys_total"].map((name) =>
     metrics?.value(`etcd_debugging_mvcc_${name}`),
@@ -194,7 +194,10 @@ function compactionFindings(c: Case, isShrunk: boolean): Finding[] {
   const nearQuota = metrics?.value("quorate_compact_near_quota");
   if (compacted > 0 || nearQuota === 1 || isPlanned === true || !isLarge || revision < 3 * keys) return [];
   const evidence = [`${counted(revision, "revision")} of ${counted(keys, "key")} take ${sizeText(status.dbSizeInUse)}`];
-  const remedy = [...(isShrunk ? [] : [...compaction(c), ...defragmentations(c, c.look.members)]), autoCompaction];
+  const remedy = [
+    ...(isShrunk ? [] : [...compaction(c), ...defragmentations(c, c.observation.members)]),
+    autoCompaction,
+  ];
   const lookUp = {
     text: "Look for ETCD_AUTO_COMPACTION_RETENTION and into its configuration file, which doctor cannot see. With a retention there, the first compaction is still to come.",
     on: member.label,
@@ -210,8 +213,8 @@ function compactionFindings(c: Case, isShrunk: boolean): Finding[] {
   ];
 }
 
-export function spaceFindings(c: Case): Finding[] {
-  const { members } = c.look;
+export function spaceFindings(c: RuleContext): Finding[] {
+  const { members } = c.observation;
   const quota = quotaFindings(c);
   const wasteful = members
     .filter((member) => !keepsRoom(c) || !fills(member, cyclePartMin))

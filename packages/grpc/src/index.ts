@@ -16,11 +16,11 @@ export type { ClientCall } from "./client/call.ts";
 export { GrpcClient } from "./client/client.ts";
 export type {
   BackoffOptions,
-  CallOptions,
+  GrpcCallOptions,
   ClientKeepaliveOptions,
   ClientState,
   GrpcClientOptions,
-  Target,
+  DialTarget,
 } from "./client/options.ts";
 export { type CallStatus, GrpcStatusError } from "./client/status.ts";
 export type { UnaryCallback, UnaryReply } from "./client/unary.ts";

@@ -1,41 +1,48 @@
 import { describe, expect, test } from "vitest";
 import { checkHistory } from "./check.ts";
-import type { HistoryRequest, HistoryResponse, HistoryStart, Operation, OperationResult } from "./operation.ts";
-import type { Verdict, ViolationKind } from "./verdict.ts";
+import type { HistoryRequest, HistoryResponse, HistoryStart, HistoryOperation, OperationResult } from "./operation.ts";
+import type { HistoryVerdict, ViolationKind } from "./verdict.ts";
 
 /** An operation from `invoke` to `end`, by a client of its own. */
-function op(invoke: number, end: number, request: HistoryRequest, result: OperationResult): Operation {
+function op(invoke: number, end: number, request: HistoryRequest, result: OperationResult): HistoryOperation {
   return { client: invoke, invoke, return: end, request, result };
 }
 
 const ok = (revision: number, response: HistoryResponse): OperationResult => ({ status: "ok", revision, response });
 const unknown: OperationResult = { status: "unknown" };
 
-const put = (invoke: number, end: number, key: string, value: string, revision: number): Operation =>
+const put = (invoke: number, end: number, key: string, value: string, revision: number): HistoryOperation =>
   op(invoke, end, { kind: "put", key, value }, ok(revision, { kind: "put" }));
 
-const lostPut = (invoke: number, key: string, value: string): Operation =>
+const lostPut = (invoke: number, key: string, value: string): HistoryOperation =>
   op(invoke, invoke, { kind: "put", key, value }, unknown);
 
 /** A read of one key in a store at `revision`. `null` means that the key did not exist. */
-function get(invoke: number, end: number, key: string, value: string | null, revision: number, past = 0): Operation {
+function get(
+  invoke: number,
+  end: number,
+  key: string,
+  value: string | null,
+  revision: number,
+  past = 0,
+): HistoryOperation {
   const kvs = value === null ? [] : [{ key, value }];
   const request: HistoryRequest = past > 0 ? { kind: "range", key, revision: past } : { kind: "range", key };
   return op(invoke, end, request, ok(revision, { kind: "range", kvs }));
 }
 
-const compact = (invoke: number, end: number, target: number, revision: number): Operation =>
+const compact = (invoke: number, end: number, target: number, revision: number): HistoryOperation =>
   op(invoke, end, { kind: "compact", revision: target }, ok(revision, { kind: "compact" }));
 
-const refused = (invoke: number, end: number, past: number, error: "compacted" | "future"): Operation =>
+const refused = (invoke: number, end: number, past: number, error: "compacted" | "future"): HistoryOperation =>
   op(invoke, end, { kind: "range", key: "a", revision: past }, { status: "failed", error });
 
 /** Returns the verdict of both judges, which must agree. */
-function judge(operations: readonly Operation[], start?: HistoryStart): Verdict {
+function judge(operations: readonly HistoryOperation[], start?: HistoryStart): HistoryVerdict {
   return checkHistory(start === undefined ? { operations } : { start, operations });
 }
 
-function expectBroken(operations: readonly Operation[], kind: ViolationKind, places: readonly number[]): void {
+function expectBroken(operations: readonly HistoryOperation[], kind: ViolationKind, places: readonly number[]): void {
   const verdict = judge(operations);
   expect(verdict).toMatchObject({ outcome: "not-linearizable", violation: { kind, operations: places } });
   for (const one of ["revision", "search"] as const) {
@@ -43,7 +50,7 @@ function expectBroken(operations: readonly Operation[], kind: ViolationKind, pla
   }
 }
 
-function expectHolds(operations: readonly Operation[], start?: HistoryStart): void {
+function expectHolds(operations: readonly HistoryOperation[], start?: HistoryStart): void {
   expect(judge(operations, start)).toEqual({ outcome: "linearizable" });
 }
 
@@ -83,7 +90,7 @@ describe("a history is not linearizable", () => {
 
   test("when a put returns a wrong previous value", () => {
     const request: HistoryRequest = { kind: "put", key: "a", value: "2", prevKv: true };
-    const shows = (value: string): Operation[] => [
+    const shows = (value: string): HistoryOperation[] => [
       put(1, 2, "a", "1", 2),
       op(3, 4, request, ok(3, { kind: "put", prevKv: { key: "a", value } })),
     ];
@@ -109,7 +116,7 @@ describe("a history is not linearizable", () => {
   });
 
   test("when a delete returns a wrong number of keys", () => {
-    const gone = (deleted: number, revision: number): Operation =>
+    const gone = (deleted: number, revision: number): HistoryOperation =>
       op(3, 4, { kind: "delete", key: "a" }, ok(revision, { kind: "delete", deleted }));
     expectHolds([put(1, 2, "a", "1", 2), gone(1, 3)]);
     expectBroken([put(1, 2, "a", "1", 2), gone(0, 2)], "wrong-answer", [1]);
@@ -117,7 +124,7 @@ describe("a history is not linearizable", () => {
   });
 
   test("when a transaction takes the wrong branch", () => {
-    const txn = (succeeded: boolean): Operation =>
+    const txn = (succeeded: boolean): HistoryOperation =>
       op(
         3,
         4,
@@ -148,7 +155,7 @@ describe("a history is not linearizable", () => {
       },
       ok(2, { kind: "txn", succeeded: true, responses: [{ kind: "put" }, { kind: "put" }] }),
     );
-    const range = (keys: readonly string[]): Operation =>
+    const range = (keys: readonly string[]): HistoryOperation =>
       op(
         1,
         4,
@@ -166,7 +173,7 @@ describe("a history is not linearizable", () => {
   });
 
   test("when the version of a key does not restart after a delete", () => {
-    const seen = (version: number): Operation[] => [
+    const seen = (version: number): HistoryOperation[] => [
       put(1, 2, "a", "1", 2),
       op(3, 4, { kind: "delete", key: "a" }, ok(3, { kind: "delete", deleted: 1 })),
       put(5, 6, "a", "2", 4),
@@ -204,7 +211,7 @@ describe("operations with an unknown result", () => {
   });
 
   test("may take effect in any order that the responses allow", () => {
-    const seen = (first: string, second: string): Operation[] => [
+    const seen = (first: string, second: string): HistoryOperation[] => [
       lostPut(1, "a", "1"),
       lostPut(1, "a", "2"),
       put(5, 6, "b", "x", 4),
@@ -230,7 +237,7 @@ describe("operations with an unknown result", () => {
 });
 
 describe("a serializable read", () => {
-  const stale = (invoke: number, end: number, value: string | null, revision: number): Operation => {
+  const stale = (invoke: number, end: number, value: string | null, revision: number): HistoryOperation => {
     const kvs = value === null ? [] : [{ key: "a", value }];
     return op(invoke, end, { kind: "range", key: "a", serializable: true }, ok(revision, { kind: "range", kvs }));
   };
@@ -249,7 +256,7 @@ describe("a serializable read", () => {
 test("a history can start with the content of an existing store", () => {
   const kv = { key: "a", value: "0", createRevision: 4, modRevision: 9, version: 3, lease: "0" };
   const start = { revision: 10, compactRevision: 5, kvs: [kv] };
-  const read = (version: number): Operation =>
+  const read = (version: number): HistoryOperation =>
     op(3, 4, { kind: "range", key: "a" }, ok(11, { kind: "range", kvs: [{ key: "a", createRevision: 4, version }] }));
   expectHolds([put(1, 2, "a", "1", 11), read(4)], start);
   expect(judge([put(1, 2, "a", "1", 11), read(1)], start).outcome).toBe("not-linearizable");

@@ -1,19 +1,19 @@
 import { invariant } from "@quorate/base";
 import { judgeBySearch } from "./judge-by-search.ts";
 import type { History } from "./operation.ts";
-import { prepare } from "./prepare.ts";
+import { prepareHistory } from "./prepare.ts";
 import { judgeByRevision } from "./revision-order.ts";
-import type { Verdict } from "./verdict.ts";
+import type { HistoryVerdict } from "./verdict.ts";
 
 /**
  * Selects the judge. "revision" is faster, "search" gives an independent second opinion, and "both" requires that they
  * agree.
  */
-export type Judge = "revision" | "search" | "both";
+export type JudgeName = "revision" | "search" | "both";
 
 export interface CheckOptions {
   /** Default: "both". */
-  readonly judge?: Judge;
+  readonly judge?: JudgeName;
   /**
    * Number of operations that a judge may try before its verdict is unknown. Default: 5 million, and 20 more per
    * operation.
@@ -21,7 +21,7 @@ export interface CheckOptions {
   readonly stepsMax?: number;
 }
 
-function agreed(first: Verdict, second: Verdict): Verdict {
+function agreed(first: HistoryVerdict, second: HistoryVerdict): HistoryVerdict {
   if (first.outcome === "unknown") return first;
   if (second.outcome === "unknown") return second;
   if (first.outcome !== second.outcome) {
@@ -42,12 +42,12 @@ function agreed(first: Verdict, second: Verdict): Verdict {
  * - Every write creates one revision, and only recorded clients write. A revision without a possible write is a
  *   violation.
  */
-export function checkHistory(history: History, options: CheckOptions = {}): Verdict {
+export function checkHistory(history: History, options: CheckOptions = {}): HistoryVerdict {
   for (const [place, { invoke, return: end, result }] of history.operations.entries()) {
     if (result.status === "unknown") continue;
     invariant(invoke <= end, "an operation returned before it began", () => ({ place, invoke, end }));
   }
-  const prepared = prepare(history);
+  const prepared = prepareHistory(history);
   if ("reason" in prepared) return { outcome: "not-linearizable", violation: prepared };
   const { judge = "both", stepsMax = 5_000_000 + 20 * history.operations.length } = options;
   if (judge === "search") return judgeBySearch(prepared, stepsMax);

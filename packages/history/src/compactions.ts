@@ -1,6 +1,6 @@
-import type { OkResult, Operation } from "./operation.ts";
-import { compacted, earliest, headerOf, latest, type Prepared, pastOf, violation } from "./prepare.ts";
-import type { Violation } from "./verdict.ts";
+import type { OkResult, HistoryOperation } from "./operation.ts";
+import { compacted, earliest, headerRevisionOf, latest, type Prepared, pastOf, violation } from "./prepare.ts";
+import type { HistoryViolation } from "./verdict.ts";
 
 /**
  * Finds out when the compactions of a history can have happened.
@@ -21,12 +21,12 @@ export class Compactions {
     this.#history = history;
     const { operations } = history;
     this.#pasts = history.reads
-      .filter((place) => pastOf(operations[place] as Operation) > 0)
-      .sort((a, b) => pastOf(operations[a] as Operation) - pastOf(operations[b] as Operation));
+      .filter((place) => pastOf(operations[place] as HistoryOperation) > 0)
+      .sort((a, b) => pastOf(operations[a] as HistoryOperation) - pastOf(operations[b] as HistoryOperation));
     let latestBegin = -1;
     this.#begins = this.#pasts.map((place) => {
-      const begin = earliest(operations[place] as Operation);
-      if (latestBegin < 0 || begin > earliest(operations[latestBegin] as Operation)) latestBegin = place;
+      const begin = earliest(operations[place] as HistoryOperation);
+      if (latestBegin < 0 || begin > earliest(operations[latestBegin] as HistoryOperation)) latestBegin = place;
       return latestBegin;
     });
   }
@@ -38,7 +38,7 @@ export class Compactions {
     let high = this.#pasts.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (pastOf(operations[this.#pasts[middle] as number] as Operation) < revision) low = middle + 1;
+      if (pastOf(operations[this.#pasts[middle] as number] as HistoryOperation) < revision) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -50,21 +50,24 @@ export class Compactions {
   }
 
   /** Looks for violations that do not depend on time: compactions out of order, and reads of compacted revisions. */
-  checkOrder(): Violation | undefined {
+  checkOrder(): HistoryViolation | undefined {
     const { operations, compactions, start } = this.#history;
     let before = -1;
     for (const place of compactions) {
       const revision = compacted(operations, place);
-      const header = headerOf(operations[place] as Operation);
+      const header = headerRevisionOf(operations[place] as HistoryOperation);
       const floor = before < 0 ? start.compactRevision : compacted(operations, before);
-      if (((operations[place] as Operation).result as OkResult).response.kind !== "compact" || revision > header) {
+      if (
+        ((operations[place] as HistoryOperation).result as OkResult).response.kind !== "compact" ||
+        revision > header
+      ) {
         return violation("wrong-answer", [place], `revision ${revision} was compacted in a store at ${header}`);
       }
       if (revision <= floor) {
         const reason = `revision ${revision} was compacted although ${floor} was compacted before`;
         return violation("compaction", [before, place], reason);
       }
-      if (before >= 0 && header < headerOf(operations[before] as Operation)) {
+      if (before >= 0 && header < headerRevisionOf(operations[before] as HistoryOperation)) {
         const reason = `revision ${revision} was compacted at ${header}, but ${floor} later`;
         return violation("compaction", [before, place], reason);
       }
@@ -73,19 +76,22 @@ export class Compactions {
     return this.#checkPasts();
   }
 
-  #checkPasts(): Violation | undefined {
+  #checkPasts(): HistoryViolation | undefined {
     const { operations, compactions, start } = this.#history;
     let next = 0;
     for (const place of this.#pasts) {
-      const operation = operations[place] as Operation;
+      const operation = operations[place] as HistoryOperation;
       const past = pastOf(operation);
       if (past < start.compactRevision) {
         return violation("compaction", [place], `revision ${past} was read, but it was compacted before the history`);
       }
       while (next < compactions.length && compacted(operations, compactions[next] as number) <= past) next += 1;
       const conflicting = compactions[next];
-      if (conflicting !== undefined && headerOf(operation) > headerOf(operations[conflicting] as Operation)) {
-        const reason = `revision ${past} was read in a store at ${headerOf(operation)}, compacted before`;
+      if (
+        conflicting !== undefined &&
+        headerRevisionOf(operation) > headerRevisionOf(operations[conflicting] as HistoryOperation)
+      ) {
+        const reason = `revision ${past} was read in a store at ${headerRevisionOf(operation)}, compacted before`;
         return violation("compaction", [conflicting, place], reason);
       }
     }
@@ -98,11 +104,11 @@ export class Compactions {
    * @param writeTimes earliest possible time of each revision, from the first one on.
    * @param times earliest possible time of each successful compaction, in order.
    */
-  checkRefusals(writeTimes: Float64Array, times: Float64Array): Violation | undefined {
+  checkRefusals(writeTimes: Float64Array, times: Float64Array): HistoryViolation | undefined {
     const { operations, refused, compactions, unknownCompactions, start } = this.#history;
     let unknownTimes: readonly { readonly revision: number; readonly time: number }[] | undefined;
     for (const place of refused) {
-      const operation = operations[place] as Operation;
+      const operation = operations[place] as HistoryOperation;
       if (operation.result.status !== "failed" || operation.result.error !== "compacted") continue;
       // A compaction is also refused when it names the revision that was compacted last.
       const least = compacted(operations, place) + (operation.request.kind === "compact" ? 0 : 1);
@@ -127,11 +133,11 @@ export class Compactions {
   ): { readonly revision: number; readonly time: number } {
     const { operations, compactions, start } = this.#history;
     const revision = compacted(operations, place);
-    let time = Math.max((operations[place] as Operation).invoke, writeTimes[revision - start.revision] ?? 0);
+    let time = Math.max((operations[place] as HistoryOperation).invoke, writeTimes[revision - start.revision] ?? 0);
     const conflictingReads = this.#countBelow(revision);
     for (let i = 0; i < conflictingReads; i++) {
-      const read = operations[this.#pasts[i] as number] as Operation;
-      time = Math.max(time, earliest(read), writeTimes[headerOf(read) - start.revision] as number);
+      const read = operations[this.#pasts[i] as number] as HistoryOperation;
+      time = Math.max(time, earliest(read), writeTimes[headerRevisionOf(read) - start.revision] as number);
     }
     for (const [i, other] of compactions.entries()) {
       if (compacted(operations, other) <= revision) time = Math.max(time, times[i] as number);

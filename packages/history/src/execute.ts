@@ -16,7 +16,7 @@ import type {
 } from "./operation.ts";
 
 /** Reason why the model refuses a request. The store is unchanged then. */
-export type Refusal = "compacted" | "future" | "key-not-found";
+export type ModelRefusal = "compacted" | "future" | "key-not-found";
 
 function holds(order: number, result: CompareResult): boolean {
   if (result === "=") return order === 0;
@@ -122,7 +122,7 @@ function runStep(store: ModelStore, step: ChosenStep): StepResponse {
   }
 }
 
-function runRange(store: ModelStore, range: RangeRequest): RangeResponse | Refusal {
+function runRange(store: ModelStore, range: RangeRequest): RangeResponse | ModelRefusal {
   const revision = range.revision ?? 0;
   if (revision === 0) return readRange(store, range, undefined);
   if (revision > store.revision) return "future";
@@ -135,14 +135,14 @@ function runRange(store: ModelStore, range: RangeRequest): RangeResponse | Refus
  *
  * @returns the response with all requested fields, or the reason for a refusal, which changes nothing.
  */
-export function execute(store: ModelStore, request: HistoryRequest): HistoryResponse | Refusal {
+export function execute(store: ModelStore, request: HistoryRequest): HistoryResponse | ModelRefusal {
   const before = store.mark().changes;
   const response = executeSteps(store, request);
   if (store.mark().changes > before) store.revision += 1;
   return response;
 }
 
-function executeSteps(store: ModelStore, request: HistoryRequest): HistoryResponse | Refusal {
+function executeSteps(store: ModelStore, request: HistoryRequest): HistoryResponse | ModelRefusal {
   switch (request.kind) {
     case "range":
       return runRange(store, request);

@@ -1,4 +1,4 @@
-export { type CheckOptions, checkHistory, type Judge } from "./check.ts";
+export { type CheckOptions, checkHistory, type JudgeName } from "./check.ts";
 export { execute } from "./execute.ts";
 export { type Breakage, breakages, breakHistory } from "./generate/break-history.ts";
 export { type GenerateOptions, generateHistory } from "./generate/generate-history.ts";

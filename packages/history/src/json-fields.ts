@@ -16,7 +16,7 @@ export class FieldError extends Error {
 }
 
 /** The fields of a JSON object, with a check of each type. `where` names the object in error messages. */
-export class Fields {
+export class JsonFields {
   readonly #values: Readonly<Record<string, unknown>>;
   readonly #left: Set<string>;
   readonly #where: string;

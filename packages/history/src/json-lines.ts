@@ -70,9 +70,16 @@
  *
  * In TypeScript, use `checkHistory`, `HistoryRecorder`, `parseHistory` and `formatHistory` from `@quorate/history`.
  */
-import { FieldError, Fields, HistoryFormatError } from "./json-fields.ts";
+import { FieldError, JsonFields, HistoryFormatError } from "./json-fields.ts";
 import { readRequest, readResponse } from "./json-requests.ts";
-import type { History, HistoryRequest, HistoryStart, Operation, OperationResult, StoredKeyValue } from "./operation.ts";
+import type {
+  History,
+  HistoryRequest,
+  HistoryStart,
+  HistoryOperation,
+  OperationResult,
+  StoredKeyValue,
+} from "./operation.ts";
 
 /** A history with the line number of each operation, from 1. */
 export interface RecordedHistory {
@@ -82,12 +89,12 @@ export interface RecordedHistory {
 
 /** An operation with exact times, which may be too large for a number, such as nanoseconds since 1970. */
 interface Timed {
-  readonly operation: Operation;
+  readonly operation: HistoryOperation;
   readonly invoke: bigint;
   readonly return: bigint;
 }
 
-function readTime(fields: Fields, name: string): bigint {
+function readTime(fields: JsonFields, name: string): bigint {
   const value = fields.take(name);
   if (typeof value === "string" && /^\d{1,19}$/.test(value)) return BigInt(value);
   if (typeof value === "number" && Number.isSafeInteger(value)) return BigInt(value);
@@ -96,7 +103,7 @@ function readTime(fields: Fields, name: string): bigint {
 }
 
 function readResult(value: unknown, request: HistoryRequest): OperationResult {
-  const fields = new Fields(value, "result");
+  const fields = new JsonFields(value, "result");
   const status = fields.oneOf("status", ["ok", "failed", "unknown"]);
   let result: OperationResult;
   if (status === "ok") {
@@ -110,7 +117,7 @@ function readResult(value: unknown, request: HistoryRequest): OperationResult {
   return result;
 }
 
-function readOperation(fields: Fields): Timed {
+function readOperation(fields: JsonFields): Timed {
   const client = fields.take("client");
   if (typeof client !== "string" && typeof client !== "number") throw new FieldError("client is no string or number");
   const invoke = readTime(fields, "invoke");
@@ -122,7 +129,7 @@ function readOperation(fields: Fields): Timed {
 }
 
 function readStored(value: unknown, where: string): StoredKeyValue {
-  const fields = new Fields(value, where);
+  const fields = new JsonFields(value, where);
   const kv: StoredKeyValue = {
     key: fields.text("key"),
     value: fields.text("value"),
@@ -136,7 +143,7 @@ function readStored(value: unknown, where: string): StoredKeyValue {
 }
 
 function readStart(value: unknown): HistoryStart {
-  const fields = new Fields(value, "start");
+  const fields = new JsonFields(value, "start");
   const revision = fields.integer("revision", 1);
   const compactRevision = fields.has("compactRevision") ? fields.integer("compactRevision", -1) : -1;
   const kvs = fields.has("kvs") ? fields.list("kvs").map((kv, i) => readStored(kv, `start.kvs[${i}]`)) : [];
@@ -147,7 +154,7 @@ function readStart(value: unknown): HistoryStart {
 }
 
 /** Makes all times relative to the earliest one, so that numbers represent them exactly. */
-function withTimes(timed: readonly Timed[]): Operation[] {
+function withTimes(timed: readonly Timed[]): HistoryOperation[] {
   let from = timed[0]?.invoke ?? 0n;
   for (const { invoke } of timed) if (invoke < from) from = invoke;
   return timed.map(({ operation, invoke, return: end }) => {
@@ -171,7 +178,7 @@ export function parseHistory(lines: Iterable<string>): RecordedHistory {
     number += 1;
     if (line.trim() === "") continue;
     try {
-      const fields = new Fields(JSON.parse(line), "");
+      const fields = new JsonFields(JSON.parse(line), "");
       if (fields.has("start")) {
         if (numbers.length > 0 || start !== undefined) throw new FieldError("start may stand only in the first line");
         start = readStart(fields.take("start"));
@@ -192,7 +199,7 @@ export function parseHistory(lines: Iterable<string>): RecordedHistory {
 }
 
 /** Refuses reads of revisions from before the history, because their state is unknown. */
-function checkPast({ request, result }: Operation, start: HistoryStart | undefined): void {
+function checkPast({ request, result }: HistoryOperation, start: HistoryStart | undefined): void {
   if (start === undefined || request.kind !== "range" || result.status !== "ok") return;
   const revision = request.revision ?? 0;
   if (revision > 0 && revision < start.revision) {

@@ -1,4 +1,4 @@
-import { FieldError, Fields } from "./json-fields.ts";
+import { FieldError, JsonFields } from "./json-fields.ts";
 import type {
   Compare,
   DeleteRequest,
@@ -13,32 +13,32 @@ import type {
 
 const requestKinds = ["put", "range", "delete", "txn", "compact", "revoke"] as const;
 
-function keyOf(fields: Fields): string {
+function keyOf(fields: JsonFields): string {
   const key = fields.text("key");
   if (key === "") throw new FieldError(`${fields.pathOf("key")} is empty`);
   return key;
 }
 
-function rangeOf(fields: Fields): { readonly key: string; readonly rangeEnd?: string } {
+function rangeOf(fields: JsonFields): { readonly key: string; readonly rangeEnd?: string } {
   const key = keyOf(fields);
   return fields.has("rangeEnd") ? { key, rangeEnd: fields.text("rangeEnd") } : { key };
 }
 
 /** Reads the flags among `names` that the object has. */
-function flagsOf<N extends string>(fields: Fields, names: readonly N[]): { readonly [name in N]?: boolean } {
+function flagsOf<N extends string>(fields: JsonFields, names: readonly N[]): { readonly [name in N]?: boolean } {
   const flags: { [name in N]?: boolean } = {};
   for (const name of names) if (fields.has(name)) flags[name] = fields.flag(name);
   return flags;
 }
 
-function readPut(fields: Fields): PutRequest {
+function readPut(fields: JsonFields): PutRequest {
   const flags = flagsOf(fields, ["prevKv", "ignoreValue", "ignoreLease"]);
   const value = flags.ignoreValue === true && !fields.has("value") ? "" : fields.text("value");
   const lease = fields.has("lease") ? { lease: fields.identity("lease") } : {};
   return { kind: "put", key: keyOf(fields), value, ...lease, ...flags };
 }
 
-function readRange(fields: Fields, inTxn: boolean): RangeRequest {
+function readRange(fields: JsonFields, inTxn: boolean): RangeRequest {
   const revision = fields.has("revision") ? fields.integer("revision", 0) : 0;
   if (inTxn && revision > 0) {
     throw new FieldError(
@@ -50,12 +50,12 @@ function readRange(fields: Fields, inTxn: boolean): RangeRequest {
   return { kind: "range", ...rangeOf(fields), ...(revision > 0 ? { revision } : {}), ...limit, ...flags };
 }
 
-function readDelete(fields: Fields): DeleteRequest {
+function readDelete(fields: JsonFields): DeleteRequest {
   return { kind: "delete", ...rangeOf(fields), ...flagsOf(fields, ["prevKv"]) };
 }
 
 function readCompare(value: unknown, where: string): Compare {
-  const fields = new Fields(value, where);
+  const fields = new JsonFields(value, where);
   const range = rangeOf(fields);
   const target = fields.oneOf("target", ["version", "create", "mod", "value", "lease"]);
   const result = fields.oneOf("result", ["=", "!=", ">", "<"]);
@@ -69,7 +69,7 @@ function readCompare(value: unknown, where: string): Compare {
   return compare;
 }
 
-function readSteps(fields: Fields, name: string): TxnStep[] {
+function readSteps(fields: JsonFields, name: string): TxnStep[] {
   if (!fields.has(name)) return [];
   return fields.list(name).map((step, i) => {
     const where = `${fields.pathOf(name)}[${i}]`;
@@ -81,14 +81,14 @@ function readSteps(fields: Fields, name: string): TxnStep[] {
 
 /** Reads a request from JSON. */
 export function readRequest(value: unknown, where: string, inTxn = false): HistoryRequest {
-  const fields = new Fields(value, where);
+  const fields = new JsonFields(value, where);
   const kind = fields.oneOf("kind", requestKinds);
   const request = readKind(kind, fields, inTxn);
   fields.end();
   return request;
 }
 
-function readKind(kind: HistoryRequest["kind"], fields: Fields, inTxn: boolean): HistoryRequest {
+function readKind(kind: HistoryRequest["kind"], fields: JsonFields, inTxn: boolean): HistoryRequest {
   switch (kind) {
     case "put":
       return readPut(fields);
@@ -114,7 +114,7 @@ function readKind(kind: HistoryRequest["kind"], fields: Fields, inTxn: boolean):
 
 /** Reads a key-value, in which only the key is required. */
 function readSeen(value: unknown, where: string): SeenKeyValue {
-  const fields = new Fields(value, where);
+  const fields = new JsonFields(value, where);
   const seen: SeenKeyValue = {
     key: keyOf(fields),
     ...(fields.has("value") ? { value: fields.text("value") } : {}),
@@ -127,13 +127,13 @@ function readSeen(value: unknown, where: string): SeenKeyValue {
   return seen;
 }
 
-function readAllSeen(fields: Fields, name: string): SeenKeyValue[] {
+function readAllSeen(fields: JsonFields, name: string): SeenKeyValue[] {
   return fields.list(name).map((one, i) => readSeen(one, `${fields.pathOf(name)}[${i}]`));
 }
 
 /** Reads the response to a request of this kind from JSON. */
 export function readResponse(value: unknown, where: string, expected: HistoryRequest["kind"]): HistoryResponse {
-  const fields = new Fields(value, where);
+  const fields = new JsonFields(value, where);
   const kind = fields.oneOf("kind", ["put", "range", "delete", "txn", "compact"]);
   if (kind !== expected) throw new FieldError(`${fields.pathOf("kind")} is ${kind}, but the request is a ${expected}`);
   const response = readAnswer(kind, fields);
@@ -141,7 +141,7 @@ export function readResponse(value: unknown, where: string, expected: HistoryReq
   return response;
 }
 
-function readAnswer(kind: HistoryResponse["kind"], fields: Fields): HistoryResponse {
+function readAnswer(kind: HistoryResponse["kind"], fields: JsonFields): HistoryResponse {
   switch (kind) {
     case "compact":
       return { kind };
@@ -162,7 +162,7 @@ function readAnswer(kind: HistoryResponse["kind"], fields: Fields): HistoryRespo
       const succeeded = fields.flag("succeeded");
       const responses = fields.list("responses").map((one, i): StepResponse => {
         const where = `${fields.pathOf("responses")}[${i}]`;
-        const inner = new Fields(one, where).oneOf("kind", ["put", "range", "delete", "txn"]);
+        const inner = new JsonFields(one, where).oneOf("kind", ["put", "range", "delete", "txn"]);
         return readResponse(one, where, inner) as StepResponse;
       });
       return { kind, succeeded, responses };

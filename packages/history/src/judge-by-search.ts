@@ -1,8 +1,8 @@
-import type { Operation } from "./operation.ts";
+import type { HistoryOperation } from "./operation.ts";
 import { partition } from "./partition.ts";
 import { earliest, latest, type Prepared, violation } from "./prepare.ts";
 import { madeBy, RevisionModel, StoreModel } from "./search-models.ts";
-import type { Verdict } from "./verdict.ts";
+import type { HistoryVerdict } from "./verdict.ts";
 import { type SearchModel, searchOrder } from "./wing-gong.ts";
 
 /** Maximum number of operations in the report of a violation. */
@@ -50,11 +50,11 @@ function searchesOf(history: Prepared, made: ReadonlyMap<number, number>): Searc
  * the search need not try it earlier.
  */
 function begin(history: Prepared, place: number): number {
-  const operation = history.operations[place] as Operation;
+  const operation = history.operations[place] as HistoryOperation;
   const time = earliest(operation);
   if (time !== Number.NEGATIVE_INFINITY || operation.result.status !== "ok") return time;
   const maker = history.owners[operation.result.revision - history.start.revision] as number;
-  return maker < 0 ? time : (history.operations[maker] as Operation).invoke;
+  return maker < 0 ? time : (history.operations[maker] as HistoryOperation).invoke;
 }
 
 /**
@@ -63,7 +63,7 @@ function begin(history: Prepared, place: number): number {
  */
 function ranksOf(history: Prepared, places: readonly number[], made: ReadonlyMap<number, number>): Int32Array {
   const hints = places.map((place) => {
-    const { request, result } = history.operations[place] as Operation;
+    const { request, result } = history.operations[place] as HistoryOperation;
     const revision = made.get(place);
     if (revision !== undefined) return 3 * revision;
     if (result.status === "failed") return 0;
@@ -84,11 +84,11 @@ function ranksOf(history: Prepared, places: readonly number[], made: ReadonlyMap
  *
  * @param stepsMax limit for the steps of all searches. Beyond it the verdict is unknown.
  */
-export function judgeBySearch(history: Prepared, stepsMax: number): Verdict {
+export function judgeBySearch(history: Prepared, stepsMax: number): HistoryVerdict {
   const { operations } = history;
   const made = madeBy(history);
   for (const { what, items, model } of searchesOf(history, made)) {
-    const at = (item: number): Operation => operations[items[item] as number] as Operation;
+    const at = (item: number): HistoryOperation => operations[items[item] as number] as HistoryOperation;
     const times = {
       invokes: new Float64Array(items.length).map((_, item) => begin(history, items[item] as number)),
       returns: new Float64Array(items.length).map((_, item) => latest(at(item))),

@@ -7,13 +7,13 @@ import { breakages, breakHistory } from "./generate/break-history.ts";
 import { type GenerateOptions, generateHistory } from "./generate/generate-history.ts";
 import { matchResponse } from "./match.ts";
 import { ModelStore } from "./model-store.ts";
-import type { History, Operation } from "./operation.ts";
+import type { History, HistoryOperation } from "./operation.ts";
 import { isSerializable } from "./requests.ts";
 
 /** Tries every order of every selection of the unknown operations, directly by the definition. */
 function bruteForce({ operations }: History): boolean {
   const last = Math.max(1, ...operations.map(({ result }) => (result.status === "ok" ? result.revision : 1)));
-  const place = (rest: readonly Operation[], done: readonly Operation[]): boolean => {
+  const place = (rest: readonly HistoryOperation[], done: readonly HistoryOperation[]): boolean => {
     if (rest.every(({ result }) => result.status === "unknown") && replays(done, last)) return true;
     return rest.some((next) => {
       const others = rest.filter((one) => one !== next);
@@ -29,7 +29,7 @@ function bruteForce({ operations }: History): boolean {
   return place(judged, []);
 }
 
-function replays(order: readonly Operation[], last: number): boolean {
+function replays(order: readonly HistoryOperation[], last: number): boolean {
   const store = new ModelStore({ revision: 1, compactRevision: -1, kvs: [] }, true);
   return order.every(({ request, result }) => {
     if (request.kind === "compact" && result.status === "unknown" && request.revision > last) return true;

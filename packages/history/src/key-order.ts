@@ -33,7 +33,7 @@ export function lowerBound(keys: readonly string[], key: string): number {
 }
 
 /** Returns the positions `[lo, hi)` of a range in sorted `keys`. */
-export function placesOf(
+export function indexRangeOf(
   keys: readonly string[],
   from: string,
   rangeEnd: string | undefined,

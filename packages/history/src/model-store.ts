@@ -1,5 +1,5 @@
 import { invariant } from "@quorate/base";
-import { lowerBound, placesOf } from "./key-order.ts";
+import { lowerBound, indexRangeOf } from "./key-order.ts";
 import type { HistoryStart, StoredKeyValue } from "./operation.ts";
 
 /** A version of a key, valid from `revision` on. */
@@ -113,7 +113,7 @@ export class ModelStore {
       const kv = versionAt(this.#places.get(from), revision)?.kv;
       return kv === undefined ? [] : [kv];
     }
-    const { lo, hi } = placesOf(this.#keys, from, rangeEnd);
+    const { lo, hi } = indexRangeOf(this.#keys, from, rangeEnd);
     const found: StoredKeyValue[] = [];
     for (let i = lo; i < hi; i++) {
       const kv = versionAt(this.#versions[i], revision)?.kv;

@@ -152,7 +152,7 @@ export interface UnknownResult {
 export type OperationResult = OkResult | FailedResult | UnknownResult;
 
 /** A request of a client with its result. */
-export interface Operation {
+export interface HistoryOperation {
   readonly client: string | number;
   /** Time just before the client sent the request: an integer in any unit, from one clock for all clients. */
   readonly invoke: number;
@@ -185,5 +185,5 @@ export interface HistoryStart {
 export interface History {
   /** Default: a new, empty store. */
   readonly start?: HistoryStart;
-  readonly operations: readonly Operation[];
+  readonly operations: readonly HistoryOperation[];
 }

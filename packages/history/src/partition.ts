@@ -1,5 +1,5 @@
-import { compareKeys, placesOf } from "./key-order.ts";
-import type { HistoryRequest, HistoryStart, Operation, StoredKeyValue } from "./operation.ts";
+import { compareKeys, indexRangeOf } from "./key-order.ts";
+import type { HistoryRequest, HistoryStart, HistoryOperation, StoredKeyValue } from "./operation.ts";
 import { eachSeen } from "./requests.ts";
 
 interface NamedRange {
@@ -27,7 +27,7 @@ function eachRange(request: HistoryRequest, visit: (range: NamedRange) => void):
 }
 
 /** Returns all keys that occur in a history, in order. */
-function allKeys(operations: readonly Operation[], start: HistoryStart): string[] {
+function allKeys(operations: readonly HistoryOperation[], start: HistoryStart): string[] {
   const keys = new Set(start.kvs.map(({ key }) => key));
   for (const { request, result } of operations) {
     eachRange(request, ({ key, rangeEnd }) => {
@@ -79,14 +79,18 @@ class KeyGroups {
  * Splits operations into independent parts: two operations are in one part when a chain of operations connects their
  * keys.
  */
-export function partition(operations: readonly Operation[], places: readonly number[], start: HistoryStart): Part[] {
+export function partition(
+  operations: readonly HistoryOperation[],
+  places: readonly number[],
+  start: HistoryStart,
+): Part[] {
   const keys = allKeys(operations, start);
   const groups = new KeyGroups(keys.length);
   const anyOf = new Map<number, number>();
   for (const place of places) {
     let any = -1;
-    eachRange((operations[place] as Operation).request, ({ key, rangeEnd }) => {
-      const { lo, hi } = placesOf(keys, key, rangeEnd);
+    eachRange((operations[place] as HistoryOperation).request, ({ key, rangeEnd }) => {
+      const { lo, hi } = indexRangeOf(keys, key, rangeEnd);
       if (lo >= hi) return;
       groups.uniteAll(lo, hi);
       if (any >= 0) groups.unite(any, lo);
@@ -96,7 +100,7 @@ export function partition(operations: readonly Operation[], places: readonly num
   }
   const kvsOf = new Map<number, StoredKeyValue[]>();
   for (const kv of start.kvs) {
-    const group = groups.groupOf(placesOf(keys, kv.key, undefined).lo);
+    const group = groups.groupOf(indexRangeOf(keys, kv.key, undefined).lo);
     kvsOf.set(group, [...(kvsOf.get(group) ?? []), kv]);
   }
   const parts = new Map<number, Part>();

@@ -1,7 +1,7 @@
 import { collectEvidence, possibleWrites } from "./unacknowledged-writes.ts";
-import type { History, HistoryStart, OkResult, Operation, RangeRequest } from "./operation.ts";
+import type { History, HistoryStart, OkResult, HistoryOperation, RangeRequest } from "./operation.ts";
 import { canWrite, hasWritten, isSerializable } from "./requests.ts";
-import type { Violation, ViolationKind } from "./verdict.ts";
+import type { HistoryViolation, ViolationKind } from "./verdict.ts";
 
 const emptyStart: HistoryStart = { revision: 1, compactRevision: -1, kvs: [] };
 
@@ -14,7 +14,7 @@ const emptyStart: HistoryStart = { revision: 1, compactRevision: -1, kvs: [] };
  */
 export interface Prepared {
   readonly start: HistoryStart;
-  readonly operations: readonly Operation[];
+  readonly operations: readonly HistoryOperation[];
   /** The highest revision in any response. */
   readonly last: number;
   /** The write that created revision `start.revision + i`; -1 when there are several candidates. */
@@ -34,26 +34,26 @@ export interface Prepared {
 }
 
 /** Returns the earliest time at which an operation can take effect. A serializable read may show any earlier state. */
-export function earliest(operation: Operation): number {
+export function earliest(operation: HistoryOperation): number {
   return isSerializable(operation.request) ? Number.NEGATIVE_INFINITY : operation.invoke;
 }
 
 /** Returns the latest time at which an operation can take effect. */
-export function latest(operation: Operation): number {
+export function latest(operation: HistoryOperation): number {
   return operation.result.status === "unknown" ? Number.POSITIVE_INFINITY : operation.return;
 }
 
 /** Returns the revision in the header of a successful operation. */
-export function headerOf(operation: Operation): number {
+export function headerRevisionOf(operation: HistoryOperation): number {
   return (operation.result as OkResult).revision;
 }
 
 /** Returns the earlier revision that a range requests; 0 for the newest state. */
-export function pastOf(operation: Operation): number {
+export function pastOf(operation: HistoryOperation): number {
   return operation.request.kind === "range" ? (operation.request.revision ?? 0) : 0;
 }
 
-export function violation(kind: ViolationKind, operations: readonly number[], reason: string): Violation {
+export function violation(kind: ViolationKind, operations: readonly number[], reason: string): HistoryViolation {
   const places = [...new Set(operations.filter((place) => place >= 0))].sort((a, b) => a - b);
   return { kind, operations: places, reason };
 }
@@ -67,7 +67,7 @@ interface Classified {
   readonly unknownCompactions: number[];
 }
 
-function classify(operations: readonly Operation[]): Classified {
+function classify(operations: readonly HistoryOperation[]): Classified {
   const classified: Classified = {
     writes: [],
     reads: [],
@@ -94,11 +94,11 @@ function classify(operations: readonly Operation[]): Classified {
 
 /** Assigns each successful write to the revision in its response. */
 function ownersOf(
-  operations: readonly Operation[],
+  operations: readonly HistoryOperation[],
   classified: Classified,
   first: number,
   last: number,
-): Int32Array | Violation {
+): Int32Array | HistoryViolation {
   const most = classified.writes.length + classified.unknownWrites.length;
   if (last - first > most) {
     const reason = `revision ${last} was seen, but there are only ${most} writes that can have made any since ${first}`;
@@ -106,7 +106,7 @@ function ownersOf(
   }
   const owners = new Int32Array(last - first + 1).fill(-1);
   for (const place of classified.writes) {
-    const revision = headerOf(operations[place] as Operation);
+    const revision = headerRevisionOf(operations[place] as HistoryOperation);
     const other = owners[revision - first] as number;
     if (other >= 0 || revision === first) {
       const reason = other >= 0 ? "two writes were answered with" : "a write was answered with the first of all,";
@@ -118,24 +118,26 @@ function ownersOf(
 }
 
 /** Returns the operation that ended first among those whose response has `revision` or a later one. */
-function firstAnswerShowing(operations: readonly Operation[], revision: number): number {
+function firstAnswerShowing(operations: readonly HistoryOperation[], revision: number): number {
   let first = -1;
   for (const [place, operation] of operations.entries()) {
-    if (operation.result.status !== "ok" || headerOf(operation) < revision) continue;
-    if (first < 0 || operation.return < (operations[first] as Operation).return) first = place;
+    if (operation.result.status !== "ok" || headerRevisionOf(operation) < revision) continue;
+    if (first < 0 || operation.return < (operations[first] as HistoryOperation).return) first = place;
   }
   return first;
 }
 
-function byRevision(operations: readonly Operation[], places: number[]): number[] {
-  const at = (place: number): Operation => operations[place] as Operation;
-  return places.sort((a, b) => headerOf(at(a)) - headerOf(at(b)) || at(a).invoke - at(b).invoke || a - b);
+function byRevision(operations: readonly HistoryOperation[], places: number[]): number[] {
+  const at = (place: number): HistoryOperation => operations[place] as HistoryOperation;
+  return places.sort(
+    (a, b) => headerRevisionOf(at(a)) - headerRevisionOf(at(b)) || at(a).invoke - at(b).invoke || a - b,
+  );
 }
 
 /**
  * Finds violations that no order can explain, and assigns revisions to unknown writes when there is only one candidate.
  */
-export function prepare(history: History): Prepared | Violation {
+export function prepareHistory(history: History): Prepared | HistoryViolation {
   const { operations, start = emptyStart } = history;
   const classified = classify(operations);
   const first = start.revision;
@@ -152,7 +154,7 @@ export function prepare(history: History): Prepared | Violation {
     last = Math.max(last, result.revision);
   }
   for (const place of classified.refused) {
-    const { request } = operations[place] as Operation;
+    const { request } = operations[place] as HistoryOperation;
     if (request.kind === "range" && (request.revision ?? 0) === 0) {
       return violation("wrong-answer", [place], "the newest state was refused as compacted or future");
     }
@@ -186,8 +188,8 @@ export function prepare(history: History): Prepared | Violation {
 }
 
 /** Returns the revision that a compaction or a refused range names. */
-export function compacted(operations: readonly Operation[], place: number): number {
-  const { request } = operations[place] as Operation;
+export function compacted(operations: readonly HistoryOperation[], place: number): number {
+  const { request } = operations[place] as HistoryOperation;
   if (request.kind === "compact") return request.revision;
   return (request as RangeRequest).revision ?? 0;
 }

@@ -2,9 +2,9 @@ import { Compactions } from "./compactions.ts";
 import { execute } from "./execute.ts";
 import { matchResponse, type Mismatch } from "./match.ts";
 import { ModelStore, type StoreMark } from "./model-store.ts";
-import type { OkResult, Operation } from "./operation.ts";
-import { compacted, earliest, headerOf, latest, type Prepared, violation } from "./prepare.ts";
-import type { Verdict, Violation } from "./verdict.ts";
+import type { OkResult, HistoryOperation } from "./operation.ts";
+import { compacted, earliest, headerRevisionOf, latest, type Prepared, violation } from "./prepare.ts";
+import type { HistoryVerdict, HistoryViolation } from "./verdict.ts";
 
 /** A choice between several unknown writes that can have created a revision. */
 interface Choice {
@@ -21,7 +21,7 @@ interface Choice {
 function indexBySlot(places: readonly number[], { operations, start, last }: Prepared): Int32Array {
   const from = new Int32Array(last - start.revision + 2);
   for (const place of places) {
-    const slot = headerOf(operations[place] as Operation) - start.revision + 1;
+    const slot = headerRevisionOf(operations[place] as HistoryOperation) - start.revision + 1;
     from[slot] = (from[slot] as number) + 1;
   }
   for (let slot = 1; slot < from.length; slot++) from[slot] = (from[slot] as number) + (from[slot - 1] as number);
@@ -57,7 +57,7 @@ class RevisionOrder {
   #timeBy = -1;
   #steps = 0;
   #hasChosen = false;
-  #deepest: { readonly slot: number; readonly violation: Violation } | undefined;
+  #deepest: { readonly slot: number; readonly violation: HistoryViolation } | undefined;
 
   constructor(history: Prepared) {
     this.#history = history;
@@ -70,7 +70,7 @@ class RevisionOrder {
     this.#compactionTimes = new Float64Array(history.compactions.length);
   }
 
-  judge(stepsMax: number): Verdict {
+  judge(stepsMax: number): HistoryVerdict {
     const fixed = this.#compactions.checkOrder() ?? this.#placeFutures();
     if (fixed !== undefined) return { outcome: "not-linearizable", violation: fixed };
     let slot = 0;
@@ -101,24 +101,24 @@ class RevisionOrder {
   }
 
   /** A client that got a "future" error sent its request before the revision existed. */
-  #placeFutures(): Violation | undefined {
+  #placeFutures(): HistoryViolation | undefined {
     const { operations, refused, start } = this.#history;
     for (const place of refused) {
-      const operation = operations[place] as Operation;
+      const operation = operations[place] as HistoryOperation;
       if (operation.result.status !== "failed" || operation.result.error !== "future") continue;
       const slot = compacted(operations, place) - start.revision;
       if (slot <= 0)
         return violation("wrong-answer", [place], "the answer says future, of a revision before the history");
       const other = this.#refusedBefore[slot];
       if (other === undefined) continue; // No response has this revision.
-      const later = other < 0 || earliest(operations[other] as Operation) < earliest(operation);
+      const later = other < 0 || earliest(operations[other] as HistoryOperation) < earliest(operation);
       if (later) this.#refusedBefore[slot] = place;
     }
     return undefined;
   }
 
   /** Starts a choice between the writes that can have created a revision. */
-  #open(slot: number): Violation | undefined {
+  #open(slot: number): HistoryViolation | undefined {
     const revision = slot + this.#history.start.revision;
     const all = this.#history.candidates.get(revision) ?? [];
     const taken = [...this.#taken].sort((a, b) => a - b).join(" ");
@@ -139,7 +139,7 @@ class RevisionOrder {
     return this.#try(choice);
   }
 
-  #try(choice: Choice): Violation | undefined {
+  #try(choice: Choice): HistoryViolation | undefined {
     const place = choice.places[choice.next] as number;
     choice.next += 1;
     this.#taken.add(place);
@@ -160,23 +160,23 @@ class RevisionOrder {
     return undefined;
   }
 
-  #noOrder(): Verdict {
-    const { violation: deepest } = this.#deepest as { violation: Violation };
+  #noOrder(): HistoryVerdict {
+    const { violation: deepest } = this.#deepest as { violation: HistoryViolation };
     if (!this.#hasChosen) return { outcome: "not-linearizable", violation: deepest };
     const reason = `whichever unknown writes took effect: ${deepest.reason}`;
     return { outcome: "not-linearizable", violation: { ...deepest, kind: "no-order", reason } };
   }
 
   #notBefore(place: number): void {
-    const begin = earliest(this.#history.operations[place] as Operation);
+    const begin = earliest(this.#history.operations[place] as HistoryOperation);
     if (begin <= this.#time) return;
     this.#time = begin;
     this.#timeBy = place;
   }
 
   /** Returns a violation when an operation ended before it can have taken effect. */
-  #late(place: number): Violation | undefined {
-    if (latest(this.#history.operations[place] as Operation) >= this.#time) return undefined;
+  #late(place: number): HistoryViolation | undefined {
+    if (latest(this.#history.operations[place] as HistoryOperation) >= this.#time) return undefined;
     const reason = "the first to return has seen, or made, the later state";
     return violation("real-time", [this.#timeBy, place], reason);
   }
@@ -185,7 +185,7 @@ class RevisionOrder {
    * Creates a revision by the write at `place`, and checks all responses with this revision. The first revision has no
    * write.
    */
-  #enter(slot: number, place: number): Violation | undefined {
+  #enter(slot: number, place: number): HistoryViolation | undefined {
     if (place >= 0) {
       const refused = this.#refusedBefore[slot] as number;
       if (refused >= 0) this.#notBefore(refused);
@@ -197,7 +197,7 @@ class RevisionOrder {
     return this.#judgeReads(slot);
   }
 
-  #judgeReads(slot: number): Violation | undefined {
+  #judgeReads(slot: number): HistoryViolation | undefined {
     const { reads, compactions, operations } = this.#history;
     const end = this.#readsFrom[slot + 1] as number;
     for (let i = this.#readsFrom[slot] as number; i < end; i++) {
@@ -221,9 +221,9 @@ class RevisionOrder {
   }
 
   /** Executes an operation on the state at its revision and compares the responses. */
-  #replay(place: number): Violation | undefined {
+  #replay(place: number): HistoryViolation | undefined {
     this.#steps += 1;
-    const { request, result } = this.#history.operations[place] as Operation;
+    const { request, result } = this.#history.operations[place] as HistoryOperation;
     const before = this.#store.revision;
     const mark = this.#store.mark();
     const response = execute(this.#store, request);
@@ -242,7 +242,7 @@ class RevisionOrder {
     return mismatch === undefined ? undefined : this.#explain(place, header, mismatch);
   }
 
-  #explain(place: number, revision: number, mismatch: Mismatch): Violation {
+  #explain(place: number, revision: number, mismatch: Mismatch): HistoryViolation {
     const { owners, start } = this.#history;
     const makers = (mismatch.revisions ?? []).map((made) => owners[made - start.revision] ?? -1);
     return violation("wrong-answer", [place, ...makers], `at revision ${revision}, ${mismatch.reason}`);
@@ -256,6 +256,6 @@ class RevisionOrder {
  *
  * @param stepsMax maximum number of replayed operations. Beyond it the verdict is unknown.
  */
-export function judgeByRevision(history: Prepared, stepsMax: number): Verdict {
+export function judgeByRevision(history: Prepared, stepsMax: number): HistoryVerdict {
   return new RevisionOrder(history).judge(stepsMax);
 }

@@ -2,8 +2,8 @@ import { invariant } from "@quorate/base";
 import { execute } from "./execute.ts";
 import { matchResponse } from "./match.ts";
 import { ModelStore, type StoreMark } from "./model-store.ts";
-import type { HistoryStart, Operation } from "./operation.ts";
-import { compacted, headerOf, type Prepared, pastOf } from "./prepare.ts";
+import type { HistoryStart, HistoryOperation } from "./operation.ts";
+import { compacted, headerRevisionOf, type Prepared, pastOf } from "./prepare.ts";
 import { hasWritten } from "./requests.ts";
 import type { SearchModel } from "./wing-gong.ts";
 
@@ -51,7 +51,7 @@ export class StoreModel implements SearchModel {
 
   step(item: number): 0 | 1 | 2 {
     const place = this.#items[item] as number;
-    const operation = this.#history.operations[place] as Operation;
+    const operation = this.#history.operations[place] as HistoryOperation;
     if (operation.result.status === "failed") return this.#stepRefused(operation, operation.result.error);
     if (operation.result.status === "unknown" && !this.#mayBeNext(place, operation)) return 0;
     const mark = this.#store.mark();
@@ -68,7 +68,7 @@ export class StoreModel implements SearchModel {
   }
 
   /** Moves to the revision at which the operation was executed. Returns false when that is not possible. */
-  #moveTo(place: number, { result }: Operation): boolean {
+  #moveTo(place: number, { result }: HistoryOperation): boolean {
     const made = this.#made.get(place);
     const revision = made !== undefined ? made - 1 : result.status === "ok" ? result.revision : this.#store.revision;
     if (this.#density === "all" || revision < this.#store.revision) return revision === this.#store.revision;
@@ -76,7 +76,7 @@ export class StoreModel implements SearchModel {
     return true;
   }
 
-  #run(place: number, { request, result }: Operation): boolean {
+  #run(place: number, { request, result }: HistoryOperation): boolean {
     const before = this.#store.revision;
     const response = execute(this.#store, request);
     if (typeof response === "string") return false;
@@ -87,12 +87,12 @@ export class StoreModel implements SearchModel {
   }
 
   /** Whether an operation with an unknown result can have created the next revision. */
-  #mayBeNext(place: number, { request }: Operation): boolean {
+  #mayBeNext(place: number, { request }: HistoryOperation): boolean {
     if (request.kind === "compact" || this.#made.has(place)) return true;
     return this.#history.candidates.get(this.#store.revision + 1)?.includes(place) === true;
   }
 
-  #stepRefused({ request }: Operation, error: string | undefined): 0 | 1 {
+  #stepRefused({ request }: HistoryOperation, error: string | undefined): 0 | 1 {
     const mark = this.#store.mark();
     const answer = execute(this.#store, request);
     if (answer === error) return 1;
@@ -131,7 +131,7 @@ export class RevisionModel implements SearchModel {
   step(item: number): 0 | 1 | 2 {
     const place = this.#items[item] as number;
     const { operations } = this.#history;
-    const operation = operations[place] as Operation;
+    const operation = operations[place] as HistoryOperation;
     const { request, result } = operation;
     const made = this.#made.get(place);
     if (made !== undefined) return this.#change(made === this.#revision + 1, made, this.#compactRevision);
@@ -140,7 +140,7 @@ export class RevisionModel implements SearchModel {
     if (result.status === "failed") {
       return (result.error === "future" ? named > this.#revision : named <= this.#revision && old) ? 1 : 0;
     }
-    if (result.status === "ok" && headerOf(operation) !== this.#revision) return 0;
+    if (result.status === "ok" && headerRevisionOf(operation) !== this.#revision) return 0;
     if (request.kind === "compact") {
       return this.#change(!old && named <= this.#revision, this.#revision, compacted(operations, place));
     }

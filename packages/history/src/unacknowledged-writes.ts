@@ -1,8 +1,8 @@
-import type { OkResult, Operation, SeenKeyValue } from "./operation.ts";
+import type { OkResult, HistoryOperation, SeenKeyValue } from "./operation.ts";
 import { eachSeen, eachStep, hasWritten } from "./requests.ts";
 
 /** What responses tell about the revisions that no successful write has created. */
-export interface Evidence {
+export interface WriteEvidence {
   /** The key-values that such a revision has written, as far as they are known. */
   readonly seen: ReadonlyMap<number, readonly SeenKeyValue[]>;
   /** For each key, the ranges `[from, to]` of revisions that did not change it, merged and ascending. */
@@ -27,14 +27,18 @@ function merge(spans: Span[]): Span[] {
 }
 
 /** Returns the revision of the state that a response shows. */
-function stateOf({ request, result }: Operation): number {
+function stateOf({ request, result }: HistoryOperation): number {
   const { revision, response } = result as OkResult;
   if (request.kind === "range" && (request.revision ?? 0) > 0) return request.revision as number;
   return hasWritten(response) ? revision - 1 : revision;
 }
 
 /** Collects what responses tell about the revisions without an owner. */
-export function collectEvidence(operations: readonly Operation[], owners: Int32Array, first: number): Evidence {
+export function collectEvidence(
+  operations: readonly HistoryOperation[],
+  owners: Int32Array,
+  first: number,
+): WriteEvidence {
   const seen = new Map<number, SeenKeyValue[]>();
   const untouched = new Map<string, Span[]>();
   const deadlines = new Float64Array(owners.length).fill(Number.POSITIVE_INFINITY);
@@ -67,7 +71,7 @@ export function collectEvidence(operations: readonly Operation[], owners: Int32A
 }
 
 /** Whether some branch of a write can have written this key-value. */
-function couldPut({ request }: Operation, seen: SeenKeyValue): boolean {
+function couldPut({ request }: HistoryOperation, seen: SeenKeyValue): boolean {
   let could = false;
   eachStep(request, (step) => {
     if (step.kind !== "put" || step.key !== seen.key) return;
@@ -77,7 +81,7 @@ function couldPut({ request }: Operation, seen: SeenKeyValue): boolean {
 }
 
 /** Whether a revision cannot have changed the only key of a write. */
-function isUntouched({ request }: Operation, untouched: Evidence["untouched"], revision: number): boolean {
+function isUntouched({ request }: HistoryOperation, untouched: WriteEvidence["untouched"], revision: number): boolean {
   if (request.kind !== "put" && request.kind !== "delete") return false;
   if (request.kind === "delete" && request.rangeEnd !== undefined && request.rangeEnd !== "") return false;
   const spans = untouched.get(request.key) ?? [];
@@ -100,9 +104,9 @@ function isUntouched({ request }: Operation, untouched: Evidence["untouched"], r
  * revision.
  */
 export function possibleWrites(
-  operations: readonly Operation[],
+  operations: readonly HistoryOperation[],
   unknownWrites: readonly number[],
-  evidence: Evidence,
+  evidence: WriteEvidence,
   owners: Int32Array,
   first: number,
 ): Map<number, number[]> {
@@ -112,7 +116,7 @@ export function possibleWrites(
     const revision = first + slot;
     const seen = evidence.seen.get(revision) ?? [];
     const able = unknownWrites.filter((place) => {
-      const operation = operations[place] as Operation;
+      const operation = operations[place] as HistoryOperation;
       if (operation.invoke > (evidence.deadlines[slot] as number)) return false;
       return seen.every((kv) => couldPut(operation, kv)) && !isUntouched(operation, evidence.untouched, revision);
     });

@@ -8,7 +8,7 @@ export type ViolationKind =
   | "no-order"; // some response is wrong, no matter which unknown writes took effect
 
 /** A few operations that contradict each other. */
-export interface Violation {
+export interface HistoryViolation {
   readonly kind: ViolationKind;
   /** Positions in the operations of the history, ascending. */
   readonly operations: readonly number[];
@@ -16,7 +16,7 @@ export interface Violation {
 }
 
 /** `unknown` means that the search reached its limit or that the judges disagree. It counts as a failure. */
-export type Verdict =
+export type HistoryVerdict =
   | { readonly outcome: "linearizable" }
-  | { readonly outcome: "not-linearizable"; readonly violation: Violation }
+  | { readonly outcome: "not-linearizable"; readonly violation: HistoryViolation }
   | { readonly outcome: "unknown"; readonly reason: string };

@@ -1,7 +1,7 @@
 import { connect, type ConnectOptions, type Etcd, type LiveSession } from "@quorate/client";
 
 /** The clients of a test cluster or an embedded member, which end with it. */
-export class Clients {
+export class OwnedClients {
   readonly #all: Set<Etcd> = new Set();
   readonly #owner: string;
   #isClosed = false;

@@ -1,7 +1,7 @@
 import { encodePutRequest, KVMethods } from "@quorate/api";
 import { utf8Encode } from "@quorate/base";
 import { ServedMember } from "@quorate/server/testing";
-import type { EventBatch, Watcher } from "@quorate/watch";
+import type { EventBatch, HubWatcher } from "@quorate/watch";
 import { getEventListeners } from "node:events";
 import { expect, test, vi } from "vitest";
 import { EventQueue } from "./event-queue.ts";
@@ -41,7 +41,7 @@ test("a queue that gets too many events at a time tells its caller to read the k
     machine.store.revision,
     new AbortController().signal,
   );
-  const watcher = {} as Watcher;
+  const watcher = {} as HubWatcher;
   const later = { events: [{}], count: 1, byteLength: 1 } as unknown as EventBatch;
   // Thousands of observers can get the same large batch, so none of them may even read its events.
   queue.deliver(watcher, { count: 1001, byteLength: 1 } as unknown as EventBatch, 2);
@@ -60,7 +60,7 @@ function scripted(created: unknown = {}) {
 
 function deliver(queue: EventQueue, count: number, byteLength = 1): boolean {
   const events = Array.from({ length: count }, (_, index) => ({ index }));
-  return queue.deliver({} as Watcher, { events, count, byteLength } as unknown as EventBatch, 7);
+  return queue.deliver({} as HubWatcher, { events, count, byteLength } as unknown as EventBatch, 7);
 }
 
 test.each([

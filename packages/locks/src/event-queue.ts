@@ -1,10 +1,18 @@
 import { KvError } from "@quorate/api";
 import { AbortError } from "@quorate/base";
-import type { EventBatch, WatchChannel, Watcher, WatchEvent, WatchHub, WatchSink, WatchSpec } from "@quorate/watch";
+import type {
+  EventBatch,
+  WatchChannel,
+  HubWatcher,
+  EncodedEvent,
+  WatchHub,
+  WatchSink,
+  WatchSpec,
+} from "@quorate/watch";
 
 /** An event, and the revision up to which the watcher has received all events. */
 export interface QueuedEvent {
-  readonly event: WatchEvent;
+  readonly event: EncodedEvent;
   readonly revision: number;
 }
 
@@ -45,7 +53,7 @@ export class EventQueue implements WatchSink {
     signal.addEventListener("abort", this.#onAbort, { once: true });
   }
 
-  deliver(_watcher: Watcher, batch: EventBatch, revision: number): boolean {
+  deliver(_watcher: HubWatcher, batch: EventBatch, revision: number): boolean {
     // The caller reads the keys again, so it does not need later events.
     if (this.#isCompacted) return true;
     // The events of a large transaction would need memory for each of thousands of callers.

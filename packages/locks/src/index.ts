@@ -1,2 +1,2 @@
-export * from "./contest.ts";
-export { endOf } from "./queue-places.ts";
+export * from "./lock-queue.ts";
+export { queueRangeEnd } from "./queue-positions.ts";

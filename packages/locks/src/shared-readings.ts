@@ -1,4 +1,4 @@
-import { type Run, SharedRuns, type Steps, textOfBytes } from "@quorate/base";
+import { type SharedRun, SharedRuns, type Steps, textOfBytes } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { mapKeyOf } from "@quorate/platform";
 
@@ -30,7 +30,7 @@ export class SharedReadings<Question, Answer> {
    * @throws KvError if the member cannot read the current revision.
    */
   async ask(prefix: Uint8Array, question: Question): Promise<Answer> {
-    const read: Run<(question: Question) => Answer, Question> = async (callers) => {
+    const read: SharedRun<(question: Question) => Answer, Question> = async (callers) => {
       await this.#member.whenLinearizable();
       const questions = [...callers].map((caller) => caller.question);
       return await this.#member.scheduler.clients.run(this.#read(prefix, questions));

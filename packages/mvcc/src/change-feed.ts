@@ -1,7 +1,7 @@
 import { invariant } from "@quorate/base";
 import { HistoryReader } from "./history-reader.ts";
 import type { MvccStore } from "./mvcc-store.ts";
-import type { Change } from "./write-txn.ts";
+import type { KeyChange } from "./write-txn.ts";
 
 /** Receives every change of the key-value state. */
 export interface ChangeListener {
@@ -11,7 +11,7 @@ export interface ChangeListener {
    * @param changes the changes in their order, at least one. All have the revision `revision`. Undefined if they are too
    *   many. Then read them with `historyFrom`.
    */
-  onChanges(changes: readonly Change[] | undefined, revision: number): void;
+  onChanges(changes: readonly KeyChange[] | undefined, revision: number): void;
   /**
    * Called when a snapshot has replaced the store. `onChanges` was not called for the changes between the old and the
    * new revision. Read them with `historyFrom`.
@@ -48,7 +48,7 @@ export class ChangeFeed {
   }
 
   /** Announces a transaction that `store` has committed. Changes of a replaced store are ignored. */
-  publish(store: MvccStore, changes: readonly Change[] | undefined, revision: number): void {
+  publish(store: MvccStore, changes: readonly KeyChange[] | undefined, revision: number): void {
     if (store !== this.#store) return;
     for (const listener of this.#listeners) listener.onChanges(changes, revision);
   }

@@ -19,7 +19,7 @@ export {
 } from "./key-value.ts";
 export { keyWork } from "./key-arena.ts";
 export { storedCompactRevision } from "./meta-keys.ts";
-export type { MetaStore, RowStore, RowVisitor } from "./ports.ts";
+export type { MetaStore, RowStore, BorrowedRowVisitor } from "./ports.ts";
 export type { RangeCompacted, RangeCursor, RangeSlice } from "./range-cursor.ts";
 export {
   type RangeOutcome,
@@ -30,7 +30,7 @@ export {
   SortTarget,
 } from "./range-query.ts";
 export { IndexBuilder, type RestoreJob } from "./restore.ts";
-export type { LeasedKey } from "./slot-leases.ts";
+export type { LeasedSlot } from "./slot-leases.ts";
 export { isTombstoneKey, mainOf, revisionBound, revisionKey, subOf } from "./revision.ts";
 export { SortedRuns } from "./sorted-runs.ts";
-export type { Change, KeyState, WriteTxn } from "./write-txn.ts";
+export type { KeyChange, KeyRevisions, WriteTxn } from "./write-txn.ts";

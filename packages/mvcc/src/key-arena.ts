@@ -11,7 +11,7 @@ const chunksReserved = 16_384;
 const unitMask = (1 << unitShift) - 1;
 
 /** Is called when the arena has moved a key. */
-export interface KeyOwner {
+export interface KeyMoveListener {
   onKeyMoved(slot: number, ref: number): void;
 }
 
@@ -39,11 +39,11 @@ export class KeyArena {
   readonly #live: number[] = [];
   /** Numbers of released chunks. */
   readonly #vacant: number[] = [];
-  readonly #owner: KeyOwner;
+  readonly #owner: KeyMoveListener;
   #current = -1;
   #end = chunkBytes;
 
-  constructor(owner: KeyOwner) {
+  constructor(owner: KeyMoveListener) {
     this.#owner = owner;
   }
 

@@ -1,6 +1,6 @@
 import { compareBytes, invariant } from "@quorate/base";
 import { WordColumn } from "./columns.ts";
-import { KeyArena, type KeyOwner, keyWork, recordBytes } from "./key-arena.ts";
+import { KeyArena, type KeyMoveListener, keyWork, recordBytes } from "./key-arena.ts";
 import { KeyTree } from "./key-tree.ts";
 import { RevisionTable } from "./revision-table.ts";
 import { tombstoneBit, NodeKeys, slotMask } from "./tree-node.ts";
@@ -26,7 +26,7 @@ export type KeyEnd = Uint8Array | undefined;
  * Example: put a (2), put a (4), delete a (6) gives one slot {6, tombstone} → {4, version 2} → {2, version 1}.
  * `at(slot, 5)` is the record of 4. A compaction to 5 drops 2, one to 6 drops 4, and a later one drops the key.
  */
-export class KeyIndex implements KeyOwner {
+export class KeyIndex implements KeyMoveListener {
   readonly records: RevisionTable = new RevisionTable();
   readonly arena: KeyArena = new KeyArena(this);
   readonly tree: KeyTree = new KeyTree(new NodeKeys(this.records, this.arena));

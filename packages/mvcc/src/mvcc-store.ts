@@ -12,7 +12,7 @@ import { IndexBuilder, RestoreJob } from "./restore.ts";
 import { RowReads } from "./row-reads.ts";
 import { RowSlab } from "./row-slab.ts";
 import { StateWalk } from "./state-walk.ts";
-import { type KeyState, stateOf, type TxnHost, WriteTxn } from "./write-txn.ts";
+import { type KeyRevisions, keyRevisionsOf, type TxnHost, WriteTxn } from "./write-txn.ts";
 
 export interface MvccOptions {
   readonly logger: Logger;
@@ -235,8 +235,8 @@ export class MvccStore implements TxnHost, CursorHost {
   }
 
   /** Returns the revisions of a key, by default the newest ones, or undefined if the key does not exist. */
-  state(key: Uint8Array, at: number = this.#revision): KeyState | undefined {
-    return stateOf(this.index, this.index.at(this.index.find(key), at));
+  state(key: Uint8Array, at: number = this.#revision): KeyRevisions | undefined {
+    return keyRevisionsOf(this.index, this.index.at(this.index.find(key), at));
   }
 
   /** The number of keys at the newest revision. Includes the part of a running change that is already applied. */

@@ -11,7 +11,7 @@
  * @param value never changes afterwards. The visitor may keep it.
  * @returns false to end the scan after this row.
  */
-export type RowVisitor = (key: Uint8Array, value: Uint8Array) => boolean;
+export type BorrowedRowVisitor = (key: Uint8Array, value: Uint8Array) => boolean;
 
 /** The rows of the bucket `key`, ordered by unsigned bytes. Reads see all earlier writes, also uncommitted ones. */
 export interface RowStore {
@@ -41,7 +41,7 @@ export interface RowStore {
    *
    * @returns the number of visited rows.
    */
-  range(from: Uint8Array, to: Uint8Array, visit: RowVisitor, limit: number): number;
+  range(from: Uint8Array, to: Uint8Array, visit: BorrowedRowVisitor, limit: number): number;
 }
 
 /** Named values in the bucket `meta`. Batches and the ownership of arrays are as in `RowStore`. */

@@ -4,7 +4,7 @@ import { noLease, RowReader } from "./key-value.ts";
 import { storedCompactRevision } from "./meta-keys.ts";
 import type { MetaStore, RowStore } from "./ports.ts";
 import { checkRevisionKey, isTombstoneKey, mainOf, revisionKey, subOf } from "./revision.ts";
-import { type LeasedKey, SlotLeases } from "./slot-leases.ts";
+import { type LeasedSlot, SlotLeases } from "./slot-leases.ts";
 
 /** A step ends after rows of this size. */
 const bytesPerStep = 256 * 1024;
@@ -130,7 +130,7 @@ export class RestoreJob {
   }
 
   /** All existing keys with a lease. Call it when the store is ready, and before it changes. */
-  leasedKeys(): Generator<LeasedKey, void> {
+  leasedKeys(): Generator<LeasedSlot, void> {
     invariant(this.#leases !== undefined, "the store is not ready");
     return this.#leases.entries();
   }

@@ -2,7 +2,7 @@ import type { LeaseId } from "@quorate/base";
 import { noLease } from "./key-value.ts";
 
 /** An existing key that is attached to a lease. */
-export interface LeasedKey {
+export interface LeasedSlot {
   /** See `KeyIndex`. */
   readonly slot: number;
   readonly lease: LeaseId;
@@ -27,7 +27,7 @@ export class SlotLeases {
     if (chunk !== undefined) chunk[slot % slotsPerChunk] = noLease;
   }
 
-  *entries(): Generator<LeasedKey, void> {
+  *entries(): Generator<LeasedSlot, void> {
     for (const [at, chunk] of this.#chunks.entries()) {
       if (chunk === undefined) continue;
       for (let i = 0; i < slotsPerChunk; i++) {

@@ -1,7 +1,7 @@
 import type { KeyIndex } from "./key-index.ts";
 import { KeyWalk } from "./key-walk.ts";
 import type { KeySpan } from "./range-query.ts";
-import { type KeyState, stateOf } from "./write-txn.ts";
+import { type KeyRevisions, keyRevisionsOf } from "./write-txn.ts";
 
 /** One call of `next` visits at most this number of keys. */
 const keysPerStep = 256;
@@ -17,9 +17,9 @@ export class StateWalk {
   }
 
   /** Returns the state of the next key. Undefined at the end of the range, and also after many deleted keys. */
-  next(): KeyState | undefined {
+  next(): KeyRevisions | undefined {
     this.#walk.left = keysPerStep;
-    return this.#walk.next() ? stateOf(this.#index, this.#walk.record) : undefined;
+    return this.#walk.next() ? keyRevisionsOf(this.#index, this.#walk.record) : undefined;
   }
 
   /** A copy of the key whose state `next` has returned. Valid until `pause`. */

@@ -9,7 +9,7 @@ import { revisionKey } from "./revision.ts";
 import type { RowSlab } from "./row-slab.ts";
 
 /** The revisions of a key at one revision of the store. */
-export interface KeyState {
+export interface KeyRevisions {
   readonly createRevision: number;
   readonly modRevision: number;
   /** The number of the change in its transaction. `modRevision` and `modSub` identify the row. */
@@ -21,7 +21,7 @@ export interface KeyState {
  * One changed key of a transaction. `row` is the encoded `KeyValue`. A tombstone has only the key. `prevRevision` and
  * `prevSub` identify the previous row. They are 0 if the key did not exist.
  */
-export interface Change {
+export interface KeyChange {
   readonly kind: "put" | "delete";
   readonly key: Uint8Array;
   /** Identifies the key as long as it is in the index. A deleted key stays there until a compaction. */
@@ -66,7 +66,7 @@ export class WriteTxn {
   /** The main revision of its changes. */
   readonly revision: number;
   readonly #host: TxnHost;
-  #changes: Change[] = [];
+  #changes: KeyChange[] = [];
   /** The number of changes that are not in the list any more. */
   #forgotten = 0;
   #open = true;
@@ -77,7 +77,7 @@ export class WriteTxn {
   }
 
   /** The changes so far, in order, except those before the last call of `forget`. */
-  get changes(): readonly Change[] {
+  get changes(): readonly KeyChange[] {
     return this.#changes;
   }
 
@@ -100,7 +100,7 @@ export class WriteTxn {
   /**
    * Sets `key`. The list of changes keeps the array `key`, so the caller must not change it any more. `value` is copied.
    */
-  put(key: Uint8Array, value: Uint8Array, lease: LeaseId): Change {
+  put(key: Uint8Array, value: Uint8Array, lease: LeaseId): KeyChange {
     invariant(this.#open, "a write transaction was used after its end");
     const { index, rows, slab } = this.#host;
     const { records } = index;
@@ -112,7 +112,7 @@ export class WriteTxn {
     const version = records.version(slot);
     const row = encodeKeyValue(key, createRevision, this.revision, version, value, lease, slab);
     rows.put(revisionKey(this.revision, sub, false), row);
-    const change: Change = {
+    const change: KeyChange = {
       kind: "put",
       key,
       slot,
@@ -135,7 +135,7 @@ export class WriteTxn {
    * @param rangeEnd as in `RangeQuery`.
    * @returns one change for each deleted key.
    */
-  deleteRange(key: Uint8Array, rangeEnd?: Uint8Array): readonly Change[] {
+  deleteRange(key: Uint8Array, rangeEnd?: Uint8Array): readonly KeyChange[] {
     invariant(this.#open, "a write transaction was used after its end");
     const first = this.#changes.length;
     const span = keySpan(key, rangeEnd);
@@ -207,12 +207,12 @@ export class WriteTxn {
   }
 
   /** Returns the current revisions of a key, or undefined if the key does not exist. */
-  state(key: Uint8Array): KeyState | undefined {
-    return stateOf(this.#host.index, this.#host.index.find(key));
+  state(key: Uint8Array): KeyRevisions | undefined {
+    return keyRevisionsOf(this.#host.index, this.#host.index.find(key));
   }
 
   /** Ends the transaction and returns `changes`. If it has changed anything, the revision of the store increases. */
-  end(): readonly Change[] {
+  end(): readonly KeyChange[] {
     invariant(this.#open, "a write transaction ended twice");
     this.#open = false;
     this.#host.commit(this.readRevision);
@@ -221,7 +221,7 @@ export class WriteTxn {
 }
 
 /** Returns the revisions in a record of the index. Returns undefined for record 0 and for a tombstone. */
-export function stateOf(index: KeyIndex, record: number): KeyState | undefined {
+export function keyRevisionsOf(index: KeyIndex, record: number): KeyRevisions | undefined {
   const { records } = index;
   if (record === 0 || records.isTombstone(record)) return undefined;
   return {

@@ -31,7 +31,7 @@ export interface Configuration {
 }
 
 /** The result of a change. `fresh` contains new members, and those that were removed and added again in one change. */
-export type ChangeOutcome =
+export type ConfChangeOutcome =
   | { readonly configuration: Configuration; readonly fresh: ReadonlySet<MemberId> }
   | { readonly refused: string };
 
@@ -177,7 +177,7 @@ class ChangedConfiguration {
     this.learnersNext.delete(id);
   }
 
-  outcome(): ChangeOutcome {
+  outcome(): ConfChangeOutcome {
     const configuration: Configuration = {
       voters: this.voters,
       outgoing: this.outgoing,
@@ -190,7 +190,7 @@ class ChangedConfiguration {
   }
 }
 
-function simpleChange(from: Configuration, changes: readonly ConfChangeSingle[]): ChangeOutcome {
+function simpleChange(from: Configuration, changes: readonly ConfChangeSingle[]): ConfChangeOutcome {
   if (isJoint(from)) return { refused: "can't apply simple config change in joint config" };
   const next = new ChangedConfiguration(from);
   const refused = next.apply(changes);
@@ -202,7 +202,7 @@ function simpleChange(from: Configuration, changes: readonly ConfChangeSingle[])
   return next.outcome();
 }
 
-function enterJoint(from: Configuration, autoLeave: boolean, changes: readonly ConfChangeSingle[]): ChangeOutcome {
+function enterJoint(from: Configuration, autoLeave: boolean, changes: readonly ConfChangeSingle[]): ConfChangeOutcome {
   if (isJoint(from)) return { refused: "config is already joint" };
   if (from.voters.size === 0) return { refused: "can't make a zero-voter config joint" };
   const next = new ChangedConfiguration(from);
@@ -212,7 +212,7 @@ function enterJoint(from: Configuration, autoLeave: boolean, changes: readonly C
   return refused === undefined ? next.outcome() : { refused };
 }
 
-function leaveJoint(from: Configuration): ChangeOutcome {
+function leaveJoint(from: Configuration): ConfChangeOutcome {
   if (!isJoint(from)) return { refused: "can't leave a non-joint config" };
   const next = new ChangedConfiguration(from);
   for (const id of next.learnersNext) next.learners.add(id);
@@ -230,7 +230,7 @@ function leaveJoint(from: Configuration): ChangeOutcome {
  *
  * @returns `refused` with the reason if the change is not possible.
  */
-export function changeConfiguration(from: Configuration, change: ConfChange | ConfChangeV2): ChangeOutcome {
+export function changeConfiguration(from: Configuration, change: ConfChange | ConfChangeV2): ConfChangeOutcome {
   const { transition, changes } = toChangeV2(change);
   if (transition === ConfChangeTransition.auto) {
     if (changes.length === 0) return leaveJoint(from);

@@ -4,11 +4,11 @@ import type { Entry } from "./types.ts";
 const entryBytesMin = 300;
 
 /** Returns the estimated memory of an entry, in bytes. */
-export const memoryOf = ({ data }: Entry): number => Math.max(data.length, entryBytesMin);
+export const memoryOfEntry = ({ data }: Entry): number => Math.max(data.length, entryBytesMin);
 
 /** Returns the estimated memory of entries, in bytes. */
 export function entryMemory(entries: readonly Entry[]): number {
   let bytes = 0;
-  for (const entry of entries) bytes += memoryOf(entry);
+  for (const entry of entries) bytes += memoryOfEntry(entry);
   return bytes;
 }

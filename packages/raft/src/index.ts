@@ -2,7 +2,7 @@ export * from "./types.ts";
 export * from "./codec/index.ts";
 export type { RaftConfig } from "./config.ts";
 export {
-  type ChangeOutcome,
+  type ConfChangeOutcome,
   type Configuration,
   changeConfiguration,
   configurationFault,
@@ -22,4 +22,4 @@ export type { Role } from "./raft.ts";
 export { RawNode, type ReadIndexResult, type Ready, type SoftState } from "./raw-node.ts";
 export { pendingReadsMax, type ReadState } from "./read-only.ts";
 export type { InitialState } from "./recovery.ts";
-export type { ProgressStatus, Status } from "./status.ts";
+export type { ProgressStatus, RaftStatus } from "./status.ts";

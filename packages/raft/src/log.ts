@@ -1,7 +1,7 @@
 import { invariant, type LogIndex, type Term } from "@quorate/base";
 import { entrySize } from "./codec/entry.ts";
 import { messageEntriesMax } from "./codec/message.ts";
-import { entryMemory, memoryOf } from "./entry-memory.ts";
+import { entryMemory, memoryOfEntry } from "./entry-memory.ts";
 import { noEntries } from "./message.ts";
 import { type Entry, EntryType, type Snapshot } from "./types.ts";
 
@@ -150,7 +150,7 @@ export class RaftLog {
       const entry = entries[i] as Entry;
       invariant(entry.index === this.lastIndex + 1, "an append leaves a gap", () => ({ entry, last: this.lastIndex }));
       this.#entries.push(entry);
-      this.#bytes += memoryOf(entry);
+      this.#bytes += memoryOfEntry(entry);
     }
   }
 
@@ -340,7 +340,7 @@ export class RaftLog {
   /** Returns the index up to which entries must be removed, so that the others need at most `bytesMax` of memory. */
   excessIndex(bytesMax: number): LogIndex {
     let count = 0;
-    for (let bytes = this.#bytes; bytes > bytesMax; count++) bytes -= memoryOf(this.#entries[count] as Entry);
+    for (let bytes = this.#bytes; bytes > bytesMax; count++) bytes -= memoryOfEntry(this.#entries[count] as Entry);
     return this.#first - 1 + count;
   }
 

@@ -1,5 +1,5 @@
 import { invariant, type LogIndex, noMember } from "@quorate/base";
-import { type ChangeOutcome, changeConfiguration, toConfState } from "./configuration.ts";
+import { type ConfChangeOutcome, changeConfiguration, toConfState } from "./configuration.ts";
 import { answerRead, servePostponedReads } from "./leader.ts";
 import { proposeLeaveJoint } from "./proposal.ts";
 import type { Raft } from "./raft.ts";
@@ -20,7 +20,7 @@ export function applyConfChange(raft: Raft, change: ConfChange | ConfChangeV2 | 
   const current = raft.tracker.configuration;
   // A snapshot arrived after this entry was returned for applying. It already contains this change and later ones.
   if (raft.log.pendingSnapshot !== undefined) return toConfState(current);
-  const outcome: ChangeOutcome =
+  const outcome: ConfChangeOutcome =
     change === "none" ? { configuration: current, fresh: noMembers } : changeConfiguration(current, change);
   // The caller passes "none" instead of an impossible change.
   invariant("configuration" in outcome, "a change of members cannot be applied", () => ({

@@ -4,7 +4,7 @@ import { type Configuration, describeConfiguration, fromConfState, memberIds, vo
 import { RaftLog } from "./log.ts";
 import { type MessageDraft, newMessage } from "./message.ts";
 import { ReadOnly, type ReadState } from "./read-only.ts";
-import { type InitialState, type Recovered, recover } from "./recovery.ts";
+import { type InitialState, type Recovered, recoverHardState } from "./recovery.ts";
 import { Tracker } from "./tracker.ts";
 import { type Entry, EntryType, type HardState, type Message, MessageType, newEntry } from "./types.ts";
 
@@ -77,7 +77,7 @@ export class Raft {
       config.committedBytesPerReadyMax,
     );
     this.tracker = new Tracker(config.inflightMessagesMax, config.inflightBytesMax);
-    const recovered = recover(initial);
+    const recovered = recoverHardState(initial);
     this.durable = recovered.durable;
     this.setConfiguration(fromConfState(initial.confState), undefined);
     this.term = recovered.hardState.term;

@@ -10,7 +10,7 @@ import { Raft, type Role } from "./raft.ts";
 import type { ReadState } from "./read-only.ts";
 import type { InitialState } from "./recovery.ts";
 import { broadcastHeartbeat } from "./replication.ts";
-import { type Status, statusOf } from "./status.ts";
+import { type RaftStatus, raftStatusOf } from "./status.ts";
 import { step, stepFromNetwork, tick } from "./step.ts";
 import {
   type ConfChange,
@@ -162,8 +162,8 @@ export class RawNode {
     return this.#raft.log.entries(index + 1, this.lastIndex + 1, Number.POSITIVE_INFINITY);
   }
 
-  status(): Status {
-    return statusOf(this.#raft);
+  status(): RaftStatus {
+    return raftStatusOf(this.#raft);
   }
 
   // ── Inputs ────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -68,7 +68,7 @@ export class ReadOnly {
 
   /** Returns the context of a heartbeat: the number of the newest read, or nothing if no read is waiting. */
   heartbeatContext(): Uint8Array {
-    return this.#waiting.length === 0 ? emptyBytes : contextOf(this.#newest);
+    return this.#waiting.length === 0 ? emptyBytes : encodeReadContext(this.#newest);
   }
 
   /**
@@ -77,7 +77,7 @@ export class ReadOnly {
    * @returns the newly confirmed reads, in their order.
    */
   onAck(from: MemberId, context: Uint8Array, tracker: Tracker): readonly ReadRequest[] {
-    const position = positionOf(context);
+    const position = decodeReadContext(context);
     // Ignore unknown numbers.
     if (position === 0 || position > this.#newest) return [];
     this.#acks.set(from, Math.max(position, this.#acks.get(from) ?? 0));
@@ -91,7 +91,7 @@ export class ReadOnly {
 }
 
 /** Encodes the number of a read for a heartbeat. */
-export function contextOf(position: number): Uint8Array {
+export function encodeReadContext(position: number): Uint8Array {
   const context = new Uint8Array(8);
   let rest = position;
   for (let i = 0; rest > 0; i++) {
@@ -102,7 +102,7 @@ export function contextOf(position: number): Uint8Array {
 }
 
 /** Decodes the number in the response to a heartbeat. Returns 0 if there is none. */
-export function positionOf(context: Uint8Array): number {
+export function decodeReadContext(context: Uint8Array): number {
   if (context.length !== 8) return 0;
   let position = 0;
   for (let i = 7; i >= 0; i--) position = position * 256 + (context[i] as number);

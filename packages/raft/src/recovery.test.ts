@@ -1,7 +1,7 @@
 import { CorruptError, noMember } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { type Entry, EntryType, type HardState, newEntry } from "./index.ts";
-import { recover } from "./recovery.ts";
+import { recoverHardState } from "./recovery.ts";
 import { confOf, member } from "./testing/node.ts";
 
 const nothing = new Uint8Array(0);
@@ -13,7 +13,7 @@ const logOf = (shape: string, term = 3): Entry[] =>
     .map((kind, i) => newEntry(kind === "c" ? EntryType.confChange : EntryType.normal, term, 11 + i, nothing));
 
 const start = (entries: Entry[], hardState: HardState, applied = 10) =>
-  recover({ hardState, confState: confOf([1, 2, 3]), snapshotIndex: 10, snapshotTerm: 3, entries, applied });
+  recoverHardState({ hardState, confState: confOf([1, 2, 3]), snapshotIndex: 10, snapshotTerm: 3, entries, applied });
 
 const state = (commit: number, term = 3): HardState => ({ term, vote: member(2), commit });
 

@@ -42,7 +42,7 @@ export interface Recovered {
  *
  * @throws CorruptError if the log lacks committed or applied entries.
  */
-export function recover(initial: InitialState): Recovered {
+export function recoverHardState(initial: InitialState): Recovered {
   const { hardState, snapshotIndex, entries } = initial;
   const last = entries[entries.length - 1];
   const lastIndex = last === undefined ? snapshotIndex : last.index;

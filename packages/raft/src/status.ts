@@ -23,7 +23,7 @@ export interface ProgressStatus {
 }
 
 /** The state of a member at one moment. */
-export interface Status {
+export interface RaftStatus {
   readonly id: MemberId;
   readonly role: Role;
   readonly term: Term;
@@ -54,7 +54,7 @@ function progressOf(raft: Raft): ProgressStatus[] {
   }));
 }
 
-export function statusOf(raft: Raft): Status {
+export function raftStatusOf(raft: Raft): RaftStatus {
   const { log } = raft;
   return {
     id: raft.id,

@@ -1,4 +1,4 @@
-import { type Disk, hexId, LogLimit, type MemberId, type SharedAccount } from "@quorate/base";
+import { type Disk, hexId, LogLimit, type MemberId, type SharedMemoryBudget } from "@quorate/base";
 import { logWhenFull } from "@quorate/calls";
 import { Member, type MemberPorts, type StopReason, whyNotAside } from "@quorate/member";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
@@ -175,7 +175,7 @@ export class QuorateServer {
     logWhenFull({ ...this.#sharedAccounts, passwords: this.#passwords.places }, { logger, clock });
   }
 
-  get #sharedAccounts(): Readonly<Record<string, SharedAccount>> {
+  get #sharedAccounts(): Readonly<Record<string, SharedMemoryBudget>> {
     return {
       ...this.#listeners.grpc.sharedAccounts,
       ...(this.#gateway && { json_responses: this.#gateway.responses }),

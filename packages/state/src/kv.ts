@@ -9,7 +9,7 @@ import type {
   TxnRequest,
 } from "@quorate/api";
 import { type LeaseId, PartMeter, type Steps, txnResponseBytesMax } from "@quorate/base";
-import { type Change, keyWork, leaseOf, type MvccStore, SortedRuns, valueOf, type WriteTxn } from "@quorate/mvcc";
+import { type KeyChange, keyWork, leaseOf, type MvccStore, SortedRuns, valueOf, type WriteTxn } from "@quorate/mvcc";
 import type { Leases } from "./leases.ts";
 import { LeaseUpdater } from "./lease-updater.ts";
 import { inSteps, type LongChange } from "./long-change.ts";
@@ -28,7 +28,7 @@ export class KvMachine implements KvHost {
   /** Counters of executed operations, for metrics. */
   readonly counts: OperationCounts = new OperationCounts();
   /** Called after each transaction that changed keys. `changes` is undefined if they are too many. */
-  onChanges: ((changes: readonly Change[] | undefined, revision: number) => void) | undefined;
+  onChanges: ((changes: readonly KeyChange[] | undefined, revision: number) => void) | undefined;
 
   /** Requests with more keys or operations take several steps. */
   readonly keysAtOnce: number;
@@ -104,7 +104,7 @@ export class KvMachine implements KvHost {
     return request.prevKv ? this.previous(change) : undefined;
   }
 
-  previous(change: Change): Uint8Array | undefined {
+  previous(change: KeyChange): Uint8Array | undefined {
     return change.prevRevision === 0 ? undefined : this.store.row(change.prevRevision, change.prevSub);
   }
 

@@ -1,6 +1,6 @@
 import { type KvErrorCode, leasepb } from "@quorate/api";
 import { compareBytes, compareIds, IdMap, type LeaseId, PartMeter, type Steps } from "@quorate/base";
-import type { Change, LeasedKey, MvccStore } from "@quorate/mvcc";
+import type { KeyChange, LeasedSlot, MvccStore } from "@quorate/mvcc";
 import { AttachedKeys, type AttachedLease, noSlots } from "./attached-keys.ts";
 import type { Table } from "./ports.ts";
 import { eachRow } from "./table-rows.ts";
@@ -183,7 +183,7 @@ export class Leases {
   }
 
   /** Attaches the keys that the store found at its start. Returns the number of those whose lease does not exist. */
-  *attachAll(keys: Iterable<LeasedKey>): Steps<number> {
+  *attachAll(keys: Iterable<LeasedSlot>): Steps<number> {
     const meter = new PartMeter(keysPerPart);
     let orphans = 0;
     for (const { slot, lease: id } of keys) {
@@ -196,7 +196,7 @@ export class Leases {
   }
 
   /** Updates the attached keys after a transaction. A key belongs to the lease in its newest row. */
-  onChanges(changes: readonly Change[]): void {
+  onChanges(changes: readonly KeyChange[]): void {
     for (const { slot, lease: id } of changes) {
       const before = this.#attached.ownerOf(slot);
       if (before === undefined && id === noLease) continue;

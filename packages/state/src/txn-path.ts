@@ -1,6 +1,6 @@
 import { type Compare, CompareResult, CompareTarget, type RequestOp, type TxnRequest } from "@quorate/api";
 import { compareBytes, emptyBytes, type LeaseId, type PartMeter, type Steps } from "@quorate/base";
-import { type KeyState, keyWork, leaseOf, type MvccStore, valueOf } from "@quorate/mvcc";
+import { type KeyRevisions, keyWork, leaseOf, type MvccStore, valueOf } from "@quorate/mvcc";
 import type { OperationCounts } from "./operation-counts.ts";
 import { bytesPerWork } from "./range-reader.ts";
 
@@ -71,7 +71,7 @@ export class PathChooser {
   }
 
   /** Evaluates a compare for one key. For a missing key, all numbers are 0, and a compare of its value is false. */
-  #holds(compare: Compare, state: KeyState | undefined): boolean {
+  #holds(compare: Compare, state: KeyRevisions | undefined): boolean {
     const { result } = compare;
     switch (compare.target) {
       case CompareTarget.VERSION:
@@ -95,7 +95,7 @@ export class PathChooser {
     }
   }
 
-  #rowOf(state: KeyState): Uint8Array {
+  #rowOf(state: KeyRevisions): Uint8Array {
     const row = this.#store.row(state.modRevision, state.modSub);
     this.#meter.count(Math.floor(row.length / bytesPerWork));
     return row;

@@ -11,7 +11,7 @@ import {
   type TxnResponse,
 } from "@quorate/api";
 import { PartMeter, type Steps } from "@quorate/base";
-import type { Change, MvccStore, WriteTxn } from "@quorate/mvcc";
+import type { KeyChange, MvccStore, WriteTxn } from "@quorate/mvcc";
 import type { Leases } from "./leases.ts";
 import { LeaseUpdater } from "./lease-updater.ts";
 import type { OperationCounts } from "./operation-counts.ts";
@@ -32,7 +32,7 @@ export interface KvHost {
   /** Puts a key. Returns the replaced row if it was requested. */
   putIn(txn: WriteTxn, request: PutRequest): Uint8Array | undefined;
   /** Returns the row that a change has replaced. */
-  previous(change: Change): Uint8Array | undefined;
+  previous(change: KeyChange): Uint8Array | undefined;
   /** Ends the transaction and publishes its changes. @param known number of changes that the leases know already. */
   end(txn: WriteTxn, known: number): void;
 }
@@ -95,7 +95,7 @@ export class TxnRun {
       const previous: Uint8Array[] = [];
       this.#keep(previous, this.#host.putIn(this.#txn, requestPut));
       // The value may come from the store.
-      this.#meter.count((this.#txn.changes.at(-1) as Change).row.length >> 10);
+      this.#meter.count((this.#txn.changes.at(-1) as KeyChange).row.length >> 10);
       return responseOp({ responsePut: { header: header(this.#txn.revision), prevKv: previous[0] } });
     }
     if (requestRange === undefined || requestRange.rangeEnd.length > 0) return undefined;
@@ -144,7 +144,7 @@ export class TxnRun {
   }
 
   /** Adds the rows that the changes have replaced. */
-  *#collectPrevious(changes: readonly Change[], prevKvs: Uint8Array[]): Steps<void> {
+  *#collectPrevious(changes: readonly KeyChange[], prevKvs: Uint8Array[]): Steps<void> {
     for (const change of changes) {
       // Reading large values counts as more work.
       if (change !== changes[0] && this.#meter.add(0)) yield* this.#pause();

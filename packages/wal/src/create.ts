@@ -12,7 +12,7 @@ import { markInUse } from "./usage-marker.ts";
  * @returns the open segment and the lock of the directory.
  * @throws WalError if there is already a log. DiskError.
  */
-export async function createDirectory(
+export async function createWalDirectory(
   disk: Disk,
   directory: string,
   name: string,
@@ -24,7 +24,7 @@ export async function createDirectory(
   const parents = missingParents(disk, directory);
   disk.makeDirectory(temporary, 0o700);
   // Two processes may start at the same moment. Only the one with the lock may change anything.
-  const lock = await lockLog(disk, temporary);
+  const lock = await lockWal(disk, temporary);
   try {
     checkReplaceable(disk, directory);
     // Remove the rest of an earlier attempt.
@@ -51,7 +51,7 @@ export async function createDirectory(
 }
 
 /** Locks the directory of a log against other Quorate processes. */
-export async function lockLog(disk: Disk, directory: string): Promise<FileLock> {
+export async function lockWal(disk: Disk, directory: string): Promise<FileLock> {
   const lock = await disk.lockDirectory(directory);
   if (lock === undefined) throw new WalError("locked", `${directory}: another process has locked the directory`);
   return lock;

@@ -40,6 +40,6 @@ export class WalCorruptError extends CorruptError {
 }
 
 /** Converts a caught value to an `Error`. */
-export function toError(caught: unknown): Error {
+export function asError(caught: unknown): Error {
   return caught instanceof Error ? caught : new Error(String(caught));
 }

@@ -1,7 +1,7 @@
 export { WalCorruptError, WalError, type WalErrorCode } from "./errors.ts";
 export { RecordType, recordBytesMax } from "./frame.ts";
 export { readMetadata, readRecords, readWal, type WalContent, type WalRecord } from "./read.ts";
-export { LogRemains, readRemains } from "./remains.ts";
+export { WalSalvage, salvageWal } from "./salvage.ts";
 export { emptyHardState, type TornRecord, validSnapshots } from "./replay.ts";
 export { hasWal, listSegments, parseSegmentName, type SegmentName, segmentName } from "./segment-name.ts";
 export {

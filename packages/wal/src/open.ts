@@ -1,7 +1,7 @@
 /** Opens the segments of a log for writing: locks, reads and repairs them, and clears the unused space. */
 import { type Disk, DiskError, type DiskFile, type FileLock, invariant, type LogIndex } from "@quorate/base";
 import type { Entry, HardState } from "@quorate/raft";
-import { lockLog, parentOf } from "./create.ts";
+import { lockWal, parentOf } from "./create.ts";
 import { WalError } from "./errors.ts";
 import { FrameBuffer, RecordType } from "./frame.ts";
 import {
@@ -49,7 +49,7 @@ export async function openSegments(
   // Report missing segments before locking anything.
   segmentsFrom(disk, directory, from.index);
   const segments: (SegmentName & OpenSegment)[] = [];
-  const lock = await lockLog(disk, directory);
+  const lock = await lockWal(disk, directory);
   try {
     const wasClosed = markInUse(disk, directory);
     for (const name of segmentsFrom(disk, directory, from.index)) {

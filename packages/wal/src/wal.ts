@@ -25,8 +25,8 @@ import {
   silentLogger,
 } from "@quorate/base";
 import type { Entry, HardState } from "@quorate/raft";
-import { createDirectory } from "./create.ts";
-import { toError, WalError } from "./errors.ts";
+import { createWalDirectory } from "./create.ts";
+import { asError, WalError } from "./errors.ts";
 import { FrameBuffer, RecordType } from "./frame.ts";
 import { NextSegment } from "./next-segment.ts";
 import { OrderedWrites, type WriteObserver } from "./ordered-writes.ts";
@@ -137,7 +137,7 @@ export class Wal {
     frames.addData(RecordType.snapshot, encodeSnapshotRecord(logStart));
     const name = segmentName(0, 0);
     const bytes = options.segmentBytes ?? segmentBytesDefault;
-    const { file, lock } = await createDirectory(disk, directory, name.name, frames.bytes(), bytes);
+    const { file, lock } = await createWalDirectory(disk, directory, name.name, frames.bytes(), bytes);
     const start = {
       lock,
       segments: [{ ...name, file }],
@@ -308,7 +308,7 @@ export class Wal {
   /** Records the error of all later calls. */
   #fail(error: unknown): void {
     if (this.#failure !== undefined) return;
-    this.#failure = toError(error);
+    this.#failure = asError(error);
   }
 
   /** Writes the encoded frames. Changes to the next segment if this one is full. */

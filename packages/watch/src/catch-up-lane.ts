@@ -1,6 +1,6 @@
 import type { ChangeFeed } from "@quorate/mvcc";
 import { WatchGroup } from "./watch-group.ts";
-import type { Watcher } from "./watcher.ts";
+import type { HubWatcher } from "./watcher.ts";
 
 const watchersPerStep = 64;
 
@@ -14,18 +14,18 @@ const watchersPerStep = 64;
  */
 class Sweep {
   readonly group: WatchGroup;
-  readonly #joining: Watcher[];
-  readonly #joined: Watcher[] = [];
-  readonly #leave: (watcher: Watcher) => void;
+  readonly #joining: HubWatcher[];
+  readonly #joined: HubWatcher[] = [];
+  readonly #leave: (watcher: HubWatcher) => void;
 
   /** @param leave called with each watcher that leaves. */
-  constructor(group: WatchGroup, watchers: Watcher[], leave: (watcher: Watcher) => void) {
+  constructor(group: WatchGroup, watchers: HubWatcher[], leave: (watcher: HubWatcher) => void) {
     this.#leave = leave;
     this.group = group;
     this.#joining = watchers;
   }
 
-  add(watcher: Watcher): void {
+  add(watcher: HubWatcher): void {
     this.group.add(watcher);
     this.#joined.push(watcher);
   }
@@ -65,11 +65,11 @@ class Sweep {
  */
 export class CatchUpLane {
   readonly #feed: ChangeFeed;
-  readonly #leave: (watcher: Watcher) => void;
+  readonly #leave: (watcher: HubWatcher) => void;
   readonly #isPinned: boolean;
   readonly #gatheredBytesMax: number;
   #sweep: Sweep | undefined = undefined;
-  #next: Watcher[] = [];
+  #next: HubWatcher[] = [];
   /** The first revision that one of them needs. */
   #nextFrom = Number.POSITIVE_INFINITY;
 
@@ -78,7 +78,7 @@ export class CatchUpLane {
    * @param gatheredBytesMax see `GroupOptions`.
    * @param isPinned whether compactions wait for the watchers of this lane.
    */
-  constructor(feed: ChangeFeed, leave: (watcher: Watcher) => void, gatheredBytesMax: number, isPinned = false) {
+  constructor(feed: ChangeFeed, leave: (watcher: HubWatcher) => void, gatheredBytesMax: number, isPinned = false) {
     this.#gatheredBytesMax = gatheredBytesMax;
     this.#feed = feed;
     this.#leave = leave;
@@ -93,7 +93,7 @@ export class CatchUpLane {
     return this.#sweep === undefined && this.#next.length === 0;
   }
 
-  add(watcher: Watcher): void {
+  add(watcher: HubWatcher): void {
     if (this.#sweep?.group.covers(watcher.nextRevision) === true) {
       this.#sweep.add(watcher);
       return;
@@ -106,7 +106,7 @@ export class CatchUpLane {
   step(): void {
     if (this.#sweep === undefined) {
       if (this.#next.length === 0) return;
-      const postpone = (watcher: Watcher): void => this.add(watcher);
+      const postpone = (watcher: HubWatcher): void => this.add(watcher);
       const options = { isLive: false, isPinned: this.#isPinned, gatheredBytesMax: this.#gatheredBytesMax, postpone };
       this.#sweep = new Sweep(new WatchGroup(this.#feed, this.#nextFrom, options), this.#next, this.#leave);
       this.#next = [];

@@ -2,12 +2,12 @@ import { SeededRandom, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
 import { RangeTree, type RangeNode } from "./range-tree.ts";
 import { TestClient, WatchWorld } from "./testing/watch-world.ts";
-import { Watcher } from "./watcher.ts";
+import { HubWatcher } from "./watcher.ts";
 
 const { channel } = new TestClient(new WatchWorld().hub);
 let ids = 0;
-const watcherOf = (key: string, rangeEnd: string): Watcher =>
-  new Watcher(channel, ++ids, key, rangeEnd, 1, { key: utf8Encode(key) });
+const watcherOf = (key: string, rangeEnd: string): HubWatcher =>
+  new HubWatcher(channel, ++ids, key, rangeEnd, 1, { key: utf8Encode(key) });
 const rangesOf = (tree: RangeTree, key: string, after?: RangeNode, max = 1_000_000): RangeNode[] => {
   const found: RangeNode[] = [];
   tree.collect(key, after, found, max);
@@ -41,7 +41,7 @@ test("a search among 20,000 ranges succeeds for every order in which clients can
 test("the interval tree finds the same ranges as a search through all of them, also in parts", () => {
   const random = new SeededRandom(7);
   const tree = new RangeTree();
-  const watchers: Watcher[] = [];
+  const watchers: HubWatcher[] = [];
   for (let step = 0; step < 3000; step++) {
     if (random.below(3) > 0 || watchers.length === 0) {
       const from = random.below(100);
@@ -49,7 +49,7 @@ test("the interval tree finds the same ranges as a search through all of them, a
       const watcher = watcherOf(digits(from), end);
       watchers.push(watcher);
       tree.add(watcher);
-    } else tree.remove(watchers.splice(random.below(watchers.length), 1)[0] as Watcher);
+    } else tree.remove(watchers.splice(random.below(watchers.length), 1)[0] as HubWatcher);
     const key = digits(random.below(120));
     const containing = watchers.filter(({ key: from, rangeEnd: to }) => from <= key && (to === "" || key < (to ?? "")));
     const expected = [...new Set(containing.map(({ key: from, rangeEnd }) => `${from} ${rangeEnd}`))].sort();

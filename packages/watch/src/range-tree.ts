@@ -1,5 +1,5 @@
 import { link, unlink } from "./watcher-list.ts";
-import type { Watcher } from "./watcher.ts";
+import type { HubWatcher } from "./watcher.ts";
 
 /** All watchers of the range `[from, to)`. */
 export class RangeNode {
@@ -12,7 +12,7 @@ export class RangeNode {
   height = 1;
   left: RangeNode | undefined = undefined;
   right: RangeNode | undefined = undefined;
-  watchers: Watcher | undefined = undefined;
+  watchers: HubWatcher | undefined = undefined;
 
   constructor(from: string, to: string) {
     this.from = from;
@@ -32,7 +32,7 @@ function comesBefore(a: Pick<RangeNode, "from" | "to">, b: Pick<RangeNode, "from
 }
 
 /** Returns the range of a watcher. A single key is a range, too. */
-const rangeOf = ({ key, rangeEnd }: Watcher): Pick<RangeNode, "from" | "to"> => ({
+const rangeOf = ({ key, rangeEnd }: HubWatcher): Pick<RangeNode, "from" | "to"> => ({
   from: key,
   to: rangeEnd ?? `${key}\0`,
 });
@@ -62,7 +62,7 @@ function refresh(node: RangeNode): RangeNode {
 export class RangeTree {
   #root: RangeNode | undefined = undefined;
 
-  add(watcher: Watcher): void {
+  add(watcher: HubWatcher): void {
     const range = rangeOf(watcher);
     let node = this.#find(range);
     if (node === undefined) {
@@ -73,7 +73,7 @@ export class RangeTree {
     node.watchers = watcher;
   }
 
-  remove(watcher: Watcher): void {
+  remove(watcher: HubWatcher): void {
     const node = this.#find(rangeOf(watcher));
     if (node === undefined) return;
     if (node.watchers === watcher) node.watchers = watcher.nextSame;

@@ -1,6 +1,6 @@
-import { type CallPeer, hashedTextMax, IdMap, type SharedAccount, textOfBytes } from "@quorate/base";
+import { type CallPeer, hashedTextMax, IdMap, type SharedMemoryBudget, textOfBytes } from "@quorate/base";
 import type { EventBatch } from "./watch-event.ts";
-import { Watcher, type WatchSpec } from "./watcher.ts";
+import { HubWatcher, type WatchSpec } from "./watcher.ts";
 
 /** Receives the events of all watchers of one client. Its methods must not throw. */
 export interface WatchSink {
@@ -12,9 +12,9 @@ export interface WatchSink {
    * @param revision after this batch, the watcher has all its events up to this revision.
    * @returns false if the client cannot receive more now. Call `WatchChannel.resume` when it can.
    */
-  deliver(watcher: Watcher, batch: EventBatch, revision: number): boolean;
+  deliver(watcher: HubWatcher, batch: EventBatch, revision: number): boolean;
   /** The watcher needs changes that a compaction has removed. It gets no more events, and its client must cancel it. */
-  compacted(watcher: Watcher, compactRevision: number): void;
+  compacted(watcher: HubWatcher, compactRevision: number): void;
 }
 
 /** Why a watcher was not created. */
@@ -37,15 +37,15 @@ const bytesOf = (key: string, rangeEnd = ""): number => watcherBytes + key.lengt
 /** What a channel needs from the hub. */
 export interface ChannelHub {
   /** Adds a watcher to the group or lane that fits its next revision. */
-  place(watcher: Watcher): void;
+  place(watcher: HubWatcher): void;
   /** Compactions need not wait any more for this watcher: it was cancelled, or its client does not read. */
-  forget(watcher: Watcher): void;
+  forget(watcher: HubWatcher): void;
   /** Places watchers again that had to wait for their client. */
-  placeAll(watchers: Watcher[]): void;
+  placeAll(watchers: HubWatcher[]): void;
   /** The current revision. Undefined until the live group has delivered all events up to it. */
   readonly currentRevision: number | undefined;
   /** The memory of all watchers. */
-  readonly memory: SharedAccount;
+  readonly memory: SharedMemoryBudget;
   /** Called when the number of watchers changes. */
   onWatchers(change: number): void;
   onEvents(count: number): void;
@@ -56,7 +56,7 @@ export interface ChannelHub {
 export class WatchChannel {
   readonly #hub: ChannelHub;
   readonly #sink: WatchSink;
-  readonly #watchers: IdMap<number, Watcher> = new IdMap();
+  readonly #watchers: IdMap<number, HubWatcher> = new IdMap();
   #nextId = 0;
   #highestId = 0;
   /** The memory of all watchers. */
@@ -64,18 +64,18 @@ export class WatchChannel {
   /** The number of watchers in the live group. */
   liveCount = 0;
   /** Watchers whose start revision was in the future when they were created. */
-  readonly #future: IdMap<number, Watcher> = new IdMap();
+  readonly #future: IdMap<number, HubWatcher> = new IdMap();
   #isBlocked = false;
   isClosed = false;
   /** Watchers whose events the client could not receive. Later they read these events from the history. */
-  #held: Watcher[] = [];
+  #held: HubWatcher[] = [];
 
   constructor(hub: ChannelHub, sink: WatchSink) {
     this.#hub = hub;
     this.#sink = sink;
   }
 
-  get watchers(): Iterable<Watcher> {
+  get watchers(): Iterable<HubWatcher> {
     return this.#watchers.values();
   }
 
@@ -93,7 +93,7 @@ export class WatchChannel {
    *
    * @param revision the current revision of the store.
    */
-  create(spec: WatchSpec, revision: number): Watcher | WatchRefusal {
+  create(spec: WatchSpec, revision: number): HubWatcher | WatchRefusal {
     if (Math.max(spec.key.length, spec.rangeEnd?.length ?? 0) > keyBytesMax) return "longKey";
     const key = textOfBytes(spec.key);
     let rangeEnd = spec.rangeEnd === undefined ? undefined : textOfBytes(spec.rangeEnd);
@@ -104,7 +104,7 @@ export class WatchChannel {
     if (this.#watchers.has(id)) return "duplicateId";
     if (!this.#hub.memory.tryAdd(bytesOf(key, rangeEnd), this.#sink.peer)) return "noMemory";
     const start = spec.startRevision ?? 0;
-    const watcher = new Watcher(this, id, key, rangeEnd, start === 0 ? revision + 1 : start, spec);
+    const watcher = new HubWatcher(this, id, key, rangeEnd, start === 0 ? revision + 1 : start, spec);
     this.#watchers.set(id, watcher);
     this.#highestId = Math.max(this.#highestId, id);
     if (start > revision) this.#future.set(id, watcher);
@@ -134,7 +134,7 @@ export class WatchChannel {
   }
 
   /** Returns the cancelled watcher, or undefined if there is none with this ID. */
-  cancel(id: number): Watcher | undefined {
+  cancel(id: number): HubWatcher | undefined {
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return undefined;
     this.#watchers.delete(id);
@@ -165,7 +165,7 @@ export class WatchChannel {
   }
 
   /** Called by groups. Sends events to the client, or lets the watcher wait. */
-  deliver(watcher: Watcher, batch: EventBatch, revision: number): void {
+  deliver(watcher: HubWatcher, batch: EventBatch, revision: number): void {
     if (this.#isBlocked) {
       watcher.group?.remove(watcher);
       this.#hub.forget(watcher);
@@ -179,7 +179,7 @@ export class WatchChannel {
   }
 
   /** Called by the hub if a compaction has removed the next event of the watcher. */
-  reportCompacted(watcher: Watcher, compactRevision: number): void {
+  reportCompacted(watcher: HubWatcher, compactRevision: number): void {
     if (!watcher.isClosed) this.#sink.compacted(watcher, compactRevision);
   }
 

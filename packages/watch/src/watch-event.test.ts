@@ -1,8 +1,9 @@
 import { concatBytes } from "@quorate/base";
 import { expect, test } from "vitest";
-import { type EventBatch, WatchEvent } from "./watch-event.ts";
+import { type EventBatch, EncodedEvent } from "./watch-event.ts";
 
-const eventOf = (i: number): WatchEvent => new WatchEvent("k", new Uint8Array(100).fill(i), 2, false, () => undefined);
+const eventOf = (i: number): EncodedEvent =>
+  new EncodedEvent("k", new Uint8Array(100).fill(i), 2, false, () => undefined);
 
 function batchOf(count: number): EventBatch {
   let batch = eventOf(0).appendTo(undefined, false);

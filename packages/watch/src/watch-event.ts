@@ -9,7 +9,7 @@ import { RowReader, varintSize, writeVarint } from "@quorate/mvcc";
  *
  * Source: etcd's rpc.proto and kv.proto.
  */
-export class WatchEvent {
+export class EncodedEvent {
   /** The key, a character per byte. */
   readonly key: string;
   readonly revision: number;
@@ -96,7 +96,7 @@ export class EventBatch {
   /** The batch without its last event. Undefined if there is only one event, or if this batch was released. */
   before: EventBatch | undefined;
   /** The last event. */
-  readonly event: WatchEvent;
+  readonly event: EncodedEvent;
   /** The last event as a field of a `WatchResponse`. */
   readonly encoded: Uint8Array;
   readonly count: number;
@@ -112,7 +112,7 @@ export class EventBatch {
   readonly #openBytes: number;
   #openPart: Uint8Array | undefined = undefined;
 
-  constructor(before: EventBatch | undefined, event: WatchEvent, encoded: Uint8Array) {
+  constructor(before: EventBatch | undefined, event: EncodedEvent, encoded: Uint8Array) {
     this.before = before;
     this.event = event;
     this.encoded = encoded;
@@ -176,7 +176,7 @@ export class EventBatch {
   }
 
   /** The events. If `count` is above 10,000, older ones are missing. */
-  get events(): WatchEvent[] {
+  get events(): EncodedEvent[] {
     return this.steps().map(({ event }) => event);
   }
 }

@@ -1,8 +1,8 @@
 import { hashedTextMax, invariant, textOfBytes } from "@quorate/base";
-import { type Change, type ChangeFeed, type HistoryReader, RowReader } from "@quorate/mvcc";
-import { type EventBatch, WatchEvent } from "./watch-event.ts";
+import { type KeyChange, type ChangeFeed, type HistoryReader, RowReader } from "@quorate/mvcc";
+import { type EventBatch, EncodedEvent } from "./watch-event.ts";
 import { WatchedKeys } from "./watched-keys.ts";
-import type { Watcher } from "./watcher.ts";
+import type { HubWatcher } from "./watcher.ts";
 
 /** A group delivers its batches after this number of changes or bytes. */
 const changesPerDelivery = 100_000;
@@ -20,7 +20,7 @@ const bytesPerStep = 256 * 1024;
 const deliveriesPerStep = 64;
 /** Number of watchers that get an event in one step. */
 const watchersPerStep = 1000;
-const noChanges: readonly Change[] = [];
+const noChanges: readonly KeyChange[] = [];
 /** Number of keys whose last value is kept while the history is read, and the longest of these rows. */
 const lastRowsMax = 100;
 const lastRowBytesMax = 64 * 1024;
@@ -33,7 +33,7 @@ export interface GroupOptions {
   /** Above this size, some watchers must wait. One revision can delete a million keys, and have thousands of batches. */
   readonly gatheredBytesMax: number;
   /** Receives watchers that must read the same revisions again later. They have left the group. */
-  readonly postpone: (watcher: Watcher) => void;
+  readonly postpone: (watcher: HubWatcher) => void;
 }
 
 /**
@@ -56,7 +56,7 @@ export class WatchGroup {
   #newest: number;
   #reader: HistoryReader | undefined = undefined;
   /** The watchers with a batch. The first `#delivered` ones have received theirs. */
-  #waiting: Watcher[] = [];
+  #waiting: HubWatcher[] = [];
   #delivered = 0;
   /** Whether the batches have whole revisions, so that the next steps deliver them. */
   #isDelivering = false;
@@ -67,14 +67,14 @@ export class WatchGroup {
   /** The size from which the next selection is made. It rises while one batch alone exceeds the maximum. */
   #selectAboveBytes: number;
   #selection: BatchSelection | undefined = undefined;
-  readonly #postpone: (watcher: Watcher) => void;
+  readonly #postpone: (watcher: HubWatcher) => void;
   /** The change that some of its watchers still have to get. Its search in `keys` continues. */
-  #event: WatchEvent | undefined = undefined;
+  #event: EncodedEvent | undefined = undefined;
   /** How many more watchers can get an event in this step, and how many bytes it can read and encode. */
   #watchersLeft = 0;
   #bytesLeft = 0;
   /** Changes of the newest transaction that are not processed yet. */
-  #changes: readonly Change[] = noChanges;
+  #changes: readonly KeyChange[] = noChanges;
   #changesAt = 0;
   /**
    * The last row of recent keys while the history is read, so that the store need not read it again. Undefined after a
@@ -136,7 +136,7 @@ export class WatchGroup {
     return revision > this.#newest && !this.isOvertaken;
   }
 
-  add(watcher: Watcher): void {
+  add(watcher: HubWatcher): void {
     invariant(watcher.group === undefined, "a watcher joins a second group");
     watcher.group = this;
     this.keys.add(watcher);
@@ -149,7 +149,7 @@ export class WatchGroup {
   }
 
   /** Removes a watcher, and sets its `nextRevision`. */
-  remove(watcher: Watcher): void {
+  remove(watcher: HubWatcher): void {
     invariant(watcher.group === this, "a watcher leaves a group that it is not in");
     watcher.nextRevision = Math.max(watcher.nextRevision, watcher.batch?.firstRevision ?? this.position);
     watcher.batch = undefined;
@@ -165,7 +165,7 @@ export class WatchGroup {
    * @param changes undefined if they are too many.
    * @returns false if the group must read the transaction from the history later.
    */
-  take(changes: readonly Change[] | undefined, revision: number): boolean {
+  take(changes: readonly KeyChange[] | undefined, revision: number): boolean {
     if (this.position !== revision || (this.pendingBatches > 0 && !this.isJoining)) return false;
     if (this.keys.size > 0) {
       if (changes === undefined || changes.length > changesPerStep) return false;
@@ -214,7 +214,7 @@ export class WatchGroup {
       return this.#feed.store.previousRow(row.subarray(this.#row.keyStart, this.#row.keyEnd), revision);
     };
     this.keys.search(key);
-    this.#event = new WatchEvent(key, row, revision, isDeletion, findPrevious);
+    this.#event = new EncodedEvent(key, row, revision, isDeletion, findPrevious);
   }
 
   /** Adds the current change to the batches of its watchers. Returns false if the next step must continue. */
@@ -268,7 +268,7 @@ export class WatchGroup {
   #deliverSome(): void {
     const end = Math.min(this.#delivered + deliveriesPerStep, this.#waiting.length);
     while (this.#delivered < end) {
-      const watcher = this.#waiting[this.#delivered++] as Watcher;
+      const watcher = this.#waiting[this.#delivered++] as HubWatcher;
       const { batch } = watcher;
       // The watcher may have left the group.
       if (watcher.group !== this || batch === undefined) continue;
@@ -363,7 +363,7 @@ export class WatchGroup {
 
 /** Selects watchers whose batches together need at most `bytesMax`, or one larger batch. */
 class BatchSelection {
-  readonly watchers: Watcher[] = [];
+  readonly watchers: HubWatcher[] = [];
   readonly #batches: Set<EventBatch> = new Set();
   readonly #bytesMax: number;
   bytes = 0;
@@ -372,7 +372,7 @@ class BatchSelection {
     this.#bytesMax = bytesMax;
   }
 
-  takes(watcher: Watcher, batch: EventBatch): boolean {
+  takes(watcher: HubWatcher, batch: EventBatch): boolean {
     if (!this.#batches.has(batch)) {
       const bytes = batch.byteLength + batch.count * batchBytes;
       if (this.#batches.size > 0 && this.bytes + bytes > this.#bytesMax) return false;

@@ -2,7 +2,7 @@ import { DiskError, hashedTextMax, SeededRandom, utf8Encode } from "@quorate/bas
 import { largestMapIn, VisitedEntries } from "@quorate/base/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { scaled, seeds } from "../../../tests/support/scale.ts";
-import { type Watcher, WatchHub, type WatchSpec } from "./index.ts";
+import { type HubWatcher, WatchHub, type WatchSpec } from "./index.ts";
 import { createWatcher, type Op, TestClient, type ReceivedEvent, WatchWorld } from "./testing/watch-world.ts";
 
 const bytes = utf8Encode;
@@ -422,7 +422,7 @@ test("a channel is up to date when all its watchers are, also those with a futur
   expect(channel.isCurrent).toBe(false);
   channel.create({ key: bytes("a") }, 1);
   expect(channel.isCurrent).toBe(true);
-  const later = channel.create({ key: bytes("a"), startRevision: 3 }, 1) as Watcher;
+  const later = channel.create({ key: bytes("a"), startRevision: 3 }, 1) as HubWatcher;
   expect(channel.isCurrent).toBe(false);
   channel.cancel(later.id);
   expect(channel.isCurrent).toBe(true);
@@ -534,7 +534,7 @@ describe("random transactions, compactions, snapshots, slow clients and cancella
       // With so little memory for events, most transactions postpone some watchers.
       const world = new WatchWorld(seed, seed % 2 === 0 ? 6000 : undefined);
       const clients = Array.from({ length: 4 }, () => new TestClient(world.hub));
-      const watched: { client: TestClient; watcher: Watcher; spec: WatchSpec; from: number }[] = [];
+      const watched: { client: TestClient; watcher: HubWatcher; spec: WatchSpec; from: number }[] = [];
       const key = (): string => `k${random.below(30)}`;
       const op = (): Op => {
         const kind = random.below(10);

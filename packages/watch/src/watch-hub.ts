@@ -4,14 +4,14 @@ import {
   invariant,
   largestLimits,
   type MemorySizes,
-  SharedAccount,
+  SharedMemoryBudget,
   TurnBudget,
 } from "@quorate/base";
-import type { Change, ChangeFeed, ChangeListener } from "@quorate/mvcc";
+import type { KeyChange, ChangeFeed, ChangeListener } from "@quorate/mvcc";
 import { CatchUpLane } from "./catch-up-lane.ts";
 import { type ChannelHub, WatchChannel, type WatchSink } from "./watch-channel.ts";
 import { WatchGroup } from "./watch-group.ts";
-import type { Watcher } from "./watcher.ts";
+import type { HubWatcher } from "./watcher.ts";
 
 const watchersPerStep = 64;
 /**
@@ -24,10 +24,10 @@ const groupsMax = laneRevisions.length + 2;
 
 /** Does the same for many watchers, some in each step. */
 class WatcherTask {
-  readonly #watchers: Iterator<Watcher>;
-  readonly #act: (watcher: Watcher) => void;
+  readonly #watchers: Iterator<HubWatcher>;
+  readonly #act: (watcher: HubWatcher) => void;
 
-  constructor(watchers: Iterable<Watcher>, act: (watcher: Watcher) => void) {
+  constructor(watchers: Iterable<HubWatcher>, act: (watcher: HubWatcher) => void) {
     this.#watchers = watchers[Symbol.iterator]();
     this.#act = act;
   }
@@ -43,7 +43,7 @@ class WatcherTask {
   }
 }
 
-function* watchersOf(channels: readonly WatchChannel[]): Generator<Watcher> {
+function* watchersOf(channels: readonly WatchChannel[]): Generator<HubWatcher> {
   for (const channel of channels) yield* channel.watchers;
 }
 
@@ -63,20 +63,20 @@ export class WatchHub implements ChangeListener, ChannelHub {
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
   /** The estimated memory of all watchers. */
-  readonly memory: SharedAccount;
+  readonly memory: SharedMemoryBudget;
   readonly #groupBytesMax: number;
   readonly #channels: Set<WatchChannel> = new Set();
   #live: WatchGroup;
   readonly #lanes: readonly CatchUpLane[];
   #nextLane = 0;
   /** Watchers that did not lag, but must read a very large revision again. Compactions wait for them. */
-  readonly #postponed: Set<Watcher> = new Set();
+  readonly #postponed: Set<HubWatcher> = new Set();
   /** The first revision that one of them needs. */
   #postponedFrom = Number.POSITIVE_INFINITY;
   readonly #postponedLane: CatchUpLane;
   #tasks: WatcherTask[] = [];
   /** Watchers that need compacted changes. Their clients do not know it yet. */
-  #compacted: Watcher[] = [];
+  #compacted: HubWatcher[] = [];
   /** While the live group lags, this revision stays readable. Otherwise 0. */
   #pinned = 0;
   #unpin: (() => void) | undefined;
@@ -92,13 +92,13 @@ export class WatchHub implements ChangeListener, ChannelHub {
     onFailure: (error: unknown) => void,
     limits: Pick<MemorySizes, "watches" | "watchEvents"> = largestLimits,
   ) {
-    this.memory = new SharedAccount(limits.watches);
+    this.memory = new SharedMemoryBudget(limits.watches);
     this.#groupBytesMax = limits.watchEvents / groupsMax;
     this.#feed = feed;
     this.#clock = clock;
     this.#onFailure = onFailure;
     this.#live = this.#newLive();
-    const place = (watcher: Watcher): void => this.place(watcher);
+    const place = (watcher: HubWatcher): void => this.place(watcher);
     this.#postponedLane = new CatchUpLane(feed, place, this.#groupBytesMax, true);
     this.#lanes = [...laneRevisions.map(() => new CatchUpLane(feed, place, this.#groupBytesMax)), this.#postponedLane];
     feed.subscribe(this);
@@ -157,7 +157,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
 
   // Called by the store
 
-  onChanges(changes: readonly Change[] | undefined, revision: number): void {
+  onChanges(changes: readonly KeyChange[] | undefined, revision: number): void {
     if (this.#live.take(changes, revision)) {
       this.#continueLive();
       if (!this.#live.isBusy) return;
@@ -194,7 +194,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
     this.#pin(this.#isStopped || needed === Number.POSITIVE_INFINITY ? 0 : needed - 1);
   }
 
-  #postpone(watcher: Watcher): void {
+  #postpone(watcher: HubWatcher): void {
     this.#postponed.add(watcher);
     this.#postponedFrom = Math.min(this.#postponedFrom, watcher.nextRevision);
     this.#postponedLane.add(watcher);
@@ -202,7 +202,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
     this.#schedule();
   }
 
-  forget(watcher: Watcher): void {
+  forget(watcher: HubWatcher): void {
     if (!this.#postponed.delete(watcher) || this.#postponed.size > 0) return;
     this.#postponedFrom = Number.POSITIVE_INFINITY;
     this.#pinHistory();
@@ -217,7 +217,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
 
   // Called by the channels
 
-  place(watcher: Watcher): void {
+  place(watcher: HubWatcher): void {
     const { revision, compactRevision, completeFrom } = this.#feed.store;
     const { nextRevision } = watcher;
     const isCurrent = nextRevision > revision;
@@ -241,7 +241,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
     this.#schedule();
   }
 
-  placeAll(watchers: Watcher[]): void {
+  placeAll(watchers: HubWatcher[]): void {
     this.#tasks.push(new WatcherTask(watchers, (watcher) => this.place(watcher)));
     this.#schedule();
   }
@@ -251,7 +251,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
   }
 
   /** Whether the watcher has received all its events up to the current revision. */
-  isCurrent(watcher: Watcher): boolean {
+  isCurrent(watcher: HubWatcher): boolean {
     if (watcher.group !== this.#live || watcher.batch !== undefined) return false;
     const { revision } = this.#feed.store;
     return this.#live.position > revision && revision >= watcher.startRevision;
@@ -346,7 +346,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
     before.retire();
     const channels = [...this.#channels];
     for (const channel of channels) channel.liveCount = 0;
-    const move = (watcher: Watcher): void => {
+    const move = (watcher: HubWatcher): void => {
       if (watcher.group !== before) return;
       before.remove(watcher);
       this.place(watcher);

@@ -1,6 +1,6 @@
 import { type RangeNode, RangeTree } from "./range-tree.ts";
 import { link, unlink } from "./watcher-list.ts";
-import type { Watcher } from "./watcher.ts";
+import type { HubWatcher } from "./watcher.ts";
 
 /** When a map grows, it copies all its entries at once. Many small maps do this at different times. */
 const shardCount = 128;
@@ -23,12 +23,12 @@ function shardOf(key: string): number {
  */
 export class WatchedKeys {
   /** The first watcher of each key. It links to the others. */
-  readonly #singles: (Map<string, Watcher> | undefined)[] = Array.from({ length: shardCount });
+  readonly #singles: (Map<string, HubWatcher> | undefined)[] = Array.from({ length: shardCount });
   readonly #ranges: RangeTree = new RangeTree();
   #size = 0;
   /** The current search: its key, the next watcher, and the next ranges that contain the key. */
   #key = "";
-  #next: Watcher | undefined = undefined;
+  #next: HubWatcher | undefined = undefined;
   readonly #found: RangeNode[] = [];
   #foundAt = 0;
   #hasMoreRanges = false;
@@ -38,10 +38,10 @@ export class WatchedKeys {
     return this.#size;
   }
 
-  add(watcher: Watcher): void {
+  add(watcher: HubWatcher): void {
     this.#size += 1;
     const { key, rangeEnd } = watcher;
-    const singles = (this.#singles[shardOf(key)] ??= new Map<string, Watcher>());
+    const singles = (this.#singles[shardOf(key)] ??= new Map<string, HubWatcher>());
     const first = singles.get(key);
     if (rangeEnd !== undefined || (first === undefined && singles.size >= keysPerShardMax)) {
       this.#ranges.add(watcher);
@@ -51,7 +51,7 @@ export class WatchedKeys {
     link(watcher, first);
   }
 
-  remove(watcher: Watcher): void {
+  remove(watcher: HubWatcher): void {
     this.#size -= 1;
     if (watcher === this.#next) this.#next = watcher.nextSame;
     const singles = this.#singles[shardOf(watcher.key)];
@@ -75,7 +75,7 @@ export class WatchedKeys {
   }
 
   /** Returns the next watcher of the key, or undefined at the end. */
-  next(): Watcher | undefined {
+  next(): HubWatcher | undefined {
     while (this.#next === undefined) {
       const range = this.#found[this.#foundAt++] ?? this.#nextRange();
       if (range === undefined) return undefined;

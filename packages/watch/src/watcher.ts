@@ -5,14 +5,14 @@ export interface WatcherChannel {
   /** The number of watchers in the live group. */
   liveCount: number;
   readonly isClosed: boolean;
-  readonly watchers: Iterable<Watcher>;
-  deliver(watcher: Watcher, batch: EventBatch, revision: number): void;
-  reportCompacted(watcher: Watcher, compactRevision: number): void;
+  readonly watchers: Iterable<HubWatcher>;
+  deliver(watcher: HubWatcher, batch: EventBatch, revision: number): void;
+  reportCompacted(watcher: HubWatcher, compactRevision: number): void;
 }
 
 /** Watchers that get their events together, from new changes or from the history. */
 export interface WatcherGroup {
-  remove(watcher: Watcher): void;
+  remove(watcher: HubWatcher): void;
 }
 
 /** What a client wants to watch. */
@@ -40,7 +40,7 @@ export interface WatchSpec {
  *             held (its client does not read)            any ──cancel──► closed
  * ```
  */
-export class Watcher {
+export class HubWatcher {
   readonly id: number;
   readonly channel: WatcherChannel;
   /** One character for each byte, from `textOfBytes`. */
@@ -60,8 +60,8 @@ export class Watcher {
   /** Events that are not delivered yet. */
   batch: EventBatch | undefined = undefined;
   /** The previous and next watcher of the same keys. */
-  previousSame: Watcher | undefined = undefined;
-  nextSame: Watcher | undefined = undefined;
+  previousSame: HubWatcher | undefined = undefined;
+  nextSame: HubWatcher | undefined = undefined;
 
   constructor(
     channel: WatcherChannel,

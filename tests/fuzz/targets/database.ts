@@ -1,5 +1,5 @@
 /** The database that a member receives with a snapshot. */
-import { Backend, type BackendOptions, type Bucket, check, type Reader } from "@quorate/backend";
+import { Backend, type BackendOptions, type Bucket, checkDatabase, type DatabaseReader } from "@quorate/backend";
 import { CorruptError, silentLogger, utf8Encode } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import { stoppedClock } from "../engine/stopped-clock.ts";
@@ -43,7 +43,7 @@ function withMetaChecksums(image: Uint8Array): Uint8Array {
 }
 
 /** Reads all rows. */
-function readAll(reader: Reader, parent?: Bucket): number {
+function readAll(reader: DatabaseReader, parent?: Bucket): number {
   const buckets: Bucket[] = [];
   reader.forEachBucket((_name, bucket) => void buckets.push(bucket), parent);
   let rows = 0;
@@ -111,13 +111,13 @@ export const database: Target = {
       at += 3 + bytes.length;
     }
     withMetaChecksums(image);
-    const problems = [...check(diskWith(image), path)];
+    const problems = [...checkDatabase(diskWith(image), path)];
     const disk = diskWith(image);
     const failure = await use(disk);
     if (problems.length > 0) return;
     if (failure !== undefined)
       throw new Difference(`the check finds no problem, but the database is refused: ${failure}`);
-    const [later] = check(disk, path);
+    const [later] = checkDatabase(disk, path);
     if (later !== undefined) throw new Difference(`a write damaged the database: ${later.message}`);
   },
 };

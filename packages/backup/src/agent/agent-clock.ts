@@ -6,12 +6,12 @@ const jumpMsMin = 2000;
 const settleMs = 60_000;
 
 /** The time is one of the two. They are equal unless the wall clock has just jumped. */
-export interface Reading {
+export interface ClockReading {
   readonly earliestMs: number;
   readonly latestMs: number;
 }
 
-export const isInDoubt = ({ earliestMs, latestMs }: Reading): boolean => earliestMs !== latestMs;
+export const isInDoubt = ({ earliestMs, latestMs }: ClockReading): boolean => earliestMs !== latestMs;
 
 /** The wall clock, checked against the monotonic one. A jump can be a mistake, a repair, or the end of a suspension. */
 export class AgentClock {
@@ -32,7 +32,7 @@ export class AgentClock {
     return this.#clock.nowMs();
   }
 
-  read(): Reading {
+  read(): ClockReading {
     const nowMs = this.#clock.nowMs();
     const wallMs = Math.floor(this.#clock.wallMs());
     const offsetMs = wallMs - nowMs;

@@ -14,11 +14,11 @@ import { hasNote, type Timeline, type SnapshotFacts } from "../format/names.ts";
 import { routeTo } from "../restore/coverage.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
-import { decideStart, type StartFacts, tailBeforeGap } from "./decisions.ts";
-import { type Position, Recording, StalledError } from "./recording.ts";
+import { decideAgentStart, type AgentStartFacts, tailBeforeGap } from "./decisions.ts";
+import { type RecordingStart, Recording, StalledError } from "./recording.ts";
 import { findOverlap } from "./revisions.ts";
 import { startWithSnapshot } from "./fresh-start.ts";
-import { Upkeep } from "./upkeep.ts";
+import { Retention } from "./retention.ts";
 
 const retryMs = { min: 250, max: 5000 } as const;
 /** An assumption: within this time, no cluster is emptied, passes its old revision, and compacts it. */
@@ -39,7 +39,7 @@ function mayPass(error: unknown): boolean {
 
 class Agent {
   readonly #context: AgentContext;
-  readonly #upkeep: Upkeep;
+  readonly #retention: Retention;
   /** Why the last attempt has ended. */
   #lastError: unknown;
   /** The current one, or the last one. */
@@ -49,7 +49,7 @@ class Agent {
 
   constructor(context: AgentContext) {
     this.#context = context;
-    this.#upkeep = new Upkeep(context);
+    this.#retention = new Retention(context);
   }
 
   async record(): Promise<void> {
@@ -61,9 +61,9 @@ class Agent {
       try {
         const recording = new Recording(this.#context, await this.#findPosition());
         recording.needsSnapshot = last?.needsSnapshot ?? false;
-        await this.#upkeep.storeGivenKeep();
+        await this.#retention.storeGivenKeep();
         this.#recording = recording;
-        this.#upkeep.isDue ||= recording.position.timeline !== last?.position.timeline;
+        this.#retention.isDue ||= recording.position.timeline !== last?.position.timeline;
         failures.clear();
         await recording.run().finally(() => {
           if (performance.now() - startedMs > retryMs.max) pauseMs = retryMs.min;
@@ -82,7 +82,7 @@ class Agent {
     }
   }
 
-  async #findPosition(): Promise<Position> {
+  async #findPosition(): Promise<RecordingStart> {
     const { client, target, signal, acceptedClusterId } = this.#context;
     // This can wait long for the cluster, and another agent may write meanwhile. So the listing comes after it.
     await readHead(client, signal);
@@ -106,10 +106,10 @@ class Agent {
     return await this.#act({ newest, head, acceptedClusterId, encrypts, overlap });
   }
 
-  async #act(facts: StartFacts): Promise<Position> {
+  async #act(facts: AgentStartFacts): Promise<RecordingStart> {
     const { target, metrics } = this.#context;
     const { clusterId } = facts.head;
-    const start = decideStart(facts);
+    const start = decideAgentStart(facts);
     if (start.kind === "otherCluster") {
       throw new WrongTargetError(
         `${target.store.name} has the backup of cluster ${start.owner}, but the endpoints belong to cluster ${clusterId}`,
@@ -142,14 +142,14 @@ class Agent {
   }
 
   /** Runs next to the recording, because a full target needs it most. */
-  async keepUp(): Promise<void> {
+  async enforceRetention(): Promise<void> {
     const { signal, target } = this.#context;
     const failures = new Failures(this.#context, "remove expired segments");
     while (this.#clusterId === undefined && !signal.aborted) await pause(retryMs.min, signal);
-    for (; !signal.aborted; await this.#upkeep.pause()) {
+    for (; !signal.aborted; await this.#retention.pause()) {
       // A recording that has asked for this round has just read the target itself.
-      const recording = this.#upkeep.isDue ? undefined : this.#recording;
-      this.#upkeep.isDue = false;
+      const recording = this.#retention.isDue ? undefined : this.#recording;
+      this.#retention.isDue = false;
       try {
         const timelines = await target.timelines(outline).catch((error: unknown) => {
           // A bucket that was emptied still takes segments, but nobody can restore them.
@@ -160,14 +160,14 @@ class Agent {
         if (newest?.name !== recording?.position.timeline)
           recording?.end(new BackupError("the target was emptied, or another timeline has begun"));
         else if (recording !== undefined && baseOf(newest) === undefined) recording.needsSnapshot = true;
-        if (newest?.clusterId === this.#clusterId) await this.#upkeep.round(timelines);
+        if (newest?.clusterId === this.#clusterId) await this.#retention.round(timelines);
         failures.clear();
       } catch (error) {
         if (!signal.aborted) failures.add(error);
       }
     }
     // A failure is harmless: without the stored ages, the next agent prunes later.
-    await this.#upkeep.storeAges().catch(() => undefined);
+    await this.#retention.storeAges().catch(() => undefined);
   }
 }
 
@@ -175,7 +175,7 @@ class Agent {
 export async function runAgent(context: AgentContext): Promise<void> {
   const ended = new AbortController();
   const agent = new Agent({ ...context, signal: AbortSignal.any([context.signal, ended.signal]) });
-  const jobs = [agent.record(), agent.keepUp()].map((job) => job.finally(() => ended.abort()));
+  const jobs = [agent.record(), agent.enforceRetention()].map((job) => job.finally(() => ended.abort()));
   await Promise.allSettled(jobs);
   await Promise.all(jobs);
 }

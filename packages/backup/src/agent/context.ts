@@ -1,15 +1,15 @@
 import { errorText, InvariantError, type Logger } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { BackupError } from "../errors.ts";
-import type { Target } from "../target.ts";
-import type { Work } from "../work.ts";
+import type { BackupTarget } from "../target.ts";
+import type { LongTask } from "../work.ts";
 import type { AgentClock } from "./agent-clock.ts";
 import type { AgentMetrics } from "./metrics.ts";
 
 /** What the parts of an agent share. `signal` stops them. */
-export interface AgentContext extends Work {
+export interface AgentContext extends LongTask {
   readonly client: Client;
-  readonly target: Target;
+  readonly target: BackupTarget;
   readonly logger: Logger;
   readonly metrics: AgentMetrics;
   readonly clock: AgentClock;

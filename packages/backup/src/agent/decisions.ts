@@ -7,7 +7,7 @@ import { skewMsMax } from "../times.ts";
 /** What the cluster has at the last revision of the target. `unknown`: it is compacted, or did not arrive in time. */
 export type Overlap = "same" | "different" | "unknown";
 
-export interface StartFacts {
+export interface AgentStartFacts {
   /** The newest timeline of the target. */
   readonly newest: Timeline | undefined;
   /** Read after the target, so that another agent cannot be ahead of it. */
@@ -18,7 +18,7 @@ export interface StartFacts {
   readonly overlap: Overlap | undefined;
 }
 
-export type Start =
+export type AgentStart =
   | { readonly kind: "otherCluster"; readonly owner: string }
   | { readonly kind: "needsEncryption" }
   /** Find the overlap, and decide again. */
@@ -28,9 +28,9 @@ export type Start =
   | { readonly kind: "newTimeline" | "unsure"; readonly timeline: string };
 
 /** Decides how to go on, at the start and after each lost connection. Two agents choose the same name. */
-export function decideStart({ newest, head, acceptedClusterId, encrypts, overlap }: StartFacts): Start {
+export function decideAgentStart({ newest, head, acceptedClusterId, encrypts, overlap }: AgentStartFacts): AgentStart {
   const timeline = timelineName((newest?.number ?? 0) + 1, head.clusterId);
-  const newTimeline: Start = { kind: "newTimeline", timeline };
+  const newTimeline: AgentStart = { kind: "newTimeline", timeline };
   const tail = newest?.segments.at(-1);
   if (newest === undefined || tail === undefined) return newTimeline;
   const isOther = newest.clusterId !== head.clusterId;

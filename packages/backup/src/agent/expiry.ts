@@ -4,7 +4,7 @@
  */
 import { type Timeline, isUnfinished, type Segment, snapshotsOf } from "../format/names.ts";
 import type { Numbers } from "../format/records.ts";
-import { retainedTimelines } from "../restore/held.ts";
+import { retainedTimelines } from "../restore/retained.ts";
 import { dayMs } from "../times.ts";
 
 const checksumOf = ({ path }: Segment): string => path.slice(path.lastIndexOf("-") + 1);

@@ -8,10 +8,10 @@ import type { Timeline } from "../format/names.ts";
 import { rebuild } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
-import { type Lineage, lineageByMarks, lineageByRows } from "./lineage.ts";
-import type { Position } from "./recording.ts";
+import { type Ancestry, ancestryByMarks, ancestryByRows } from "./ancestry.ts";
+import type { RecordingStart } from "./recording.ts";
 import { readSample } from "./row-sample.ts";
-import { type Place, saveSnapshot } from "./snapshots.ts";
+import { type SnapshotDestination, saveSnapshot } from "./snapshots.ts";
 
 export interface FreshStart {
   readonly head: ClusterHead;
@@ -25,14 +25,14 @@ export interface FreshStart {
   readonly wasFollowing: boolean;
 }
 
-async function findLineage(context: AgentContext, outline: Timeline, path: string): Promise<Lineage> {
+async function findAncestry(context: AgentContext, outline: Timeline, path: string): Promise<Ancestry> {
   const { target } = context;
   const revision = outline.segments.at(-1)?.last ?? 1;
   const timeline = outline.isFolded ? await target.timeline(outline) : outline;
   return await withDatabase(path, "read", async (snapshot) => {
     // Another agent may have written more since the snapshot.
-    const byMarks = async (): Promise<Lineage> =>
-      lineageByMarks(
+    const byMarks = async (): Promise<Ancestry> =>
+      ancestryByMarks(
         snapshot,
         timeline.segments.filter(({ last }) => last <= revision),
         await readSample(target, timeline.name),
@@ -45,35 +45,35 @@ async function findLineage(context: AgentContext, outline: Timeline, path: strin
         if (error instanceof UnrestorableError || error instanceof DiskError) return await byMarks();
         throw error;
       }
-      return await withDatabase(copy, "read", (backup) => lineageByRows(snapshot, backup, revision));
+      return await withDatabase(copy, "read", (backup) => ancestryByRows(snapshot, backup, revision));
     });
   });
 }
 
-export async function startWithSnapshot(context: AgentContext, start: FreshStart): Promise<Position> {
+export async function startWithSnapshot(context: AgentContext, start: FreshStart): Promise<RecordingStart> {
   const { client, target, signal, logger, metrics } = context;
   const { head, newest, next } = start;
   let hasOnlyJumped = false;
-  const place = async (revision: number, path: string): Promise<Place> => {
+  const chooseDestination = async (revision: number, path: string): Promise<SnapshotDestination> => {
     if (revision < head.revision || (await readHead(client, signal)).clusterId !== head.clusterId)
       throw new ClientError(Status.unavailable, "the snapshot has come from a member that is not current", "");
     if (newest !== undefined) {
-      const lineage = await findLineage(context, newest, path);
-      hasOnlyJumped = lineage.jumpedTo !== undefined;
-      if (start.mayContinue && !lineage.hasDiverged && (lineage.isRelated || start.wasFollowing)) {
+      const ancestry = await findAncestry(context, newest, path);
+      hasOnlyJumped = ancestry.jumpedTo !== undefined;
+      if (start.mayContinue && !ancestry.hasDiverged && (ancestry.isRelated || start.wasFollowing)) {
         const lostFrom = (newest.segments.at(-1)?.last ?? 0) + 1;
         return { timeline: newest.name, lostFrom, reason: "the cluster has not sent the last shipped revision" };
       }
-      await target.writeNote(newest.name, { kind: "parted", value: lineage.shared });
-      if (lineage.jumpedTo !== undefined)
-        await target.writeNote(newest.name, { kind: "jumped", value: lineage.jumpedTo });
+      await target.writeNote(newest.name, { kind: "parted", value: ancestry.shared });
+      if (ancestry.jumpedTo !== undefined)
+        await target.writeNote(newest.name, { kind: "jumped", value: ancestry.jumpedTo });
     }
     await target.begin(next);
     return { timeline: next, lostFrom: 1, reason: "a timeline begins" };
   };
   // A target that takes no writes must not cost a member a snapshot.
   await target.begin(newest?.name ?? next);
-  const base = await saveSnapshot(context, place);
+  const base = await saveSnapshot(context, chooseDestination);
   if (base.timeline !== next && hasOnlyJumped) {
     logger.log("info", "the cluster has raised its revision, and has all writes of the backup", {
       revision: base.last,

@@ -1,19 +1,19 @@
 import type { Events, Recorded } from "../format/events.ts";
-import type { Target } from "../target.ts";
+import type { BackupTarget } from "../target.ts";
 
 /** The size of a segment. Only a single revision can be larger. */
 export const segmentBytesMax: number = 8 * 1024 * 1024;
 export const mergedSegmentsMax = 300;
 
 /** Includes an estimate for the objects. */
-export const memoryOf = ({ changes }: Pick<Recorded, "changes">): number => changes.length + 200;
+export const revisionMemory = ({ changes }: Pick<Recorded, "changes">): number => changes.length + 200;
 
 /**
  * Writes the segments of some minutes again as one segment, from memory. Two weeks would otherwise have a million files.
  * The small segments stay until the next merge, so that a listing that runs meanwhile sees no gap.
  */
 export class Merger {
-  readonly #target: Target;
+  readonly #target: BackupTarget;
   readonly #timeline: string;
   readonly #onError: (error: unknown) => void;
   #small: (Events & { readonly path: string })[] = [];
@@ -22,7 +22,7 @@ export class Merger {
   #running: Promise<void> | undefined;
 
   /** @param onError after an error, the small segments only stay until they expire. */
-  constructor(target: Target, timeline: string, onError: (error: unknown) => void) {
+  constructor(target: BackupTarget, timeline: string, onError: (error: unknown) => void) {
     this.#target = target;
     this.#timeline = timeline;
     this.#onError = onError;
@@ -30,7 +30,7 @@ export class Merger {
 
   /** Takes the segment that was written next. A merge runs in the background, and is left out while another one runs. */
   add(events: Events, path: string): void {
-    const bytes = events.revisions.reduce((sum, one) => sum + memoryOf(one), 0);
+    const bytes = events.revisions.reduce((sum, one) => sum + revisionMemory(one), 0);
     const isSetBack = (events.revisions[0]?.atMs ?? 0) < (this.#small.at(-1)?.revisions.at(-1)?.atMs ?? 0);
     if (isSetBack || this.#small.length >= mergedSegmentsMax || this.#bytes + bytes > segmentBytesMax) {
       this.#running ??= this.#merge(this.#small)

@@ -11,7 +11,7 @@ import { Shipper } from "./shipper.ts";
 import { readSetup, saveSnapshot } from "./snapshots.ts";
 
 /** Where a recording begins. */
-export interface Position {
+export interface RecordingStart {
   readonly clusterId: string;
   readonly timeline: string;
   readonly tail: Tail;
@@ -28,7 +28,7 @@ export class StalledError extends Error {}
 
 /** The work of an agent while one stream of its watch lasts. So long, the cluster has one timeline. */
 export class Recording {
-  readonly position: Position;
+  readonly position: RecordingStart;
   /** The target lacks a segment or the time of a lease, and no snapshot was saved since. */
   needsSnapshot = false;
   /** By the monotonic clock. */
@@ -42,7 +42,7 @@ export class Recording {
   /** The time of the snapshot for which the target has a note `overdue`. */
   #notedMs: number | undefined;
 
-  constructor(context: AgentContext, position: Position) {
+  constructor(context: AgentContext, position: RecordingStart) {
     this.position = position;
     this.#context = { ...context, signal: AbortSignal.any([context.signal, this.#ended.signal]) };
     const leases = new LeaseTimes(context.client, () => {

@@ -3,7 +3,7 @@ import { encodeKeyValue } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { type Client, ClientError, CompactedError, isTemporary, Status, type WatchEvent } from "@quorate/client";
 import { allKeys, isCompacted, isCompactedError } from "../cluster.ts";
-import { type Change, encodeChanges, type Recorded } from "../format/events.ts";
+import { type RowChange, encodeChanges, type Recorded } from "../format/events.ts";
 import { digestOf, noMark, type Tail } from "../format/names.ts";
 import type { AgentContext } from "./context.ts";
 import type { Overlap } from "./decisions.ts";
@@ -12,7 +12,7 @@ export type Revision = Pick<Recorded, "revision" | "changes">;
 
 function toRevisions(events: readonly WatchEvent[]): Revision[] {
   const revisions: Revision[] = [];
-  let changes: Change[] = [];
+  let changes: RowChange[] = [];
   for (const [at, { type, kv }] of events.entries()) {
     const isDeletion = type === "delete";
     changes.push({ isDeletion, row: encodeKeyValue(isDeletion ? { key: kv.key } : kv) });

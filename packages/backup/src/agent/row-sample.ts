@@ -8,7 +8,7 @@ import { keyBucket } from "../format/database.ts";
 import { decodeChanges, type Recorded } from "../format/events.ts";
 import { digestOf, parseTimelineName } from "../format/names.ts";
 import { emptyIfDamaged, type Numbers, readRecord, rowsFile, writeRecord } from "../format/records.ts";
-import type { Target } from "../target.ts";
+import type { BackupTarget } from "../target.ts";
 
 const rowsMax = 1000;
 
@@ -22,10 +22,10 @@ export interface RowSample {
 export const noSample: RowSample = { last: 0, sums: {} };
 
 /** Returns the revision of a row, and its place in the transaction. */
-export const positionOf = (key: Uint8Array): string => `${mainOf(key)}.${subOf(key)}`;
+export const rowPositionOf = (key: Uint8Array): string => `${mainOf(key)}.${subOf(key)}`;
 
 /** It has only 16 bits, because the file is not encrypted. */
-export const sumOf = (row: Uint8Array): number => Number.parseInt(digestOf(row).slice(0, 4), 16);
+export const rowChecksum = (row: Uint8Array): number => Number.parseInt(digestOf(row).slice(0, 4), 16);
 
 /** @param last the revision of the snapshot. */
 export function sampleOf({ batch }: Backend, last: number): RowSample {
@@ -33,7 +33,7 @@ export function sampleOf({ batch }: Backend, last: number): RowSample {
   const cursor = batch.cursor(keyBucket);
   for (let has = cursor.first(), count = 0; has; has = cursor.next(), count++) {
     if (count === rowsMax) return { last: mainOf(cursor.key) - 1, sums };
-    sums[positionOf(cursor.key)] = sumOf(cursor.value);
+    sums[rowPositionOf(cursor.key)] = rowChecksum(cursor.value);
   }
   return { last, sums };
 }
@@ -49,7 +49,7 @@ export function extendSample(
   for (const { revision, changes } of revisions) {
     for (const [sub, { isDeletion, row }] of decodeChanges(changes).entries()) {
       if (count++ >= rowsMax) return { last: revision - 1, sums };
-      sums[positionOf(revisionKey(revision, sub, isDeletion))] = sumOf(row);
+      sums[rowPositionOf(revisionKey(revision, sub, isDeletion))] = rowChecksum(row);
     }
   }
   return { last: sample.last + revisions.length, sums };
@@ -58,11 +58,11 @@ export function extendSample(
 const numberOf = (timeline: string): number => parseTimelineName(timeline)?.number ?? 0;
 
 /** @throws StoreError */
-export async function readSample({ store }: Target, name: string): Promise<RowSample> {
+export async function readSample({ store }: BackupTarget, name: string): Promise<RowSample> {
   const { history: timeline, last = 0, ...sums } = await readRecord(store, rowsFile).catch(emptyIfDamaged);
   return timeline === numberOf(name) ? { last, sums } : noSample;
 }
 
 /** A failure must not stop the backup. An earlier sample stays true, and only covers less. */
-export const storeSample = ({ store }: Target, name: string, { last, sums }: RowSample): Promise<void> =>
+export const storeSample = ({ store }: BackupTarget, name: string, { last, sums }: RowSample): Promise<void> =>
   writeRecord(store, rowsFile, { history: numberOf(name), last, ...sums }).catch(() => undefined);

@@ -4,7 +4,7 @@ import type { Tail } from "../format/names.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
 import type { LeaseTimes } from "./lease-times.ts";
-import { memoryOf, Merger, segmentBytesMax } from "./merger.ts";
+import { revisionMemory, Merger, segmentBytesMax } from "./merger.ts";
 import { extendSample, noSample, readSample, type RowSample, storeSample } from "./row-sample.ts";
 
 const pauseMsMax = 1000;
@@ -48,7 +48,7 @@ export class Shipper {
   add(recorded: Recorded): void {
     invariant(recorded.revision === this.received + 1, "revisions are shipped without gaps");
     this.#waiting.push(recorded);
-    this.#context.metrics.waiting_bytes += memoryOf(recorded);
+    this.#context.metrics.waiting_bytes += revisionMemory(recorded);
   }
 
   async #shipSegment(): Promise<void> {
@@ -56,11 +56,11 @@ export class Shipper {
     const revisions: Recorded[] = [];
     let bytes = 0;
     for (const recorded of this.#waiting) {
-      if (bytes > 0 && bytes + memoryOf(recorded) > segmentBytesMax) break;
+      if (bytes > 0 && bytes + revisionMemory(recorded) > segmentBytesMax) break;
       // The name of a segment has its earliest and its latest time, also if the clock is set back.
       if (recorded.atMs < (revisions.at(-1)?.atMs ?? 0)) break;
       revisions.push(recorded);
-      bytes += memoryOf(recorded);
+      bytes += revisionMemory(recorded);
     }
     const leases = await this.#leases.of(revisions);
     const events = { previous: this.tail.mark, snapshotMs: this.snapshotMs, leases, revisions };

@@ -1,5 +1,5 @@
 import { checkedSnapshot, type Client, ClientError, Status } from "@quorate/client";
-import { readDatabase, tailOf, withDatabase, writeDatabase } from "../format/database.ts";
+import { readDatabase, databaseTail, withDatabase, writeDatabase } from "../format/database.ts";
 import { digestOf, type SnapshotFacts } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
@@ -27,7 +27,7 @@ export async function readSetup({ client, target, signal }: AgentContext): Promi
   return digestOf(JSON.stringify([users, target.recipients.toSorted()]));
 }
 
-export interface Place {
+export interface SnapshotDestination {
   readonly timeline: string;
   readonly lostFrom: number;
   /** For the log. */
@@ -37,12 +37,12 @@ export interface Place {
 /**
  * The snapshot passes a local file. That shows its revision, and a slow target does not hold pages of the member.
  *
- * @param place runs before the snapshot enters the target.
+ * @param chooseDestination runs before the snapshot enters the target.
  */
 export async function saveSnapshot(
   context: AgentContext,
-  place: (revision: number, path: string) => Promise<Place>,
-): Promise<SnapshotFacts & Pick<Place, "timeline">> {
+  chooseDestination: (revision: number, path: string) => Promise<SnapshotDestination>,
+): Promise<SnapshotFacts & Pick<SnapshotDestination, "timeline">> {
   const { client, target, signal, clock } = context;
   const setup = await readSetup(context);
   let lastMs = 0;
@@ -60,8 +60,8 @@ export async function saveSnapshot(
   }
   return await withScratchFile(async (path) => {
     await writeDatabase(path, receive());
-    const tail = await withDatabase(path, "read", tailOf);
-    const { timeline, lostFrom, reason } = await place(tail.last, path);
+    const tail = await withDatabase(path, "read", databaseTail);
+    const { timeline, lostFrom, reason } = await chooseDestination(tail.last, path);
     const facts: SnapshotFacts = { kind: "snapshot", ...tail, lastMs, lostFrom, bytes, setup };
     await target.write(timeline, facts, readDatabase(path, "Storing the snapshot:", context), lastBlob);
     if (target.recipients.length > 0)

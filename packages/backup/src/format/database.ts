@@ -14,10 +14,10 @@ import {
   putExportMark,
 } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
-import { contains, type KeyRange } from "../cluster.ts";
+import { isInRequestRange, type RequestRange } from "../cluster.ts";
 import type { Chunks } from "../stores/store.ts";
-import type { Work } from "../work.ts";
-import { type Change, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
+import type { LongTask } from "../work.ts";
+import { type RowChange, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
 import { digestOf, noMark, type Tail } from "./names.ts";
 
 /** The time to live of a lease that had ended before the agent could ask for it. */
@@ -44,7 +44,7 @@ export async function writeDatabase(path: string, chunks: Chunks): Promise<void>
 }
 
 /** Reads a file, and reports this as the progress of `step`. */
-export async function* readDatabase(path: string, step: string, work: Work): AsyncGenerator<Uint8Array, void> {
+export async function* readDatabase(path: string, step: string, work: LongTask): AsyncGenerator<Uint8Array, void> {
   const size = new NodeDisk().info(path)?.size ?? 0;
   const stream = createReadStream(path, { highWaterMark: 512 * 1024, signal: work.signal });
   for await (const chunk of stream) {
@@ -54,7 +54,7 @@ export async function* readDatabase(path: string, step: string, work: Work): Asy
 }
 
 /** Appends the SHA-256 with which a snapshot file ends, and makes the file durable. */
-export async function sealDatabase(path: string, work: Work): Promise<void> {
+export async function sealDatabase(path: string, work: LongTask): Promise<void> {
   const hash = createHash("sha256");
   const read = async (): Promise<void> => {
     for await (const chunk of readDatabase(path, "Computing the checksum:", work)) hash.update(chunk);
@@ -117,7 +117,7 @@ export function markExport({ batch }: Backend, snapshotRevision: number, revisio
 
 /** Returns the digest of the rows that a compaction has left of a revision, or `noMark` if there are none. */
 export function markAt({ batch }: Backend, revision: number): string {
-  const changes: Change[] = [];
+  const changes: RowChange[] = [];
   batch.range(keyBucket, revisionBound(revision), revisionBound(revision + 1), (key, row) => {
     changes.push({ isDeletion: isTombstoneKey(key), row });
   });
@@ -125,7 +125,7 @@ export function markAt({ batch }: Backend, revision: number): string {
 }
 
 /** Returns the revision of a database, which etcd does not send with a snapshot. */
-export function tailOf(database: Backend): Omit<Tail, "lastMs"> {
+export function databaseTail(database: Backend): Omit<Tail, "lastMs"> {
   const cursor = database.batch.cursor(keyBucket);
   const last = cursor.last() ? mainOf(cursor.key) : 1;
   // A compaction may have removed the newest rows, if they were deletions.
@@ -152,13 +152,13 @@ export function addRevision(database: Backend, recorded: Recorded, leases: Reado
 /** Returns what `keep` makes of the newest row of each existing key, by `textOfBytes` of the key. */
 export function liveKeys<Kept>(
   { batch }: Backend,
-  ranges: readonly KeyRange[],
+  ranges: readonly RequestRange[],
   keep: (row: Uint8Array) => Kept,
 ): Map<string, Kept> {
   const live = new Map<string, Kept>();
   batch.range(keyBucket, emptyBytes, undefined, (revision, row) => {
     const { key } = decodeKeyValue(row);
-    if (!ranges.some((range) => contains(range, key))) return;
+    if (!ranges.some((range) => isInRequestRange(range, key))) return;
     if (isTombstoneKey(revision)) live.delete(textOfBytes(key));
     else live.set(textOfBytes(key), keep(row));
   });

@@ -9,7 +9,7 @@
  */
 import { hexId, type LeaseId, toLeaseId } from "@quorate/base";
 
-export interface Change {
+export interface RowChange {
   readonly isDeletion: boolean;
   readonly row: Uint8Array;
 }
@@ -38,7 +38,7 @@ export interface Events {
 const changeHeadBytes = 5;
 const revisionHeadBytes = 11;
 
-export function encodeChanges(changes: readonly Change[]): Buffer {
+export function encodeChanges(changes: readonly RowChange[]): Buffer {
   const out = Buffer.allocUnsafe(changes.reduce((sum, { row }) => sum + changeHeadBytes + row.length, 0));
   let at = 0;
   for (const { isDeletion, row } of changes) {
@@ -50,8 +50,8 @@ export function encodeChanges(changes: readonly Change[]): Buffer {
 }
 
 /** The rows are views of `bytes`. */
-export function decodeChanges(bytes: Buffer): Change[] {
-  const changes: Change[] = [];
+export function decodeChanges(bytes: Buffer): RowChange[] {
+  const changes: RowChange[] = [];
   for (let at = 0; at < bytes.length; ) {
     const end = at + changeHeadBytes + bytes.readUInt32BE(at + 1);
     changes.push({ isDeletion: bytes[at] === 1, row: bytes.subarray(at + changeHeadBytes, end) });

@@ -13,7 +13,7 @@ export interface ListingOptions {
  * Collects the segments of one timeline. A bucket that forbids deletion keeps a small segment for each second next to the
  * merged ones. So a long listing is *folded*: it drops the segments whose revisions are all in one other segment.
  */
-export class Listing {
+export class SegmentListing {
   readonly #timeline: string;
   readonly #options: ListingOptions;
   readonly #others: Segment[] = [];

@@ -60,24 +60,24 @@ export interface TimelineName {
  * - `released`: an operator has agreed to that, when the timeline ended at the revision `value`.
  * - `overdue`: the snapshot with the time `value` needs a successor, and an agent has failed to save one.
  */
-export interface Note {
+export interface TimelineNote {
   readonly kind: "parted" | "jumped" | "released" | "overdue";
   readonly value: number;
 }
 
-export const noteName = (timeline: string, { kind, value }: Note): string => `${timeline}.${kind}-${value}`;
+export const noteName = (timeline: string, { kind, value }: TimelineNote): string => `${timeline}.${kind}-${value}`;
 
-export const notesOf = (timeline: string, names: readonly string[]): Note[] =>
+export const notesOf = (timeline: string, names: readonly string[]): TimelineNote[] =>
   names.flatMap((name) => {
     const [, of, kind, value] = /^(.*)\.(parted|jumped|released|overdue)-(\d{1,16})$/.exec(name) ?? [];
-    return of === timeline ? [{ kind: kind as Note["kind"], value: Number(value) }] : [];
+    return of === timeline ? [{ kind: kind as TimelineNote["kind"], value: Number(value) }] : [];
   });
 
-export const hasNote = ({ notes }: Timeline, kind: Note["kind"], value: number | undefined): boolean =>
+export const hasNote = ({ notes }: Timeline, kind: TimelineNote["kind"], value: number | undefined): boolean =>
   notes.some((note) => note.kind === kind && note.value === value);
 
 export interface Timeline extends TimelineName {
-  readonly notes: readonly Note[];
+  readonly notes: readonly TimelineNote[];
   /** True if `segments` leaves out some events, as `Listing` describes. */
   readonly isFolded: boolean;
   /** Sorted by their last revision, and then by its time. */

@@ -1,6 +1,6 @@
 /** The files of a target that change. Each is a JSON object of numbers. */
-import { BackupError, isMissing } from "../errors.ts";
-import { joined, type Store } from "../stores/store.ts";
+import { BackupError, isMissingFile } from "../errors.ts";
+import { concatChunks, type ObjectStore } from "../stores/store.ts";
 
 export const settingsFile = "agent.json";
 export const agesFile = "ages.json";
@@ -26,9 +26,9 @@ function parseNumbers(text: string): Numbers | undefined {
 }
 
 /** A missing file is empty. @throws DamagedRecordError, StoreError */
-export async function readRecord(store: Store, file: string): Promise<Numbers> {
-  const text = await joined(store.read(file)).then(String, (error: unknown) => {
-    if (isMissing(error)) return "{}";
+export async function readRecord(store: ObjectStore, file: string): Promise<Numbers> {
+  const text = await concatChunks(store.read(file)).then(String, (error: unknown) => {
+    if (isMissingFile(error)) return "{}";
     throw error;
   });
   const record = parseNumbers(text.trim());
@@ -45,7 +45,7 @@ export function emptyIfDamaged(error: unknown): Numbers {
   throw error;
 }
 
-export function writeRecord(store: Store, file: string, record: Numbers | StoredSettings): Promise<void> {
+export function writeRecord(store: ObjectStore, file: string, record: Numbers | StoredSettings): Promise<void> {
   const text = JSON.stringify(record, (_key, value: unknown) => (value === Infinity ? "forever" : value));
   return store.write(file, [Buffer.from(`${text}\n`)]);
 }

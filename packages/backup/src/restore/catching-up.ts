@@ -1,11 +1,11 @@
 import type { ClusterHead } from "../cluster.ts";
 import type { Timeline } from "../format/names.ts";
 import { emptyIfDamaged, readRecord, settingsFile, type StoredSettings } from "../format/records.ts";
-import type { Target } from "../target.ts";
-import { pause, type Work } from "../work.ts";
-import { endOf } from "./held.ts";
+import type { BackupTarget } from "../target.ts";
+import { pause, type LongTask } from "../work.ts";
+import { lastRevisionOf } from "./retained.ts";
 
-export interface Waiting extends Work {
+export interface Waiting extends LongTask {
   /** How long a working agent may need, in addition to its interval. */
   readonly graceMs?: number;
 }
@@ -13,12 +13,12 @@ export interface Waiting extends Work {
 const graceMsDefault = 10_000;
 const pollMs = 500;
 
-export const storedSettings = ({ store }: Target): Promise<StoredSettings> =>
+export const storedSettings = ({ store }: BackupTarget): Promise<StoredSettings> =>
   readRecord(store, settingsFile).catch(emptyIfDamaged);
 
 /** Lists the target until its newest timeline is as wanted, or until a working agent would have made it so. */
 export async function waitForAgent(
-  target: Target,
+  target: BackupTarget,
   isWanted: (newest: Timeline) => boolean,
   work: Waiting,
 ): Promise<Timeline[]> {
@@ -34,5 +34,5 @@ export async function waitForAgent(
   }
 }
 
-export const isBehind = (timeline: Timeline, head: ClusterHead): boolean =>
-  timeline.clusterId === head.clusterId && endOf(timeline) < head.revision;
+export const isBehindCluster = (timeline: Timeline, head: ClusterHead): boolean =>
+  timeline.clusterId === head.clusterId && lastRevisionOf(timeline) < head.revision;

@@ -4,14 +4,14 @@ import { BackupError, UnrestorableError } from "../errors.ts";
 import { liveKeys, withDatabase } from "../format/database.ts";
 import type { Timeline } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
-import type { Target } from "../target.ts";
+import type { BackupTarget } from "../target.ts";
 import { timeText } from "../times.ts";
-import type { Work } from "../work.ts";
-import { endOf, retainedTimelines } from "./held.ts";
+import type { LongTask } from "../work.ts";
+import { lastRevisionOf, retainedTimelines } from "./retained.ts";
 import { chooseTimeline, type RestoreRequest } from "./point.ts";
 import { rebuild } from "./rebuild.ts";
 
-async function keysText(target: Target, timeline: Timeline, path: string, work: Work): Promise<string> {
+async function keysText(target: BackupTarget, timeline: Timeline, path: string, work: LongTask): Promise<string> {
   try {
     await rebuild(target, timeline, {}, path, work);
   } catch (error) {
@@ -23,23 +23,29 @@ async function keysText(target: Target, timeline: Timeline, path: string, work: 
 }
 
 /** Returns a line for each retained timeline and for those after it, with the number of keys at its end. */
-export async function timelineLines(target: Target, timelines: readonly Timeline[], work: Work): Promise<string[]> {
+export async function timelineLines(
+  target: BackupTarget,
+  timelines: readonly Timeline[],
+  work: LongTask,
+): Promise<string[]> {
   const from = retainedTimelines(timelines)[0]?.number ?? Infinity;
   const lines: string[] = [];
   for (const timeline of timelines.filter(({ number }) => number >= from)) {
     const keys = await withScratchFile((path) => keysText(target, timeline, path, work));
     const time = timeText(timeline.segments.at(-1)?.lastMs ?? 0);
-    lines.push(`  timeline ${timeline.name} has ${keys}, and ends with revision ${endOf(timeline)} of ${time}`);
+    lines.push(
+      `  timeline ${timeline.name} has ${keys}, and ends with revision ${lastRevisionOf(timeline)} of ${time}`,
+    );
   }
   return lines;
 }
 
 /** Like `chooseTimeline`, but the user must name a timeline that follows a retained one. @throws BackupError */
 export async function chooseSafely(
-  target: Target,
+  target: BackupTarget,
   timelines: readonly Timeline[],
   request: RestoreRequest,
-  work: Work,
+  work: LongTask,
 ): Promise<Timeline> {
   const chosen = chooseTimeline(timelines, request);
   const retained = retainedTimelines(timelines).find(({ number }) => number < chosen.number);
@@ -53,5 +59,5 @@ export async function chooseSafely(
 }
 
 /** Records that an operator has agreed. The timeline then expires like any other. */
-export const release = (target: Target, timeline: Timeline): Promise<void> =>
-  target.writeNote(timeline.name, { kind: "released", value: endOf(timeline) });
+export const release = (target: BackupTarget, timeline: Timeline): Promise<void> =>
+  target.writeNote(timeline.name, { kind: "released", value: lastRevisionOf(timeline) });

@@ -2,7 +2,7 @@
 import { type EventsSegment, eventsOf, type Segment, type SnapshotSegment, snapshotsOf } from "../format/names.ts";
 
 /** Revisions from `first` up to and including `last`. */
-export interface Span {
+export interface RevisionSpan {
   /**
    * - `unrecorded`: the cluster had compacted or skipped them, or did not send them.
    * - `missing`: an agent has written a segment for `first`, which is not there.
@@ -28,11 +28,16 @@ function successors(segments: readonly Segment[]): (revision: number) => EventsS
   };
 }
 
-function gapAfter({ last, lastMs }: Span, state: Span["state"], end: number, endMs: number): Span {
+function gapAfter(
+  { last, lastMs }: RevisionSpan,
+  state: RevisionSpan["state"],
+  end: number,
+  endMs: number,
+): RevisionSpan {
   return { state, first: last + 1, firstMs: lastMs, last: end, lastMs: endMs };
 }
 
-function baselessSpans(segments: readonly Segment[], base: SnapshotSegment | undefined): Span[] {
+function baselessSpans(segments: readonly Segment[], base: SnapshotSegment | undefined): RevisionSpan[] {
   const early = eventsOf(segments).filter(({ last }) => base === undefined || last < base.last);
   const start = early[0];
   const end = early.at(-1);
@@ -42,11 +47,11 @@ function baselessSpans(segments: readonly Segment[], base: SnapshotSegment | und
 }
 
 /** Returns the spans in order, without gaps between them. */
-export function spansOf(segments: readonly Segment[]): Span[] {
+export function spansOf(segments: readonly Segment[]): RevisionSpan[] {
   const snapshots = snapshotsOf(segments);
   const spans = baselessSpans(segments, snapshots[0]);
   const after = successors(segments);
-  let open: Span | undefined;
+  let open: RevisionSpan | undefined;
   for (const { last, lastMs, lostFrom } of snapshots) {
     if (open !== undefined && last > open.last + 1) {
       const isKnown = lostFrom > 0 && lostFrom <= open.last + 1;
@@ -63,16 +68,20 @@ export function spansOf(segments: readonly Segment[]): Span[] {
   return [...spans, open, ...(end.last > open.last ? [gapAfter(open, "missing", end.last, end.lastMs)] : [])];
 }
 
-export interface Route {
+export interface RestoreRoute {
   readonly snapshot: SnapshotSegment;
   /** They may overlap. */
   readonly events: readonly EventsSegment[];
 }
 
 /** @param atMs a snapshot after this time is the last choice, because it may have later users. */
-export function routeTo(segments: readonly Segment[], revision: number, atMs: number = Infinity): Route | undefined {
+export function routeTo(
+  segments: readonly Segment[],
+  revision: number,
+  atMs: number = Infinity,
+): RestoreRoute | undefined {
   const bases = snapshotsOf(segments).filter(({ last }) => last <= revision);
-  const from = (snapshot: SnapshotSegment | undefined): Route | undefined => {
+  const from = (snapshot: SnapshotSegment | undefined): RestoreRoute | undefined => {
     if (snapshot === undefined) return undefined;
     const after = successors(segments);
     const events: EventsSegment[] = [];

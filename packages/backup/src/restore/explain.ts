@@ -2,9 +2,9 @@
 import { UnrestorableError } from "../errors.ts";
 import type { Timeline } from "../format/names.ts";
 import { timeText } from "../times.ts";
-import { type Span, spansOf } from "./coverage.ts";
+import { type RevisionSpan, spansOf } from "./coverage.ts";
 
-export function gapText(timeline: string, { state, first, last }: Span): string {
+export function gapText(timeline: string, { state, first, last }: RevisionSpan): string {
   const revisions = `revisions ${first} to ${last} of timeline ${timeline}`;
   if (state === "unrecorded")
     return `the cluster had compacted or skipped the ${revisions}, or did not send them to an agent`;
@@ -13,7 +13,7 @@ export function gapText(timeline: string, { state, first, last }: Span): string 
 }
 
 /** Names the nearest revisions that can be restored. */
-export function nearestText(spans: readonly Span[], revision: number): string {
+export function nearestText(spans: readonly RevisionSpan[], revision: number): string {
   const good = spans.filter(({ state }) => state === "restorable");
   const before = good.findLast(({ last }) => last < revision);
   const after = good.find(({ first }) => first > revision);

@@ -1,17 +1,17 @@
 import { sealDatabase } from "../format/database.ts";
 import { publishFile } from "../stores/folder.ts";
-import type { Target } from "../target.ts";
-import type { Work } from "../work.ts";
+import type { BackupTarget } from "../target.ts";
+import type { LongTask } from "../work.ts";
 import { chooseSafely } from "./choice.ts";
 import type { RestoreRequest } from "./point.ts";
 import { rebuild, type Rebuilt } from "./rebuild.ts";
 
 /** Writes an ordinary snapshot file. An existing file is replaced only by a complete one. @throws BackupError */
 export async function exportSnapshot(
-  target: Target,
+  target: BackupTarget,
   request: RestoreRequest,
   path: string,
-  work: Work,
+  work: LongTask,
 ): Promise<Rebuilt> {
   const timeline = await chooseSafely(target, await target.existingTimelines(), request, work);
   return await publishFile(path, async (part) => {

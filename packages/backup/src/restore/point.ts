@@ -3,7 +3,7 @@ import { invariant } from "@quorate/base";
 import { BackupError } from "../errors.ts";
 import type { Recorded } from "../format/events.ts";
 import { eventsOf, type Timeline, type Segment } from "../format/names.ts";
-import type { Target } from "../target.ts";
+import type { BackupTarget } from "../target.ts";
 import { skewMsMax, timeText } from "../times.ts";
 import { spansOf } from "./coverage.ts";
 import { gapText, nearestText } from "./explain.ts";
@@ -41,7 +41,7 @@ export function chooseTimeline(timelines: readonly Timeline[], request: RestoreR
   );
 }
 
-export interface Point {
+export interface RestorePoint {
   readonly revision: number;
   /** Why later revisions may be from before the time too. */
   readonly doubt: string | undefined;
@@ -52,7 +52,7 @@ export interface Point {
  * is still in the future is known to be the wrong one.
  */
 async function findLater(
-  target: Target,
+  target: BackupTarget,
   segments: readonly Segment[],
   revision: number,
   atMs: number,
@@ -73,7 +73,7 @@ const isAhead = ({ revision, atMs }: Recorded, segments: readonly Segment[]): bo
   atMs - skewMsMax > Date.now() || segments.some(({ last, lastMs }) => last >= revision && atMs - skewMsMax > lastMs);
 
 /** Returns the highest revision that an agent had received at a time. @throws BackupError, SegmentError */
-export async function pointAt(target: Target, { name, segments }: Timeline, atMs: number): Promise<Point> {
+export async function pointAt(target: BackupTarget, { name, segments }: Timeline, atMs: number): Promise<RestorePoint> {
   let revision = segments.findLast(({ lastMs }) => lastMs <= atMs)?.last ?? 0;
   const punctual = new Map<number, Recorded>();
   for (const segment of eventsOf(segments)) {

@@ -9,19 +9,19 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { mergedSegmentsMax, Merger } from "../agent/merger.ts";
 import { allKeys } from "../cluster.ts";
-import { addRevision, liveKeys, tailOf, withDatabase } from "../format/database.ts";
+import { addRevision, liveKeys, databaseTail, withDatabase } from "../format/database.ts";
 import { encodeChanges, type Events, type Recorded } from "../format/events.ts";
 import { digestOf, timelineName, noMark } from "../format/names.ts";
-import { openTarget, type Target } from "../target.ts";
+import { openTarget, type BackupTarget } from "../target.ts";
 import type { RestoreRequest } from "./point.ts";
 import { exportSnapshot } from "./export.ts";
-import { checkSegments } from "./verify-pieces.ts";
+import { checkSegments } from "./verify-segments.ts";
 import { rebuild } from "./rebuild.ts";
 
 const timeline = timelineName(1, "a");
 const work = { signal: new AbortController().signal, onProgress: () => undefined };
 let dir: string;
-let target: Target;
+let target: BackupTarget;
 
 beforeEach(async () => {
   dir = mkdtempSync(join(tmpdir(), "quorate-rebuild-"));
@@ -48,7 +48,7 @@ async function snapshot(revision: number, setup = noMark): Promise<string> {
   const tail = await withDatabase(path, "write", (database) => {
     for (const name of ["key", "meta", "lease"]) database.batch.createBucket(Buffer.from(name));
     addRevision(database, recorded(revision), new Map());
-    return tailOf(database);
+    return databaseTail(database);
   });
   const bytes = readFileSync(path);
   const facts = { kind: "snapshot", ...tail, lastMs: revision, lostFrom: 0, bytes: bytes.length, setup } as const;

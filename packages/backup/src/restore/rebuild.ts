@@ -12,12 +12,12 @@ import {
   type SnapshotSegment,
   snapshotsOf,
 } from "../format/names.ts";
-import type { Target } from "../target.ts";
+import type { BackupTarget } from "../target.ts";
 import { timeText } from "../times.ts";
-import { mapAhead, type Work } from "../work.ts";
-import { type Route, routeTo, spansOf } from "./coverage.ts";
+import { mapAhead, type LongTask } from "../work.ts";
+import { type RestoreRoute, routeTo, spansOf } from "./coverage.ts";
 import { nearestText, unrestorable } from "./explain.ts";
-import { type Point, pointAt, type RestoreRequest } from "./point.ts";
+import { type RestorePoint, pointAt, type RestoreRequest } from "./point.ts";
 
 export interface Rebuilt {
   readonly revision: number;
@@ -32,7 +32,11 @@ export interface Rebuilt {
 /** Number of segments that are read at once. */
 export const readsMax = 8;
 
-async function* download(target: Target, snapshot: SnapshotSegment, work: Work): AsyncGenerator<Uint8Array, void> {
+async function* download(
+  target: BackupTarget,
+  snapshot: SnapshotSegment,
+  work: LongTask,
+): AsyncGenerator<Uint8Array, void> {
   let done = 0;
   for await (const chunk of target.read(snapshot)) {
     work.signal.throwIfAborted();
@@ -44,11 +48,11 @@ async function* download(target: Target, snapshot: SnapshotSegment, work: Work):
 
 /** @returns the time of `goal`, and `snapshotMs` of its segment. */
 async function replay(
-  target: Target,
-  route: Route,
+  target: BackupTarget,
+  route: RestoreRoute,
   goal: number,
   database: Backend,
-  work: Work,
+  work: LongTask,
 ): Promise<{ atMs: number; snapshotMs: number }> {
   const base = route.snapshot.last;
   let { last, lastMs, mark } = route.snapshot;
@@ -83,16 +87,16 @@ function wrongKey(failed: ReadonlyMap<string, SegmentError>): UnrestorableError 
 
 /** Damage never changes the result: other segments give the same state, or the rebuild fails. */
 export async function rebuild(
-  target: Target,
+  target: BackupTarget,
   listed: Timeline,
   request: RestoreRequest,
   path: string,
-  work: Work,
+  work: LongTask,
 ): Promise<Rebuilt> {
   const failed = new Map<string, SegmentError>();
   const damage = (): string[] => [...failed.values()].filter(({ isGone }) => !isGone).map(({ message }) => message);
   const named = { revision: request.revision ?? listed.segments.at(-1)?.last ?? 0, doubt: undefined };
-  let point: Point | undefined;
+  let point: RestorePoint | undefined;
   for (let timeline = listed; ; ) {
     try {
       point ??= request.atMs === undefined ? named : await pointAt(target, timeline, request.atMs);

@@ -1,6 +1,6 @@
 /** Finds today what would fail on the day of a restore. */
 import { connectionFaultOf, encodeKeyValue, KvError } from "@quorate/api";
-import { check } from "@quorate/backend";
+import { checkDatabase } from "@quorate/backend";
 import { bytesOfText, errorText, goQuoteBytes, textOfBytes } from "@quorate/base";
 import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
 import { NodeDisk } from "@quorate/platform";
@@ -9,14 +9,14 @@ import { UnrestorableError } from "../errors.ts";
 import { type AuthState, authStateOf, liveKeys, withDatabase } from "../format/database.ts";
 import { digestOf, hasNote, type Timeline, snapshotsOf } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
-import type { Target } from "../target.ts";
+import type { BackupTarget } from "../target.ts";
 import { skewMsMax, timeText } from "../times.ts";
-import type { Work } from "../work.ts";
-import { isBehind, storedSettings, waitForAgent, type Waiting } from "./catching-up.ts";
-import { endOf, retainedAdvice, retainedTimelines, retainedText } from "./held.ts";
+import type { LongTask } from "../work.ts";
+import { isBehindCluster, storedSettings, waitForAgent, type Waiting } from "./catching-up.ts";
+import { lastRevisionOf, retainedAdvice, retainedTimelines, retainedText } from "./retained.ts";
 import { chooseTimeline } from "./point.ts";
 import { rebuild } from "./rebuild.ts";
-import { type Check, checkSegments } from "./verify-pieces.ts";
+import { type Check, checkSegments } from "./verify-segments.ts";
 
 const failed = (text: string): Check => ({ level: "error", text });
 const seeLog = "See whether `quoratectl backup run` is running, and read its log.";
@@ -41,7 +41,7 @@ async function headOfAny(client: Client, signal: AbortSignal): Promise<ClusterHe
   }
 }
 
-async function readGoal(client: Client, { signal }: Work): Promise<Goal> {
+async function readGoal(client: Client, { signal }: LongTask): Promise<Goal> {
   const atMs = Date.now();
   const head = await headOfAny(client, signal);
   const auth = await client.auth.status({ signal }).catch(errorText);
@@ -70,15 +70,15 @@ function checkAge(timeline: Timeline, goal: Goal): Check {
     return failed(
       `this is the backup of cluster ${timeline.clusterId}, but the endpoints belong to cluster ${goal.clusterId}`,
     );
-  if (isBehind(timeline, goal))
+  if (isBehindCluster(timeline, goal))
     return failed(
-      `the backup ends at revision ${endOf(timeline)}, but the cluster is at revision ${goal.revision}. ${seeLog}`,
+      `the backup ends at revision ${lastRevisionOf(timeline)}, but the cluster is at revision ${goal.revision}. ${seeLog}`,
     );
   return { level: "ok", text: `the backup has every write from before ${timeText(goal.atMs)}` };
 }
 
 /** Compares keys, and not `HashKV`, which depends on compactions. @param rows the digest of each key's row. */
-async function compare(client: Client, revision: number, rows: Map<string, string>, work: Work): Promise<Check> {
+async function compare(client: Client, revision: number, rows: Map<string, string>, work: LongTask): Promise<Check> {
   const head = await readHead(client, work.signal);
   if (head.revision < revision)
     return failed(`the cluster is only at revision ${head.revision}, so it has lost writes or was restored`);
@@ -102,7 +102,7 @@ const isOlder = (a: AuthState, b: AuthState): boolean =>
 const lacksUsers = failed(`the backup lacks the latest change of users, roles or authentication. ${seeLog}`);
 
 interface Verifying {
-  readonly target: Target;
+  readonly target: BackupTarget;
   readonly client: Client;
   readonly work: Waiting;
   /** What the backup must contain, or a check that says why this is unknown. */
@@ -115,7 +115,7 @@ async function checkState(
   path: string,
 ): Promise<Check[]> {
   const { revision, atMs, warnings } = await rebuild(target, timeline, {}, path, work);
-  const [problem] = check(new NodeDisk(), path);
+  const [problem] = checkDatabase(new NodeDisk(), path);
   if (problem !== undefined) return [failed(`the rebuilt database is damaged: ${problem.message}`)];
   const rows = await withDatabase(path, "read", (database) => liveKeys(database, [allKeys], digestOf));
   const checks: Check[] = [
@@ -157,10 +157,10 @@ export function checkSnapshots(timeline: Timeline, intervalMs: number = Infinity
 }
 
 /** Rebuilds the newest state, compares it with the cluster if that answers, and reads every segment. */
-export async function verifyTarget(target: Target, client: Client, work: Waiting): Promise<Check[]> {
+export async function verifyTarget(target: BackupTarget, client: Client, work: Waiting): Promise<Check[]> {
   const goal = await readGoal(client, work).catch((error: unknown) => notCompared(client, error));
   const verifying = { target, client, work, goal };
-  let timelines = await waitForAgent(target, (newest) => "level" in goal || !isBehind(newest, goal), work);
+  let timelines = await waitForAgent(target, (newest) => "level" in goal || !isBehindCluster(newest, goal), work);
   // This comes first, because the cluster may soon compact the revision.
   let checks = await checkNewest(verifying, timelines);
   if (checks.includes(lacksUsers)) {

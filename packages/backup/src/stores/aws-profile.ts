@@ -2,16 +2,16 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { firstVariable, type Location, parseLocation, type Profile, type Variables } from "./location.ts";
+import { firstVariable, type TargetLocation, parseLocation, type AwsProfile, type Variables } from "./location.ts";
 
 /** Like `parseLocation`, with the profile. It calls no server. @throws BackupError */
-export async function findLocation(typed: string, variables: Variables): Promise<Location> {
+export async function findLocation(typed: string, variables: Variables): Promise<TargetLocation> {
   const location = parseLocation(typed, variables);
   return location.kind === "s3" ? parseLocation(typed, variables, await readProfile(variables)) : location;
 }
 
 /** The parser is that of the chain, so the server and the credentials come from the same profile. */
-async function readProfile(variables: Variables): Promise<Profile> {
+async function readProfile(variables: Variables): Promise<AwsProfile> {
   const first = firstVariable(variables);
   const home = first("HOME", "USERPROFILE") || homeOfAccount();
   const pathOf = (variable: string, name: string): string => {

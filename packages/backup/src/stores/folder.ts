@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { DiskError } from "@quorate/base";
 import { NodeDisk } from "@quorate/platform";
 import { StoreError } from "../errors.ts";
-import type { Chunks, Store } from "./store.ts";
+import type { Chunks, ObjectStore } from "./store.ts";
 
 const pageNames = 1000;
 const refusals: readonly string[] = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR", "ENAMETOOLONG"];
@@ -33,7 +33,7 @@ export async function publishFile<Result>(path: string, write: (part: string) =>
   }
 }
 
-export class FolderStore implements Store {
+export class FolderStore implements ObjectStore {
   readonly name: string;
 
   constructor(folder: string) {

@@ -6,7 +6,7 @@ import { type Proxies, readProxies } from "./proxies.ts";
 export type Variables = Readonly<Record<string, string | undefined>>;
 
 /** From AWS's files. The variables outrank each of these. */
-export type Profile = Partial<Readonly<Record<"endpoint" | "region" | "authoritiesFile", string | undefined>>>;
+export type AwsProfile = Partial<Readonly<Record<"endpoint" | "region" | "authoritiesFile", string | undefined>>>;
 
 /** The result returns the first of some variables that is not empty. */
 export const firstVariable =
@@ -14,7 +14,7 @@ export const firstVariable =
   (...names: string[]): string =>
     names.map((one) => cleanSetting(variables[typedVariableName(variables, one)] ?? "")).find(Boolean) ?? "";
 
-export interface Credentials {
+export interface AwsCredentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
@@ -29,13 +29,13 @@ export interface S3Location {
   readonly prefix: string;
   readonly region: string;
   /** Undefined if the variables have none. AWS's chain of providers is asked then. */
-  readonly credentials: Credentials | undefined;
+  readonly credentials: AwsCredentials | undefined;
   readonly proxies: Proxies;
   /** Empty for the authorities of the system. */
-  readonly authoritiesFile: string;
+  readonly caFile: string;
 }
 
-export type Location = { readonly kind: "folder"; readonly name: string } | S3Location;
+export type TargetLocation = { readonly kind: "folder"; readonly name: string } | S3Location;
 
 const forms = "A target is a folder, or s3://bucket/prefix. For a server other than AWS, also set AWS_ENDPOINT_URL.";
 
@@ -53,7 +53,7 @@ function bucketUrlOf(bucket: string, region: string, endpoint: string): string {
   );
 }
 
-function s3Location(name: string, variables: Variables, profile: Profile): S3Location {
+function s3Location(name: string, variables: Variables, profile: AwsProfile): S3Location {
   const first = firstVariable(variables);
   const [bucket = "", ...path] = name.slice("s3://".length).split("/");
   if (!/^\w[\w.-]*$/.test(bucket)) throw new BackupError(`${JSON.stringify(bucket)} is no name of a bucket`, forms);
@@ -88,12 +88,12 @@ function s3Location(name: string, variables: Variables, profile: Profile): S3Loc
             ...(first("AWS_SESSION_TOKEN") !== "" && { sessionToken: secret("AWS_SESSION_TOKEN") }),
           },
     proxies: readProxies(first),
-    authoritiesFile: first("AWS_CA_BUNDLE") || (profile.authoritiesFile ?? ""),
+    caFile: first("AWS_CA_BUNDLE") || (profile.authoritiesFile ?? ""),
   };
 }
 
 /** @throws BackupError */
-export function parseLocation(typed: string, variables: Variables, profile: Profile = {}): Location {
+export function parseLocation(typed: string, variables: Variables, profile: AwsProfile = {}): TargetLocation {
   const name = cleanSetting(typed);
   if (name === "") throw new BackupError("the target is empty", forms);
   const doubt = doubtfulPart(name);

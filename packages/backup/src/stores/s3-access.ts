@@ -5,16 +5,16 @@ import { errorText } from "@quorate/base";
 import { readBytes, readSystemAuthorities } from "@quorate/platform";
 import type { AgentConnectOpts } from "agent-base";
 import { BackupError, StoreError } from "../errors.ts";
-import type { Credentials, S3Location } from "./location.ts";
+import type { AwsCredentials, S3Location } from "./location.ts";
 import { type Proxies, proxyFor } from "./proxies.ts";
 
 export const silenceMsMax = 30_000;
 
-type Authorities = Buffer | string | undefined;
+type CaBundle = Buffer | string | undefined;
 type Agents = Readonly<Record<"httpAgent" | "httpsAgent", Agent>>;
 
 /** The agents choose for each request, because the providers of credentials call other hosts than S3. */
-async function agentsFor(proxies: Proxies, ca: Authorities): Promise<Agents> {
+async function agentsFor(proxies: Proxies, ca: CaBundle): Promise<Agents> {
   const { BaseAgent, HttpProxyAgent, HttpsProxyAgent } = await import("../backup-libraries.ts");
   // As in Go, a trusted authority need not be self-signed.
   const trust = { ca, allowPartialTrustChain: true };
@@ -39,34 +39,34 @@ async function agentsFor(proxies: Proxies, ca: Authorities): Promise<Agents> {
 
 export class S3Access {
   /** Names the server and its proxy, for errors. */
-  readonly way: string;
+  readonly route: string;
   readonly #location: S3Location;
-  readonly #authorities: Authorities;
+  readonly #caBundle: CaBundle;
   #agents: Promise<Agents> | undefined;
-  #chain: (() => Promise<Credentials>) | undefined;
+  #chain: (() => Promise<AwsCredentials>) | undefined;
   #hadCredentials = false;
 
   /** @throws BackupError */
   constructor(location: S3Location) {
     this.#location = location;
-    const { authoritiesFile, bucketUrl, proxies } = location;
+    const { caFile, bucketUrl, proxies } = location;
     const { protocol, hostname, port, origin } = new URL(bucketUrl);
     const [scheme, usualPort] = protocol === "https:" ? (["https", 443] as const) : (["http", 80] as const);
     const proxy = proxyFor(proxies, scheme, hostname, Number(port) || usualPort);
-    this.way = proxy === undefined ? origin : `${origin} through the proxy ${proxy.origin}`;
+    this.route = proxy === undefined ? origin : `${origin} through the proxy ${proxy.origin}`;
     try {
-      this.#authorities = authoritiesFile === "" ? readSystemAuthorities() : readBytes(authoritiesFile);
+      this.#caBundle = caFile === "" ? readSystemAuthorities() : readBytes(caFile);
     } catch (error) {
       throw new BackupError(`cannot read AWS_CA_BUNDLE, or ca_bundle in the profile: ${errorText(error)}`);
     }
   }
 
   agents(): Promise<Agents> {
-    return (this.#agents ??= agentsFor(this.#location.proxies, this.#authorities));
+    return (this.#agents ??= agentsFor(this.#location.proxies, this.#caBundle));
   }
 
   /** The chain renews temporary credentials before they end. @throws StoreError */
-  async credentials(): Promise<Credentials> {
+  async credentials(): Promise<AwsCredentials> {
     const { credentials, region, name } = this.#location;
     if (credentials !== undefined) return credentials;
     const { defaultProvider } = await (await import("../backup-libraries.ts")).loadProviders();
@@ -90,7 +90,7 @@ export class S3Access {
   }
 
   /** Credentials in a file do not tell when they end. @returns true if the chain has other ones by now. */
-  async maybeRenew(refused: Credentials): Promise<boolean> {
+  async maybeRenew(refused: AwsCredentials): Promise<boolean> {
     this.#chain = undefined;
     const { accessKeyId, sessionToken } = await this.credentials();
     return accessKeyId !== refused.accessKeyId || sessionToken !== refused.sessionToken;

@@ -11,7 +11,7 @@ import { StoreError, type StoreFailure } from "../errors.ts";
 import { pause } from "../work.ts";
 import type { S3Location } from "./location.ts";
 import { S3Access, silenceMsMax } from "./s3-access.ts";
-import { joined } from "./store.ts";
+import { concatChunks } from "./store.ts";
 
 export interface S3Request {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
@@ -23,14 +23,14 @@ export interface S3Request {
 }
 
 /** How long a request is repeated, after its first attempts. */
-export interface Patience {
-  readonly patienceMs?: number;
+export interface RetryWindow {
+  readonly retryWindowMs?: number;
   /** Ends the patience. */
   readonly signal?: AbortSignal;
 }
 
 const attemptsMin = 5;
-const patienceMsDefault = 120_000;
+const retryWindowMsDefault = 120_000;
 const pauseMs = { first: 100, max: 5000, askedMax: 300_000 } as const;
 const endedCredentials: readonly string[] = [
   "ExpiredToken",
@@ -49,14 +49,14 @@ export function retryAfterMs({ "retry-after": after = "", date = "" }: IncomingM
   return Math.min(Math.max(0, ms || 0), pauseMs.askedMax);
 }
 
-export const childrenOf = (parent: XmlElement | undefined, name: string): XmlElement[] =>
+export const xmlChildren = (parent: XmlElement | undefined, name: string): XmlElement[] =>
   (parent?.children ?? []).filter((child): child is XmlElement => "name" in child && child.name === name);
 
 export const fieldOf = (parent: XmlElement | undefined, name: string): string =>
-  childrenOf(parent, name)[0]?.text ?? "";
+  xmlChildren(parent, name)[0]?.text ?? "";
 
 /** Classifies an error of S3. The completion of an upload can fail after it has sent the status 200. */
-export function failureOf(status: number, code: string): StoreFailure {
+export function s3FailureOf(status: number, code: string): StoreFailure {
   if (code === "NoSuchKey") return "missing";
   const mayPass = ["RequestTimeout", "OperationAborted", "BadDigest"].includes(code);
   return mayPass || [200, 408, 429].includes(status) || (status >= 500 && status !== 501) ? "away" : "refused";
@@ -67,7 +67,7 @@ const encoded = (text: string): string =>
 
 async function documentOf(response: IncomingMessage): Promise<XmlElement | undefined> {
   const { parseXml } = await import("../backup-libraries.ts");
-  const text = (await joined(response)).toString().trim();
+  const text = (await concatChunks(response)).toString().trim();
   try {
     return parseXml(text).root ?? undefined;
   } catch {
@@ -79,14 +79,14 @@ async function documentOf(response: IncomingMessage): Promise<XmlElement | undef
 export class S3Requests {
   readonly #location: S3Location;
   readonly #access: S3Access;
-  readonly #patience: Patience;
+  readonly #retryWindow: RetryWindow;
   /** Before the first answer, a failure may come from a typo, so requests give up sooner. */
   #hasAnswered = false;
 
-  constructor(location: S3Location, patience: Patience) {
+  constructor(location: S3Location, retryWindow: RetryWindow) {
     this.#location = location;
     this.#access = new S3Access(location);
-    this.#patience = patience;
+    this.#retryWindow = retryWindow;
   }
 
   /** Makes one attempt. The caller must read the response, and pass errors to the result of `retries`. */
@@ -140,9 +140,9 @@ export class S3Requests {
     const home = String(headers["x-amz-bucket-region"] ?? fieldOf(document, "Region")) || region;
     const access = "Check the credentials, and the policy of the bucket.";
     const advice = home !== region ? `Set AWS_REGION=${home}.` : statusCode === 403 ? access : undefined;
-    const foreign = `this answer from ${this.#access.way} is not one of S3${statusCode < 300 ? ", and has no ETag" : ""}`;
+    const foreign = `this answer from ${this.#access.route} is not one of S3${statusCode < 300 ? ", and has no ETag" : ""}`;
     const message = `${name} answers with status ${statusCode}: ${words || foreign}`;
-    const refusal = new Refusal(failureOf(statusCode, code), message, advice);
+    const refusal = new Refusal(s3FailureOf(statusCode, code), message, advice);
     refusal.retryAfterMs = retryAfterMs(headers);
     return refusal;
   }
@@ -152,20 +152,20 @@ export class S3Requests {
    * throws a `StoreError` if no further attempt should be made.
    */
   retries(): (error: unknown) => Promise<void> {
-    const { patienceMs = patienceMsDefault, signal } = this.#patience;
+    const { retryWindowMs = retryWindowMsDefault, signal } = this.#retryWindow;
     let attempts = 0;
     let endMs: number | undefined;
     return async (error) => {
-      const unreached = `cannot reach ${this.#location.name} at ${this.#access.way}: ${errorText(error)}`;
+      const unreached = `cannot reach ${this.#location.name} at ${this.#access.route}: ${errorText(error)}`;
       const known = error instanceof StoreError ? error : new StoreError("away", unreached);
       if (known.failure !== "away") throw known;
-      endMs ??= performance.now() + patienceMs;
+      endMs ??= performance.now() + retryWindowMs;
       // This comes before giving up, because an agent would ask again at once.
       const askedMs = known instanceof Refusal ? known.retryAfterMs : 0;
       await pause(askedMs, signal);
       const isStopping = signal?.aborted === true;
-      const isPatient = this.#hasAnswered && !isStopping && performance.now() < endMs;
-      if ((++attempts >= attemptsMin && !isPatient) || (isStopping && askedMs > 0)) throw known;
+      const mayRetry = this.#hasAnswered && !isStopping && performance.now() < endMs;
+      if ((++attempts >= attemptsMin && !mayRetry) || (isStopping && askedMs > 0)) throw known;
       await pause(Math.random() * Math.min(pauseMs.first * 2 ** attempts, pauseMs.max), signal);
     };
   }
@@ -176,7 +176,7 @@ export class S3Requests {
       try {
         const response = await this.open(request);
         const document = await documentOf(response);
-        if (field !== undefined && childrenOf(document, field).length === 0) throw this.#refusal(response, document);
+        if (field !== undefined && xmlChildren(document, field).length === 0) throw this.#refusal(response, document);
         return { etag: response.headers.etag ?? "", document };
       } catch (error) {
         await backOff(error);

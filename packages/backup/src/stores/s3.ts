@@ -1,24 +1,24 @@
-import { isMissing, StoreError } from "../errors.ts";
+import { isMissingFile, StoreError } from "../errors.ts";
 import type { S3Location } from "./location.ts";
-import { childrenOf, fieldOf, type Patience, S3Requests } from "./s3-requests.ts";
-import type { Chunks, Store } from "./store.ts";
+import { xmlChildren, fieldOf, type RetryWindow, S3Requests } from "./s3-requests.ts";
+import type { Chunks, ObjectStore } from "./store.ts";
 
 /** S3 takes 10,000 parts of at least 5 MiB, so a file can have 78 GiB. Some servers need parts of equal size. */
-export const partBytes: number = 8 * 1024 * 1024;
+export const uploadPartBytes: number = 8 * 1024 * 1024;
 
 /** Yields at least one part. A part is valid until the next one is read. */
 async function* partsOf(content: Chunks): AsyncGenerator<{ body: Uint8Array; isLast: boolean }, void> {
   let buffer = Buffer.alloc(0);
   let used = 0;
   for await (const chunk of content) {
-    const needed = Math.min(partBytes, used + chunk.length);
-    if (needed > buffer.length) buffer = Buffer.concat([buffer], Math.min(partBytes, 2 * needed));
+    const needed = Math.min(uploadPartBytes, used + chunk.length);
+    if (needed > buffer.length) buffer = Buffer.concat([buffer], Math.min(uploadPartBytes, 2 * needed));
     for (let at = 0; at < chunk.length; ) {
-      if (used === partBytes) {
+      if (used === uploadPartBytes) {
         yield { body: buffer, isLast: false };
         used = 0;
       }
-      const fitting = chunk.subarray(at, at + partBytes - used);
+      const fitting = chunk.subarray(at, at + uploadPartBytes - used);
       buffer.set(fitting, used);
       used += fitting.length;
       at += fitting.length;
@@ -27,15 +27,15 @@ async function* partsOf(content: Chunks): AsyncGenerator<{ body: Uint8Array; isL
   yield { body: buffer.subarray(0, used), isLast: true };
 }
 
-export class S3Store implements Store {
+export class S3Store implements ObjectStore {
   readonly name: string;
   readonly #prefix: string;
   readonly #requests: S3Requests;
 
-  constructor(location: S3Location, patience: Patience) {
+  constructor(location: S3Location, retryWindow: RetryWindow) {
     this.name = location.name;
     this.#prefix = location.prefix;
-    this.#requests = new S3Requests(location, patience);
+    this.#requests = new S3Requests(location, retryWindow);
   }
 
   async *pages(folder: string): AsyncGenerator<string[], void> {
@@ -43,8 +43,8 @@ export class S3Store implements Store {
     for (let token = ""; ; ) {
       const query = { "list-type": "2", delimiter: "/", prefix, ...(token !== "" && { "continuation-token": token }) };
       const { document } = await this.#requests.call({ method: "GET", query }, "Name");
-      const files = childrenOf(document, "Contents").map((one) => fieldOf(one, "Key"));
-      const folders = childrenOf(document, "CommonPrefixes").map((one) => fieldOf(one, "Prefix"));
+      const files = xmlChildren(document, "Contents").map((one) => fieldOf(one, "Key"));
+      const folders = xmlChildren(document, "CommonPrefixes").map((one) => fieldOf(one, "Prefix"));
       yield [...files, ...folders].map((key) => key.slice(prefix.length).replace(/\/$/, ""));
       // A page may be short or empty although more follow.
       if (fieldOf(document, "IsTruncated") !== "true") return;
@@ -107,7 +107,7 @@ export class S3Store implements Store {
     try {
       await this.#requests.call({ method: "DELETE", path });
     } catch (error) {
-      if (!isMissing(error)) throw error;
+      if (!isMissingFile(error)) throw error;
     }
   }
 }

@@ -1,7 +1,7 @@
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** Files in a folder or a bucket. Paths are relative, and "" is the top. Failures are `StoreError`s. */
-export interface Store {
+export interface ObjectStore {
   /** As the user has named it. */
   readonly name: string;
   /** Yields the names of the files and folders in a folder, in any order. A missing folder is empty. */
@@ -18,13 +18,13 @@ export interface Store {
 }
 
 /** For a folder with few files. */
-export async function namesIn(store: Store, folder: string): Promise<string[]> {
+export async function namesIn(store: ObjectStore, folder: string): Promise<string[]> {
   const names: string[] = [];
   for await (const page of store.pages(folder)) names.push(...page);
   return names;
 }
 
-export async function joined(chunks: Chunks): Promise<Buffer> {
+export async function concatChunks(chunks: Chunks): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   for await (const chunk of chunks) parts.push(chunk);
   return Buffer.concat(parts);

@@ -1,17 +1,17 @@
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/api";
 import { compareBytes, copyBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { type KeyRange, readHead } from "../cluster.ts";
+import { type RequestRange, readHead } from "../cluster.ts";
 import { BackupError } from "../errors.ts";
 import { liveKeys, rowsAfter, withDatabase } from "../format/database.ts";
-import { isBehind, waitForAgent, type Waiting } from "../restore/catching-up.ts";
+import { isBehindCluster, waitForAgent, type Waiting } from "../restore/catching-up.ts";
 import { chooseSafely } from "../restore/choice.ts";
-import { retainedAdvice, retainedTimelines, retainedText } from "../restore/held.ts";
+import { retainedAdvice, retainedTimelines, retainedText } from "../restore/retained.ts";
 import type { RestoreRequest } from "../restore/point.ts";
 import { digestOf, type Timeline } from "../format/names.ts";
 import { rebuild, type Rebuilt } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
-import type { Target } from "../target.ts";
+import type { BackupTarget } from "../target.ts";
 import type { Selection } from "./plan.ts";
 
 export interface BackupKeys extends Rebuilt, Pick<Selection, "isInBackup"> {
@@ -23,15 +23,15 @@ export interface BackupKeys extends Rebuilt, Pick<Selection, "isInBackup"> {
 /** Returns the keys of some ranges in a backup of the client's cluster, in order. @throws BackupError */
 export async function keysInBackup(
   client: Client,
-  target: Target,
-  request: RestoreRequest & { readonly ranges: readonly KeyRange[]; readonly lostAfter?: number | undefined },
+  target: BackupTarget,
+  request: RestoreRequest & { readonly ranges: readonly RequestRange[]; readonly lostAfter?: number | undefined },
   work: Waiting,
 ): Promise<BackupKeys> {
   const head = await readHead(client, work.signal, request.ranges[0]?.key);
   const { clusterId } = head;
   const { atMs } = request;
   const hasTime = (newest: Timeline): boolean =>
-    atMs === undefined || !isBehind(newest, head) || newest.segments.some(({ lastMs }) => lastMs > atMs);
+    atMs === undefined || !isBehindCluster(newest, head) || newest.segments.some(({ lastMs }) => lastMs > atMs);
   const timelines = await waitForAgent(target, hasTime, work);
   const timeline = await chooseSafely(target, timelines, request, work);
   if (request.timeline === undefined && !timelines.some((one) => one.clusterId === clusterId)) {

@@ -2,7 +2,7 @@
 import { decodeKeyValue } from "@quorate/api";
 import { copyBytes, textOfBytes } from "@quorate/base";
 import { type Client, CompactedError, FilterType, type WatchEvent } from "@quorate/client";
-import { isCompacted, isCompactedError, type KeyRange, readHead } from "../cluster.ts";
+import { isCompacted, isCompactedError, type RequestRange, readHead } from "../cluster.ts";
 import { mapAhead } from "../work.ts";
 import { type Burst, burstsOf, type Deletion } from "./bursts.ts";
 import { isMarkedForDeletion } from "./kubernetes.ts";
@@ -49,7 +49,7 @@ type Findings<Item> = Omit<Search, "bursts"> & { readonly found: Item[] };
 
 async function searchRange<Item>(
   client: Client,
-  range: KeyRange,
+  range: RequestRange,
   revisions: { readonly first: number; readonly last: number },
   silenceMs: number,
   toItem: (event: WatchEvent) => Item,
@@ -83,13 +83,13 @@ function withProgress<Result>(client: Client, searches: readonly Promise<Result>
 /** Returns the keys that were deleted after a revision, by `textOfBytes`. After a compaction, the result is not complete. */
 export async function keysDeletedAfter(
   client: Client,
-  ranges: readonly KeyRange[],
+  ranges: readonly RequestRange[],
   revision: number,
   silenceMs: number,
 ): Promise<Pick<Search, "isComplete"> & { readonly keys: Set<string>; readonly wasCompacted: boolean }> {
   const { revision: last } = await readHead(client, undefined, ranges[0]?.key);
   if (last <= revision) return { keys: new Set(), isComplete: true, wasCompacted: false };
-  const search = (range: KeyRange): Promise<Findings<string>> =>
+  const search = (range: RequestRange): Promise<Findings<string>> =>
     searchRange(client, range, { first: revision + 1, last }, silenceMs, ({ kv }) => textOfBytes(kv.key));
   const searches = await withProgress(client, ranges.map(search));
   const wasCompacted = await isCompacted(client, revision, undefined, ranges[0]?.key);
@@ -101,7 +101,11 @@ export async function keysDeletedAfter(
 }
 
 /** @param silenceMs how long to wait for the next deletion. */
-export async function lastDeletions(client: Client, ranges: readonly KeyRange[], silenceMs: number): Promise<Search> {
+export async function lastDeletions(
+  client: Client,
+  ranges: readonly RequestRange[],
+  silenceMs: number,
+): Promise<Search> {
   const { revision: last } = await readHead(client, undefined, ranges[0]?.key);
   const revisions = { first: Math.max(1, last - revisionsMax), last };
   const searches = await withProgress(

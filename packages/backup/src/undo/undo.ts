@@ -13,9 +13,9 @@ import {
 } from "@quorate/api";
 import { errorText, invariant, toLeaseId } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { type KeyRange, readHead, readKeys } from "../cluster.ts";
+import { type RequestRange, readHead, readKeys } from "../cluster.ts";
 import { BackupError } from "../errors.ts";
-import { mapAhead, type Work } from "../work.ts";
+import { mapAhead, type LongTask } from "../work.ts";
 import {
   type Difference,
   differencesOf,
@@ -31,7 +31,7 @@ import {
 
 export interface UndoRequest extends Selection {
   /** In order, and without overlaps. */
-  readonly ranges: readonly KeyRange[];
+  readonly ranges: readonly RequestRange[];
   /** A revision in the cluster's history, or the keys from a backup. */
   readonly past: number | SortedKeys;
   /** `basis` of a plan that the user has seen. Default: the current revision. */
@@ -101,7 +101,7 @@ async function attempt(client: Client, keys: readonly Difference[], skipped: Ski
 }
 
 /** Never overwrites a change since the plan. @returns the keys that it has left out. @throws BackupError */
-export async function applyUndo(client: Client, { transactions }: UndoPlan, work?: Work): Promise<Skipped[]> {
+export async function applyUndo(client: Client, { transactions }: UndoPlan, work?: LongTask): Promise<Skipped[]> {
   const skipped: Skipped[] = [];
   for (const [done, keys] of transactions.entries()) {
     const stopped = (why: string, advice = "Run the undo again. It shows what is left to do."): BackupError =>

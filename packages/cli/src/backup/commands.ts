@@ -28,14 +28,14 @@ const commands: readonly CtlCommand[] = [
     usage: "<target>",
     help: "Prints the times and revisions that can be restored, and the gaps",
     options: [],
-    run: async (c) => (await import("./read.ts")).list(c),
+    run: async (c) => (await import("./read.ts")).listBackup(c),
   },
   {
     path: ["backup", "verify"],
     usage: "<target>",
     help: "Reads every segment, rebuilds the newest state, and fails if a running cluster has other or newer writes",
     options: [identityOption],
-    run: async (c) => (await import("./read.ts")).verify(c),
+    run: async (c) => (await import("./read.ts")).verifyBackup(c),
   },
   {
     path: ["backup", "accept"],

@@ -4,18 +4,18 @@ import {
   openTarget,
   parseTime,
   type Rebuilt,
-  type Target,
+  type BackupTarget,
   timeText,
   type RestoreRequest,
-  type Work,
+  type LongTask,
 } from "@quorate/backup";
 import { CorruptError, errorText, escapeControls } from "@quorate/base";
 import { decodeText } from "@quorate/platform";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
-import { Progress } from "../progress.ts";
+import { ProgressBar } from "../progress.ts";
 
-export interface Invocation {
+export interface BackupInvocation {
   readonly io: Io;
   readonly options: Options;
 }
@@ -31,7 +31,7 @@ export function throwExplained(error: unknown): never {
 }
 
 /** An empty value is refused. An unset variable in a script must not choose the default. */
-export function givenText({ options }: Invocation, name: string): string | undefined {
+export function givenText({ options }: BackupInvocation, name: string): string | undefined {
   if (!options.given(name)) return undefined;
   if (options.string(name) === "") throw badArgs(`--${name} is empty`);
   return options.string(name);
@@ -45,14 +45,14 @@ export function expectArguments(args: readonly string[], ...names: readonly stri
 }
 
 /** Returns `--write-out`. @throws CommandError unless it is `simple` or one of `others`. */
-export function formOf({ options }: Invocation, ...others: readonly string[]): string {
+export function backupFormOf({ options }: BackupInvocation, ...others: readonly string[]): string {
   const form = options.string("write-out");
   const forms = ["simple", ...others];
   if (forms.includes(form)) return form;
   throw new CommandError(Exit.badFeature, "unsupported output format", `This command has: ${forms.join(", ")}.`);
 }
 
-export function givenRevision(c: Invocation, name: string): number | undefined {
+export function givenRevision(c: BackupInvocation, name: string): number | undefined {
   const text = givenText(c, name);
   if (text === undefined) return undefined;
   // Names of segments have leading zeros, which must not mean an octal number.
@@ -60,7 +60,7 @@ export function givenRevision(c: Invocation, name: string): number | undefined {
   throw badArgs(`--${name} must be a whole number of 1 or more, not ${JSON.stringify(text)}`);
 }
 
-export function restoreRequestOf(c: Invocation): RestoreRequest {
+export function restoreRequestOf(c: BackupInvocation): RestoreRequest {
   const revision = givenRevision(c, "to-revision");
   const time = givenText(c, "to-time");
   const timeline = givenText(c, "history");
@@ -69,7 +69,7 @@ export function restoreRequestOf(c: Invocation): RestoreRequest {
   return { timeline, atMs: parseTime(time, Date.now()) };
 }
 
-function identitiesOf(c: Invocation): string | undefined {
+function identitiesOf(c: BackupInvocation): string | undefined {
   const path = givenText(c, "identity");
   if (path?.includes("AGE-SECRET-KEY-") === true) throw badArgs("--identity takes the name of a file, and not the key");
   try {
@@ -82,16 +82,17 @@ function identitiesOf(c: Invocation): string | undefined {
 /** Shows the progress of `use`. A first interrupt lets it clean up, and a second one ends the process. */
 export async function withWork<Result>(
   io: Io,
-  use: (work: Work, endLine: () => void) => Promise<Result>,
+  use: (work: LongTask, endLine: () => void) => Promise<Result>,
 ): Promise<Result> {
   const interrupt = new AbortController();
   const release = io.onInterrupt(() => {
     release();
     interrupt.abort();
   });
-  let shown: { readonly step: string; readonly progress: Progress } | undefined;
-  const onProgress: Work["onProgress"] = (step, done, all, unit) => {
-    if (shown?.step !== step) shown = { step, progress: new Progress(io, step, unit === "items" ? String : undefined) };
+  let shown: { readonly step: string; readonly progress: ProgressBar } | undefined;
+  const onProgress: LongTask["onProgress"] = (step, done, all, unit) => {
+    if (shown?.step !== step)
+      shown = { step, progress: new ProgressBar(io, step, unit === "items" ? String : undefined) };
     shown.progress.show(done, all);
   };
   try {
@@ -107,9 +108,9 @@ export async function withWork<Result>(
 
 /** Like `withWork`, with a target that is open for reading. */
 export function withTarget<Result>(
-  c: Invocation,
+  c: BackupInvocation,
   name: string,
-  use: (target: Target, work: Work) => Promise<Result>,
+  use: (target: BackupTarget, work: LongTask) => Promise<Result>,
 ): Promise<Result> {
   const identities = identitiesOf(c);
   return withWork(c.io, async (work) =>

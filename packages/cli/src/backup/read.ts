@@ -4,7 +4,7 @@ import {
   retainedAdvice,
   retainedTimelines,
   retainedText,
-  type Span,
+  type RevisionSpan,
   spansOf,
   timeText,
   verifyTarget,
@@ -15,18 +15,18 @@ import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
 import { asciiTable, columns } from "../print/table.ts";
-import { badArgs, expectArguments, formOf, printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
+import { badArgs, expectArguments, backupFormOf, printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
-const stateTexts: Readonly<Record<Span["state"], string>> = {
+const stateTexts: Readonly<Record<RevisionSpan["state"], string>> = {
   restorable: "can be restored",
   unrecorded: "GAP: compacted or skipped before an agent read it",
   missing: "GAP: a segment is missing",
   baseless: "GAP: its snapshot is missing",
 };
 
-export async function list(c: Context): Promise<number> {
+export async function listBackup(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
-  const form = formOf(c, "json", "table");
+  const form = backupFormOf(c, "json", "table");
   const [target, timelines] = await withTarget(
     c,
     name,
@@ -58,9 +58,9 @@ const namesCluster = ({ options, io: { variables } }: Context): boolean =>
     (name) => cleanSetting(variables[typedVariableName(variables, name)] ?? "") !== "",
   );
 
-export async function verify(c: Context): Promise<number> {
+export async function verifyBackup(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
-  const form = formOf(c, "json");
+  const form = backupFormOf(c, "json");
   const client = await c.statusClient();
   const checks = await withTarget(c, name, (target, work) => verifyTarget(target, client, work));
   const isUncompared = checks.some((check) => check.isUncompared);
@@ -80,7 +80,7 @@ export async function verify(c: Context): Promise<number> {
 
 export async function exportFile(c: Context): Promise<number> {
   const [name = "", path = ""] = expectArguments(c.args, "a target", "a file name");
-  formOf(c);
+  backupFormOf(c);
   const request = restoreRequestOf(c);
   if (path === "" || hasOtherBytes(path)) throw badArgs("the file name must be valid UTF-8, and not empty");
   warnOfStrayCharacters("the file name", path, (text) => c.io.err(text));

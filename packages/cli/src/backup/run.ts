@@ -8,13 +8,13 @@ import { limitYoungGeneration, NodeClock } from "@quorate/platform";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
-import { badArgs, expectArguments, formOf, givenText, withWork } from "./invocation.ts";
+import { badArgs, expectArguments, backupFormOf, givenText, withWork } from "./invocation.ts";
 
 /** The alert for an old backup, and the wait of `verify`, assume this limit. */
 const intervalMsMax = 60_000;
 const stallMs = 30_000;
 /** The agent repeats each job by itself, and logs a failure only after this time. */
-const patienceMs = 10_000;
+const retryWindowMs = 10_000;
 /** etcd sends up to 1,000 revisions at once. Above this size, the client asks for fragments. */
 const responseBytesMax = 64 * 1024 * 1024;
 
@@ -63,7 +63,7 @@ async function serveMetrics(c: Context, text: () => string): Promise<void> {
 
 export async function run(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
-  formOf(c);
+  backupFormOf(c);
   const recipients = c.options.strings("encrypt-to");
   if (c.options.given("encrypt-to") && recipients.length === 0) throw badArgs("--encrypt-to is empty");
   const metrics = newMetrics();
@@ -86,7 +86,7 @@ export async function run(c: Context): Promise<number> {
       endLine();
       lines.log(...line);
     };
-    const target = await openTarget(name, c.io.variables, { recipients, patienceMs, signal: work.signal });
+    const target = await openTarget(name, c.io.variables, { recipients, retryWindowMs, signal: work.signal });
     await runAgent({
       ...settings,
       ...work,

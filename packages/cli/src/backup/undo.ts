@@ -3,7 +3,7 @@ import {
   allKeys,
   applyUndo,
   isCompactedError,
-  type KeyRange,
+  type RequestRange,
   keysDeletedAfter,
   keysInBackup,
   lastDeletions,
@@ -22,7 +22,7 @@ import { CommandError, Exit } from "../io.ts";
 import {
   badArgs,
   expectArguments,
-  formOf,
+  backupFormOf,
   givenRevision,
   givenText,
   printRebuilt,
@@ -36,7 +36,7 @@ const keysText = (count: number): string => `${count} ${count === 1 ? "key" : "k
 const unconfirmedText = ({ timeoutMs }: Context): string =>
   `The search may be incomplete: the member has not confirmed its end within ${timeoutMs / 1000} s (--command-timeout).`;
 
-function rangesOf({ options, args }: Context): KeyRange[] {
+function rangesOf({ options, args }: Context): RequestRange[] {
   const isPrefix = options.given("prefix");
   const isAll = options.bool("all-keys");
   if (isPrefix && isAll) throw badArgs("--prefix and --all-keys exclude each other");
@@ -80,7 +80,7 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
     isDeletedOnly: c.options.bool("deleted-only"),
     txnOpsMax: c.options.number("max-txn-ops"),
   };
-  if (request.txnOpsMax === 0) throw badArgs("--max-txn-ops must be at least 1");
+  if (settings.txnOpsMax === 0) throw badArgs("--max-txn-ops must be at least 1");
   const unused =
     from === undefined ? ["history", "identity", "lost-after"].find((name) => c.options.given(name)) : undefined;
   if (unused !== undefined) throw badArgs(`--${unused} needs --from`);
@@ -128,7 +128,7 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
 }
 
 export async function undo(c: Context): Promise<number> {
-  formOf(c);
+  backupFormOf(c);
   const client = await c.client();
   const plan = await planOf(c, client);
   for (const line of planLines(plan)) c.io.out(`${line}\n`);

@@ -4,7 +4,7 @@ import { concatBytes, errorText } from "@quorate/base";
 import { type Client, prefixEnd } from "@quorate/client";
 import { textToBytes } from "../byte-text.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
-import { Progress } from "../progress.ts";
+import { ProgressBar } from "../progress.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { bool, exact, string } from "./options.ts";
@@ -39,7 +39,7 @@ async function measure(io: Io, client: Client, prefix: Uint8Array, load: Load, s
   const errors = new Map<string, number>();
   const waiting = new Set<Promise<unknown>>();
   const value = new Uint8Array(valueBytes);
-  const progress = new Progress(io, "Writing");
+  const progress = new ProgressBar(io, "Writing");
   const write = async (): Promise<void> => {
     const key = concatBytes([prefix, randomBytes(keyBytes)]);
     const sentMs = io.nowMs();

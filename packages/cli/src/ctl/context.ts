@@ -6,7 +6,7 @@ import type { Options } from "../pflag.ts";
 import { makePrinter } from "../print/forms.ts";
 import type { Printer } from "../print/printer.ts";
 import { adaptAdvice } from "./advice.ts";
-import { openTls, readUser, type Side } from "./credentials.ts";
+import { openTls, readUser, type FlagPrefix } from "./credentials.ts";
 
 const statusNames: readonly string[] = Object.keys(Status).map((name) => name[0]?.toUpperCase() + name.slice(1));
 
@@ -37,8 +37,8 @@ export class Context {
   endpoints: readonly string[];
   readonly #open: { close(): Promise<void> }[] = [];
   /** A password is asked for only once. */
-  readonly #users: Partial<Record<Side, Promise<User | undefined>>> = {};
-  readonly #tls: Partial<Record<Side, Promise<TlsOptions | undefined>>> = {};
+  readonly #users: Partial<Record<FlagPrefix, Promise<User | undefined>>> = {};
+  readonly #tls: Partial<Record<FlagPrefix, Promise<TlsOptions | undefined>>> = {};
   readonly #explained: Set<string> = new Set();
 
   constructor(
@@ -74,7 +74,7 @@ export class Context {
     return printer;
   }
 
-  async #callerOptions(endpoints: readonly string[], followMembers: boolean, side: Side): Promise<CallerOptions> {
+  async #callerOptions(endpoints: readonly string[], followMembers: boolean, side: FlagPrefix): Promise<CallerOptions> {
     if (endpoints.length === 0) throw new CommandError(Exit.badConnection, "etcdclient: no available endpoints");
     const { io, timeoutMs } = this;
     const token = side === "" ? this.options.string("auth-jwt-token") : "";
@@ -116,7 +116,7 @@ export class Context {
   }
 
   /** Opens a client for a command that may run for days. It also uses members that are added meanwhile. */
-  async lastingClient(endpoints: readonly string[] = this.endpoints, side: Side = ""): Promise<Client> {
+  async lastingClient(endpoints: readonly string[] = this.endpoints, side: FlagPrefix = ""): Promise<Client> {
     return await this.#loggedIn(await this.#callerOptions(endpoints, true, side));
   }
 

@@ -7,14 +7,14 @@ import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { renewedTls } from "../renewed-tls.ts";
 
-export type Side = "" | "dest-";
+export type FlagPrefix = "" | "dest-";
 
 /** The flags that name files for TLS. */
 export const tlsFileFlags: readonly string[] = ["cacert", "cert", "key", "credentials", "cluster-key"];
 
-function readPem(io: Io, options: Options, side: Side, name: string): string | undefined {
-  const option = side + name;
-  const path = pemPath(options, name, side);
+function readPem(io: Io, options: Options, flagPrefix: FlagPrefix, name: string): string | undefined {
+  const option = flagPrefix + name;
+  const path = pemPath(options, name, flagPrefix);
   if (path === "") {
     if (!options.given(option)) return undefined;
     throw new CommandError(Exit.badArgs, `empty string is passed to --${option} option`);
@@ -26,21 +26,24 @@ function readPem(io: Io, options: Options, side: Side, name: string): string | u
   }
 }
 
-function readTls(io: Io, options: Options, side: Side): TlsOptions | undefined {
-  const [cert, key, ca] = ["cert", "key", "cacert"].map((name) => readPem(io, options, side, name));
+function readTls(io: Io, options: Options, flagPrefix: FlagPrefix): TlsOptions | undefined {
+  const [cert, key, ca] = ["cert", "key", "cacert"].map((name) => readPem(io, options, flagPrefix, name));
   try {
     // Without a certificate in the file, Node would trust its own list of authorities.
     if (ca !== undefined) parseCertificates(ca);
   } catch (error) {
-    throw new CommandError(Exit.badArgs, `--${side}cacert ${pemPath(options, "cacert", side)}: ${errorText(error)}`);
+    throw new CommandError(
+      Exit.badArgs,
+      `--${flagPrefix}cacert ${pemPath(options, "cacert", flagPrefix)}: ${errorText(error)}`,
+    );
   }
-  const insecureSkipVerify = side === "" && options.bool("insecure-skip-tls-verify");
+  const insecureSkipVerify = flagPrefix === "" && options.bool("insecure-skip-tls-verify");
   const secured = cert !== undefined || key !== undefined || ca !== undefined || insecureSkipVerify;
   // An attacker who forges the records chooses the hosts, so the certificates must name the domain.
-  const domain = side === "" && !options.bool("insecure-discovery") ? options.string("discovery-srv") : "";
-  if (!secured && domain === "" && options.bool(`${side}insecure-transport`)) return undefined;
+  const domain = flagPrefix === "" && !options.bool("insecure-discovery") ? options.string("discovery-srv") : "";
+  if (!secured && domain === "" && options.bool(`${flagPrefix}insecure-transport`)) return undefined;
   if ((cert === undefined) !== (key === undefined)) {
-    const paths = `key: ${options.string(`${side}key`)}, cert: ${options.string(`${side}cert`)}`;
+    const paths = `key: ${options.string(`${flagPrefix}key`)}, cert: ${options.string(`${flagPrefix}cert`)}`;
     throw new CommandError(Exit.badArgs, `KeyFile and CertFile must both be present[${paths}]`);
   }
   const problem = cert === undefined || key === undefined ? undefined : keyPairProblem(cert, key);
@@ -49,11 +52,11 @@ function readTls(io: Io, options: Options, side: Side): TlsOptions | undefined {
 }
 
 /** Returns undefined for connections without TLS. The result follows changes of the files. */
-export async function openTls(io: Io, options: Options, side: Side): Promise<TlsOptions | undefined> {
-  if (side !== "" || !options.given("cluster-key")) {
+export async function openTls(io: Io, options: Options, flagPrefix: FlagPrefix): Promise<TlsOptions | undefined> {
+  if (flagPrefix !== "" || !options.given("cluster-key")) {
     const warning = "Warning: cannot use the renewed TLS files, so the previous ones stay in use";
     return renewedTls(
-      () => readTls(io, options, side),
+      () => readTls(io, options, flagPrefix),
       (problem) => io.err(`${warning}: ${problem}\n`),
     );
   }
@@ -73,22 +76,24 @@ export async function openTls(io: Io, options: Options, side: Side): Promise<Tls
 }
 
 /** Returns the name in `--user`, without a password. */
-export function userName(options: Options, side: Side = ""): string {
-  const user = options.string(`${side}user`);
-  return options.string(`${side}password`) === "" ? user.replace(/:.*/s, "") : user;
+export function userName(options: Options, flagPrefix: FlagPrefix = ""): string {
+  const user = options.string(`${flagPrefix}user`);
+  return options.string(`${flagPrefix}password`) === "" ? user.replace(/:.*/s, "") : user;
 }
 
 /** Returns undefined for requests without a user. Asks for a missing password. */
-export async function readUser(io: Io, options: Options, side: Side): Promise<User | undefined> {
-  const user = options.string(`${side}user`);
+export async function readUser(io: Io, options: Options, flagPrefix: FlagPrefix): Promise<User | undefined> {
+  const user = options.string(`${flagPrefix}user`);
   if (user === "") return undefined;
-  const name = userName(options, side);
-  const given = name === user ? options.string(`${side}password`) : user.slice(name.length + 1);
+  const name = userName(options, flagPrefix);
+  const given = name === user ? options.string(`${flagPrefix}password`) : user.slice(name.length + 1);
   const password =
-    given !== "" || name !== user ? given : await io.readSecret(side === "" ? "Password: " : "Destination Password: ");
+    given !== "" || name !== user
+      ? given
+      : await io.readSecret(flagPrefix === "" ? "Password: " : "Destination Password: ");
   if (password !== "") return { name, password };
   throw new CommandError(
     Exit.badArgs,
-    `--${side}user has no password; use --${side}user=name:password or --${side}password`,
+    `--${flagPrefix}user has no password; use --${flagPrefix}user=name:password or --${flagPrefix}password`,
   );
 }

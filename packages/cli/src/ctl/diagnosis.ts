@@ -1,5 +1,5 @@
 import { shellWord } from "@quorate/api";
-import { type CommandStart, Diagnosis, Prober, type Report, withLargestPrefix } from "@quorate/doctor";
+import { type CommandStart, Diagnosis, EndpointProber, type DoctorReport, withLargestPrefix } from "@quorate/doctor";
 import { type Context, toCommandError } from "./context.ts";
 import { readUsage } from "./usage-read.ts";
 
@@ -25,14 +25,14 @@ export async function diagnosisOf(c: Context): Promise<Diagnosis> {
   const options = await c.callerOptions();
   try {
     const firstMs = Math.max(firstMsMin, c.options.number("dial-timeout"), c.timeoutMs / 4);
-    const prober = c.own(new Prober(options, { firstMs, lastMs: Math.max(firstMs, c.timeoutMs) }));
+    const prober = c.own(new EndpointProber(options, { firstMs, lastMs: Math.max(firstMs, c.timeoutMs) }));
     return new Diagnosis(prober, commandStartOf(c), await ownRevocations(c));
   } catch (error) {
     throw toCommandError(error);
   }
 }
 
-export async function examine(c: Context): Promise<Report> {
+export async function examine(c: Context): Promise<DoctorReport> {
   const diagnosis = await diagnosisOf(c);
   const report = await diagnosis.examine(Math.max(c.timeoutMs, 1), (ms) => c.io.sleep(ms));
   const timeoutMs = c.options.given("command-timeout") ? c.timeoutMs : usageMs;

@@ -4,7 +4,7 @@ import { KvError } from "@quorate/api";
 import { ClientError, type Client } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import type { Option } from "../pflag.ts";
-import type { EndpointHash, EndpointStatus, Health } from "../print/printer.ts";
+import type { EndpointHash, EndpointStatus, EndpointHealth } from "../print/printer.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context } from "./context.ts";
 import { findMemberId } from "./member-name.ts";
@@ -17,18 +17,18 @@ export const clusterOption: Option = {
 };
 
 /** Returns the endpoints of the command line, or with `--cluster` the client URLs of all members. */
-export async function endpointsOf(c: Context): Promise<readonly string[]> {
+export async function selectedEndpoints(c: Context): Promise<readonly string[]> {
   if (!c.options.bool("cluster")) return c.endpoints;
   try {
     const list = await (await c.client()).memberList();
     return list.members.flatMap((member) => member.clientUrls);
   } catch (error) {
-    const message = `failed to fetch endpoints from etcd cluster member list: ${textOf(error)}`;
+    const message = `failed to fetch endpoints from etcd cluster member list: ${failureText(error)}`;
     throw new CommandError(Exit.error, message, isCallFailure(error) ? error.explanation : undefined);
   }
 }
 
-export function textOf(error: unknown): string {
+export function failureText(error: unknown): string {
   if (error instanceof KvError || error instanceof ClientError) return callText(error);
   return errorText(error);
 }
@@ -51,7 +51,7 @@ async function alarmProblem(client: Client): Promise<string> {
   }
 }
 
-async function healthOf(c: Context, endpoint: string): Promise<[Health, explanation?: string | undefined]> {
+async function healthOf(c: Context, endpoint: string): Promise<[EndpointHealth, explanation?: string | undefined]> {
   const key = new TextEncoder().encode("health");
   const startMs = c.io.nowMs();
   const took = (): string => durationText(c.io.nowMs() - startMs);
@@ -60,7 +60,7 @@ async function healthOf(c: Context, endpoint: string): Promise<[Health, explanat
     client = await c.client([endpoint]);
   } catch (error) {
     if (!isCallFailure(error)) throw error;
-    return [{ endpoint, health: false, took: "", error: textOf(error) }, error.explanation];
+    return [{ endpoint, health: false, took: "", error: failureText(error) }, error.explanation];
   }
   try {
     await client.range({ key });
@@ -68,7 +68,7 @@ async function healthOf(c: Context, endpoint: string): Promise<[Health, explanat
     if (!isCallFailure(error)) throw error;
     // The read went through consensus even if the user has no permission for the key.
     const denied = error instanceof KvError && error.code === "permissionDenied";
-    if (!denied) return [{ endpoint, health: false, took: took(), error: textOf(error) }, error.explanation];
+    if (!denied) return [{ endpoint, health: false, took: took(), error: failureText(error) }, error.explanation];
   }
   const lasted = took();
   const error = await alarmProblem(client);
@@ -82,7 +82,7 @@ const health: CtlCommand = {
   options: [clusterOption],
   async run(c) {
     const printer = c.printer();
-    const endpoints = await endpointsOf(c);
+    const endpoints = await selectedEndpoints(c);
     const answers: Awaited<ReturnType<typeof healthOf>>[] = [];
     // Prints the endpoints in the order in which they answered.
     await Promise.all(endpoints.map(async (endpoint) => answers.push(await healthOf(c, endpoint))));
@@ -103,13 +103,13 @@ const status: CtlCommand = {
     const printer = c.printer();
     const list: EndpointStatus[] = [];
     let failed = false;
-    for (const endpoint of await endpointsOf(c)) {
+    for (const endpoint of await selectedEndpoints(c)) {
       try {
         list.push({ endpoint, status: await (await c.client([endpoint])).status() });
       } catch (error) {
         if (!isCallFailure(error)) throw error;
         failed = true;
-        c.io.err(`Failed to get the status of endpoint ${endpoint} (${textOf(error)})\n`);
+        c.io.err(`Failed to get the status of endpoint ${endpoint} (${failureText(error)})\n`);
         c.explain(error.explanation);
       }
     }
@@ -127,12 +127,12 @@ const hashkv: CtlCommand = {
     const printer = c.printer();
     const list: EndpointHash[] = [];
     let last = "";
-    for (const endpoint of await endpointsOf(c)) {
+    for (const endpoint of await selectedEndpoints(c)) {
       try {
         list.push({ endpoint, hash: await (await c.client([endpoint])).hashKv(c.options.number("rev")) });
       } catch (error) {
         if (!isCallFailure(error)) throw error;
-        last = textOf(error);
+        last = failureText(error);
         c.io.err(`Failed to get the hash of endpoint ${endpoint} (${last})\n`);
         c.explain(error.explanation);
       }

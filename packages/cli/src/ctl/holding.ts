@@ -6,7 +6,7 @@ import { CommandError, Exit, type Io } from "../io.ts";
 import { type Context, toCommandError } from "./context.ts";
 
 /** A lock or a leadership. */
-export interface Holding {
+export interface Acquirable {
   readonly key: string;
   take(options: WaitOptions): Promise<ResponseHeader | undefined>;
 }
@@ -19,7 +19,7 @@ export interface HoldingOptions {
   readonly variables: string;
   /** The error message after the session was lost. */
   readonly lost: string;
-  make(session: Session): Holding;
+  make(session: Session): Acquirable;
 }
 
 function fired(signal: AbortSignal): Promise<void> {

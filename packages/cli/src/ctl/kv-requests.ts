@@ -67,7 +67,7 @@ function range(args: readonly string[], options: Options): { key: Uint8Array; ra
 }
 
 /** Parses `l` or `s`. */
-export function isSerializable(consistency: string): boolean {
+export function parseIsSerializable(consistency: string): boolean {
   if (consistency === "s") return true;
   if (consistency === "l") return false;
   throw new CommandError(Exit.badFeature, `unknown consistency flag ${goQuote(consistency)}`);
@@ -114,7 +114,7 @@ export function getRequest(args: readonly string[], options: Options): Partial<R
   if (options.bool("keys-only") && options.bool("count-only")) {
     throw badArgs("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
   }
-  const serializable = isSerializable(options.string("consistency"));
+  const serializable = parseIsSerializable(options.string("consistency"));
   const created = bounds(options, "create");
   const modified = bounds(options, "mod");
   return {

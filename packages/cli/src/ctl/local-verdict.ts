@@ -6,7 +6,7 @@ export interface ListedMember {
 }
 
 /** The answer of a peer port. */
-export interface MemberList {
+export interface PeerMemberList {
   /** Hexadecimal. */
   readonly clusterId: string;
   readonly members: readonly ListedMember[];
@@ -24,7 +24,7 @@ export interface LocalFacts {
 const urlsOf = ({ peerUrls, clientUrls }: ListedMember): string => [...peerUrls, ...clientUrls].sort().join();
 
 /** @param answers of the named peers. There are none if they are down, or if the caller has only the credentials of a client. */
-export function isOfNamedCluster(local: LocalFacts, answers: readonly MemberList[]): boolean {
+export function isOfNamedCluster(local: LocalFacts, answers: readonly PeerMemberList[]): boolean {
   const { clusterId, self, knows, lacksKey } = local;
   if (answers.length === 0) return knows === "all" || (knows === "some" && !lacksKey);
   const same = answers.filter((answer) => answer.clusterId === clusterId);

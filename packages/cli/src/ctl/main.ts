@@ -26,8 +26,8 @@ import { electCommands } from "./elect.ts";
 import { leaseCommands } from "./lease.ts";
 import { lockCommands } from "./lock.ts";
 import { snapshotCommands } from "./snapshot.ts";
-import { upkeepCommands } from "./upkeep.ts";
-import { usage } from "./usage.ts";
+import { maintenanceCommands } from "./maintenance.ts";
+import { usageCommand } from "./usage.ts";
 import { userCommands } from "./user.ts";
 import { watchCommands } from "./watch.ts";
 
@@ -52,7 +52,7 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...memberCommands,
   ...clusterCommands,
   ...endpointCommands,
-  ...upkeepCommands,
+  ...maintenanceCommands,
   ...snapshotCommands,
   ...backupCommands,
   ...downgradeCommands,
@@ -60,7 +60,7 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...userCommands,
   ...roleCommands,
   doctor,
-  usage,
+  usageCommand,
   top,
   makeMirror,
   checkPerf,
@@ -159,7 +159,7 @@ class GlobalOptions extends Options {
 const offlineCommands = ["version", "completion", "backup list", "backup export"];
 
 /** Reads the variables, and finds the endpoints. */
-export async function prepare(
+export async function prepareContext(
   io: Io,
   options: Options,
   words: readonly string[],
@@ -187,7 +187,7 @@ const quoratectl: Tool<Context> = {
   note: "Each global option can also be set with an environment variable, for example --endpoints with ETCDCTL_ENDPOINTS.\n",
   commands: ctlCommands,
   options: globalOptions,
-  prepare,
+  prepare: prepareContext,
   adapt: (context, explanation) => context.adapt(explanation),
   release: (context) => context.close(),
 };

@@ -16,7 +16,7 @@ import { historyText, operationJson, planJson, planText } from "../print/operati
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { removalWarnings } from "./removal-warnings.ts";
-import { editOptions, editsOf, replacementOf } from "./member-edits.ts";
+import { editOptions, editsOf, replacementEdits } from "./member-edits.ts";
 import { joinLine, OperationView } from "./operation-view.ts";
 
 const flag = (name: string, help: string): Option => ({ name, kind: "bool", fallback: "false", help });
@@ -177,7 +177,7 @@ const replace: CtlCommand = {
   usage: "<old name or ID> <NAME=PEER_URL[@ZONE]> [options]",
   help: "Replaces a member by a new one in one change",
   options: applyOptions,
-  run: async (c) => await applyEdits(c, replacementOf(c)),
+  run: async (c) => await applyEdits(c, replacementEdits(c)),
 };
 
 const cancel: CtlCommand = {

@@ -52,7 +52,7 @@ export function editsOf({ args, options }: Context): Edit[] {
 }
 
 /** Returns the edits of `member replace OLD NEW=URL`. */
-export function replacementOf({ args }: Context): Edit[] {
+export function replacementEdits({ args }: Context): Edit[] {
   const [old = "", added = ""] = args;
   const edits = args.length === 2 && !old.includes("://") ? additions("add", settingItems(added)) : [];
   if (edits.length === 1) return [...edits, { action: "remove", member: old.trim() }];

@@ -1,7 +1,7 @@
 /** The command member status. */
 import { encodeClusterStatusResponse } from "@quorate/api";
 import { CommandError, Exit } from "../io.ts";
-import { statusJson, statusText } from "../print/cluster-status.ts";
+import { clusterStatusJson, statusText } from "../print/cluster-status.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { tlsFileFlags, userName } from "./credentials.ts";
@@ -26,7 +26,7 @@ export const memberStatus: CtlCommand = {
     }
     if (c.args.length > 0) throw new CommandError(Exit.badArgs, "member status command accepts no arguments");
     const status = await c.ask((await c.statusClient()).clusterStatus());
-    if (form === "json") c.io.out(statusJson(status));
+    if (form === "json") c.io.out(clusterStatusJson(status));
     else if (form === "protobuf") c.io.out(encodeClusterStatusResponse(status));
     else c.io.out(statusText(status, { isBoxed: form === "table", endpoints: c.endpoints, options: tlsOptions(c) }));
     return Exit.success;

@@ -14,7 +14,7 @@ import { assignment } from "../print/assignment.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { membersBeforeRemoval, removalWarnings } from "./removal-warnings.ts";
-import { isSerializable } from "./kv-requests.ts";
+import { parseIsSerializable } from "./kv-requests.ts";
 import { memberChangeCommands } from "./member-change.ts";
 import { findMemberId } from "./member-name.ts";
 import { memberStatus } from "./member-status.ts";
@@ -141,7 +141,7 @@ const list: CtlCommand = {
   ],
   async run(c) {
     const printer = c.printer();
-    const linearizable = !isSerializable(c.options.string("consistency"));
+    const linearizable = !parseIsSerializable(c.options.string("consistency"));
     const response = await c.ask((await c.client()).memberList(linearizable));
     printer.memberList(response, encodeMemberListResponse(response));
     return Exit.success;

@@ -4,19 +4,19 @@ import { text as readText } from "node:stream/consumers";
 import type { SecureContext } from "node:tls";
 import { isLoopbackUrl } from "@quorate/base";
 import { isOnThisMachine, parseContacts, resolveContacts } from "@quorate/server/seed-peers";
-import type { MemberList } from "./local-verdict.ts";
+import type { PeerMemberList } from "./local-verdict.ts";
 
 export interface NamedPeers {
   readonly urls: readonly string[];
   /** Returns the answers when `isEnough` holds for them, or when no further one can come in time. */
-  ask(isEnough: (answers: readonly MemberList[]) => boolean): Promise<MemberList[]>;
+  ask(isEnough: (answers: readonly PeerMemberList[]) => boolean): Promise<PeerMemberList[]>;
 }
 
 async function membersAt(
   url: string,
   secureContext: SecureContext | undefined,
   signal: AbortSignal,
-): Promise<MemberList> {
+): Promise<PeerMemberList> {
   const { get } = url.startsWith("https:") ? await import("node:https") : await import("node:http");
   // The members of one key trust each other at any address.
   const options = {
@@ -54,7 +54,7 @@ export async function namedPeers(
   const asked = isTls && context === undefined ? [] : urls;
   const ask: NamedPeers["ask"] = (isEnough) =>
     new Promise((resolve, reject) => {
-      const answers: MemberList[] = [];
+      const answers: PeerMemberList[] = [];
       const questions = asked.map(async (url) => {
         answers.push(await membersAt(url, context, AbortSignal.timeout(timeoutMs)));
         if (isEnough(answers)) resolve([...answers]);

@@ -6,7 +6,7 @@ import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
 import { diskText } from "../system-words.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
-import { Progress } from "../progress.ts";
+import { ProgressBar } from "../progress.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 
@@ -15,7 +15,7 @@ import { type Context, toCommandError } from "./context.ts";
  *
  * @returns the storage version of the member; empty before etcd 3.6.
  */
-async function receive(client: Client, file: DiskFile, progress: Progress, signal: AbortSignal): Promise<string> {
+async function receive(client: Client, file: DiskFile, progress: ProgressBar, signal: AbortSignal): Promise<string> {
   let version = "";
   let written = 0;
   for await (const message of checkedSnapshot(client.snapshot({ signal }))) {
@@ -48,7 +48,7 @@ async function syncParent(disk: Disk, path: string): Promise<void> {
 async function saveTo(c: Context, disk: Disk, path: string, signal: AbortSignal): Promise<string> {
   const part = `${path}.${randomBytes(4).toString("hex")}.part`;
   const client = await c.client();
-  const progress = new Progress(c.io, "Receiving");
+  const progress = new ProgressBar(c.io, "Receiving");
   let file: DiskFile;
   try {
     file = disk.open(part, "createNew");
@@ -71,7 +71,7 @@ async function saveTo(c: Context, disk: Disk, path: string, signal: AbortSignal)
 }
 
 /** Returns a signal that fires at an interrupt, and after the timeout if there is one. */
-export function endOf(
+export function deadlineOrInterrupt(
   c: Context,
   timeoutMs: number | undefined,
 ): { readonly signal: AbortSignal; readonly release: () => void } {
@@ -117,7 +117,7 @@ const save: CtlCommand = {
       );
     }
     // A large database takes longer than the default timeout.
-    const { signal, release } = endOf(c, c.options.given("command-timeout") ? c.timeoutMs : undefined);
+    const { signal, release } = deadlineOrInterrupt(c, c.options.given("command-timeout") ? c.timeoutMs : undefined);
     try {
       const disk = await c.io.openDisk();
       // The complete file replaces an existing one. For root, this could be /dev/null.

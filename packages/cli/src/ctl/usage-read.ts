@@ -4,10 +4,10 @@ import { CorruptError, DiskError } from "@quorate/base";
 import { type DatabaseUsage, NoUsageError, type UsageQuery, usageOfCluster, usageOfFile } from "@quorate/doctor";
 import { CommandError, Exit } from "../io.ts";
 import { withSeekable } from "../piped-database.ts";
-import { Progress } from "../progress.ts";
+import { ProgressBar } from "../progress.ts";
 import { requireFile } from "../utl/context.ts";
 import { type Context, toCommandError } from "./context.ts";
-import { endOf } from "./snapshot.ts";
+import { deadlineOrInterrupt } from "./snapshot.ts";
 
 interface Request extends UsageQuery {
   /** Without it, the usage is that of the cluster. */
@@ -34,8 +34,8 @@ export async function readUsage(c: Context, { file, timeoutMs, ...query }: Reque
     throw new CommandError(Exit.error, `stat ${file}: no such file or directory`, "To choose keys, use --prefix.");
   if (file !== undefined) requireFile({ disk }, file);
   const source = file ?? (await c.client());
-  const progress = new Progress(c.io, "Reading a snapshot:");
-  const { signal, release } = endOf(c, timeoutMs);
+  const progress = new ProgressBar(c.io, "Reading a snapshot:");
+  const { signal, release } = deadlineOrInterrupt(c, timeoutMs);
   const options = { ...query, disk, signal, onReceived: progress.show.bind(progress) };
   try {
     return await (typeof source === "string"

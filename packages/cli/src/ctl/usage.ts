@@ -4,7 +4,7 @@ import { CommandError, Exit } from "../io.ts";
 import type { CtlCommand } from "./command.ts";
 import { exact } from "./options.ts";
 
-export const usage: CtlCommand = {
+export const usageCommand: CtlCommand = {
   path: ["usage"],
   usage: "[snapshot-file]",
   help: "Shows what fills the database: keys, live bytes and old revisions by prefix, and the keys with the most revisions",

@@ -6,7 +6,7 @@ import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
 import { textToBytes } from "../byte-text.ts";
 import { goQuote } from "../print/go-text.ts";
 
-export const watchOptions: readonly Option[] = [
+export const watchFlags: readonly Option[] = [
   {
     name: "interactive",
     letter: "i",
@@ -61,7 +61,7 @@ export function watchWords(
 
 /** Parses the arguments of `watch` in interactive mode. */
 export function parseWatchLine(args: readonly string[]): { options: Options; given: Parameters<typeof watchWords>[0] } {
-  const options = new Options(watchOptions);
+  const options = new Options(watchFlags);
   let words: readonly string[];
   try {
     words = parseOptions(args, options);

@@ -9,14 +9,7 @@ import type { Printer } from "../print/printer.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context, toCommandError } from "./context.ts";
 import { splitWords } from "./txn-text.ts";
-import {
-  parseWatchLine,
-  variableWords,
-  type WatchWords,
-  watchOptions,
-  watchRequest,
-  watchWords,
-} from "./watch-line.ts";
+import { parseWatchLine, variableWords, type WatchWords, watchFlags, watchRequest, watchWords } from "./watch-line.ts";
 
 /** Runs the command for each event of a batch. Its failure ends all watches. */
 async function runFor({ header, events }: WatchBatch, command: readonly string[], c: Context): Promise<void> {
@@ -135,7 +128,7 @@ const watch: CtlCommand = {
   path: ["watch"],
   usage: "[options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
   help: "Prints events of keys as they happen, and runs a command for each event",
-  options: watchOptions,
+  options: watchFlags,
   async run(c) {
     const fromVariables = variableWords(c.io.variables);
     try {

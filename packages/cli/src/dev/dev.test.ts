@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { endpointsOf, makePlan, memberArgs, parsePlan } from "./plan.ts";
+import { devEndpoints, makeDevPlan, memberArgs, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
 import {
   adviceText,
   endpointColumn,
-  type MemberState,
+  type DevMemberState,
   statusLine,
-  statusTable,
+  devStatusTable,
   stoppedText,
   urlColumns,
 } from "./view.ts";
@@ -14,18 +14,18 @@ import {
 const everythingFree = async (): Promise<boolean> => true;
 
 test("the members of a dev cluster get the usual ports if these are free", async () => {
-  const plan = await makePlan("t", everythingFree);
+  const plan = await makeDevPlan("t", everythingFree);
   expect(plan.members).toEqual([
     { name: "m1", clientPort: 2379, peerPort: 2380 },
     { name: "m2", clientPort: 22379, peerPort: 22380 },
     { name: "m3", clientPort: 32379, peerPort: 32380 },
   ]);
-  expect(endpointsOf(plan)).toBe("127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379");
+  expect(devEndpoints(plan)).toBe("127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379");
 });
 
 test("a dev cluster skips ports in use, and gives no port to two members", async () => {
   const busy = new Set([2379, 22380]);
-  const plan = await makePlan("t", async (port) => !busy.has(port));
+  const plan = await makeDevPlan("t", async (port) => !busy.has(port));
   expect(plan.members.map((m) => [m.clientPort, m.peerPort])).toEqual([
     [2380, 2381],
     [22379, 22381],
@@ -34,11 +34,11 @@ test("a dev cluster skips ports in use, and gives no port to two members", async
 });
 
 test("quorate dev fails if no port is free", async () => {
-  await expect(makePlan("t", async () => false)).rejects.toThrow("no free port at or above 2379");
+  await expect(makeDevPlan("t", async () => false)).rejects.toThrow("no free port at or above 2379");
 });
 
 test("a saved dev cluster can be read again, and the error for an invalid file names it", async () => {
-  const plan = await makePlan("t", everythingFree);
+  const plan = await makeDevPlan("t", everythingFree);
   expect(parsePlan(JSON.stringify(plan), "f")).toEqual(plan);
   const bad = [
     "",
@@ -53,7 +53,7 @@ test("a saved dev cluster can be read again, and the error for an invalid file n
 });
 
 test("the flags of a dev member contain its own addresses and all members", async () => {
-  const plan = await makePlan("tok", everythingFree);
+  const plan = await makeDevPlan("tok", everythingFree);
   const [first] = plan.members;
   if (first === undefined) throw new Error("no member");
   expect(memberArgs(plan, first, "/d")).toEqual([
@@ -71,14 +71,14 @@ test("the flags of a dev member contain its own addresses and all members", asyn
 });
 
 const status = { isLeader: true, hasLeader: true, revision: 7, dbSize: 24576 };
-const states: MemberState[] = [
+const states: DevMemberState[] = [
   { name: "m1", pid: 11, status, ended: undefined },
   { name: "m2", pid: 12, status: undefined, ended: undefined },
   { name: "m3", pid: undefined, status: undefined, ended: "SIGKILL" },
 ];
 
 test("the table of quorate dev shows the leader, starting members and dead members", async () => {
-  const table = statusTable(await makePlan("t", everythingFree), states, urlColumns);
+  const table = devStatusTable(await makeDevPlan("t", everythingFree), states, urlColumns);
   expect(table.split("\n")).toEqual([
     "  MEMBER  CLIENTS                 PEERS                   PID  STATE           REVISION  DB",
     "  m1      http://127.0.0.1:2379   http://127.0.0.1:2380   11   leader          7         25 kB",
@@ -90,7 +90,7 @@ test("the table of quorate dev shows the leader, starting members and dead membe
 });
 
 test("quorate dev mentions keys to press only on a terminal", async () => {
-  const plan = await makePlan("t", everythingFree);
+  const plan = await makeDevPlan("t", everythingFree);
   const shell = { isPowerShell: false };
   expect(adviceText(plan, true, shell)).toContain("Press 1, 2, 3");
   expect(adviceText(plan, false, shell)).not.toContain("Press");
@@ -101,15 +101,15 @@ test("quorate dev mentions keys to press only on a terminal", async () => {
 });
 
 test("the commands that quorate dev suggests fit PowerShell, and a start through npm", async () => {
-  const text = adviceText(await makePlan("t", everythingFree), false, { isPowerShell: true, binFolder: "C:\\it's" });
+  const text = adviceText(await makeDevPlan("t", everythingFree), false, { isPowerShell: true, binFolder: "C:\\it's" });
   expect(text).toContain('  $env:ETCDCTL_ENDPOINTS="127.0.0.1:2379,');
   expect(text).toContain("  $env:PATH='C:\\it''s;'+$env:PATH\n");
 });
 
 test("the advice and the widest table of quorate dev fit 80 columns", async () => {
-  const plan = await makePlan("t", everythingFree);
+  const plan = await makeDevPlan("t", everythingFree);
   const busy = { name: "m1", pid: 4_194_304, status: { ...status, revision: 999_999_999, dbSize: 999e6 } };
-  const table = statusTable(plan, [busy, { name: "m2", ended: "exit status 137" }], endpointColumn);
+  const table = devStatusTable(plan, [busy, { name: "m2", ended: "exit status 137" }], endpointColumn);
   const text = adviceText(plan, true, { binFolder: "/home/somebody/src/quorate/node_modules/.bin" }) + table;
   expect(text.split("\n").filter((line) => line.length > 80)).toEqual([]);
 });

@@ -9,16 +9,16 @@ import { CommandError, Exit } from "../io.ts";
 import { sizeOf, systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
 import { DevMembers } from "./members.ts";
-import { clientUrl, type DevMember, type DevPlan, endpointsOf, makePlan, memberArgs, parsePlan } from "./plan.ts";
+import { clientUrl, type DevMember, type DevPlan, devEndpoints, makeDevPlan, memberArgs, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
 import { quorateLine, type Shell, usersShell } from "./shell.ts";
-import { statusOf } from "./status.ts";
+import { askDevStatus } from "./status.ts";
 import {
   adviceText,
   endpointColumn,
-  type MemberState,
+  type DevMemberState,
   statusLine,
-  statusTable,
+  devStatusTable,
   stoppedText,
   urlColumns,
 } from "./view.ts";
@@ -59,7 +59,7 @@ async function loadPlan(folder: string): Promise<{ readonly plan: DevPlan; reado
   try {
     if (existsSync(path)) return { plan: parsePlan(readFileSync(path, "utf8"), path), isNew: false };
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    const plan = await makePlan(`quorate-dev-${randomBytes(4).toString("hex")}`, isFree);
+    const plan = await makeDevPlan(`quorate-dev-${randomBytes(4).toString("hex")}`, isFree);
     writeFileSync(`${path}.new`, `${JSON.stringify(plan, undefined, 2)}\n`, { mode: 0o600 });
     renameSync(`${path}.new`, path);
     return { plan, isNew: true };
@@ -91,7 +91,7 @@ class DevCluster {
   readonly #clients: readonly Client[];
   readonly #shell: Shell = usersShell();
   readonly #canPress: boolean;
-  readonly #states: MemberState[];
+  readonly #states: DevMemberState[];
   #stop: () => void = () => undefined;
   #stopped = false;
   #wasReady = false;
@@ -131,7 +131,7 @@ class DevCluster {
       `${isNew ? "Starting a new cluster" : "Continuing the cluster"} in ${this.#folder}\nThis folder keeps the data and the logs for the next start.\n`,
     );
     for (const member of this.#plan.members) this.#members.start(member);
-    const page = await (await import("../console.ts")).startOwnConsole(endpointsOf(this.#plan), allowsChanges);
+    const page = await (await import("../console.ts")).startOwnConsole(devEndpoints(this.#plan), allowsChanges);
     this.#screen.say(`The console is at ${page?.url}\n\n`);
     const polling = this.#poll(stopping);
     await stopping;
@@ -169,7 +169,7 @@ class DevCluster {
       await Promise.all(
         this.#plan.members.map(async (member, at) => {
           const asked = await asker.ask(member.name, (ms) =>
-            statusOf(this.#clients[at] as Client, clientUrl(member), ms),
+            askDevStatus(this.#clients[at] as Client, clientUrl(member), ms),
           );
           const status = asked.kind === "answer" ? asked.value : undefined;
           const pid = this.#members.pid(member);
@@ -192,12 +192,12 @@ class DevCluster {
     if (this.#stopped) return;
     if (!this.#wasReady && this.#states.every((state) => state.status?.hasLeader === true)) {
       this.#wasReady = true;
-      const table = process.stdout.isTTY === true ? "" : `${statusTable(this.#plan, this.#states, urlColumns)}\n`;
+      const table = process.stdout.isTTY === true ? "" : `${devStatusTable(this.#plan, this.#states, urlColumns)}\n`;
       this.#screen.say(`The cluster is ready.\n\n${table}${adviceText(this.#plan, this.#canPress, this.#shell)}\n`);
       // Only a write finds a closed pipe. The line about the state follows with the next poll, when `head` has ended.
       if (process.stdout.isTTY !== true) return;
     }
-    this.#screen.show(statusTable(this.#plan, this.#states, endpointColumn), statusLine(this.#states));
+    this.#screen.show(devStatusTable(this.#plan, this.#states, endpointColumn), statusLine(this.#states));
   }
 }
 

@@ -36,7 +36,7 @@ async function freePort(
 }
 
 /** Chooses names and ports for three members. */
-export async function makePlan(token: string, isFree: (port: number) => Promise<boolean>): Promise<DevPlan> {
+export async function makeDevPlan(token: string, isFree: (port: number) => Promise<boolean>): Promise<DevPlan> {
   // The ports chosen so far, so that no two members get the same one.
   const taken = new Set<number>();
   const members: DevMember[] = [];
@@ -80,7 +80,7 @@ export const clientUrl = (member: DevMember): string => `http://127.0.0.1:${memb
 export const peerUrl = (member: DevMember): string => `http://127.0.0.1:${member.peerPort}`;
 
 /** Returns the endpoints of all members, in the form of `--endpoints`. */
-export const endpointsOf = (plan: DevPlan): string => plan.members.map((m) => `127.0.0.1:${m.clientPort}`).join(",");
+export const devEndpoints = (plan: DevPlan): string => plan.members.map((m) => `127.0.0.1:${m.clientPort}`).join(",");
 
 /** Returns the flags of one member. */
 export function memberArgs(plan: DevPlan, member: DevMember, folder: string): string[] {

@@ -1,10 +1,10 @@
 import { KvError } from "@quorate/api";
 import { answered, type Asked, brokenOff, errorText, timedOut } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import type { MemberState } from "./view.ts";
+import type { DevMemberState } from "./view.ts";
 
 /** Metrics need no user. */
-async function statusFromMetrics(url: string, signal: AbortSignal): Promise<MemberState["status"]> {
+async function statusFromMetrics(url: string, signal: AbortSignal): Promise<DevMemberState["status"]> {
   const text = await (await fetch(`${url}/metrics`, { signal })).text();
   const metric = (name: string): number => Number(new RegExp(`^etcd_${name} (.*)`, "m").exec(text)?.[1] ?? 0);
   return {
@@ -16,7 +16,7 @@ async function statusFromMetrics(url: string, signal: AbortSignal): Promise<Memb
 }
 
 /** Makes one attempt, so that a member that has stopped or is still starting costs no time. */
-export async function statusOf(client: Client, url: string, ms: number): Promise<Asked<MemberState["status"]>> {
+export async function askDevStatus(client: Client, url: string, ms: number): Promise<Asked<DevMemberState["status"]>> {
   const signal = AbortSignal.timeout(ms);
   const unknown = (error: unknown) => (signal.aborted ? timedOut(ms, false) : brokenOff(errorText(error), false));
   try {

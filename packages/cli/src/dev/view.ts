@@ -1,10 +1,10 @@
 /** The texts of `quorate dev`. */
 import { humanBytes } from "../print/go-text.ts";
-import { clientUrl, type DevMember, type DevPlan, endpointsOf, peerUrl } from "./plan.ts";
+import { clientUrl, type DevMember, type DevPlan, devEndpoints, peerUrl } from "./plan.ts";
 import { type Shell, setupLines } from "./shell.ts";
 
 /** The state of one member. */
-export interface MemberState {
+export interface DevMemberState {
   readonly name: string;
   /** Undefined if the process does not run. */
   readonly pid: number | undefined;
@@ -17,7 +17,7 @@ export interface MemberState {
 }
 
 /** Returns the state of a member for the table. */
-export function stateWord(member: MemberState): string {
+export function stateWord(member: DevMemberState): string {
   if (member.status !== undefined) {
     if (!member.status.hasLeader) return "no leader";
     return member.status.isLeader ? "leader" : "follower";
@@ -34,7 +34,7 @@ export const urlColumns: AddressColumns = { CLIENTS: clientUrl, PEERS: peerUrl }
 export const endpointColumn: AddressColumns = { ENDPOINT: ({ clientPort }) => `127.0.0.1:${clientPort}` };
 
 /** Returns a table of all members. Ends with a newline. */
-export function statusTable(plan: DevPlan, states: readonly MemberState[], addresses: AddressColumns): string {
+export function devStatusTable(plan: DevPlan, states: readonly DevMemberState[], addresses: AddressColumns): string {
   const rows = states.map((state, at) => {
     const member = plan.members[at];
     const status = state.status;
@@ -56,7 +56,7 @@ export function statusTable(plan: DevPlan, states: readonly MemberState[], addre
 }
 
 /** Returns one line for logs. It contains no numbers that change all the time. */
-export function statusLine(states: readonly MemberState[]): string {
+export function statusLine(states: readonly DevMemberState[]): string {
   return states.map((state) => `${state.name}: ${stateWord(state)}`).join(", ");
 }
 
@@ -66,7 +66,7 @@ export function adviceText(plan: DevPlan, canPress: boolean, shell: Shell): stri
   const press = `Press ${keys} to kill or restart that member. `;
   return [
     "Paste this into another terminal (etcdctl works too):",
-    ...setupLines(shell, endpointsOf(plan)).map((line) => `  ${line}`),
+    ...setupLines(shell, devEndpoints(plan)).map((line) => `  ${line}`),
     "  quoratectl put greeting hello",
     "  quoratectl get greeting",
     "  quoratectl member status",

@@ -1,8 +1,8 @@
 import { afterEach, expect, test, vi } from "vitest";
 import type { Io } from "../io.ts";
 import type { KubernetesApi, KubernetesObject } from "./api.ts";
-import { type Change, prepareChange } from "./prepare.ts";
-import { foundingOf, recordFounding, type Release } from "./release.ts";
+import { type ReleaseChange, prepareChange } from "./prepare.ts";
+import { bootstrapRecordOf, recordBootstrap, type Release } from "./release.ts";
 import { ensureCredentials, ensureKey } from "./secrets.ts";
 import { isWithdrawn } from "./verdicts.ts";
 
@@ -30,7 +30,7 @@ test("chart: the Secrets are made once, and a lost key is not replaced", async (
   expect([...first.keys()]).toEqual(["q-key", "q-user-app"]);
   for (const supplied of ["", "q-key"]) await ensureCredentials(release, await ensureKey(release, supplied), "app");
   expect(release.objects).toEqual(first);
-  await recordFounding(release, { clusterId: "a1" });
+  await recordBootstrap(release, { clusterId: "a1" });
   release.objects.delete("q-key");
   await expect(ensureKey(release, "")).rejects.toThrow("would lock out");
 });
@@ -56,7 +56,7 @@ const pods = [0, 1, 2].map((at) => ({
 }));
 
 /** Kubernetes calls all pods ready, but q-1 does not answer. */
-function prepare(change: Partial<Change>, ...stored: KubernetesObject[]): Promise<number> {
+function prepare(change: Partial<ReleaseChange>, ...stored: KubernetesObject[]): Promise<number> {
   vi.stubGlobal("fetch", async (url: string) => {
     if (new URL(url).hostname === "[2001:db8::1]") throw new Error("timeout");
     return new Response(url.endsWith("/readyz") ? "ok\n" : "etcd_server_is_leader 0\n");
@@ -119,6 +119,6 @@ test.each(["a1", ""])("chart: the hook withdraws an earlier restore with init.re
   const values = { replicas: 5, template: "t1", job: "", isInsecure: true, secrets: { keySecret: "", users: [] } };
   for (const wish of [restore, none]) {
     await prepareChange(release, { ...values, wish });
-    expect(isWithdrawn(await foundingOf(release), restore)).toBe(wish === none);
+    expect(isWithdrawn(await bootstrapRecordOf(release), restore)).toBe(wish === none);
   }
 });

@@ -9,12 +9,12 @@ import { nodeIo } from "../node-io.ts";
 import type { Option, Options } from "../pflag.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
 import { type Marks, openKubernetes } from "./api.ts";
-import { foundOnce } from "./founding.ts";
+import { bootstrapOnce } from "./bootstrap.ts";
 import { awaitJob } from "./init-job.ts";
 import { prepareChange } from "./prepare.ts";
 import type { Release } from "./release.ts";
 import { ensureSecrets, type WantedSecrets } from "./secrets.ts";
-import type { Wish } from "./verdicts.ts";
+import type { InitRequest } from "./verdicts.ts";
 
 type Context = Release & { readonly options: Options };
 
@@ -35,7 +35,10 @@ const secretsIn = (options: Options): WantedSecrets => ({
   keySecret: options.string("key-secret"),
   users: [...options.strings("users"), ...(options.bool("login") ? [""] : [])],
 });
-const wishIn = (options: Options): Wish => ({ replaces: options.string("replaces"), source: options.string("source") });
+const initRequestIn = (options: Options): InitRequest => ({
+  replaces: options.string("replaces"),
+  source: options.string("source"),
+});
 
 const prepare: Command<Context> = {
   path: ["prepare"],
@@ -62,7 +65,7 @@ const prepare: Command<Context> = {
       forceRestart: options.string("force-restart"),
       job: options.string("job"),
       secrets: secretsIn(options),
-      wish: wishIn(options),
+      wish: initRequestIn(options),
     }),
 };
 
@@ -81,10 +84,10 @@ const initOnce: Command<Context> = {
     const { io, options } = c;
     // A parent chart creates this Secret only after the hook.
     if (options.string("key-secret") !== "") await ensureSecrets(c, secretsIn(options));
-    const wish = wishIn(options);
+    const wish = initRequestIn(options);
     // The first chart has no --source.
     const source = wish.source || options.string("from");
-    if (!options.bool("only-secrets")) await foundOnce(c, await contextOf(io, options), { ...wish, source });
+    if (!options.bool("only-secrets")) await bootstrapOnce(c, await contextOf(io, options), { ...wish, source });
     return Exit.success;
   },
 };

@@ -6,11 +6,11 @@ import { KvError } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { type ClusterKey, saveNewKey } from "@quorate/platform/cluster-key";
 import { toCommandError } from "../ctl/context.ts";
-import { globalOptions, prepare, runCtl } from "../ctl/main.ts";
+import { globalOptions, prepareContext, runCtl } from "../ctl/main.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { Options, parseOptions } from "../pflag.ts";
 import { refused } from "./release.ts";
-import type { Member, ShrinkVerdict } from "./verdicts.ts";
+import type { ReleaseMember, ShrinkVerdict } from "./verdicts.ts";
 
 /** Gives `use` the flags of quoratectl for a key. */
 export async function withKeyFlags<T>(key: ClusterKey | undefined, use: (flags: string[]) => Promise<T>): Promise<T> {
@@ -30,11 +30,14 @@ const passwordAdvice =
   "Name the Secret with the password of root in auth.rootPasswordSecret, and its entry in auth.rootPasswordKey.";
 
 /** Returns the members as a quorum sees them, or why they are unknown. */
-export async function readMembers(io: Io, flags: readonly string[]): Promise<readonly Member[] | CommandError> {
+export async function readReleaseMembers(
+  io: Io,
+  flags: readonly string[],
+): Promise<readonly ReleaseMember[] | CommandError> {
   if (io.variables["ETCDCTL_USER"] && !io.variables["ETCDCTL_PASSWORD"])
     return refused("the Secret or the entry with the password of root is missing", passwordAdvice);
   const options = new Options(globalOptions);
-  const c = await prepare(io, options, parseOptions(flags, options));
+  const c = await prepareContext(io, options, parseOptions(flags, options));
   const failure = (why: string): CommandError =>
     new CommandError(Exit.error, why, "`quoratectl doctor` in a pod names the faults.");
   try {

@@ -9,7 +9,7 @@ const metricsPort = 2381;
 /** As for the readiness probe. */
 const timeoutMs = 10_000;
 
-export const isRunning = ({ metadata, status }: KubernetesObject): boolean =>
+export const isPodRunning = ({ metadata, status }: KubernetesObject): boolean =>
   status?.phase === "Running" && status.podIP !== undefined && metadata.deletionTimestamp === undefined;
 
 /** Returns undefined without an answer. */
@@ -26,7 +26,7 @@ async function ask(io: Io, { metadata, status }: KubernetesObject, path: string)
 
 /** Kubernetes calls a pod ready for up to a minute after the end of its node, so the pod must confirm that. */
 export async function healthOf(io: Io, name: string, pod: KubernetesObject | undefined): Promise<PodHealth> {
-  if (pod === undefined || !isRunning(pod) || !hasCondition(pod, "Ready"))
+  if (pod === undefined || !isPodRunning(pod) || !hasCondition(pod, "Ready"))
     return { name, state: "not-ready", seesNoReserve: false };
   const [ready, metrics] = await Promise.all([ask(io, pod, "/readyz"), ask(io, pod, "/metrics")]);
   if (ready === undefined || metrics === undefined) return { name, state: "unknown", seesNoReserve: false };
@@ -37,6 +37,6 @@ export async function healthOf(io: Io, name: string, pod: KubernetesObject | und
 
 /** Tells whether a pod has shown a member, with or without a quorum. False does not prove that the volumes are empty. */
 export async function showsMember(io: Io, pods: readonly KubernetesObject[]): Promise<boolean> {
-  const answers = await Promise.all(pods.filter(isRunning).map((pod) => ask(io, pod, "/metrics")));
+  const answers = await Promise.all(pods.filter(isPodRunning).map((pod) => ask(io, pod, "/metrics")));
   return answers.some((metrics) => /^etcd_server_is_leader /m.test(metrics ?? ""));
 }

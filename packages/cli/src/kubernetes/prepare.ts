@@ -1,16 +1,16 @@
 /** The hook before each change of a release. All its refusals come before the removal of members. */
 import { CommandError, Exit } from "../io.ts";
 import { hasCondition, type KubernetesObject, type Marks } from "./api.ts";
-import { checkWish } from "./founding.ts";
+import { checkInitRequest } from "./bootstrap.ts";
 import { deleteFailedJob } from "./init-job.ts";
-import { applyShrink, readMembers, withKeyFlags } from "./members.ts";
-import { healthOf, isRunning, showsMember } from "./pods.ts";
-import { foundingOf, recordFounding, refused, type Release, selectorOf } from "./release.ts";
+import { applyShrink, readReleaseMembers, withKeyFlags } from "./members.ts";
+import { healthOf, isPodRunning, showsMember } from "./pods.ts";
+import { bootstrapRecordOf, recordBootstrap, refused, type Release, selectorOf } from "./release.ts";
 import { ensureSecrets, type WantedSecrets } from "./secrets.ts";
-import { decideShrink, type RestartFacts, restartRisks, type Wish, wishText } from "./verdicts.ts";
+import { decideShrink, type RestartFacts, restartRisks, type InitRequest, requestText } from "./verdicts.ts";
 
 /** The new values. The flags of `quorate kubernetes prepare` explain them. */
-export interface Change {
+export interface ReleaseChange {
   readonly domain: string;
   readonly replicas: number;
   readonly isInsecure: boolean;
@@ -20,7 +20,7 @@ export interface Change {
   readonly forceRestart: string;
   readonly job: string;
   readonly secrets: WantedSecrets;
-  readonly wish: Wish;
+  readonly wish: InitRequest;
 }
 
 interface Present {
@@ -47,7 +47,7 @@ async function checkName(release: Release, chart: string): Promise<void> {
   );
 }
 
-async function look(release: Release, { template, chart, replicas, wish }: Change): Promise<Present> {
+async function look(release: Release, { template, chart, replicas, wish }: ReleaseChange): Promise<Present> {
   const set = await release.api.get("statefulsets", release.name);
   if (template === "") return { set, pods: [], replicasNow: set?.spec?.replicas };
   if (set === undefined) await checkName(release, chart);
@@ -57,21 +57,21 @@ async function look(release: Release, { template, chart, replicas, wish }: Chang
     deletionTimestamp === undefined ? Number(name.slice(release.name.length + 1)) + 1 || [] : [],
   );
   const running = set?.spec?.replicas ?? (counts.length === 0 ? undefined : Math.max(...counts));
-  const record = await foundingOf(release);
+  const record = await bootstrapRecordOf(release);
   const recorded = record?.clusterId === wish.replaces ? 0 : Number(record?.replicas ?? 0);
   return { set, pods, replicasNow: recorded > Math.max(replicas, running ?? 0) ? recorded : running };
 }
 
-async function recordChange(release: Release, { replicas, wish }: Change): Promise<void> {
-  const record = await foundingOf(release);
+async function recordChange(release: Release, { replicas, wish }: ReleaseChange): Promise<void> {
+  const record = await bootstrapRecordOf(release);
   if (record === undefined && wish.source === "") return;
   const size = record?.clusterId === undefined ? {} : { replicas: String(replicas) };
-  await recordFounding(release, { ...record, ...size, wanted: wishText(wish) });
+  await recordBootstrap(release, { ...record, ...size, wanted: requestText(wish) });
 }
 
 async function checkRestart(
   release: Release,
-  { template, replicas, forceRestart }: Change,
+  { template, replicas, forceRestart }: ReleaseChange,
   { set, pods, replicasNow = 0 }: Present,
   cluster: Omit<RestartFacts, "pods">,
 ): Promise<void> {
@@ -93,7 +93,7 @@ async function checkRestart(
 
 async function prepareMembers(
   release: Release,
-  change: Change,
+  change: ReleaseChange,
   present: Present,
   access: readonly string[],
 ): Promise<number> {
@@ -106,7 +106,7 @@ async function prepareMembers(
   if (isDown && replicas >= replicasNow) return Exit.success;
   const endpoints = podNames(release, replicas).map((pod) => `${pod}.${domain}:2379`);
   const flags = [...access, `--endpoints=${endpoints.join()}`];
-  const answer = await readMembers(io, flags);
+  const answer = await readReleaseMembers(io, flags);
   const members = answer instanceof CommandError ? undefined : answer;
   const shrink = decideShrink({ name, domain, replicas, replicasNow, members });
   if (answer instanceof CommandError) {
@@ -123,13 +123,13 @@ async function prepareMembers(
 }
 
 /** Returns the exit status. */
-export async function prepareChange(release: Release, change: Change): Promise<number> {
+export async function prepareChange(release: Release, change: ReleaseChange): Promise<number> {
   const { api, io } = release;
   const { secrets, job } = change;
   const present = await look(release, change);
-  await checkWish(release, change.wish, () => showsMember(io, present.pods));
+  await checkInitRequest(release, change.wish, () => showsMember(io, present.pods));
   // The Job waits for the key of a parent chart. Pods that run must not be restarted for a key that may never come.
-  const mayComeLater = secrets.keySecret !== "" && job !== "" && !present.pods.some(isRunning);
+  const mayComeLater = secrets.keySecret !== "" && job !== "" && !present.pods.some(isPodRunning);
   const comesLater = mayComeLater && (await api.get("secrets", secrets.keySecret)) === undefined;
   const key = comesLater ? undefined : await ensureSecrets(release, secrets);
   if (job !== "") await deleteFailedJob(release, job);

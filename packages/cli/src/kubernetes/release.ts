@@ -1,7 +1,7 @@
 /** One installation of the Helm chart, as its jobs see it. */
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { KubernetesApi, KubernetesObject, Marks } from "./api.ts";
-import type { Founding } from "./verdicts.ts";
+import type { BootstrapRecord } from "./verdicts.ts";
 
 export interface Release {
   readonly io: Io;
@@ -39,10 +39,10 @@ export const keptObject = (
 });
 
 /** Undefined if this release has never begun to found or restore a cluster. */
-export const foundingOf = async ({ api, name }: Release): Promise<Founding | undefined> =>
+export const bootstrapRecordOf = async ({ api, name }: Release): Promise<BootstrapRecord | undefined> =>
   (await api.get("configmaps", `${name}-founded`))?.data;
 
-export async function recordFounding(release: Release, record: Founding): Promise<void> {
-  const verb = (await foundingOf(release)) === undefined ? "create" : "replace";
+export async function recordBootstrap(release: Release, record: BootstrapRecord): Promise<void> {
+  const verb = (await bootstrapRecordOf(release)) === undefined ? "create" : "replace";
   await release.api[verb]("configmaps", keptObject(release, "founded", { ...record }));
 }

@@ -9,7 +9,7 @@ import {
   parseClusterKey,
 } from "@quorate/platform/cluster-key";
 import type { CommandError } from "../io.ts";
-import { foundingOf, keptObject, refused, type Release } from "./release.ts";
+import { bootstrapRecordOf, keptObject, refused, type Release } from "./release.ts";
 
 const keyEntry = "cluster.pem";
 
@@ -30,7 +30,7 @@ export async function ensureKey(release: Release, supplied: string): Promise<Clu
   const secret = await release.api.get("secrets", name);
   if (secret === undefined) {
     if (supplied !== "") throw refusal("does not exist");
-    if ((await foundingOf(release))?.clusterId !== undefined)
+    if ((await bootstrapRecordOf(release))?.clusterId !== undefined)
       throw refusal("is missing, and a new key would lock out the members and clients that have the old one");
     const key = [await createGeneration(1)] as const;
     await createSecret(release, "key", { [keyEntry]: clusterKeyText(key) });

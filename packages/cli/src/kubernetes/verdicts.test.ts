@@ -1,6 +1,6 @@
 import { toMemberId } from "@quorate/base";
 import { expect, test } from "vitest";
-import { decideShrink, mayFound, type Member, recordFor, restartRisks, wishText } from "./verdicts.ts";
+import { decideShrink, mayBootstrap, type ReleaseMember, recordFor, restartRisks, requestText } from "./verdicts.ts";
 
 test.each([
   ["a new release founds a cluster", {}, "", true],
@@ -9,14 +9,14 @@ test.each([
   ["the permission for an earlier loss does not count", { clusterId: "b2" }, "a1", false],
   ["the permission for an earlier loss does not count in a new namespace", {}, "a1", false],
 ])("chart: %s", (_, record, replaces, expected) => {
-  expect(mayFound(record, { replaces, source: "" })).toBe(expected);
+  expect(mayBootstrap(record, { replaces, source: "" })).toBe(expected);
 });
 
 const none = { replaces: "", source: "" };
 const restore = { replaces: "a1", source: "s3://b" };
 const founded = { clusterId: "b2", ...none };
 const restored = { clusterId: "b2", ...restore };
-const begun = wishText(restore);
+const begun = requestText(restore);
 
 test.each([
   ["is recorded if it was founded without the chart", {}, none, founded],
@@ -36,7 +36,7 @@ test.each([
 });
 
 /** One letter for each pod: voter, spare, dead spare, standby (b), learner, or a voter in another namespace (x). */
-const membersOf = (letters: string): Member[] =>
+const membersOf = (letters: string): ReleaseMember[] =>
   Array.from(letters, (letter, at) => ({
     id: toMemberId(BigInt(at)),
     name: `q-1-${at}`,
@@ -74,7 +74,7 @@ test.each([
 });
 
 /** One letter for each pod that stays: ready, ready with the new template (n), a leader without reserve (t), down, or unknown. */
-function risksOf(letters: string, members: Member[] | undefined): string {
+function risksOf(letters: string, members: ReleaseMember[] | undefined): string {
   const pods = Array.from(letters, (letter, at) => ({
     name: `q-1-${at}`,
     state: ({ d: "not-ready", u: "unknown" } as const)[letter] ?? ("ready" as const),

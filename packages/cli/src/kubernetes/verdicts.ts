@@ -2,7 +2,7 @@
 import { cutLinksIn, halvesOf, type MemberHealth, nameOrId, toleranceOf } from "@quorate/api";
 
 /** The values under `init`. They stay in a release, so they count only for the cluster that they name. */
-export interface Wish {
+export interface InitRequest {
   /** The cluster that the user gives up, or empty. */
   readonly replaces: string;
   /** The backup with the flags that choose a state in it, or empty. */
@@ -10,7 +10,7 @@ export interface Wish {
 }
 
 /** The record of a release. `replaces` and `source` have led to `clusterId`. The first chart did not record them. */
-export interface Founding extends Partial<Wish> {
+export interface BootstrapRecord extends Partial<InitRequest> {
   readonly clusterId?: string;
   /** The `wishText` of a founding that a job has begun since. The job may have ended before it could record the result. */
   readonly begun?: string;
@@ -20,31 +20,36 @@ export interface Founding extends Partial<Wish> {
   readonly wanted?: string;
 }
 
-export const wishText = ({ replaces, source }: Wish): string => JSON.stringify([replaces, source]);
+export const requestText = ({ replaces, source }: InitRequest): string => JSON.stringify([replaces, source]);
 
 /** Decides whether pods that are all empty may found a cluster. */
-export const mayFound = ({ clusterId = "" }: Founding, { replaces }: Wish): boolean => replaces === clusterId;
+export const mayBootstrap = ({ clusterId = "" }: BootstrapRecord, { replaces }: InitRequest): boolean =>
+  replaces === clusterId;
 
 /** Tells whether a later change has replaced the values of a job. */
-export const isWithdrawn = ({ wanted }: Founding, wish: Wish): boolean =>
-  wanted !== undefined && wanted !== wishText(wish);
+export const isWithdrawn = ({ wanted }: BootstrapRecord, request: InitRequest): boolean =>
+  wanted !== undefined && wanted !== requestText(request);
 
 /** Tells whether the values ask for another cluster than the recorded one. */
-export function asksForNew(record: Founding, wish: Wish): boolean {
-  if (wish.replaces === record.clusterId) return true;
+export function asksForNew(record: BootstrapRecord, request: InitRequest): boolean {
+  if (request.replaces === record.clusterId) return true;
   if (record.clusterId !== undefined && record.source === undefined) return false;
-  return (["replaces", "source"] as const).some((field) => wish[field] !== "" && wish[field] !== record[field]);
+  return (["replaces", "source"] as const).some((field) => request[field] !== "" && request[field] !== record[field]);
 }
 
 /** Returns the record for a cluster that the pods have. Undefined if the values ask for another one. */
-export function recordFor(clusterId: string, record: Founding, wish: Wish): Founding | undefined {
+export function recordFor(
+  clusterId: string,
+  record: BootstrapRecord,
+  request: InitRequest,
+): BootstrapRecord | undefined {
   const isRecorded = clusterId === record.clusterId;
-  if (!isRecorded && record.begun === wishText(wish)) return { clusterId, ...wish };
-  if (wish.replaces === clusterId || asksForNew(record, wish)) return undefined;
-  return { clusterId, replaces: record.replaces ?? wish.replaces, source: record.source ?? wish.source };
+  if (!isRecorded && record.begun === requestText(request)) return { clusterId, ...request };
+  if (request.replaces === clusterId || asksForNew(record, request)) return undefined;
+  return { clusterId, replaces: record.replaces ?? request.replaces, source: record.source ?? request.source };
 }
 
-export type Member = Pick<
+export type ReleaseMember = Pick<
   MemberHealth,
   "id" | "name" | "peerUrls" | "role" | "half" | "zone" | "state" | "cutFrom" | "isSpare" | "isStandby"
 >;
@@ -58,12 +63,12 @@ export interface ShrinkFacts {
   /** Undefined before the installation. */
   readonly replicasNow: number | undefined;
   /** Undefined if no quorum has answered. */
-  readonly members: readonly Member[] | undefined;
+  readonly members: readonly ReleaseMember[] | undefined;
 }
 
 export type ShrinkVerdict =
   | { readonly kind: "nothing" | "no-quorum" }
-  | { readonly kind: "apply"; readonly remove: readonly Member[]; readonly promote: readonly Member[] };
+  | { readonly kind: "apply"; readonly remove: readonly ReleaseMember[]; readonly promote: readonly ReleaseMember[] };
 
 export function decideShrink({ name, domain, replicas, replicasNow = 0, members }: ShrinkFacts): ShrinkVerdict {
   // An upgrade that stops no pod may be the repair.
@@ -76,7 +81,7 @@ export function decideShrink({ name, domain, replicas, replicasNow = 0, members 
   const remove = members.filter(({ peerUrls }) => peerUrls.some(isSurplus));
   if (remove.length === 0) return { kind: "nothing" };
   const staying = members.filter((member) => !remove.includes(member));
-  const votersIn = (some: readonly Member[]): number => some.filter(({ role }) => role === "voter").length;
+  const votersIn = (some: readonly ReleaseMember[]): number => some.filter(({ role }) => role === "voter").length;
   const spares = staying.filter(({ isSpare, isStandby, state }) => isSpare && !isStandby && state === "healthy");
   // Spares take over the votes in the same change, up to an odd number.
   const possible = Math.min(votersIn(members), votersIn(staying) + spares.length);
@@ -96,7 +101,7 @@ export interface RestartFacts {
   /** The pods that stay, also missing ones. `restarts`: it differs from the new template. */
   readonly pods: readonly (PodHealth & { readonly restarts: boolean })[];
   /** Undefined if the cluster has not told them, for example for lack of a password. */
-  readonly members: readonly Member[] | undefined;
+  readonly members: readonly ReleaseMember[] | undefined;
   readonly shrink: ShrinkVerdict;
 }
 

@@ -7,7 +7,7 @@ import { givenUpHosts, type OpenedBackup, openInitBackup } from "@quorate/server
 import { pointOptions } from "../backup/flags.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
-import { Progress } from "../progress.ts";
+import { ProgressBar } from "../progress.ts";
 import type { Command } from "../tool.ts";
 import { requireFile } from "../utl/context.ts";
 import { contentLines, toRestoreError } from "../utl/restore-text.ts";
@@ -31,7 +31,7 @@ async function openBackup({ io, options, ports }: LifecycleContext, path: string
   }
   const disk = await io.openDisk();
   requireFile({ disk }, path, "open");
-  const progress = new Progress(io, "Checking the backup:");
+  const progress = new ProgressBar(io, "Checking the backup:");
   try {
     return await openInitBackup(path, options.bool("skip-hash-check"), {
       disk,
@@ -77,7 +77,7 @@ function resultText(result: InitResult, backup: OpenedBackup | undefined): strin
 /** @param path of a snapshot file, or empty. */
 async function found(c: InitContext, path: string): Promise<InitResult> {
   const opened = await openBackup(c, path);
-  const progress = new Progress(c.io, "Sending the backup:");
+  const progress = new ProgressBar(c.io, "Sending the backup:");
   const backup = opened && { ...opened, onSent: (done: number, all: number) => progress.show(done, all) };
   const options = { timeoutMs: c.options.number("timeout"), backup, beforeFounding: c.beforeFounding };
   const result = await initCluster(c.ports, options).finally(() => {

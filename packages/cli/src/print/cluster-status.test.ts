@@ -7,7 +7,7 @@ import {
 } from "@quorate/api";
 import { toClusterId, toMemberId } from "@quorate/base";
 import { expect, test } from "vitest";
-import { statusJson, statusText } from "./cluster-status.ts";
+import { clusterStatusJson, statusText } from "./cluster-status.ts";
 
 function statusOf(hasQuorum: boolean, ...changes: Partial<MemberHealth>[]): ClusterStatusResponse {
   const members = changes.map((change, at) => ({
@@ -26,7 +26,7 @@ function statusOf(hasQuorum: boolean, ...changes: Partial<MemberHealth>[]): Clus
 const invocation = { isBoxed: false, endpoints: ["h:1"], options: ["--cacert", "my ca.pem"] };
 
 test("member status -w json has the documented fields, with IDs in hexadecimal", () => {
-  expect(JSON.parse(statusJson(statusOf(true, { zone: "a" }, {}, {})))).toMatchObject({
+  expect(JSON.parse(clusterStatusJson(statusOf(true, { zone: "a" }, {}, {})))).toMatchObject({
     clusterId: "c1",
     leader: "a1",
     hasQuorum: true,
@@ -56,5 +56,5 @@ test("member status names the missing answers, and advises no recovery, while th
   const status = { ...statusOf(false, { role: "learner" }, { state: "unreachable" }), quorumDoubt };
   expect(statusText(status, invocation)).toContain(`The quorum is unknown (${quorumDoubt}).`);
   expect(statusText(status, invocation)).not.toMatch(/NO QUORUM|recover|force-new-cluster/);
-  expect(JSON.parse(statusJson(status))).toMatchObject({ hasQuorum: false, quorumDoubt });
+  expect(JSON.parse(clusterStatusJson(status))).toMatchObject({ hasQuorum: false, quorumDoubt });
 });

@@ -9,10 +9,10 @@ import {
   roleText,
 } from "@quorate/api";
 import { escapeControls, hexId, noMember } from "@quorate/base";
-import { adviceOn, type Invocation, nameOf } from "./status-advice.ts";
+import { adviceOn, type ConnectionArguments, printableName } from "./status-advice.ts";
 import { asciiTable, columns } from "./table.ts";
 
-export function statusJson(status: ClusterStatusResponse): string {
+export function clusterStatusJson(status: ClusterStatusResponse): string {
   const { header, leader, hasQuorum, voters, quorum, canLose, missingGuarantees } = status;
   const members = status.members.map((member) => ({
     id: hexId(member.id),
@@ -87,7 +87,7 @@ function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: Cluste
       ? ""
       : ` The configuration is joint, and also needs ${quorumOf(old.length)} of the old voters. Healthy: ${healthy(old)}.`;
   const count = `Healthy voters: ${voters - ill.filter(({ half }) => half !== "outgoing").length} of ${voters}. Needed: ${quorum}.${inOld}`;
-  const missing = ill.filter(({ state }) => state !== "catching-up").map(nameOf);
+  const missing = ill.filter(({ state }) => state !== "catching-up").map(printableName);
   const missingLine = missing.length === 0 ? [] : [`Missing: ${missing.join(", ")}.`];
   if (!hasQuorum) return [`NO QUORUM: the cluster cannot write. ${count}`, ...missingLine];
   const { members: spare = 0, zones = 0 } = canLose ?? {};
@@ -101,12 +101,14 @@ function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: Cluste
 /** Returns the table, the verdict, and what to do next. */
 export function statusText(
   status: ClusterStatusResponse,
-  invocation: Invocation & { readonly isBoxed: boolean },
+  invocation: ConnectionArguments & { readonly isBoxed: boolean },
 ): string {
-  const sorted = [...status.members].sort((a, b) => nameOf(a).localeCompare(nameOf(b), "en", { numeric: true }));
+  const sorted = [...status.members].sort((a, b) =>
+    printableName(a).localeCompare(printableName(b), "en", { numeric: true }),
+  );
   const rows = sorted.map((member) => rowOf(member, status));
   const from = sorted.find(({ id }) => id === status.header?.memberId);
-  const title = `Cluster ${hexId(status.header?.clusterId ?? 0n)}${from === undefined ? "" : `, as ${nameOf(from)} reports it`}\n`;
+  const title = `Cluster ${hexId(status.header?.clusterId ?? 0n)}${from === undefined ? "" : `, as ${printableName(from)} reports it`}\n`;
   const table = invocation.isBoxed ? asciiTable(header, rows) : columns([header, ...rows]);
   const { missingGuarantees, quorumDoubt, choice } = status;
   if (quorumDoubt !== "") {

@@ -18,8 +18,8 @@ import { alarmName } from "./alarms.ts";
 import type { AuthOutput } from "./auth.ts";
 import { goQuote } from "./go-text.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";
-import type { EndpointHash, EndpointStatus, Health, Printer, Sink } from "./printer.ts";
-import { unsupported } from "./unsupported.ts";
+import type { EndpointHash, EndpointStatus, EndpointHealth, Printer, Sink } from "./printer.ts";
+import { unsupportedFormat } from "./unsupported.ts";
 
 /** Prints lines of the form `"Name" : value`. */
 export class FieldsPrinter implements Printer {
@@ -102,10 +102,10 @@ export class FieldsPrinter implements Printer {
   }
 
   memberChange(): never {
-    return unsupported("fields");
+    return unsupportedFormat("fields");
   }
 
-  health(list: readonly Health[]): void {
+  health(list: readonly EndpointHealth[]): void {
     for (const h of list) {
       this.#line("Endpoint", goQuote(h.endpoint));
       this.#line("Health", h.health);
@@ -147,17 +147,17 @@ export class FieldsPrinter implements Printer {
   }
 
   downgrade(): never {
-    return unsupported("fields");
+    return unsupportedFormat("fields");
   }
 
   auth({ header, fields }: AuthOutput): void {
-    if (fields === undefined) unsupported("fields");
+    if (fields === undefined) unsupportedFormat("fields");
     this.#header(header);
     this.#sink.out(fields);
   }
 
   moveLeader(): never {
-    return unsupported("fields");
+    return unsupportedFormat("fields");
   }
 
   alarm(r: AlarmResponse): void {

@@ -49,11 +49,11 @@ import {
   watchJson,
   type WatchAnswer,
 } from "./messages.ts";
-import type { EndpointHash, EndpointStatus, Health, MemberChange, Printer, Sink } from "./printer.ts";
-import { hashTable, healthTable, memberTable, statusTable, type Table } from "./rows.ts";
+import type { EndpointHash, EndpointStatus, EndpointHealth, MemberChange, Printer, Sink } from "./printer.ts";
+import { hashTable, healthTable, memberTable, statusTable, type TextTable } from "./rows.ts";
 import { SimplePrinter } from "./simple.ts";
 import { asciiTable } from "./table.ts";
-import { unsupported } from "./unsupported.ts";
+import { unsupportedFormat } from "./unsupported.ts";
 
 class JsonPrinter implements Printer {
   readonly #sink: Sink;
@@ -96,7 +96,7 @@ class JsonPrinter implements Printer {
     this.#line(membersJson(change.response).text());
   }
 
-  health(list: readonly Health[]): void {
+  health(list: readonly EndpointHealth[]): void {
     this.#list(
       list.map((h) =>
         new JsonObject()
@@ -167,24 +167,24 @@ class TablePrinter implements Printer {
     this.#sink = sink;
   }
 
-  #table(table: Table): void {
+  #table(table: TextTable): void {
     this.#sink.out(asciiTable(table.header, table.rows));
   }
 
   get(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   put(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   del(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   txn(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   memberList(r: MembersResponse): void {
@@ -192,10 +192,10 @@ class TablePrinter implements Printer {
   }
 
   memberChange(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
-  health(list: readonly Health[]): void {
+  health(list: readonly EndpointHealth[]): void {
     this.#table(healthTable(list));
   }
 
@@ -208,43 +208,43 @@ class TablePrinter implements Printer {
   }
 
   moveLeader(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   alarm(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   downgrade(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   auth(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   watch(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   leaseGrant(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   leaseRevoke(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   leaseKeepAlive(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   leaseTimeToLive(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 
   leases(): never {
-    return unsupported("table");
+    return unsupportedFormat("table");
   }
 }
 
@@ -280,19 +280,19 @@ class ProtobufPrinter implements Printer {
   }
 
   health(): never {
-    return unsupported("protobuf");
+    return unsupportedFormat("protobuf");
   }
 
   status(): never {
-    return unsupported("protobuf");
+    return unsupportedFormat("protobuf");
   }
 
   hash(): never {
-    return unsupported("protobuf");
+    return unsupportedFormat("protobuf");
   }
 
   moveLeader(): never {
-    return unsupported("protobuf");
+    return unsupportedFormat("protobuf");
   }
 
   alarm(r: AlarmResponse): void {
@@ -331,7 +331,7 @@ class ProtobufPrinter implements Printer {
   }
 
   leaseRevoke(): never {
-    return unsupported("protobuf");
+    return unsupportedFormat("protobuf");
   }
 
   leaseKeepAlive(r: LeaseKeepAliveResponse): void {

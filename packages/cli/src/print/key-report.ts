@@ -4,7 +4,7 @@ import { CommandError, Exit } from "../io.ts";
 
 const shownBytesMax = 200;
 
-export function keyText(base64: string, isHex: boolean): string {
+export function reportedKeyText(base64: string, isHex: boolean): string {
   const key = Buffer.from(base64, "base64");
   const start = key.subarray(0, shownBytesMax);
   const text = isHex ? start.toString("hex").replaceAll(/../g, "\\x$&") : goQuoteBytes(start).slice(1, -1);

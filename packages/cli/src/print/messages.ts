@@ -128,7 +128,7 @@ export function txnJson(r: TxnResponse): JsonObject {
 
 const quoteAll = (texts: readonly string[]): string[] => texts.map(jsonString);
 
-export function memberJson(m: Member): JsonObject {
+export function listedMemberJson(m: Member): JsonObject {
   return new JsonObject()
     .id("ID", m.id)
     .string("name", m.name)
@@ -156,10 +156,10 @@ export interface MembersResponse {
 export function membersJson(r: MembersResponse): JsonObject {
   return new JsonObject()
     .object("header", headerJson(r.header))
-    .object("member", r.member === undefined ? undefined : memberJson(r.member))
+    .object("member", r.member === undefined ? undefined : listedMemberJson(r.member))
     .list(
       "members",
-      r.members.map((member) => memberJson(member).text()),
+      r.members.map((member) => listedMemberJson(member).text()),
     );
 }
 

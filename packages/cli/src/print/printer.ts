@@ -19,7 +19,7 @@ import type { AuthOutput } from "./auth.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";
 
 /** Health of one endpoint. `error` is empty if it is healthy. */
-export interface Health {
+export interface EndpointHealth {
   readonly endpoint: string;
   readonly health: boolean;
   /** A Go duration. Empty if the client could not be opened. */
@@ -59,7 +59,7 @@ export interface Printer {
   txn(r: TxnResponse): void;
   memberList(r: MembersResponse, encoded: Uint8Array): void;
   memberChange(change: MemberChange): void;
-  health(list: readonly Health[]): void;
+  health(list: readonly EndpointHealth[]): void;
   status(list: readonly EndpointStatus[]): void;
   hash(list: readonly EndpointHash[]): void;
   moveLeader(leader: bigint, target: bigint, r: MoveLeaderResponse): void;

@@ -1,9 +1,9 @@
 /** Prints the report of both doctors. */
-import { needsAction, type Report, reportText } from "@quorate/doctor";
+import { needsAction, type DoctorReport, reportText } from "@quorate/doctor";
 import { CommandError, Exit, type Io } from "../io.ts";
 
 /** Returns a function that prints a report, and returns the exit code. @throws CommandError for an unknown form. */
-export function reportPrinter(io: Io, form: string): (report: Report) => number {
+export function reportPrinter(io: Io, form: string): (report: DoctorReport) => number {
   if (form !== "simple" && form !== "json")
     throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple or json.");
   return (report) => {

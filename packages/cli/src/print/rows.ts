@@ -1,15 +1,15 @@
 /** Rows for the simple format and for tables. */
 import { hexId } from "@quorate/base";
 import type { MembersResponse } from "./messages.ts";
-import type { EndpointHash, EndpointStatus, Health } from "./printer.ts";
+import type { EndpointHash, EndpointStatus, EndpointHealth } from "./printer.ts";
 import { humanBytes } from "./go-text.ts";
 
-export interface Table {
+export interface TextTable {
   readonly header: readonly string[];
   readonly rows: readonly (readonly string[])[];
 }
 
-export function memberTable(r: MembersResponse): Table {
+export function memberTable(r: MembersResponse): TextTable {
   return {
     header: ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"],
     rows: r.members.map((m) => [
@@ -23,7 +23,7 @@ export function memberTable(r: MembersResponse): Table {
   };
 }
 
-export function healthTable(list: readonly Health[]): Table {
+export function healthTable(list: readonly EndpointHealth[]): TextTable {
   return {
     header: ["endpoint", "health", "took", "error"],
     rows: list.map((h) => [h.endpoint, String(h.health), h.took, h.error]),
@@ -35,7 +35,7 @@ function unusedPercent(size: number, inUse: number): number {
   return size === 0 ? 0 : 100 - Math.trunc((inUse * 100) / size);
 }
 
-export function statusTable(list: readonly EndpointStatus[]): Table {
+export function statusTable(list: readonly EndpointStatus[]): TextTable {
   return {
     header: [
       "endpoint",
@@ -76,7 +76,7 @@ export function statusTable(list: readonly EndpointStatus[]): Table {
   };
 }
 
-export function hashTable(list: readonly EndpointHash[]): Table {
+export function hashTable(list: readonly EndpointHash[]): TextTable {
   return {
     header: ["endpoint", "hash", "hash_revision"],
     rows: list.map(({ endpoint, hash }) => [endpoint, String(hash.hash), String(hash.hashRevision)]),

@@ -18,8 +18,8 @@ import { textToBytes } from "../byte-text.ts";
 import { alarmText } from "./alarms.ts";
 import type { AuthOutput } from "./auth.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";
-import type { EndpointHash, EndpointStatus, Health, MemberChange, Printer, Sink } from "./printer.ts";
-import { hashTable, memberTable, statusTable, type Table } from "./rows.ts";
+import type { EndpointHash, EndpointStatus, EndpointHealth, MemberChange, Printer, Sink } from "./printer.ts";
+import { hashTable, memberTable, statusTable, type TextTable } from "./rows.ts";
 
 const newline = new Uint8Array([0x0a]);
 const space = new Uint8Array([0x20]);
@@ -88,7 +88,7 @@ export class SimplePrinter implements Printer {
     }
   }
 
-  #rows(table: Table): void {
+  #rows(table: TextTable): void {
     for (const row of table.rows) this.#sink.out(`${row.join(", ")}\n`);
   }
 
@@ -104,7 +104,7 @@ export class SimplePrinter implements Printer {
     this.#sink.out(`Member ${member} ${done} cluster ${cluster}\n`);
   }
 
-  health(list: readonly Health[]): void {
+  health(list: readonly EndpointHealth[]): void {
     for (const h of list) {
       if (h.error === "") {
         this.#sink.out(`${h.endpoint} is healthy: successfully committed proposal: took = ${h.took}\n`);

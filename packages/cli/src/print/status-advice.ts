@@ -21,17 +21,17 @@ import {
 import { escapeControls, hexId } from "@quorate/base";
 
 /** How the tool was called. Advised commands connect in the same way. */
-export interface Invocation {
+export interface ConnectionArguments {
   readonly endpoints: readonly string[];
   readonly options: readonly string[];
 }
 
-export const nameOf = ({ name, id }: MemberHealth): string => escapeControls(name) || hexId(id);
+export const printableName = ({ name, id }: MemberHealth): string => escapeControls(name) || hexId(id);
 
 const isWorkingVoter = ({ role, state }: MemberHealth): boolean => role === "voter" && state === "healthy";
 
 /** Returns the start of a command that reaches a voter. The member that has answered may serve nothing else. */
-function commandStart({ header, members }: ClusterStatusResponse, { endpoints, options }: Invocation): string {
+function commandStart({ header, members }: ClusterStatusResponse, { endpoints, options }: ConnectionArguments): string {
   const voters = members.filter(isWorkingVoter);
   const isVoter = voters.some(({ id }) => id === header?.memberId);
   const urls = isVoter || voters.length === 0 ? endpoints : voters.flatMap(({ clientUrls }) => clientUrls);
@@ -39,7 +39,7 @@ function commandStart({ header, members }: ClusterStatusResponse, { endpoints, o
 }
 
 function stepsFor(member: MemberHealth, { members, hasQuorum }: ClusterStatusResponse, start: string): string[] {
-  const machine = machineIn(members, member, nameOf(member), start);
+  const machine = machineIn(members, member, printableName(member), start);
   const advice = adviceSentences(machine, memberAdvice(members, member, hasQuorum));
   if (advice.length > 0) return advice;
   if (member.state === "stalled") return [hungDiskAdvice];
@@ -64,13 +64,13 @@ function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
     return ["Enough voters run. The fenced ones vote again when they have heard from the others."];
   return [
     `Next: bring back ${lacking} of the missing voters with ${lacking === 1 ? "its" : "their"} data. Do not delete any data directory.`,
-    `Only if they are lost for good: ${escapeControls(lastResortOf(members, nameOf))}.`,
+    `Only if they are lost for good: ${escapeControls(lastResortOf(members, printableName))}.`,
     "This drops the writes that only the lost members have.",
   ];
 }
 
 /** Returns one paragraph, as a list of lines, for each thing that needs attention. */
-export function adviceOn(status: ClusterStatusResponse, invocation: Invocation): string[][] {
+export function adviceOn(status: ClusterStatusResponse, invocation: ConnectionArguments): string[][] {
   const ofMembers = status.members.flatMap((member) => {
     const error = connectionErrorOf(member);
     const steps = [
@@ -79,7 +79,9 @@ export function adviceOn(status: ClusterStatusResponse, invocation: Invocation):
     ];
     const what = member.state === "healthy" ? `a ${member.role}` : error === undefined ? member.state : "unreachable";
     const reason = member.reason === "" ? "" : `: ${escapeControls(member.reason).replace(/\.$/, "")}`;
-    return steps.length === 0 ? [] : [[`${nameOf(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];
+    return steps.length === 0
+      ? []
+      : [[`${printableName(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];
   });
   if (!status.hasQuorum) return [...ofMembers, withoutQuorum(status)];
   const cuts = cutLinksIn(layoutOfStatus(status).members).map((text) => `Warning: ${escapeControls(text)}.`);

@@ -1,6 +1,6 @@
 /** Prints what fills a database. */
 import { type Amounts, bytesIn, type DatabaseUsage, sizeText } from "@quorate/doctor";
-import { keyReportPrinter, keyText } from "./key-report.ts";
+import { keyReportPrinter, reportedKeyText } from "./key-report.ts";
 import { columns } from "./table.ts";
 
 const numberText = (count: number): string => count.toLocaleString("en-US");
@@ -15,11 +15,11 @@ function usageText({ databaseBytes, total, prefixes, mostRevisions }: DatabaseUs
     sizeText(amounts.historyBytes),
     name,
   ];
-  const tree = prefixes.map((row) => rowOf(row, "  ".repeat(row.depth) + keyText(row.prefix, isHex)));
+  const tree = prefixes.map((row) => rowOf(row, "  ".repeat(row.depth) + reportedKeyText(row.prefix, isHex)));
   const keys = mostRevisions.map(({ key, revisions, bytes }) => [
     numberText(revisions),
     sizeText(bytes),
-    keyText(key, isHex),
+    reportedKeyText(key, isHex),
   ]);
   return [
     head,

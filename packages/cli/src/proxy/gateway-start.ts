@@ -85,7 +85,7 @@ function toSettings(c: GatewayContext): GatewaySettings {
 }
 
 /** Starts the gateway. It runs until a signal ends the process. Returns only if it cannot start. */
-export async function runStart(c: GatewayContext): Promise<number> {
+export async function startGatewayCommand(c: GatewayContext): Promise<number> {
   const settings = toSettings(c);
   const style = { level: "info", format: "json" } as const;
   const logger = new ZapLogger(new LogOutputs(["stderr"]), style, "gateway/gateway.ts:1");

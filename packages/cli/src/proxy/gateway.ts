@@ -54,7 +54,7 @@ const start: Command<GatewayContext> = {
   usage: "",
   help: "Starts the gateway",
   options: [],
-  run: async (c) => await (await import("./gateway-start.ts")).runStart(c),
+  run: async (c) => await (await import("./gateway-start.ts")).startGatewayCommand(c),
 };
 
 /** The gateway creates its own client. So `--help` need not load one. */

@@ -216,7 +216,7 @@ function endAfter(io: Io, work: () => Promise<void>): void {
 }
 
 /** Starts the proxy. It runs until a signal ends the process. Returns only if it cannot start. */
-export async function runStart(c: ProxyCommandContext): Promise<number> {
+export async function startGrpcProxyCommand(c: ProxyCommandContext): Promise<number> {
   const style = { level: "info", format: "json" } as const;
   const logger = new ZapLogger(new LogOutputs(["stderr"]), style, "proxy/grpc-proxy.ts:1");
   try {

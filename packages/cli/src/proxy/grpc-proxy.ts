@@ -122,7 +122,7 @@ const start: Command<ProxyCommandContext> = {
       if (c.options.given(name))
         throw new CommandError(Exit.error, `--${name}: ${help[0]?.toLowerCase()}${help.slice(1)}`);
     }
-    return await (await import("./grpc-proxy-start.ts")).runStart(c);
+    return await (await import("./grpc-proxy-start.ts")).startGrpcProxyCommand(c);
   },
 };
 

@@ -4,7 +4,7 @@ import { CommandError, Exit } from "../io.ts";
 import { soleArgument, type UtlCommand } from "./context.ts";
 
 const running =
-  (name: "create" | "issue" | "revoke" | "rotate"): UtlCommand["run"] =>
+  (name: "create" | "issueCredentials" | "revoke" | "rotate"): UtlCommand["run"] =>
   async (c) => {
     const path = soleArgument(c, "this command takes one argument: the file of the cluster key");
     const work = (await import("./cluster-key.ts"))[name];
@@ -44,7 +44,7 @@ export const clusterKeyCommands: readonly UtlCommand[] = [
       { name: "out", kind: "string", fallback: "", help: "The folder for the files" },
       { name: "days", kind: "uint", fallback: "3650", help: "How long the certificate is valid" },
     ],
-    run: running("issue"),
+    run: running("issueCredentials"),
   },
   {
     path: ["cluster-key", "revoke"],

@@ -71,7 +71,7 @@ export async function create({ disk }: UtlContext, path: string): Promise<string
   return `Wrote ${path}. Copy it to each member, and keep it secret: it is root access to the cluster.\n`;
 }
 
-export async function issue(c: UtlContext, path: string): Promise<string> {
+export async function issueCredentials(c: UtlContext, path: string): Promise<string> {
   const { options } = c;
   if (options.string("out") === "")
     throw new CommandError(Exit.badArgs, "--out is missing; name a folder for the files");

@@ -1,7 +1,7 @@
 /** Runs `doctor`. */
 import { resolve } from "node:path";
 import { freeSpaceOf, silentLogger, strayCharacters } from "@quorate/base";
-import { type Directory, directoryReport, type Hashes, isWhole } from "@quorate/doctor";
+import { type ExaminedDirectory, directoryReport, type Hashes, isWhole } from "@quorate/doctor";
 import { asideIn, hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
 import { NodeClock } from "@quorate/platform";
 import { CommandError, Exit } from "../io.ts";
@@ -27,9 +27,9 @@ function dataDirOf({ disk }: UtlContext, given: string): string {
   throw new CommandError(Exit.badArgs, `${given} is not a directory`, advice);
 }
 
-async function hashesOf(directories: readonly Directory[], ports: OfflinePorts): Promise<Hashes> {
+async function hashesOf(directories: readonly ExaminedDirectory[], ports: OfflinePorts): Promise<Hashes> {
   const whole = directories.filter(isWhole).filter(({ database }) => database.revision > 0);
-  const hashes = new Map<Directory, { hash: number; compactRevision: number }>();
+  const hashes = new Map<ExaminedDirectory, { hash: number; compactRevision: number }>();
   const revision = Math.min(...whole.map(({ database }) => database.revision));
   for (const one of whole.length > 1 ? whole : []) {
     const hash = await hashOfFile(one.databasePath, revision, ports);
@@ -50,7 +50,7 @@ export async function runDoctor(c: UtlContext): Promise<number> {
   if (walDir !== "" && c.args.length > 1)
     throw new CommandError(Exit.badArgs, "--wal-dir belongs to one data directory, but several are given");
   const ports = { disk: c.disk, clock: new NodeClock(), logger: silentLogger, lockWaitMs: 1 };
-  const directories: Directory[] = [];
+  const directories: ExaminedDirectory[] = [];
   for (const path of new Set(c.args.map((given) => dataDirOf(c, given)))) {
     const freeSpace = freeSpaceOf(c.disk, [path, walDir || path]);
     directories.push({

@@ -9,7 +9,7 @@ import { clusterKeyCommands } from "./cluster-key-commands.ts";
 import type { UtlCommand, UtlContext } from "./context.ts";
 import { offlineCommands } from "./offline-commands.ts";
 import { restoreCommands } from "./restore-command.ts";
-import { snapshotCommands } from "./snapshot-status.ts";
+import { snapshotFileCommands } from "./snapshot-status.ts";
 import { walCommands } from "./wal-dump.ts";
 
 const version: UtlCommand = {
@@ -30,7 +30,7 @@ export function runUtl(args: readonly string[], io: Io, disk: Disk): Promise<num
     summary: "Reads and checks the files of a stopped member.",
     note: "",
     commands: [
-      ...snapshotCommands.map(withPipedArgument),
+      ...snapshotFileCommands.map(withPipedArgument),
       ...restoreCommands.map(withPipedArgument),
       ...offlineCommands,
       ...walCommands,

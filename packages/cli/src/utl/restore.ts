@@ -20,7 +20,7 @@ import { sameUrls } from "@quorate/peer";
 import { NodeClock } from "@quorate/platform";
 import { parseInitialCluster, ValueError } from "@quorate/server";
 import { CommandError, Exit } from "../io.ts";
-import { Progress } from "../progress.ts";
+import { ProgressBar } from "../progress.ts";
 import { consoleLogger } from "./console-logger.ts";
 import { requireFile, soleArgument, type UtlContext } from "./context.ts";
 import { revisionWarnings } from "./restore-revision.ts";
@@ -337,7 +337,7 @@ export async function runRestore(c: UtlContext): Promise<number> {
   const path = soleArgument(c, "snapshot restore requires exactly one argument");
   requireFile(c, path, "open");
   const clock = new NodeClock();
-  const progress = new Progress(c.io, "Reading the backup:");
+  const progress = new ProgressBar(c.io, "Reading the backup:");
   const ports: RestorePorts = {
     disk: c.disk,
     clock,

@@ -1,11 +1,11 @@
 import { decodeKeyValue } from "@quorate/api";
-import { Backend, check } from "@quorate/backend";
+import { Backend, checkDatabase } from "@quorate/backend";
 import { CorruptError, crc32cUpdate, type Disk, silentLogger, utf8Decode, utf8Encode } from "@quorate/base";
 import { CommandError, Exit } from "../io.ts";
 import { humanBytes } from "../print/go-text.ts";
 import { JsonObject } from "../print/json.ts";
 import { asciiTable } from "../print/table.ts";
-import { unsupported } from "../print/unsupported.ts";
+import { unsupportedFormat } from "../print/unsupported.ts";
 import { formOf, requireFile, soleArgument, type UtlCommand } from "./context.ts";
 
 /** The status of a snapshot file. */
@@ -50,7 +50,7 @@ class KeyCounter {
 /** Checks the pages of a database. Returns one line per problem. */
 export function checkFile(disk: Disk, path: string): string[] {
   try {
-    return [...check(disk, path)].map((problem) => problem.message);
+    return [...checkDatabase(disk, path)].map((problem) => problem.message);
   } catch (error) {
     if (error instanceof CorruptError) return [error.message];
     throw error;
@@ -131,7 +131,7 @@ const status: UtlCommand = {
     } else if (form === "fields") {
       const fields = { Hash: s.hash, Revision: s.revision, Keys: s.totalKey, Size: s.totalSize, Version: s.version };
       for (const [name, value] of Object.entries(fields)) c.io.out(`"${name}" : ${value}\n`);
-    } else unsupported(form);
+    } else unsupportedFormat(form);
     return Exit.success;
   },
 };
@@ -152,4 +152,4 @@ const checkCommand: UtlCommand = {
   },
 };
 
-export const snapshotCommands: readonly UtlCommand[] = [status, checkCommand];
+export const snapshotFileCommands: readonly UtlCommand[] = [status, checkCommand];

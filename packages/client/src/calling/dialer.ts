@@ -11,7 +11,7 @@ import type { CallerOptions } from "./options.ts";
 
 type Purpose = Pick<ConnectionLimits, "isForStatus">;
 
-export class Dialer {
+export class EndpointDialer {
   readonly #options: CallerOptions;
   readonly #time: Time;
   readonly #connect: ReturnType<typeof connectWith>;

@@ -1,13 +1,13 @@
 /** Chooses the member for the next attempt. Starts with the first endpoint, and changes to the next one after a failure. */
-import { type Connection, Connections } from "../connections.ts";
+import { type EndpointConnection, EndpointConnections } from "../connections.ts";
 import { UnaryTransport } from "../custom-connect.ts";
 import { parseEndpoint } from "../endpoint.ts";
-import { MemberList } from "../member-list.ts";
+import { MemberDiscovery } from "../member-list.ts";
 import { SilenceMonitor } from "../silence-monitor.ts";
 import type { Time } from "../time.ts";
 import type { CallOptions, Fields, Outcome, StreamTransport } from "../transport.ts";
 import { Contact } from "./contact.ts";
-import { Dialer } from "./dialer.ts";
+import { EndpointDialer } from "./dialer.ts";
 import type { CallerOptions } from "./options.ts";
 
 /** What the failover needs of its client. */
@@ -18,29 +18,29 @@ export interface FailoverOwner {
 }
 
 /** The outcome of one attempt, and the connection that it came from. */
-export interface Attempt {
-  readonly connection: Connection;
+export interface CallAttempt {
+  readonly connection: EndpointConnection;
   readonly outcome: Outcome;
 }
 
 export class Failover {
   readonly contact: Contact = new Contact();
-  readonly dialer: Dialer;
-  readonly connections: Connections;
+  readonly dialer: EndpointDialer;
+  readonly connections: EndpointConnections;
   readonly silence: SilenceMonitor;
   readonly #options: CallerOptions;
   /** Undefined if the client does not follow the members. */
-  #members: MemberList | undefined;
+  #members: MemberDiscovery | undefined;
 
   constructor(options: CallerOptions, owner: FailoverOwner) {
     const { time, closing } = owner;
     const given = options.endpoints.map((text) => parseEndpoint(text, options.tls !== undefined));
     this.#options = options;
-    this.dialer = new Dialer(options, { time, closing, given, learnt: () => this.#members?.addresses ?? [] });
-    this.connections = new Connections(given, (connection) => this.#connect(connection));
+    this.dialer = new EndpointDialer(options, { time, closing, given, learnt: () => this.#members?.addresses ?? [] });
+    this.connections = new EndpointConnections(given, (connection) => this.#connect(connection));
     if (options.followMembers !== false) {
       const { memberListMetadata = () => owner.metadataWith([]) } = options;
-      this.#members = new MemberList(this.connections, memberListMetadata, time, options.onMembers);
+      this.#members = new MemberDiscovery(this.connections, memberListMetadata, time, options.onMembers);
     }
     this.silence = new SilenceMonitor(this.connections, {
       closing,
@@ -50,7 +50,7 @@ export class Failover {
     });
   }
 
-  #connect(connection: Connection): StreamTransport {
+  #connect(connection: EndpointConnection): StreamTransport {
     const transport = this.dialer.dial(connection.endpoint, {}, () => {
       this.onTrouble(connection);
       this.connections.leave(connection);
@@ -65,7 +65,13 @@ export class Failover {
   }
 
   /** @param mayMove if the member is silent, another one gets the call too. */
-  attempt(to: Connection, path: string, message: Uint8Array, options: CallOptions, mayMove = false): Promise<Attempt> {
+  attempt(
+    to: EndpointConnection,
+    path: string,
+    message: Uint8Array,
+    options: CallOptions,
+    mayMove = false,
+  ): Promise<CallAttempt> {
     return new Promise((resolve) =>
       this.silence.unary(to, path, message, options, mayMove, (outcome, connection) =>
         resolve({ connection, outcome }),
@@ -74,22 +80,22 @@ export class Failover {
   }
 
   /** Called after a successful call, and after each message of a stream. */
-  onAnswer(connection: Connection): void {
+  onAnswer(connection: EndpointConnection): void {
     this.#members?.onAnswer(connection);
   }
 
   /** Called before the client leaves a connection. @param isLate only a deadline has passed, which may have been short. */
-  onTrouble(connection: Connection, isLate = false): void {
+  onTrouble(connection: EndpointConnection, isLate = false): void {
     this.contact.report(isLate || connection !== this.connections.current ? "doubt" : "lost");
   }
 
   /** Tells whether a member has answered recently. Always false if the client does not follow the members. */
-  isAnswering(connection: Connection): boolean {
+  isAnswering(connection: EndpointConnection): boolean {
     return this.#members?.isAnswering(connection) === true;
   }
 
   /** Lets the next call start at another address, and looks for new members. */
-  leave(failed: Connection, isUnreachable = false): void {
+  leave(failed: EndpointConnection, isUnreachable = false): void {
     if (isUnreachable && !failed.isGiven) failed.isDown = true;
     this.connections.leave(failed);
     this.findMembers().catch(() => undefined);

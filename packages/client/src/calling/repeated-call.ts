@@ -1,11 +1,11 @@
 /** Sends one call to one endpoint after the other until one answers. `repeating.ts` has the rules that it follows. */
 import type { Explained } from "@quorate/api";
-import type { Connection } from "../connections.ts";
-import { codeOfMessage, deadlineError, noEndpointsError, toError } from "../errors.ts";
-import { explainDeadline, givesUp, isShutOut, judge, type Repeat, roundPauseMs, type Why } from "../repeating.ts";
+import type { EndpointConnection } from "../connections.ts";
+import { codeOfMessage, deadlineError, noEndpointsError, toCallError } from "../errors.ts";
+import { explainDeadline, givesUp, isShutOut, decideRetry, type Repeat, roundPauseMs, type Why } from "../repeating.ts";
 import { throwIfAborted } from "../signals.ts";
 import { type Failure, type Fields, isLeaderField } from "../transport.ts";
-import type { Attempt, Failover } from "./failover.ts";
+import type { CallAttempt, Failover } from "./failover.ts";
 import type { CallerRequest } from "./options.ts";
 
 /** What a call needs of its client. */
@@ -34,7 +34,7 @@ export class RepeatedCall {
   readonly #failover: Failover;
   readonly #parts: CallParts;
   /** The addresses of a call for one member. Other calls use the current connection of the client. */
-  readonly #given: readonly Connection[] | undefined;
+  readonly #given: readonly EndpointConnection[] | undefined;
   /** Number of times that the call has left a member. */
   #moves = 0;
   #why: Why = { explanation: undefined };
@@ -49,7 +49,7 @@ export class RepeatedCall {
   }
 
   /** @param first an attempt that has failed. */
-  async run(first?: Attempt): Promise<Uint8Array> {
+  async run(first?: CallAttempt): Promise<Uint8Array> {
     const { signal, waitsForLeader } = this.#parts.request;
     let rounds = 0;
     for (let attempts = 1; ; attempts++) {
@@ -66,7 +66,7 @@ export class RepeatedCall {
       this.#onFailure(outcome, connection);
       const addresses = (this.#given ?? this.#failover.connections.all).length;
       if (attempts >= addresses && this.#givesUp(outcome)) {
-        throw this.#leaderless ?? toError(outcome, connection.endpoint.text);
+        throw this.#leaderless ?? toCallError(outcome, connection.endpoint.text);
       }
       if (attempts % addresses !== 0) continue;
       await this.#owner.backOff(Math.max(0, Math.min(roundPauseMs(rounds++), this.#leftMs)), signal);
@@ -81,7 +81,7 @@ export class RepeatedCall {
     return this.#parts.startedMs + this.#parts.timeoutMs - this.#owner.nowMs();
   }
 
-  #attempt(): Promise<Attempt> {
+  #attempt(): Promise<CallAttempt> {
     const { path, message, repeat, metadata, request } = this.#parts;
     const given = this.#given;
     const to = given === undefined ? this.#failover.connections.current : given[this.#moves % given.length];
@@ -93,10 +93,10 @@ export class RepeatedCall {
   }
 
   /** Acts on the verdict. Returns only if the call may be repeated. */
-  #onFailure(failure: Failure, connection: Connection): void {
+  #onFailure(failure: Failure, connection: EndpointConnection): void {
     const { repeat, request } = this.#parts;
     const endpoint = connection.endpoint.text;
-    const { next, leavesMember } = judge(failure, {
+    const { next, leavesMember } = decideRetry(failure, {
       repeat,
       waitsForLeader: request.waitsForLeader === true,
       waitsForOthers: request.mayWait === true && this.#failover.isAnswering(connection),
@@ -107,9 +107,9 @@ export class RepeatedCall {
       this.#moves += 1;
     }
     const code = codeOfMessage(failure.message);
-    if (code !== undefined) this.#leaderless = code === "noLeader" ? toError(failure, endpoint) : undefined;
+    if (code !== undefined) this.#leaderless = code === "noLeader" ? toCallError(failure, endpoint) : undefined;
     if (next === "time-out") throw this.#timeOut(failure, endpoint);
-    if (next === "fail") throw toError(failure, endpoint);
+    if (next === "fail") throw toCallError(failure, endpoint);
     const outage = isShutOut(failure, this.#elapsedMs) ? this.#owner.explainOutage?.(endpoint) : undefined;
     this.#why = explainDeadline(this.#why, outage ?? failure, `${endpoint}: ${failure.message}`);
     if (failure.unsent) this.#why = { ...this.#why, ...this.#owner.nameError(endpoint, failure) };
@@ -122,7 +122,7 @@ export class RepeatedCall {
     if (isExplained) this.#owner.lastFailure = failure;
     // "No leader" would tell the caller that a write has not happened.
     if (this.#leaderless !== undefined && this.#parts.repeat === "read") return this.#leaderless;
-    return toError(isExplained ? failure : { ...failure, ...this.#why }, endpoint);
+    return toCallError(isExplained ? failure : { ...failure, ...this.#why }, endpoint);
   }
 
   #givesUp(failure: Failure): boolean {

@@ -1,6 +1,6 @@
 /** A stream to one member. Its owner opens the next one if this one ends as resumable. */
 import { type KvError, ProtoError, Status } from "@quorate/api";
-import { type ClientError, noEndpointsError, toError } from "../errors.ts";
+import { type ClientError, noEndpointsError, toCallError } from "../errors.ts";
 import { mayResume } from "../repeating.ts";
 import { type Failure, type Fields, isLeaderField, type Stream } from "../transport.ts";
 import type { Failover } from "./failover.ts";
@@ -72,7 +72,7 @@ export function openStream(
   const needsLeader = metadata.some(isLeaderField);
   let cancelled = false;
   const end = (failure: Failure, isResumable: boolean): void =>
-    listener.ended(toError(failure, connection.endpoint.text), isResumable);
+    listener.ended(toCallError(failure, connection.endpoint.text), isResumable);
   const stream = connection.transport.stream(path, owner.metadataWith(metadata), {
     message: (message) => {
       if (cancelled) return;

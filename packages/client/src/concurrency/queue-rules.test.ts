@@ -1,10 +1,10 @@
 import { toLeaseId, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
-import { blockersOf, type Claim, claimOf, holderCount, kindOf, queueKeyOf, roomOf } from "./queue-rules.ts";
+import { blockersOf, type LockMode, lockModeOf, holderCount, kindOf, queueKeyOf, holdersMaxOf } from "./queue-rules.ts";
 import { ReleasedKeys } from "./released-keys.ts";
 
 const lease = toLeaseId(26n);
-const claims: Record<string, Claim> = { w: { mode: "write" }, r: { mode: "read" } };
+const claims: Record<string, LockMode> = { w: { mode: "write" }, r: { mode: "read" } };
 
 /** One letter for each request: a writer, a reader, or a number of permits. */
 const queueOf = (letters: string) =>
@@ -16,7 +16,7 @@ const queueOf = (letters: string) =>
 
 function blockersOfLast(letters: string): number[] {
   const [own = expect.unreachable(), ...older] = queueOf(letters).reverse();
-  return blockersOf(claimOf(own), older.slice(0, roomOf(claimOf(own)))).map(({ at }) => at);
+  return blockersOf(lockModeOf(own), older.slice(0, holdersMaxOf(lockModeOf(own)))).map(({ at }) => at);
 }
 
 test.each([

@@ -14,27 +14,27 @@ import type { KeyValue } from "@quorate/api";
 import { type LeaseId, utf8Decode } from "@quorate/base";
 
 /** With whom a request shares its lock. */
-export type Claim = { readonly mode: "write" | "read" } | { readonly mode: "permit"; readonly permits: number };
+export type LockMode = { readonly mode: "write" | "read" } | { readonly mode: "permit"; readonly permits: number };
 
-export const exclusive: Claim = { mode: "write" };
+export const exclusive: LockMode = { mode: "write" };
 
 type Queued = Pick<KeyValue, "key" | "lease">;
 
-export function queueKeyOf(name: string, lease: LeaseId, claim: Claim, serial: number): string {
+export function queueKeyOf(name: string, lease: LeaseId, claim: LockMode, serial: number): string {
   const key = `${name}/${lease.toString(16)}`;
   if (claim.mode === "write") return key;
   return `${key}.${claim.mode === "permit" ? `of${claim.permits}` : "read"}.${serial}`;
 }
 
 /** A key of an unknown form excludes all others. */
-export function claimOf({ key, lease }: Queued): Claim {
+export function lockModeOf({ key, lease }: Queued): LockMode {
   const [, owner, permits] = /\/(-?[\da-f]+)\.(?:read|of([1-9]\d*))\.\d+$/.exec(utf8Decode(key)) ?? [];
   if (owner !== lease.toString(16)) return exclusive;
   return permits === undefined ? { mode: "read" } : { mode: "permit", permits: Number(permits) };
 }
 
 /** Returns how many holders a claim accepts, including itself. */
-export function roomOf(claim: Claim): number {
+export function holdersMaxOf(claim: LockMode): number {
   if (claim.mode === "permit") return claim.permits;
   return claim.mode === "read" ? Number.POSITIVE_INFINITY : 1;
 }
@@ -45,12 +45,12 @@ export function roomOf(claim: Claim): number {
  *
  * @param older the older keys, newest first. The first `roomOf(claim)` are enough.
  */
-export function blockersOf<Key extends Queued>(claim: Claim, older: readonly Key[]): readonly Key[] {
-  let room = roomOf(claim);
+export function blockersOf<Key extends Queued>(claim: LockMode, older: readonly Key[]): readonly Key[] {
+  let room = holdersMaxOf(claim);
   for (const [at, kv] of older.entries()) {
-    const other = claimOf(kv);
+    const other = lockModeOf(kv);
     if (other.mode !== claim.mode) return [kv];
-    room = Math.min(room, roomOf(other));
+    room = Math.min(room, holdersMaxOf(other));
     if (at + 1 >= room) return older.slice(0, at + 1);
   }
   return [];
@@ -58,10 +58,10 @@ export function blockersOf<Key extends Queued>(claim: Claim, older: readonly Key
 
 /** Returns how many keys at the start of a queue hold the lock. */
 export function holderCount(queue: readonly Queued[]): number {
-  const claims = queue.map(claimOf);
+  const claims = queue.map(lockModeOf);
   let room = Number.POSITIVE_INFINITY;
   for (const [at, claim] of claims.entries()) {
-    room = Math.min(room, roomOf(claim));
+    room = Math.min(room, holdersMaxOf(claim));
     if (claim.mode !== claims[0]?.mode || at >= room) return at;
   }
   return claims.length;
@@ -78,6 +78,6 @@ export function kindOf(name: string, kv: Pick<KeyValue, "key" | "lease" | "value
   const rest = utf8Decode(kv.key).slice(name.length + 1);
   // The elections of npm `etcd3` write the lease in decimal.
   if (rest === kv.lease.toString(16) || rest === kv.lease.toString()) return "request";
-  if (!rest.includes("/") && claimOf(kv).mode !== "write") return "request";
+  if (!rest.includes("/") && lockModeOf(kv).mode !== "write") return "request";
   return /^\{"Op":\d,"Addr":/.test(utf8Decode(kv.value.subarray(0, 16))) ? "registration" : "unknown";
 }

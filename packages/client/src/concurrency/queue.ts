@@ -29,7 +29,7 @@ import type { RequestOptions } from "../calling/options.ts";
 import { prefixEnd } from "../client.ts";
 import { outcomeOf } from "../outcome.ts";
 import { delayed, firstOf, throwIfAborted } from "../signals.ts";
-import { blockersOf, type Claim, exclusive, queueKeyOf, roomOf } from "./queue-rules.ts";
+import { blockersOf, type LockMode, exclusive, queueKeyOf, holdersMaxOf } from "./queue-rules.ts";
 import { releasedKeysOf } from "./released-keys.ts";
 import { retryRead, untilDeleted } from "./waiting.ts";
 import { type Session, SessionLostError } from "./session.ts";
@@ -57,7 +57,7 @@ export interface QueueKeyOptions {
   /** The options of each call. */
   readonly request?: RequestOptions;
   /** Default: exclusive. */
-  readonly claim?: Claim;
+  readonly claim?: LockMode;
   /** Tells apart the shared claims of one session. */
   readonly serial?: number;
   /** Called with each key that the request finds in its way. If it throws, the request fails. */
@@ -72,7 +72,7 @@ export class QueueKey {
   readonly #session: Session;
   readonly #name: string;
   readonly #keyBytes: Uint8Array;
-  readonly #claim: Claim;
+  readonly #claim: LockMode;
   readonly #options: QueueKeyOptions;
   /** Create revision of the key. */
   #revision = noRevision;
@@ -177,7 +177,7 @@ export class QueueKey {
       onBlocked?.(oldest);
       if (!waits) return false;
     }
-    const room = roomOf(this.#claim);
+    const room = holdersMaxOf(this.#claim);
     const older = {
       ...oldestOrNewest(this.#name, SortOrder.DESCEND),
       limit: Number.isFinite(room) ? room : 0,

@@ -33,7 +33,7 @@ import type { Caller } from "../caller.ts";
 import type { RequestOptions } from "../calling/options.ts";
 import { readClusterStatus } from "../cluster-status.ts";
 import { ClientError, isTemporary } from "../errors.ts";
-import { addressesOf } from "../etcd-status.ts";
+import { statusEndpoints } from "../etcd-status.ts";
 import { throwIfAborted } from "../signals.ts";
 import { StatusCalls } from "../status-calls.ts";
 
@@ -249,7 +249,7 @@ export class SingleSteps {
     try {
       const [from] = calls.endpoints;
       if (heir === undefined || from === undefined) return;
-      for (const to of addressesOf(
+      for (const to of statusEndpoints(
         from,
         members.filter(({ id }) => id === leader),
       ).reverse()) {

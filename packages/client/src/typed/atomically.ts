@@ -10,7 +10,7 @@ import { encodeIn, type Entry, entryIn, keyIn, type Space } from "./entries.ts";
 import { ConditionError, InputError, InvalidValueError } from "./errors.ts";
 import { type CallLimits, checkFunction, checkOptions, demand, limitNames } from "./input.ts";
 import { type Condition, type LeaseOwner, opsOf, type PutOp } from "./operations.ts";
-import { isUnchanged, leaseOf, putOp, throwForLease, toCompares, toRequest } from "./txn.ts";
+import { isUnchanged, leaseOfSession, putOp, throwForLease, toCompares, toRequest } from "./txn.ts";
 
 export interface AtomicOptions extends CallLimits {
   /** Limits all attempts together. By default, only each request has a timeout. */
@@ -117,7 +117,7 @@ class Attempt implements Atomic {
       encodeIn(op, op.key, op.value as never, read?.codec === op.codec ? read : undefined),
       this.#leaseOf(name),
     ]);
-    return putOp({ key, value, lease: op.session === undefined ? kept : leaseOf(op.session) });
+    return putOp({ key, value, lease: op.session === undefined ? kept : leaseOfSession(op.session) });
   }
 
   /** If the lease ends before the commit, its key is deleted, and the attempt starts again. */

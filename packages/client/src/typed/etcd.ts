@@ -18,7 +18,7 @@ import { Services } from "./services.ts";
 import { LiveSession } from "./session.ts";
 import { callerOptionsOf, type ConnectOptions } from "./settings.ts";
 import { type Term, withLock, type WithLockOptions } from "./term.ts";
-import { Turns } from "./turns.ts";
+import { LocalLocks } from "./local-locks.ts";
 import { runTxn, type Txn, type TxnResult } from "./txn.ts";
 
 /**
@@ -43,7 +43,7 @@ export class Etcd implements AsyncDisposable {
   /** The messages of etcd's API, over the same connections. It also manages users and roles. */
   readonly client: Client;
   readonly #calls: Calls;
-  readonly #terms: Turns = new Turns();
+  readonly #terms: LocalLocks = new LocalLocks();
 
   /** Use `connect()`. @internal */
   constructor(caller: Caller) {

@@ -11,7 +11,7 @@ import type { Calls } from "./calls.ts";
 import { type Entry, entryOrError, keyOf, printable, rangeIn, type Space } from "./entries.ts";
 import { InvalidValueError, RestoredError } from "./errors.ts";
 import { notify, report } from "./handlers.ts";
-import { History, type KnownKeys } from "./history.ts";
+import { ContinuousWatch, type KnownKeys } from "./continuous-watch.ts";
 import { type CallLimits, checkFunction, checkOptions, checkText, limitNames } from "./input.ts";
 import { pagesOf } from "./listing.ts";
 import type { Change, Changes } from "./watch.ts";
@@ -158,7 +158,7 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
           signal: this.#end,
           timeoutMs: Number.POSITIVE_INFINITY,
         };
-        const history = new History(this.#calls, rangeIn(this.#space, this.#options.prefix), options);
+        const history = new ContinuousWatch(this.#calls, rangeIn(this.#space, this.#options.prefix), options);
         for (let events = await history.next(); events !== undefined; events = await history.next()) {
           await this.#onEvents(events);
           failures = 0;

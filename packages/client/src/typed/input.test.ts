@@ -2,7 +2,7 @@ import { Certificates } from "@quorate/platform/testing";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { bytes, CompactedError, connect, InputError, InvalidValueError, json, KvError, text } from "../index.ts";
-import { shown } from "./input.ts";
+import { describeArgument } from "./input.ts";
 import { callerOptionsOf } from "./settings.ts";
 import { LiveSession } from "./session.ts";
 
@@ -254,7 +254,7 @@ test.each([
   [["secret"], "an array"],
   [null, "null"],
 ])("a wrong argument is shown without its content: %#", (value, expected) => {
-  expect(shown(value)).toBe(expected);
+  expect(describeArgument(value)).toBe(expected);
 });
 
 test("operations can be mapped over keys, although map passes an index", () => {

@@ -10,7 +10,7 @@ export interface CallLimits {
 }
 
 /** Describes a wrong argument. Shows no objects, because they may contain secrets. */
-export function shown(value: unknown): string {
+export function describeArgument(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value.slice(0, 80));
   if (typeof value === "function") return "a function";
   if (value instanceof Promise) return "a promise; await it first";
@@ -20,7 +20,7 @@ export function shown(value: unknown): string {
 
 /** @throws InputError unless `isRight`. */
 export function demand(isRight: boolean, what: string, expected: string, value: unknown): asserts isRight {
-  if (!isRight) throw new InputError(`${what} must be ${expected}, but is ${shown(value)}`);
+  if (!isRight) throw new InputError(`${what} must be ${expected}, but is ${describeArgument(value)}`);
 }
 
 /** Refuses unknown options, because they would have no effect. */
@@ -29,7 +29,8 @@ export function checkNames(what: string, options: unknown, names: readonly strin
   demand(isObject, `the options of ${what}`, "an object", options);
   if (options instanceof AbortSignal) throw new InputError(`${what} takes a signal as { signal }`);
   for (const name in options) {
-    if (!names.includes(name)) throw new InputError(`${what} has no option ${shown(name)}; it has ${names.join(", ")}`);
+    if (!names.includes(name))
+      throw new InputError(`${what} has no option ${describeArgument(name)}; it has ${names.join(", ")}`);
   }
 }
 

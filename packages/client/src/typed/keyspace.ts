@@ -39,7 +39,7 @@ import {
   whenOf,
   type Written,
 } from "./operations.ts";
-import { deleteOp, isUnchanged, leaseOf, putOp, throwForLease } from "./txn.ts";
+import { deleteOp, isUnchanged, leaseOfSession, putOp, throwForLease } from "./txn.ts";
 import { type ChangesOptions, type Watch, watchIn } from "./watch.ts";
 
 export interface GetOptions extends CallLimits {
@@ -234,7 +234,7 @@ export class Keyspace<Value, Input = Value> implements Space<Value, Input> {
 
   #leaseOf(options: PutOptions | undefined): LeaseId {
     checkSession(options?.session);
-    return leaseOf(options?.session);
+    return leaseOfSession(options?.session);
   }
 
   async #grant(ttlSeconds: number, options: PutOptions): Promise<LeaseId> {

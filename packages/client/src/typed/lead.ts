@@ -16,8 +16,8 @@ import {
   checkText,
   limitNames,
 } from "./input.ts";
-import { runTerm, type Work } from "./term.ts";
-import type { Turns } from "./turns.ts";
+import { runTerm, type TermWork } from "./term.ts";
+import type { LocalLocks } from "./local-locks.ts";
 
 export interface LeadOptions extends CallLimits {
   /** Ends the campaign or the work. `lead` then resolves with undefined. */
@@ -51,9 +51,9 @@ export async function readLeader(calls: Calls, name: string, options?: CallLimit
 /** See `Etcd.lead`. */
 export async function lead<Result>(
   calls: Calls,
-  turns: Turns,
+  turns: LocalLocks,
   name: string,
-  work: Work<Result>,
+  work: TermWork<Result>,
   options: LeadOptions,
 ): Promise<Result | undefined> {
   checkName("the name of the election", name);

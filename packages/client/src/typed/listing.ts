@@ -31,7 +31,7 @@ export interface Listing<Item> extends AsyncIterable<Item> {
   toArray(): Promise<Item[]>;
 }
 
-export interface Page {
+export interface RangePage {
   /** Has the revision of the page. */
   readonly header: ResponseHeader;
   readonly kvs: readonly KeyValue[];
@@ -65,7 +65,7 @@ export async function* pagesOf(
   space: Space,
   options: KeysOptions,
   keysOnly = false,
-): AsyncGenerator<Page, void, undefined> {
+): AsyncGenerator<RangePage, void, undefined> {
   const { prefix = "", after, pageSize } = options;
   const { rangeEnd, key: first } = rangeIn(space, prefix);
   const start = after === undefined || space.prefix + after === "" ? first : keyAfter(keyIn(space, after));
@@ -95,7 +95,7 @@ export async function* pagesOf(
 
 /** @param toItem returns undefined to skip a key. */
 export function listingOf<Item>(
-  pages: () => AsyncIterable<Page>,
+  pages: () => AsyncIterable<RangePage>,
   toItem: (kv: KeyValue) => Item | Promise<Item | undefined>,
 ): Listing<Item> {
   const listing = {

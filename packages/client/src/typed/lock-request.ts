@@ -1,6 +1,6 @@
 /** One call that asks for a lock: its options, and what it tells about the keys in its way. */
 import { type KeyValue, Status } from "@quorate/api";
-import { type Claim, kindOf } from "../concurrency/queue-rules.ts";
+import { type LockMode, kindOf } from "../concurrency/queue-rules.ts";
 import { ClientError } from "../errors.ts";
 import { within } from "../limits.ts";
 import type { Calls } from "./calls.ts";
@@ -30,7 +30,7 @@ const conflicts = {
   unknown: "no request for this name",
 } as const;
 
-function claimFor({ mode, permits }: LockOptions): Claim {
+function claimFor({ mode, permits }: LockOptions): LockMode {
   demand(mode === undefined || mode === "read" || mode === "write", "mode", '"read" or "write"', mode);
   checkInteger("permits", permits, 1);
   if (permits === undefined) return { mode: mode ?? "write" };
@@ -40,7 +40,7 @@ function claimFor({ mode, permits }: LockOptions): Claim {
 
 export class LockRequest {
   readonly name: string;
-  readonly claim: Claim;
+  readonly claim: LockMode;
   readonly label: string;
   readonly onError: OnError | undefined;
   /** Who was last seen in the way. */

@@ -1,7 +1,7 @@
 /** Tells who holds a lock, and who waits for it. */
 import { decodeKeyValue, type KeyValue, SortOrder } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
-import { claimOf, holderCount, kindOf } from "../concurrency/queue-rules.ts";
+import { lockModeOf, holderCount, kindOf } from "../concurrency/queue-rules.ts";
 import { oldestOrNewest } from "../concurrency/queue.ts";
 import type { Calls } from "./calls.ts";
 import { toText } from "./codecs.ts";
@@ -32,7 +32,7 @@ export interface LockStatus {
 function toOwner(name: string, kv: KeyValue): LockOwner {
   const place = { key: toText(kv.key), token: kv.createRevision, leaseId: kv.lease };
   if (kindOf(name, kv) !== "request") return printable({ ...place, label: "", mode: "foreign" });
-  return printable({ ...place, label: toText(kv.value), ...claimOf(kv) });
+  return printable({ ...place, label: toText(kv.value), ...lockModeOf(kv) });
 }
 
 export async function readLockStatus(calls: Calls, name: string, options?: CallLimits): Promise<LockStatus> {

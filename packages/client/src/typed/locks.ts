@@ -10,7 +10,7 @@ import { renewSession } from "./leases.ts";
 import type { LockRequest } from "./lock-request.ts";
 import type { Condition } from "./operations.ts";
 import type { Strays } from "./strays.ts";
-import { type EndTurn, Turns } from "./turns.ts";
+import { type ReleaseLocalLock, LocalLocks } from "./local-locks.ts";
 
 /** A lock that this process holds, or has held. */
 export interface Lock extends AsyncDisposable {
@@ -34,9 +34,9 @@ export class SessionLocks {
   readonly #session: Session;
   readonly #strays: Strays;
   /** The writers of a session share one key for each name. A task has its turn until it gives up or releases. */
-  readonly #turns: Turns = new Turns();
+  readonly #turns: LocalLocks = new LocalLocks();
   /** The same, until its key is deleted. */
-  readonly #writers: Turns = new Turns();
+  readonly #writers: LocalLocks = new LocalLocks();
   /** The request that has the turn, by its key. */
   readonly #requests: Map<string, LockRequest> = new Map();
   /** For each lock that the program holds, a promise that resolves when it is released or lost. */
@@ -69,7 +69,7 @@ export class SessionLocks {
       onBlocked: (kv) => request.onBlocked(kv),
       onDoubt: () => this.#strays.suspect(key.key),
     });
-    let endTurn: EndTurn | undefined;
+    let endTurn: ReleaseLocalLock | undefined;
     let lock: Lock | undefined;
     try {
       lost.throwIfAborted();
@@ -90,7 +90,7 @@ export class SessionLocks {
     request: LockRequest,
     waits: boolean,
     signal: AbortSignal,
-  ): Promise<EndTurn | undefined> {
+  ): Promise<ReleaseLocalLock | undefined> {
     try {
       const endTurn = waits ? await this.#turns.take(key, signal) : this.#turns.tryTake(key);
       if (endTurn === undefined) return undefined;
@@ -110,7 +110,7 @@ export class SessionLocks {
     request: LockRequest,
     waits: boolean,
     signal: AbortSignal,
-    endTurn: EndTurn,
+    endTurn: ReleaseLocalLock,
   ): Promise<Lock | undefined> {
     const calls = this.#calls;
     const endWriting = await this.#writers.take(key.key, signal);
@@ -144,7 +144,7 @@ export class SessionLocks {
   #hold(
     { key, revision: token }: QueueKey,
     request: LockRequest,
-    endTurn: EndTurn,
+    endTurn: ReleaseLocalLock,
     release: () => Promise<void>,
   ): Lock {
     const calls = this.#calls;

@@ -13,7 +13,7 @@ import { encodeIn } from "./entries.ts";
 import type { OnError } from "./handlers.ts";
 import { checkName, checkNames } from "./input.ts";
 import type { Strays } from "./strays.ts";
-import { isUnchanged, leaseOf, putOp, throwForLease } from "./txn.ts";
+import { isUnchanged, leaseOfSession, putOp, throwForLease } from "./txn.ts";
 
 /** An instance of a service, for `register`. */
 export interface NewInstance {
@@ -88,7 +88,7 @@ export class Registrations {
     };
     const written = calls.persist(signal, () =>
       this.#write(name, signal, (request) =>
-        calls.client.put({ key: utf8Encode(name), value, lease: leaseOf(session) }, request),
+        calls.client.put({ key: utf8Encode(name), value, lease: leaseOfSession(session) }, request),
       ),
     );
     const adding = { name, written };

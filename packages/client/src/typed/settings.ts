@@ -5,7 +5,7 @@ import { EndpointError, parseEndpoint } from "../endpoint.ts";
 import type { User } from "../login.ts";
 import { InputError } from "./errors.ts";
 import { checkInteger, checkName, checkNames, checkOptions, demand } from "./input.ts";
-import { credentialsIn, tlsOf, type TlsSettings } from "./tls-settings.ts";
+import { credentialsIn, tlsOptionsOf, type TlsSettings } from "./tls-settings.ts";
 
 export interface ConnectOptions {
   /** URLs or `host:port`, also separated by commas. Default: `ETCDCTL_ENDPOINTS`, or else `127.0.0.1:2379`. */
@@ -85,7 +85,7 @@ export function callerOptionsOf(options: ConnectOptions): CallerOptions {
   checkInteger("requestBytesMax", requestBytesMax, 1);
   return {
     endpoints,
-    tls: credentials === undefined ? tls && tlsOf(tls) : credentialsIn(credentials),
+    tls: credentials === undefined ? tls && tlsOptionsOf(tls) : credentialsIn(credentials),
     user,
     oneCluster,
     namesLastError: true,

@@ -7,7 +7,7 @@
  */
 import { FilterType, type KeyValue } from "@quorate/api";
 import { type Timer, utf8Encode } from "@quorate/base";
-import { claimOf } from "../concurrency/queue-rules.ts";
+import { lockModeOf } from "../concurrency/queue-rules.ts";
 import { releasedKeysOf } from "../concurrency/released-keys.ts";
 import type { Session } from "../concurrency/session.ts";
 import { untilEvent } from "../concurrency/waiting.ts";
@@ -124,7 +124,7 @@ export class Strays {
     for (const key of keys) {
       const name = toText(key);
       // Only this client writes the keys of shared locks, so their form is enough to know them.
-      const isShared = claimOf({ key, lease }).mode !== "write";
+      const isShared = lockModeOf({ key, lease }).mode !== "write";
       if (isShared ? this.#inUse.has(name) : !releasedKeysOf(this.#session).has(name)) continue;
       await this.remove(name).catch((error: unknown) => (isTemporary(error) ? Promise.reject(error) : undefined));
     }

@@ -8,7 +8,7 @@ import { lockNames, type LockOptions, LockRequest } from "./lock-request.ts";
 import { type Lock, SessionLocks } from "./locks.ts";
 import type { Condition, LeaseOwner } from "./operations.ts";
 import { runWorkUnderLock } from "./running-work.ts";
-import type { Turns } from "./turns.ts";
+import type { LocalLocks } from "./local-locks.ts";
 
 /** One time as the leader, or as the holder of a lock. */
 export interface Term {
@@ -29,7 +29,7 @@ export interface WithLockOptions extends LockOptions {
   readonly ttlSeconds?: number | undefined;
 }
 
-export type Work<Result> = (term: Term) => Result | Promise<Result>;
+export type TermWork<Result> = (term: Term) => Result | Promise<Result>;
 
 /** How work has ended. It has "stopped" if it has thrown the error of its signal, or has never begun. */
 type Ending<Result> = (
@@ -46,7 +46,7 @@ async function serve<Result>(
   lock: Lock,
   session: Session,
   stop: AbortSignal | undefined,
-  work: Work<Result>,
+  work: TermWork<Result>,
 ): Promise<Ending<Result>> {
   // The end of the session fires the signal of the term, also for work that has kept it.
   const end = firstOf(lock.signal, stop);
@@ -83,9 +83,9 @@ async function serve<Result>(
  */
 export async function runTerm<Result>(
   calls: Calls,
-  turns: Turns,
+  turns: LocalLocks,
   name: string,
-  work: Work<Result>,
+  work: TermWork<Result>,
   options: WithLockOptions,
 ): Promise<Ending<Result>> {
   const request = new LockRequest(name, options);
@@ -107,9 +107,9 @@ export async function runTerm<Result>(
 /** See `Etcd.withLock`. */
 export async function withLock<Result>(
   calls: Calls,
-  turns: Turns,
+  turns: LocalLocks,
   name: string,
-  work: Work<Result>,
+  work: TermWork<Result>,
   options: WithLockOptions,
 ): Promise<Result> {
   checkFunction("the work of withLock", work, true);

@@ -30,7 +30,7 @@ function pemOf(name: string, given: string | Uint8Array | undefined): string | u
   return text;
 }
 
-export function tlsOf(tls: TlsSettings): TlsOptions {
+export function tlsOptionsOf(tls: TlsSettings): TlsOptions {
   checkNames("tls", tls, ["ca", "cert", "key", "serverName", "insecureSkipVerify", "renewed"]);
   checkFunction("tls.renewed", tls.renewed);
   if ((tls.cert === undefined) !== (tls.key === undefined))
@@ -49,7 +49,7 @@ export function tlsOf(tls: TlsSettings): TlsOptions {
 function readCredentials(folder: string): TlsOptions {
   try {
     const [ca, cert, key] = ["ca", "cert", "key"].map((name) => readBytes(resolve(folder, `${name}.pem`)));
-    return tlsOf({ ca, cert, key });
+    return tlsOptionsOf({ ca, cert, key });
   } catch (cause) {
     throw new InputError(`credentials must be a folder with ca.pem, cert.pem and key.pem: ${errorText(cause)}`, {
       cause,

@@ -22,7 +22,7 @@ import { withOutcome } from "../errors.ts";
 import type { Calls } from "./calls.ts";
 import { encodeIn, entryIn, keyIn, rangeIn } from "./entries.ts";
 import { InputError, InvalidValueError } from "./errors.ts";
-import { type CallLimits, checkNames, checkOptions, demand, shown } from "./input.ts";
+import { type CallLimits, checkNames, checkOptions, demand, describeArgument } from "./input.ts";
 import type { AnyOp, Condition, LeaseOwner, ResultOf } from "./operations.ts";
 
 export interface Txn<Then extends readonly AnyOp[], Else extends readonly AnyOp[]> {
@@ -83,7 +83,7 @@ const lost = (cause: unknown): SessionLostError =>
   );
 
 /** @throws SessionLostError */
-export function leaseOf(session: LeaseOwner | undefined): LeaseId {
+export function leaseOfSession(session: LeaseOwner | undefined): LeaseId {
   if (session?.signal.aborted === true) throw lost(session.signal.reason);
   return session?.leaseId ?? (0n as LeaseId);
 }
@@ -116,14 +116,16 @@ export async function toRequest(op: AnyOp): Promise<RequestOp> {
       return putOp({
         key: keyIn(op, op.key),
         value: await encodeIn(op, op.key, op.value as never),
-        lease: leaseOf(op.session),
+        lease: leaseOfSession(op.session),
       });
     case "delete":
       return deleteOp({ key: keyIn(op, op.key) });
     case "deletePrefix":
       return deleteOp(rangeIn(op, op.key));
     default:
-      throw new InputError(`an operation must come from keyspace.op, such as keyspace.op.put(…), but is ${shown(op)}`);
+      throw new InputError(
+        `an operation must come from keyspace.op, such as keyspace.op.put(…), but is ${describeArgument(op)}`,
+      );
   }
 }
 

@@ -14,7 +14,7 @@ import {
   type Space,
 } from "./entries.ts";
 import { InputError, InvalidValueError } from "./errors.ts";
-import { History } from "./history.ts";
+import { ContinuousWatch } from "./continuous-watch.ts";
 import { type CallLimits, checkFunction, checkInteger, checkOptions, limitNames } from "./input.ts";
 
 /** One change of one key. `previous` is the entry before it, if there was a valid one and it was asked for. */
@@ -57,7 +57,7 @@ function toPut<Value>({ key, value, modRevision, createRevision, version, leaseI
 }
 
 async function* changesIn<Value>(
-  history: History,
+  history: ContinuousWatch,
   space: Space<Value>,
   { onInvalid, signal }: ChangesOptions,
 ): AsyncGenerator<Changes<Value>, void, undefined> {
@@ -92,7 +92,7 @@ export function watchIn<Value>(calls: Calls, space: Space<Value>, options: Chang
   checkFunction("onInvalid", onInvalid);
   if (key !== undefined && prefix !== undefined) throw new InputError("watch takes a key or a prefix, but not both");
   const range = key === undefined ? rangeIn(space, prefix) : { key: keyIn(space, key) };
-  const history = new History(calls, range, { ...options, prevKv: previous });
+  const history = new ContinuousWatch(calls, range, { ...options, prevKv: previous });
   const changes = changesIn(history, space, options);
   const close = async (): Promise<void> => {
     history.close();

@@ -18,12 +18,12 @@ import {
 } from "@quorate/api";
 import type { Caller } from "../caller.ts";
 import type { CallerStream } from "../calling/stream.ts";
-import { ClientError, isTemporary, toError } from "../errors.ts";
+import { ClientError, isTemporary, toCallError } from "../errors.ts";
 import { mayNeedNewToken } from "../login.ts";
 import { roundPauseMs } from "../repeating.ts";
 import { type Fields, requireLeader } from "../transport.ts";
 import { ProgressOrder } from "./progress-order.ts";
-import { type WatchBatch, Watcher, type WatchOptions, type WatchOwner, type WatchRequest } from "./watcher.ts";
+import { type WatchBatch, ClientWatcher, type WatchOptions, type WatchOwner, type WatchRequest } from "./watcher.ts";
 
 /** Events were compacted before the watch could deliver them. Read the keys again, then watch from there. */
 export class CompactedError extends KvError {
@@ -62,7 +62,7 @@ function cancelError(response: WatchResponse): KvError | ClientError {
   const name = rpc === null ? "" : `${rpc[1]?.toLowerCase()}${rpc[2]}`;
   const status = Object.hasOwn(Status, name) ? Status[name as keyof typeof Status] : Status.failedPrecondition;
   const message = rpc?.[3] ?? cancelReason;
-  return toError({ ok: false, status, message, explanation: undefined, unsent: false }, "");
+  return toCallError({ ok: false, status, message, explanation: undefined, unsent: false }, "");
 }
 
 /**
@@ -84,7 +84,7 @@ const fragmentsMs = 600_000;
 
 /** A create request without a response. */
 interface Creating {
-  readonly watcher: Watcher;
+  readonly watcher: ClientWatcher;
   /** The request has no start revision, although the watch has one. */
   readonly startsNow: boolean;
 }
@@ -93,12 +93,12 @@ interface Creating {
 export class WatchStream implements WatchOwner {
   readonly #caller: Caller;
   readonly #metadata: Fields;
-  readonly #watchers = new Set<Watcher>();
+  readonly #watchers = new Set<ClientWatcher>();
   /** Watches whose create request was not sent yet. */
-  #waiting = new Set<Watcher>();
+  #waiting = new Set<ClientWatcher>();
   /** Watches whose create request was sent. The responses come in the same order. */
   #creating: Creating[] = [];
-  readonly #live = new Map<number, Watcher>();
+  readonly #live = new Map<number, ClientWatcher>();
   #stream: CallerStream | undefined = undefined;
   /** Number of streams in a row that were lost soon. */
   #losses = 0;
@@ -117,7 +117,7 @@ export class WatchStream implements WatchOwner {
   #hasServed = false;
   /** Tells whether the member of the current stream may be asked for progress. Undefined before the first request. */
   #answersInOrder: Promise<boolean> | undefined = undefined;
-  #progress = new ProgressOrder<Watcher>();
+  #progress = new ProgressOrder<ClientWatcher>();
   /** True if the last progress request came from this class, and not from its user. */
   #isAskingAgain = false;
   /** The member of the current stream has at least this revision. */
@@ -138,7 +138,7 @@ export class WatchStream implements WatchOwner {
 
   /** Starts a watch at once. Its batches wait for the reader. */
   watch(request: WatchRequest, options: WatchOptions): AsyncIterableIterator<WatchBatch, undefined> {
-    const watcher = new Watcher(request, options, this);
+    const watcher = new ClientWatcher(request, options, this);
     this.#watchers.add(watcher);
     if (this.#isTokenNew && this.#caller.nowMs() - this.#openedAtMs >= stableMs) this.#isTokenNew = false;
     this.resume(watcher);
@@ -181,7 +181,8 @@ export class WatchStream implements WatchOwner {
    * with the next write. So such watches are created again without a start revision, and skip older events themselves.
    */
   async #restartFutureWatches(stream: CallerStream): Promise<void> {
-    const future = (): Watcher[] => [...this.#live.values()].filter((one) => one.startAtMember > this.#memberRevision);
+    const future = (): ClientWatcher[] =>
+      [...this.#live.values()].filter((one) => one.startAtMember > this.#memberRevision);
     if (future().length === 0) return;
     // Responses on the stream may be old. A watch that has started must stay: its start may have been compacted.
     const status = await stream.ask(MaintenanceMethods.status, encodeStatusRequest({}));
@@ -202,17 +203,17 @@ export class WatchStream implements WatchOwner {
 
   // Called by watchers
 
-  resume(watcher: Watcher): void {
+  resume(watcher: ClientWatcher): void {
     this.#waiting.add(watcher);
     this.#create();
   }
 
-  park(watcher: Watcher): void {
+  park(watcher: ClientWatcher): void {
     this.#cancel(watcher.id);
     watcher.id = undefined;
   }
 
-  remove(watcher: Watcher): void {
+  remove(watcher: ClientWatcher): void {
     this.#watchers.delete(watcher);
     this.#waiting.delete(watcher);
     this.#cancel(watcher.id);

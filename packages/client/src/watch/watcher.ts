@@ -59,10 +59,10 @@ export interface WatchOptions {
 /** The stream that several watchers share. */
 export interface WatchOwner {
   /** The reader is slow. Stop sending events. */
-  park(watcher: Watcher): void;
+  park(watcher: ClientWatcher): void;
   /** The reader has read everything. Continue with `createRequest()`. */
-  resume(watcher: Watcher): void;
-  remove(watcher: Watcher): void;
+  resume(watcher: ClientWatcher): void;
+  remove(watcher: ClientWatcher): void;
 }
 
 interface Reader {
@@ -85,7 +85,7 @@ interface OpenBatch extends WatchBatch {
 
 const done: IteratorResult<WatchBatch, undefined> = { done: true, value: undefined };
 
-export class Watcher {
+export class ClientWatcher {
   readonly leaderTimeoutMs: number;
   readonly onInterrupted: WatchOptions["onInterrupted"];
   /** The `watch_id` on the current stream. Undefined unless the watch is live. */

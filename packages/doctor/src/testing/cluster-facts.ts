@@ -11,9 +11,9 @@ import {
 import { type Endpoint, parseEndpoint, type TlsOptions } from "@quorate/client";
 import { onTestFinished, vi } from "vitest";
 import { Diagnosis, type Examination } from "../diagnosis.ts";
-import type { HttpAnswer } from "../http-probe.ts";
+import type { HttpProbeResult } from "../http-probe.ts";
 import { Metrics } from "../metrics.ts";
-import type { Prober, View } from "../prober.ts";
+import type { EndpointProber, EndpointView } from "../prober.ts";
 import type { PortTrust } from "../trust-probe.ts";
 
 /** 1,893,456,000 seconds. */
@@ -65,7 +65,7 @@ const healthyMember = (key: Name) => ({
   clusterKey: undefined as ClusterStatusResponse["clusterKey"],
   health: {} as Partial<MemberHealth>,
   /** Replaces parts of its answer. */
-  view: {} as Partial<View>,
+  view: {} as Partial<EndpointView>,
 });
 
 type Member = ReturnType<typeof healthyMember>;
@@ -81,7 +81,7 @@ export interface Facts {
   /** The running change of members, as Quorate tells it. */
   readonly operation?: string;
   /** What addresses without a member tell. */
-  readonly strangers?: Readonly<Record<string, Partial<View>>>;
+  readonly strangers?: Readonly<Record<string, Partial<EndpointView>>>;
   readonly tls?: TlsOptions;
   readonly loginError?: string;
 }
@@ -144,11 +144,11 @@ export class FakeProber {
     this.calls = [];
   }
 
-  async view(endpoint: Endpoint, trustedClusterId?: bigint): Promise<View> {
+  async view(endpoint: Endpoint, trustedClusterId?: bigint): Promise<EndpointView> {
     this.calls.push(`view ${endpoint.text} ${trustedClusterId?.toString(16) ?? "given"}`);
     const silent = { endpoint, error: refused, isDenied: false, canRead: false, isReadDenied: false, args: [] };
     const member = this.#find(({ at }) => at.includes(endpoint.text));
-    if (member === undefined) return { ...silent, ...this.facts.strangers?.[endpoint.text] } as View;
+    if (member === undefined) return { ...silent, ...this.facts.strangers?.[endpoint.text] } as EndpointView;
     const { id, clusterId, revision, committed, applied = committed, leader, version, errors } = member;
     const listed = (member.lists ?? this.#names).map((name) => this.#member(name));
     const samples = { process_start_time_seconds: nowMs / 1000 - member.ageSeconds, ...member.metrics };
@@ -187,7 +187,7 @@ export class FakeProber {
       args: member.args,
       certificate: certificateUntil(member.certificateEndMs),
       ...member.view,
-    } as View;
+    } as EndpointView;
   }
 
   #healthOf({ leader, dials, choice, clusterKey }: Member, listed: readonly Member[]): ClusterStatusResponse {
@@ -217,7 +217,7 @@ export class FakeProber {
     } as ClusterStatusResponse;
   }
 
-  async knock({ text }: Endpoint): Promise<HttpAnswer> {
+  async knock({ text }: Endpoint): Promise<HttpProbeResult> {
     const { peerPort = "closed", peerCertificateEndMs } = this.#find(({ peerUrls }) => peerUrls.includes(text)) ?? {};
     return {
       body: undefined,
@@ -233,7 +233,7 @@ export class FakeProber {
     return member && { chain: Buffer.from(member.issuer), authorities: member.trusts.map((name) => Buffer.from(name)) };
   }
 
-  async hash({ endpoint }: View, revision: number, timeoutMs: number): Promise<HashKVResponse | undefined> {
+  async hash({ endpoint }: EndpointView, revision: number, timeoutMs: number): Promise<HashKVResponse | undefined> {
     this.calls.push(`hash ${endpoint.text} at ${revision} within ${timeoutMs}`);
     const { hash, compactRevision = 0 } = this.#find(({ at }) => at.includes(endpoint.text)) ?? {};
     return hash === undefined ? undefined : { header: undefined, hash, compactRevision, hashRevision: revision };
@@ -245,7 +245,7 @@ export function diagnosisWith(prober: FakeProber): Diagnosis {
   vi.setSystemTime(nowMs);
   onTestFinished(() => void vi.useRealTimers());
   const start = (endpoints: readonly string[]): string => `ctl(${endpoints.join().replaceAll(/http:\/\/|:2379/g, "")})`;
-  return new Diagnosis(prober as unknown as Prober, start);
+  return new Diagnosis(prober as unknown as EndpointProber, start);
 }
 
 /** Takes one look for each of the facts, or three looks at facts that last. Returns the last examination. */

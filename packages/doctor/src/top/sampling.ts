@@ -10,7 +10,7 @@ import {
 import { errorText, hexId } from "@quorate/base";
 import { Caller, type CallerOptions, Client, isUnsupported } from "@quorate/client";
 import type { Top } from "../finding.ts";
-import { sumOf } from "./sum.ts";
+import { sumTraffic } from "./sum.ts";
 
 /** Every member would refuse this user. */
 const denials: ReadonlySet<string> = new Set(["permissionDenied", "userEmpty", "userNotFound", "authFailed"]);
@@ -78,6 +78,6 @@ export async function sampleCluster(client: Client, options: CallerOptions, want
     durationMs: wanted.durationMs,
     members: results.flatMap(({ member, result }) => (typeof result === "string" ? [] : member)),
     missing: results.flatMap(({ member, result }) => (typeof result === "string" ? { member, reason: result } : [])),
-    ...sumOf(results.flatMap(({ result }) => (typeof result === "string" ? [] : result))),
+    ...sumTraffic(results.flatMap(({ result }) => (typeof result === "string" ? [] : result))),
   };
 }

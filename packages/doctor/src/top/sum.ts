@@ -6,7 +6,7 @@ import type { Top } from "../finding.ts";
 const countedRowsMax = 2048;
 const shownRowsMax = 20;
 
-export function sumOf(samples: readonly TrafficResponse[]): Pick<Top, "total" | "clients" | "prefixes"> {
+export function sumTraffic(samples: readonly TrafficResponse[]): Pick<Top, "total" | "clients" | "prefixes"> {
   const total = noTraffic();
   const clients = new TrafficTable(countedRowsMax, total);
   const prefixes = new TrafficTable(countedRowsMax, total);

@@ -6,7 +6,7 @@
  * table, this pass runs once for each partition of their hashes.
  */
 import type { Amounts, Usage } from "../finding.ts";
-import { hashOf, hashWith, KeyTable } from "./key-table.ts";
+import { keyHashOf, hashWith, KeyTable } from "./key-table.ts";
 
 export interface UsageQuery {
   /** Only keys with this prefix count. */
@@ -129,7 +129,7 @@ export async function countUsage(allRows: Rows, query: UsageQuery, keysPerPassMa
   for (let pass = 0; pass < passes; pass++) {
     if (pass > 0) table.clear();
     await rows((key, bytes, isDeletion) => {
-      const hash = hashOf(key);
+      const hash = keyHashOf(key);
       if (hash % passes !== pass) return;
       const slot = table.add(key, hash, bytes);
       const before = table.liveBytes[slot] as number;

@@ -1,6 +1,6 @@
 /** Adds the largest prefix to the findings about the quota. */
 import { errorText, goQuoteBytes } from "@quorate/base";
-import { counted, type Finding, type Report, sizeText, type Amounts, type Usage } from "../finding.ts";
+import { counted, type Finding, type DoctorReport, sizeText, type Amounts, type Usage } from "../finding.ts";
 import { bytesIn } from "./count.ts";
 
 /** A child with a smaller part of its parent explains little. */
@@ -22,7 +22,7 @@ function evidenceOf({ total, prefixes }: Usage): string[] {
 }
 
 /** @param measure reads a whole database, so it runs only if the report has such a finding. */
-export async function withLargestPrefix(report: Report, measure: () => Promise<Usage>): Promise<Report> {
+export async function withLargestPrefix(report: DoctorReport, measure: () => Promise<Usage>): Promise<DoctorReport> {
   if (!report.findings.some(isAboutQuota)) return report;
   try {
     const lines = evidenceOf(await measure());

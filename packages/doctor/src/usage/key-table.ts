@@ -9,7 +9,7 @@ export function hashWith(hash: number, byte: number, factor = 0x9e3779b1): numbe
   return mixed ^ (mixed >>> 15);
 }
 
-export function hashOf(key: Uint8Array, factor?: number): number {
+export function keyHashOf(key: Uint8Array, factor?: number): number {
   let hash = key.length;
   for (let at = 0; at < key.length; at++) hash = hashWith(hash, key[at] as number, factor);
   return hashWith(hash, 0, factor) >>> 0;
@@ -38,7 +38,7 @@ export class KeyTable {
   add(key: Uint8Array, hash: number, bytes: number): number {
     const { revisions } = this;
     const hashes = this.#hashes;
-    const second = hashOf(key, 0x85ebca6b);
+    const second = keyHashOf(key, 0x85ebca6b);
     let slot = second % revisions.length;
     while (revisions[slot] !== 0 && (hashes[2 * slot] !== hash || hashes[2 * slot + 1] !== second))
       slot = (slot + 1) % revisions.length;

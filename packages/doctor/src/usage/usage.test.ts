@@ -3,7 +3,7 @@ import { newMemberListResponse, newSnapshotResponse } from "@quorate/api";
 import { MemoryDisk } from "@quorate/base";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Report, warning, type Amounts, type Usage } from "../finding.ts";
+import { type DoctorReport, warning, type Amounts, type Usage } from "../finding.ts";
 import { bytesIn, countUsage, type UsageQuery } from "./count.ts";
 import { withLargestPrefix } from "./evidence.ts";
 import { usageOfCluster } from "./sources.ts";
@@ -74,7 +74,7 @@ test("usage leaves half of the free space of the temporary folder", async () => 
   expect(disk.list(tmpdir())).toEqual([]);
 });
 
-const reportOf = (code: "quota-nearly-full" | "free-space"): Report => ({
+const reportOf = (code: "quota-nearly-full" | "free-space"): DoctorReport => ({
   summary: "",
   unchecked: [],
   findings: [warning(code, "", { title: "", evidence: [], steps: [] })],

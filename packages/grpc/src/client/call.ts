@@ -8,7 +8,7 @@ import type { FieldPairs } from "../h2/hpack-encoder.ts";
 import type { Metadata } from "../metadata.ts";
 import { totalBytes } from "../parts.ts";
 import { GrpcCode } from "../status.ts";
-import type { CallOptions } from "./options.ts";
+import type { GrpcCallOptions } from "./options.ts";
 import type { ClientSession } from "./session.ts";
 import { type CallStatus, localStatus } from "./status.ts";
 import type { AttemptSink, ClientStream } from "./stream.ts";
@@ -47,19 +47,19 @@ const attemptsMax = 5;
 const retryBytesMax = 64 * 1024;
 
 /** The part of the client that a call uses. */
-export interface CallOwner {
+export interface GrpcCallOwner {
   readonly clock: Clock;
   readonly deadlines: DeadlineWheel;
   requestFields(path: string): FieldPairs;
   /** Sends the call as soon as a connection has a free stream. */
-  submit(call: Call): void;
-  onCallEnd(call: Call): void;
+  submit(call: GrpcClientCall): void;
+  onCallEnd(call: GrpcClientCall): void;
 }
 
-export class Call implements ClientCall, AttemptSink, Expiring {
+export class GrpcClientCall implements ClientCall, AttemptSink, Expiring {
   readonly path: string;
-  readonly #client: CallOwner;
-  readonly #options: CallOptions;
+  readonly #client: GrpcCallOwner;
+  readonly #options: GrpcCallOptions;
   deadlineAtMs: number = Number.POSITIVE_INFINITY;
   wheelSlot = -1;
   wheelNext: Expiring | undefined = undefined;
@@ -80,7 +80,7 @@ export class Call implements ClientCall, AttemptSink, Expiring {
   #status: CallStatus | undefined = undefined;
   readonly #onAbort = (): void => this.cancel();
 
-  constructor(client: CallOwner, path: string, options: CallOptions) {
+  constructor(client: GrpcCallOwner, path: string, options: GrpcCallOptions) {
     this.#client = client;
     this.path = path;
     this.#options = options;

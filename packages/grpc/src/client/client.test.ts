@@ -1,13 +1,13 @@
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
-import { ErrorCode, Flag, FrameType, Setting } from "../h2/frames.ts";
+import { ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { Metadata } from "../metadata.ts";
 import { AnswerMemory } from "../server/answer-memory.ts";
 import { GrpcCode } from "../status.ts";
 import { FakeSocket } from "../testing/fake-socket.ts";
 import { type Frame, frame, grpcMessage, RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
 import { GrpcClient } from "./client.ts";
-import type { CallOptions, GrpcClientOptions } from "./options.ts";
+import type { GrpcCallOptions, GrpcClientOptions } from "./options.ts";
 
 const hello = Buffer.from("hello");
 const prefaceBytes = 24;
@@ -50,7 +50,7 @@ class ClientSetup {
   }
 
   /** Makes a unary call and records how it ends. */
-  unary(options: CallOptions = {}, path = "/test.Echo/Say"): { outcome: string; cancel: () => void } {
+  unary(options: GrpcCallOptions = {}, path = "/test.Echo/Say"): { outcome: string; cancel: () => void } {
     const result = { outcome: "pending", cancel: () => {} };
     const call = this.client.unary(path, hello, options, (error, reply) => {
       result.outcome =
@@ -189,7 +189,7 @@ describe("unary calls of a client", () => {
   test("calls over the server's limit of concurrent streams wait for a free stream", () => {
     const setup = new ClientSetup();
     const calls = [setup.unary(), setup.unary(), setup.unary()];
-    const peer = setup.accept([Setting.maxConcurrentStreams, 2]);
+    const peer = setup.accept([SettingId.maxConcurrentStreams, 2]);
     expect(requests(peer.receive())).toEqual([1, 3]);
     answer(peer, 1, hello);
     expect(requests(peer.receive())).toEqual([5]);
@@ -438,7 +438,7 @@ describe("connections of a client", () => {
   test("calls that wait for a free stream move to the next connection when theirs ends", () => {
     const setup = new ClientSetup();
     const calls = [setup.unary(), setup.unary()];
-    setup.accept([Setting.maxConcurrentStreams, 1]);
+    setup.accept([SettingId.maxConcurrentStreams, 1]);
     setup.sockets[0]?.destroy();
     answer(setup.accept(), 1, hello);
     expect(calls.map(({ outcome }) => outcome)).toEqual(["14 connection lost: the connection was closed", "ok hello"]);

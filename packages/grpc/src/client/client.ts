@@ -18,19 +18,19 @@ import type { FieldPairs } from "../h2/hpack-encoder.ts";
 import { TurnFlusher } from "../h2/turn.ts";
 import { GrpcCode } from "../status.ts";
 import { systemClock } from "../system-clock.ts";
-import { watchAuthorities } from "./authority-watch.ts";
+import { watchTrustedCas } from "./ca-watch.ts";
 import { Backoff, defaultBackoff, systemRandom } from "./backoff.ts";
-import { Call, type ClientCall } from "./call.ts";
+import { GrpcClientCall, type ClientCall } from "./call.ts";
 import { certificateHint, isBareClose } from "./connect-errors.ts";
 import { withDirectRead } from "./direct-read.ts";
-import type { CallOptions, ClientKeepaliveOptions, ClientState, GrpcClientOptions } from "./options.ts";
+import type { GrpcCallOptions, ClientKeepaliveOptions, ClientState, GrpcClientOptions } from "./options.ts";
 import { ClientSession, type SessionOwner } from "./session.ts";
 import { smallMessageBytes } from "./stream.ts";
 import { UnaryClientCall, type UnaryCallback, type UnaryReply } from "./unary.ts";
 
 const dialingText = (reason: string): string => `connection error: desc = "transport: Error while dialing: ${reason}"`;
 
-const noOptions: CallOptions = {};
+const noOptions: GrpcCallOptions = {};
 
 export class GrpcClient implements SessionOwner {
   readonly clock: Clock;
@@ -54,7 +54,7 @@ export class GrpcClient implements SessionOwner {
   /** The socket that is still connecting or in its handshake. */
   #socket: Socket | undefined = undefined;
   #timer: Timer | undefined = undefined;
-  readonly #waiting: Set<Call> = new Set();
+  readonly #waiting: Set<GrpcClientCall> = new Set();
   #lastError = "";
   #onEmpty: (() => void) | undefined = undefined;
 
@@ -98,7 +98,7 @@ export class GrpcClient implements SessionOwner {
   unary(
     path: string,
     message: Uint8Array | readonly Uint8Array[],
-    options: CallOptions,
+    options: GrpcCallOptions,
     callback: UnaryCallback,
   ): { cancel(): void } {
     const call = new UnaryClientCall(this, path, options, callback);
@@ -115,7 +115,7 @@ export class GrpcClient implements SessionOwner {
   call(
     path: string,
     message: Uint8Array | readonly Uint8Array[],
-    options: CallOptions = noOptions,
+    options: GrpcCallOptions = noOptions,
   ): Promise<UnaryReply> {
     return new Promise((resolve, reject) => {
       this.unary(path, message, options, (error, reply) => {
@@ -126,13 +126,13 @@ export class GrpcClient implements SessionOwner {
   }
 
   /** Opens a streaming call. Attach the listeners in the same turn. */
-  stream(path: string, options: CallOptions = noOptions): ClientCall {
-    const call = new Call(this, path, options);
+  stream(path: string, options: GrpcCallOptions = noOptions): ClientCall {
+    const call = new GrpcClientCall(this, path, options);
     this.#start(call, options);
     return call;
   }
 
-  #start(call: Call, options: CallOptions): void {
+  #start(call: GrpcClientCall, options: GrpcCallOptions): void {
     if (options.signal?.aborted === true) call.cancel();
     else this.submit(call);
   }
@@ -144,7 +144,7 @@ export class GrpcClient implements SessionOwner {
   }
 
   /** Sends the call now, or when a connection has a free stream for it. */
-  submit(call: Call): void {
+  submit(call: GrpcClientCall): void {
     const session = this.#session;
     if (session?.hasRoom === true && this.#waiting.size === 0) {
       call.begin(session);
@@ -161,7 +161,7 @@ export class GrpcClient implements SessionOwner {
   }
 
   /** Called when a call has ended. */
-  onCallEnd(call: Call): void {
+  onCallEnd(call: GrpcClientCall): void {
     this.#waiting.delete(call);
   }
 
@@ -265,7 +265,7 @@ export class GrpcClient implements SessionOwner {
     const used = this.#tlsOptions;
     const read = this.#options.tls;
     if (socket instanceof TLSSocket && used !== undefined && typeof read === "function")
-      watchAuthorities(this.clock, socket, { used, read }, () => session.drain("the trusted authorities have changed"));
+      watchTrustedCas(this.clock, socket, { used, read }, () => session.drain("the trusted authorities have changed"));
   }
 
   onReady(session: ClientSession): void {

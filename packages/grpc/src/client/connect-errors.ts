@@ -1,7 +1,7 @@
 /** Texts for connections that fail in TLS. */
 import type { X509Certificate } from "node:crypto";
 
-export type OwnCertificate = Pick<X509Certificate, "validFrom" | "validTo" | "issuer">;
+export type ClientCertificateFacts = Pick<X509Certificate, "validFrom" | "validTo" | "issuer">;
 
 /** The server has ended the connection, and no reason has arrived. */
 export const isBareClose = (reason: string): boolean => /closed|disconnected|ECONNRESET|EPIPE/.test(reason);
@@ -12,7 +12,11 @@ export const isBareClose = (reason: string): boolean => /closed|disconnected|ECO
  *
  * @param own undefined if the client has none.
  */
-export function certificateHint(reason: string, own: OwnCertificate | undefined, wallMs: number): string | undefined {
+export function certificateHint(
+  reason: string,
+  own: ClientCertificateFacts | undefined,
+  wallMs: number,
+): string | undefined {
   const isAlert = /alert (unknown ca|.*certificate)/.test(reason);
   if (own === undefined) return isAlert ? "the server wants a client certificate, and this client has none" : undefined;
   if (!isAlert && !isBareClose(reason)) return undefined;

@@ -5,7 +5,7 @@ import type { ConnectionOptions } from "node:tls";
 import type { Metadata } from "../metadata.ts";
 
 /** The server: a TCP address, a Unix socket, or a function that returns a connected or connecting socket. */
-export type Target =
+export type DialTarget =
   | { readonly host: string; readonly port: number }
   | { readonly path: string }
   | { readonly connect: () => Socket };
@@ -32,7 +32,7 @@ export interface ClientKeepaliveOptions {
 }
 
 export interface GrpcClientOptions {
-  readonly target: Target;
+  readonly target: DialTarget;
   /** Returns the lookup of the host for one attempt to connect. By default, Node looks it up. */
   readonly newLookup?: () => { readonly lookup: LookupFunction; whyLate(): string | undefined };
   /**
@@ -86,7 +86,7 @@ export interface GrpcClientOptions {
  */
 export type ClientState = "idle" | "connecting" | "ready" | "failed" | "closed";
 
-export interface CallOptions {
+export interface GrpcCallOptions {
   readonly metadata?: Metadata;
   /** Timeout of the call. Then it fails with DEADLINE_EXCEEDED. The server gets the timeout too. */
   readonly timeoutMs?: number;

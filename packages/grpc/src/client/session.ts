@@ -1,11 +1,11 @@
 /** The client's side of one HTTP/2 connection. */
 import { escapeControls, type ResponseMemory, type Timer } from "@quorate/base";
 import type { Socket } from "node:net";
-import { clientPreface, ErrorCode, Setting, streamIdMax } from "../h2/frames.ts";
+import { clientPreface, ErrorCode, SettingId, streamIdMax } from "../h2/frames.ts";
 import type { FieldPairs } from "../h2/hpack-encoder.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
-import type { SessionOptions } from "../h2/connection.ts";
-import { Session } from "../h2/session.ts";
+import type { Http2SessionOptions } from "../h2/connection.ts";
+import { Http2Session } from "../h2/session.ts";
 import { markSetting } from "../h2/marked.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 import type { ClientKeepaliveOptions } from "./options.ts";
@@ -31,7 +31,7 @@ const resetDelayMs = 100;
 
 const alivePing: Uint8Array = Uint8Array.from([0x71, 0x63, 0x6c, 0x69, 0x65, 0x6e, 0x74, 1]);
 
-export class ClientSession extends Session {
+export class ClientSession extends Http2Session {
   readonly messageBytesMax: number;
   readonly responseMemory: ResponseMemory | undefined;
   readonly #owner: SessionOwner;
@@ -48,7 +48,7 @@ export class ClientSession extends Session {
 
   constructor(
     socket: Socket,
-    options: SessionOptions & { readonly isMarked?: boolean },
+    options: Http2SessionOptions & { readonly isMarked?: boolean },
     messageBytesMax: number,
     responseMemory: ResponseMemory | undefined,
     keepalive: ClientKeepaliveOptions,
@@ -62,8 +62,8 @@ export class ClientSession extends Session {
     this.takesEarlyGoAway = true;
     this.sender.output.put(clientPreface);
     this.announce([
-      [Setting.enablePush, 0],
-      [Setting.maxHeaderListSize, options.headerBytesMax],
+      [SettingId.enablePush, 0],
+      [SettingId.maxHeaderListSize, options.headerBytesMax],
       ...(options.isMarked === true ? [[markSetting, 1] as const] : []),
     ]);
     // Sent immediately instead of at the end of the turn, because calls wait for the handshake.
@@ -149,8 +149,9 @@ export class ClientSession extends Session {
   }
 
   protected onPeerSetting(id: number, value: number): void {
-    if (id === Setting.maxConcurrentStreams) this.#peerStreamsMax = value;
-    else if (id === Setting.enablePush && value !== 0) this.fail(ErrorCode.protocolError, "a server cannot allow push");
+    if (id === SettingId.maxConcurrentStreams) this.#peerStreamsMax = value;
+    else if (id === SettingId.enablePush && value !== 0)
+      this.fail(ErrorCode.protocolError, "a server cannot allow push");
   }
 
   protected onSettings(): void {

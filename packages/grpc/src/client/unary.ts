@@ -2,8 +2,8 @@
 import type { ResponseMemory } from "@quorate/base";
 import { Metadata } from "../metadata.ts";
 import { GrpcCode } from "../status.ts";
-import { Call, type CallOwner } from "./call.ts";
-import type { CallOptions } from "./options.ts";
+import { GrpcClientCall, type GrpcCallOwner } from "./call.ts";
+import type { GrpcCallOptions } from "./options.ts";
 import { type CallStatus, GrpcStatusError, localStatus } from "./status.ts";
 
 export interface UnaryReply {
@@ -16,7 +16,7 @@ export interface UnaryReply {
 /** Called with either an error or a reply. */
 export type UnaryCallback = (error: GrpcStatusError | undefined, reply: UnaryReply | undefined) => void;
 
-export class UnaryClientCall extends Call {
+export class UnaryClientCall extends GrpcClientCall {
   readonly #callback: UnaryCallback;
   #headers: Metadata | undefined = undefined;
   #message: Uint8Array | undefined = undefined;
@@ -24,7 +24,7 @@ export class UnaryClientCall extends Call {
   /** The memory of a large response. */
   #reservation: ReturnType<ResponseMemory["reserve"]> | undefined = undefined;
 
-  constructor(client: CallOwner, path: string, options: CallOptions, callback: UnaryCallback) {
+  constructor(client: GrpcCallOwner, path: string, options: GrpcCallOptions, callback: UnaryCallback) {
     super(client, path, options);
     this.#callback = callback;
   }

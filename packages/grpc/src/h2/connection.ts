@@ -14,13 +14,13 @@ import type { Socket } from "node:net";
 import { type ClosedBy, ClosedStreams } from "./closed-streams.ts";
 import { FloodGuard, type FloodLimits } from "./flood-guard.ts";
 import { FrameReader, type FrameSink } from "./frame-reader.ts";
-import { ConnectionError, defaultWindow, ErrorCode, Setting } from "./frames.ts";
+import { ConnectionError, defaultWindow, ErrorCode, SettingId } from "./frames.ts";
 import { Sender, type SenderOwner } from "./sender.ts";
-import type { SocketReadQueue, Receiver } from "./socket-read-queue.ts";
+import type { SocketReadQueue, SocketReceiver } from "./socket-read-queue.ts";
 import type { Http2Stream } from "./stream.ts";
 import type { Flushable, TurnFlusher } from "./turn.ts";
 
-export interface SessionOptions {
+export interface Http2SessionOptions {
   readonly scheduler: Scheduler;
   readonly flusher: TurnFlusher;
   /** Decides when received data is processed. Without it, this happens immediately. */
@@ -45,14 +45,14 @@ const secret = Math.floor(Math.random() * 2 ** 31);
 /** Time for the peer to close its side after GOAWAY. */
 const lingerMs = 1000;
 
-export abstract class Connection implements FrameSink, SenderOwner, Flushable, Receiver {
+export abstract class Http2Connection implements FrameSink, SenderOwner, Flushable, SocketReceiver {
   readonly socket: Socket;
   readonly sender: Sender;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly streamWindowBytes: number;
   readonly streams: IntegerMap<Http2Stream> = new IntegerMap(secret);
-  protected readonly options: SessionOptions;
+  protected readonly options: Http2SessionOptions;
   protected readonly reader: FrameReader = new FrameReader(this);
   protected readonly closedStreams: ClosedStreams = new ClosedStreams();
   protected readonly guard: FloodGuard;
@@ -72,7 +72,7 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
   /** True while reading is paused because the last chunk still waits in the read queue. */
   #queued = false;
 
-  constructor(socket: Socket, options: SessionOptions) {
+  constructor(socket: Socket, options: Http2SessionOptions) {
     this.socket = socket;
     this.options = options;
     this.scheduler = options.scheduler;
@@ -216,7 +216,7 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
 
   /** Sends the settings, and extends the flow-control window of the connection. */
   protected announce(settings: readonly (readonly [number, number])[]): void {
-    this.sender.settings([[Setting.initialWindowSize, this.streamWindowBytes], ...settings]);
+    this.sender.settings([[SettingId.initialWindowSize, this.streamWindowBytes], ...settings]);
     const more = this.options.connectionWindowBytes - defaultWindow;
     if (more > 0) this.sender.windowUpdate(0, more);
   }

@@ -49,7 +49,7 @@ export const ErrorCode = {
 } as const;
 
 /** Identifiers of SETTINGS parameters. */
-export const Setting = {
+export const SettingId = {
   headerTableSize: 1,
   enablePush: 2,
   maxConcurrentStreams: 3,

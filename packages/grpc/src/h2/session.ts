@@ -3,14 +3,14 @@
  * valid. Connection errors are thrown as ConnectionError, stream errors reset the stream.
  */
 import type { Socket } from "node:net";
-import { Connection, type SessionOptions } from "./connection.ts";
+import { Http2Connection, type Http2SessionOptions } from "./connection.ts";
 import {
   ConnectionError,
   defaultFrameBytes,
   ErrorCode,
   Flag,
   FrameType,
-  Setting,
+  SettingId,
   streamIdMax,
   uint32At,
   windowMax,
@@ -24,7 +24,7 @@ const frameBytesMaxUsed = 65_536;
 /** For a closed stream, only DATA frames below this size count as a flood. Larger ones cost the peer as much as us. */
 const smallFrameBytes = 256;
 
-export abstract class Session extends Connection {
+export abstract class Http2Session extends Http2Connection {
   protected readonly decoder: HpackDecoder;
   protected readonly assembly: HeaderAssembly;
   protected settingsSeen = false;
@@ -39,7 +39,7 @@ export abstract class Session extends Connection {
   #paddedLength = 0;
   #productiveFrames = 0;
 
-  constructor(socket: Socket, options: SessionOptions) {
+  constructor(socket: Socket, options: Http2SessionOptions) {
     super(socket, options);
     this.#receiveWindow = options.connectionWindowBytes;
     this.decoder = new HpackDecoder(options.headerBytesMax);
@@ -355,14 +355,14 @@ export abstract class Session extends Connection {
   #onSetting(id: number, value: number): void {
     const { sender } = this;
     switch (id) {
-      case Setting.headerTableSize:
+      case SettingId.headerTableSize:
         sender.encoder.setPeerTableBytes(value);
         return;
-      case Setting.initialWindowSize:
+      case SettingId.initialWindowSize:
         if (value > windowMax) throw new ConnectionError(ErrorCode.flowControlError, "the initial window is too large");
         sender.setInitialWindow(value);
         return;
-      case Setting.maxFrameSize:
+      case SettingId.maxFrameSize:
         if (value < defaultFrameBytes || value > 0xff_ffff) {
           throw new ConnectionError(ErrorCode.protocolError, "the frame size is out of range");
         }

@@ -1,6 +1,6 @@
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import { SocketReadQueue, type Receiver } from "./socket-read-queue.ts";
+import { SocketReadQueue, type SocketReceiver } from "./socket-read-queue.ts";
 
 /**
  * Returns a queue for connections whose chunks take 1 ms each to process.
@@ -15,11 +15,11 @@ function slowQueue({ turnsNow = false } = {}) {
   const clock = Object.assign(new VirtualClock(), turnsNow ? { turnNow } : {});
   const read: string[] = [];
   const paused = new Set<string>();
-  const connections = new Map<string, Receiver>();
-  const connection = (name: string): Receiver => {
+  const connections = new Map<string, SocketReceiver>();
+  const connection = (name: string): SocketReceiver => {
     const known = connections.get(name);
     if (known !== undefined) return known;
-    const made: Receiver = {
+    const made: SocketReceiver = {
       receive: (chunk) => {
         read.push(chunk === undefined ? `${name} ends` : `${name} ${chunk.toString()}`);
         clock.spend(1);
@@ -100,7 +100,7 @@ test("a connection can put back the rest of its data when the turn has taken too
   const queue = new SocketReadQueue(clock);
   const read: string[] = [];
   let paused = false;
-  const receiver: Receiver = {
+  const receiver: SocketReceiver = {
     receive: (chunk) => {
       const text = chunk?.toString() ?? "end";
       const letters = chunk === undefined ? [text] : text.split("");
@@ -134,8 +134,8 @@ test("a client with very many requests does not delay those of others, also if o
   const clock = Object.assign(new VirtualClock(), { turnStartedMs: -1000 });
   const queue = new SocketReadQueue(clock);
   const read: string[] = [];
-  const connect = (name: string): Receiver => {
-    const receiver: Receiver = {
+  const connect = (name: string): SocketReceiver => {
+    const receiver: SocketReceiver = {
       receive: (chunk = Buffer.alloc(0)) => {
         for (let done = 1; done <= chunk.length; done++) {
           read.push(name);

@@ -4,7 +4,7 @@ import { budgets, type Clock, TurnBudget } from "@quorate/base";
 const pollBudgetMs = 3;
 
 /** A connection that receives data. */
-export interface Receiver {
+export interface SocketReceiver {
   /** @param chunk undefined means that the peer has closed its side. */
   receive(chunk: Buffer | undefined): void;
   /** Stops reading from the socket until `resumeReading`. */
@@ -24,7 +24,7 @@ export class SocketReadQueue {
   /** `#runTurn` is scheduled for the next turn. */
   #scheduled = false;
   #startedMs = 0;
-  #waiting: { readonly receiver: Receiver; readonly chunk: Buffer | undefined }[] = [];
+  #waiting: { readonly receiver: SocketReceiver; readonly chunk: Buffer | undefined }[] = [];
   #at = 0;
   /** The budget of the turn that is processing the queue. */
   #turn: TurnBudget | undefined;
@@ -39,7 +39,7 @@ export class SocketReadQueue {
    *
    * @param chunk undefined means that the peer has closed its side.
    */
-  push(receiver: Receiver, chunk: Buffer | undefined): void {
+  push(receiver: SocketReceiver, chunk: Buffer | undefined): void {
     this.onSocketEvent();
     if (this.#waiting.length > 0 || this.#isOverBudget) {
       receiver.pauseReading();
@@ -58,7 +58,7 @@ export class SocketReadQueue {
    * Keeps the rest of a chunk that its receiver could not process in this turn. Data of other connections comes before
    * it. Otherwise, one client with very many requests would delay all others.
    */
-  putBack(receiver: Receiver, chunk: Buffer): void {
+  putBack(receiver: SocketReceiver, chunk: Buffer): void {
     receiver.pauseReading();
     let at = this.#at;
     while (at < this.#waiting.length && this.#waiting[at]?.receiver !== receiver) at += 1;
@@ -88,7 +88,7 @@ export class SocketReadQueue {
     const budget = new TurnBudget(this.#clock, budgets.socketReads);
     this.#turn = budget;
     while (this.#at < this.#waiting.length) {
-      const { receiver, chunk } = this.#waiting[this.#at] as { receiver: Receiver; chunk: Buffer | undefined };
+      const { receiver, chunk } = this.#waiting[this.#at] as { receiver: SocketReceiver; chunk: Buffer | undefined };
       this.#at += 1;
       receiver.resumeReading();
       receiver.receive(chunk);

@@ -2,7 +2,7 @@
 import type { AnswerReservation } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
-import { ErrorCode, FrameType, Setting } from "../h2/frames.ts";
+import { ErrorCode, FrameType, SettingId } from "../h2/frames.ts";
 import { type RawPeer, uint32, frame } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
 import { GrpcCode } from "../status.ts";
@@ -23,7 +23,7 @@ function largeSetup(answerBytesMax: number): { setup: ServerSetup; dropped: Drop
 
 /** Opens a connection that sends `count` requests to `greedy` and never extends its flow-control window. */
 function neverReads(setup: ServerSetup, count: number): RawPeer {
-  const peer = setup.open([Setting.initialWindowSize, 0]);
+  const peer = setup.open([SettingId.initialWindowSize, 0]);
   for (let i = 0; i < count; i++) peer.send(peer.unary(2 * i + 1, greedy, hello));
   return peer;
 }
@@ -58,7 +58,7 @@ describe("answers that clients do not read", () => {
   test("a client that reads slowly is not reset while others exceed the limit", () => {
     const { setup } = largeSetup(400 * kib);
     neverReads(setup, 4);
-    const slow = setup.open([Setting.initialWindowSize, 0]);
+    const slow = setup.open([SettingId.initialWindowSize, 0]);
     setup.server.unary("/test.Huge/Get", (call) => call.respond(new Uint8Array(1000 * kib)));
     slow.send(slow.unary(1, "/test.Huge/Get", hello), frame(FrameType.windowUpdate, 0, 0, uint32(2 ** 24)));
     for (let i = 0; i < 9; i++) {
@@ -71,7 +71,7 @@ describe("answers that clients do not read", () => {
   test("a client that reads many responses over one slow connection loses none", () => {
     const { setup } = largeSetup(400 * kib);
     setup.server.unary("/test.Huge/Get", (call) => call.respond(new Uint8Array(200 * kib), true));
-    const peer = setup.open([Setting.initialWindowSize, 2 ** 20]);
+    const peer = setup.open([SettingId.initialWindowSize, 2 ** 20]);
     for (let i = 0; i < 30; i++) peer.send(peer.unary(2 * i + 1, "/test.Huge/Get", hello));
     for (let second = 0; second < 31; second++) {
       peer.send(frame(FrameType.windowUpdate, 0, 0, uint32(200 * kib)));
@@ -84,7 +84,7 @@ describe("answers that clients do not read", () => {
   test("many small responses that a client does not read are limited too, and its connection ends", () => {
     const { setup, dropped } = largeSetup(400 * kib);
     setup.server.unary("/test.Small/Get", (call) => call.respond(new Uint8Array(60 * kib)));
-    const peer = setup.open([Setting.initialWindowSize, 0]);
+    const peer = setup.open([SettingId.initialWindowSize, 0]);
     for (let i = 0; i < 100; i++) peer.send(peer.unary(2 * i + 1, "/test.Small/Get", hello));
     expect(setup.server.answers.unreadBytes).toBeLessThan(3 * 400 * kib + 61 * kib);
     setup.clock.advanceSync(10_000);
@@ -208,7 +208,7 @@ test.each([
 ])("a huge %s displaces no other response of its connection", (_, isReserved) => {
   const { setup } = largeSetup(200 * kib);
   setup.server.unary("/test.Huge/Get", (call) => call.respond(new Uint8Array(1000 * kib), isReserved));
-  const peer = setup.open([Setting.initialWindowSize, 2 ** 24]);
+  const peer = setup.open([SettingId.initialWindowSize, 2 ** 24]);
   for (const [at, path] of ["/test.Huge/Get", "/test.Echo/Say", greedy].entries())
     peer.send(peer.unary(2 * at + 1, path, hello));
   setup.server.verify();

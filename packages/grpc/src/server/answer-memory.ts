@@ -20,10 +20,10 @@ import {
   type CallPeer,
   type Clock,
   invariant,
-  SharedAccount,
+  SharedMemoryBudget,
 } from "@quorate/base";
 import type { Http2Stream } from "../h2/stream.ts";
-import type { Peer } from "./peer.ts";
+import type { RemoteEnd } from "./peer.ts";
 
 /** Larger responses are dropped first. */
 export const smallAnswerBytes: number = 64 * 1024;
@@ -70,15 +70,15 @@ export interface DroppedAnswers {
   readonly answers: number;
   readonly bytes: number;
   /** The client of one of them. */
-  readonly peer: Peer;
+  readonly peer: RemoteEnd;
 }
 
 export class AnswerMemory implements Answers {
   /** Called at most once per second, for the log. */
   onDropped: ((dropped: DroppedAnswers) => void) | undefined = undefined;
   /** All responses, unread or being built, by connection. */
-  readonly shares: SharedAccount;
-  readonly #reserve: SharedAccount;
+  readonly shares: SharedMemoryBudget;
+  readonly #reserve: SharedMemoryBudget;
   readonly #clock: Clock;
   readonly #bytesMax: number;
   readonly #burstBytes: number;
@@ -101,8 +101,8 @@ export class AnswerMemory implements Answers {
     this.#burstBytes = burstBytes;
     this.#clock = clock;
     this.#bytesMax = bytesMax;
-    this.shares = new SharedAccount(bytesMax);
-    this.#reserve = new SharedAccount(bytesMax);
+    this.shares = new SharedMemoryBudget(bytesMax);
+    this.#reserve = new SharedMemoryBudget(bytesMax);
   }
 
   /** Number of bytes that clients have not read yet. */
@@ -269,7 +269,7 @@ export class AnswerMemory implements Answers {
   }
 
   /** Counts a response that `peer` does not get completely. All responses of a closed connection count as one. */
-  onDrop(peer: Peer, bytes: number): void {
+  onDrop(peer: RemoteEnd, bytes: number): void {
     this.preferNewest();
     const before = this.#dropped;
     this.#dropped = { answers: (before?.answers ?? 0) + 1, bytes: (before?.bytes ?? 0) + bytes, peer };

@@ -1,12 +1,12 @@
 /** What the calls of gRPC have in addition to those of any transport. */
 import type { Call, StreamCall, UnaryCall } from "@quorate/base";
 import type { Metadata } from "../metadata.ts";
-import type { Peer } from "./peer.ts";
+import type { RemoteEnd } from "./peer.ts";
 
 export interface CallBase extends Call {
   readonly metadata: Metadata;
   readonly authority: string;
-  readonly peer: Peer;
+  readonly peer: RemoteEnd;
   /** Adds response headers. They are sent with the first message. Later calls have no effect. */
   setHeaders(metadata: Metadata): void;
   /** Adds trailers. They are also sent with an error. */

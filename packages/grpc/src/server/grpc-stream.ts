@@ -6,7 +6,14 @@
  *     └──reset, deadline, connection lost──► cancelled (responses are dropped)
  * ```
  */
-import type { CancelReason, Clock, EvictingAccount, FailDetails, Scheduler, SharedAccount } from "@quorate/base";
+import type {
+  CancelReason,
+  Clock,
+  EvictingMemoryBudget,
+  FailDetails,
+  Scheduler,
+  SharedMemoryBudget,
+} from "@quorate/base";
 import type { DeadlineWheel, Expiring } from "../deadline.ts";
 import type { FieldPairs, RepeatedBlock } from "../h2/hpack-encoder.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -19,7 +26,7 @@ import { Metadata } from "../metadata.ts";
 import { encodeGrpcMessage, GrpcCode } from "../status.ts";
 import type { CallBase, IncompleteRequest } from "./calls.ts";
 import type { GrpcServerObserver } from "./options.ts";
-import type { Peer } from "./peer.ts";
+import type { RemoteEnd } from "./peer.ts";
 import { noTimeout, type RequestHead } from "./request-head.ts";
 
 /** Header fields at the start and the end of a successful call. */
@@ -30,11 +37,11 @@ export const okFields: FieldPairs = ["grpc-status", "0"];
 export const deadlineNoticeMs = 250;
 
 /** The part of the server that calls use. */
-export interface CallServer {
+export interface GrpcStreamServer {
   readonly openCalls: OpenCalls;
   readonly answers: AnswerMemory;
-  readonly incoming: EvictingAccount<IncompleteRequest>;
-  readonly requests: SharedAccount;
+  readonly incoming: EvictingMemoryBudget<IncompleteRequest>;
+  readonly requests: SharedMemoryBudget;
   /** The number of unary calls whose handlers have not ended. */
   runningCalls: number;
   readonly stats: { messagesReceived: number; messagesSent: number };
@@ -45,11 +52,11 @@ export interface CallServer {
 
 /** The part of the connection that its calls use. */
 export interface CallSession extends StreamSession {
-  readonly server: CallServer;
+  readonly server: GrpcStreamServer;
   readonly sender: Sender;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly peer: Peer;
+  readonly peer: RemoteEnd;
   readonly deadlines: DeadlineWheel;
   readonly messageBytesMax: number;
   readonly responseBlock: RepeatedBlock;
@@ -122,7 +129,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
     return this.#isEarly ? Math.min(deadlineNoticeMs, this.head.timeoutMs / 4) : 0;
   }
 
-  get peer(): Peer {
+  get peer(): RemoteEnd {
     return this.session.peer;
   }
 

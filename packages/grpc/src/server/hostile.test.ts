@@ -1,7 +1,7 @@
 /** Attacks by clients. The server limits the damage, explains the error in GOAWAY, and closes the connection. */
 import { gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
-import { clientPreface, ErrorCode, Flag, FrameType, Setting } from "../h2/frames.ts";
+import { clientPreface, ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { frame, grpcMessage, type RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
 import type { ServerCall, ServerStream } from "./calls.ts";
@@ -314,7 +314,7 @@ describe("floods", () => {
     const peer = setup.open();
     for (let i = 0; i < 10_000; i++) peer.send(peer.request(1 + 2 * i, "/test.Echo/Stream"));
     const changes = settingsFrame(
-      ...Array.from({ length: 2700 }, (_, i) => [Setting.initialWindowSize, 65_535 + (i % 2)] as const),
+      ...Array.from({ length: 2700 }, (_, i) => [SettingId.initialWindowSize, 65_535 + (i % 2)] as const),
     );
     // A loop over all calls for each change would take minutes.
     for (let i = 0; i < 500; i++) peer.send(changes);
@@ -323,13 +323,13 @@ describe("floods", () => {
 
   const extension = frame(FrameType.windowUpdate, 0, 0, uint32(2 ** 24));
   test.each([
-    ["streams", 0, extension, settingsFrame([Setting.initialWindowSize, 1000])],
+    ["streams", 0, extension, settingsFrame([SettingId.initialWindowSize, 1000])],
     ["connection", 1000, settingsFrame(), extension],
   ])(
     "5,000 responses that wait for the window of their %s are sent in several turns",
     (_what, window, first, opening) => {
       const setup = new ServerSetup();
-      const peer = setup.open([Setting.initialWindowSize, window]);
+      const peer = setup.open([SettingId.initialWindowSize, window]);
       peer.send(first);
       for (let i = 0; i < 5000; i++) peer.send(peer.unary(1 + 2 * i, "/test.Echo/Say", Buffer.alloc(95)));
       const answerBytes = (): number =>
@@ -476,7 +476,7 @@ test("a connection that closes in the middle of the preface does not count as op
   const peer = setup.connect();
   peer.send(clientPreface.subarray(0, 10));
   peer.socket.destroy();
-  expect(setup.open([Setting.enablePush, 0]).socket.destroyed).toBe(false);
+  expect(setup.open([SettingId.enablePush, 0]).socket.destroyed).toBe(false);
 });
 
 test.each([true, false])(

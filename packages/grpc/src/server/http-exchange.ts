@@ -1,12 +1,12 @@
 /** An HTTP/2 request that is not gRPC. Its body is buffered, then a handler responds. */
-import type { EvictingAccount } from "@quorate/base";
+import type { EvictingMemoryBudget } from "@quorate/base";
 import { GrowingBuffer } from "../growing-buffer.ts";
 import type { HeaderField } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import type { Sender } from "../h2/sender.ts";
 import { Http2Stream, type StreamSession } from "../h2/stream.ts";
 import type { IncompleteRequest } from "./calls.ts";
-import type { Peer } from "./peer.ts";
+import type { RemoteEnd } from "./peer.ts";
 import type { RequestHead } from "./request-head.ts";
 
 /** A plain HTTP request, as its handler sees it. */
@@ -18,7 +18,7 @@ export interface HttpExchange {
   /** The header list as received, including pseudo-fields. Values are byte strings. */
   readonly fields: readonly HeaderField[];
   readonly body: Uint8Array;
-  readonly peer: Peer;
+  readonly peer: RemoteEnd;
   readonly cancelled: boolean;
   /** Calls `listener` once if the client cancels the request or disconnects. */
   onCancel(listener: () => void): void;
@@ -38,14 +38,14 @@ export type HttpHandler = (exchange: HttpExchange) => void;
 /** The part of the connection that plain HTTP requests use. */
 export interface HttpSession extends StreamSession {
   readonly sender: Sender;
-  readonly peer: Peer;
+  readonly peer: RemoteEnd;
   readonly messageBytesMax: number;
-  readonly server: { readonly incoming: EvictingAccount<IncompleteRequest> };
+  readonly server: { readonly incoming: EvictingMemoryBudget<IncompleteRequest> };
   countHeldBytes(bytes: number): boolean;
   consumed(stream: Http2Stream, bytes: number): void;
 }
 
-export class HttpStream extends Http2Stream implements HttpExchange {
+export class HttpExchangeStream extends Http2Stream implements HttpExchange {
   declare readonly session: HttpSession;
   readonly #head: RequestHead;
   readonly #handler: HttpHandler;
@@ -83,7 +83,7 @@ export class HttpStream extends Http2Stream implements HttpExchange {
     return this.#head.list.fields;
   }
 
-  get peer(): Peer {
+  get peer(): RemoteEnd {
     return this.session.peer;
   }
 

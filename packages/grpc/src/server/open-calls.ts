@@ -1,4 +1,4 @@
-import { type CallPeer, SharedAccount } from "@quorate/base";
+import { type CallPeer, SharedMemoryBudget } from "@quorate/base";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 
@@ -12,7 +12,7 @@ const smallHeadBytes = 1024;
  * Limits the memory for the open calls and their headers of all connections together. Without it, a client could open
  * thousands of calls with large headers and never continue them.
  */
-export class OpenCalls extends SharedAccount {
+export class OpenCalls extends SharedMemoryBudget {
   /** Tells whether a connection with `calls` open calls may open another one. */
   admits(calls: number, { byteSize }: HeaderList, peer: CallPeer): boolean {
     if ((calls < fewCalls && byteSize <= smallHeadBytes) || this.hasRoom(1, peer)) return true;

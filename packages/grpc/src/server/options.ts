@@ -13,18 +13,18 @@ import type { Socket } from "node:net";
 import { defaultFloodLimits, type FloodLimits } from "../h2/flood-guard.ts";
 import { systemClock } from "../system-clock.ts";
 import type { HttpHandler } from "./http-exchange.ts";
-import type { Peer } from "./peer.ts";
+import type { RemoteEnd } from "./peer.ts";
 
 /** Takes over an HTTP/1.1 connection. `firstBytes` were already read from the socket. */
 export type Http1Handler = (socket: Socket, firstBytes: Buffer) => void;
 
 /** Receives events for metrics and logs. The methods must return quickly and must not throw. */
 export interface GrpcServerObserver {
-  connectionOpened?(peer: Peer): void;
+  connectionOpened?(peer: RemoteEnd): void;
   /** @param reason text for the log. */
-  connectionClosed?(peer: Peer, reason: string): void;
+  connectionClosed?(peer: RemoteEnd, reason: string): void;
   /** Called when a client has broken the protocol or exceeded a limit. The server has told it so in GOAWAY. */
-  connectionFailed?(peer: Peer, http2Code: number, reason: string): void;
+  connectionFailed?(peer: RemoteEnd, http2Code: number, reason: string): void;
   callStarted?(path: string, streaming: boolean): void;
   /** @param code the status of the call. For a cancelled call, the status that would have been sent. */
   callEnded?(path: string, streaming: boolean, code: number, tookMs: number): void;

@@ -3,7 +3,7 @@ import { plainAddress } from "@quorate/base";
 import type { Socket } from "node:net";
 import { type PeerCertificate, TLSSocket } from "node:tls";
 
-export class Peer {
+export class RemoteEnd {
   readonly #socket: Socket;
   readonly address: string;
   readonly port: number;

@@ -2,7 +2,7 @@
 import { parseTimeout } from "../deadline.ts";
 import { FieldKind } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
-import type { Route } from "./routes.ts";
+import type { GrpcRoute } from "./routes.ts";
 
 /** The request has no grpc-timeout. */
 export const noTimeout = -1;
@@ -26,7 +26,7 @@ export class RequestHead {
   /** Tells why the request is malformed (RFC 9113 §8.1.1). Undefined if it is valid. */
   readonly fault: string | undefined;
   /** The handler for the path. Set by the first request with this list. */
-  route: Route | undefined = undefined;
+  route: GrpcRoute | undefined = undefined;
 
   constructor(list: HeaderList) {
     this.list = list;

@@ -7,20 +7,20 @@ export type UnaryHandler = (call: ServerCall) => void;
 /** Serves one streaming call. Called when the headers have arrived. Messages may follow immediately. */
 export type StreamHandler = (call: ServerStream) => void;
 
-export interface Route {
+export interface GrpcRoute {
   readonly path: string;
   readonly unary: UnaryHandler | undefined;
   readonly stream: StreamHandler | undefined;
 }
 
-export class Routes {
-  readonly #byPath = new Map<string, Route>();
+export class GrpcRoutes {
+  readonly #byPath = new Map<string, GrpcRoute>();
   readonly #services = new Set<string>();
   #unknown: StreamHandler = (call) => {
     call.fail(GrpcCode.unimplemented, this.describe(call.path));
   };
   /** Serves all paths without a route of their own. */
-  fallback: Route;
+  fallback: GrpcRoute;
 
   constructor() {
     this.fallback = { path: "", unary: undefined, stream: this.#unknown };
@@ -40,7 +40,7 @@ export class Routes {
     this.fallback = { path: "", unary: undefined, stream: handler ?? this.#unknown };
   }
 
-  find(path: string): Route {
+  find(path: string): GrpcRoute {
     return this.#byPath.get(path) ?? this.fallback;
   }
 

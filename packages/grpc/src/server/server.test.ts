@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { clientPreface, ErrorCode, Flag, FrameType, Setting } from "../h2/frames.ts";
+import { clientPreface, ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { Metadata } from "../metadata.ts";
 import { frame, grpcMessage, type RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
@@ -300,7 +300,7 @@ describe("streaming calls", () => {
           drained += 1;
         });
       },
-      [Setting.initialWindowSize, 1000],
+      [SettingId.initialWindowSize, 1000],
     );
     peer.send(peer.request(1, "/test.Echo/Stream"));
     expect(held?.write(Buffer.alloc(500))).toBe(true);
@@ -321,7 +321,7 @@ describe("streaming calls", () => {
         call.write(Buffer.alloc(95));
         call.end();
       },
-      [Setting.initialWindowSize, 60],
+      [SettingId.initialWindowSize, 60],
     );
     peer.send(peer.request(1, "/test.Echo/Stream"), peer.data(1, new Uint8Array(0), true));
     expect(peer.receive().map((one) => one.type)).toEqual([FrameType.headers, FrameType.data]);
@@ -337,7 +337,7 @@ describe("streaming calls", () => {
         call.write(Buffer.alloc(100_000));
         call.end();
       },
-      [Setting.initialWindowSize, 1 << 20],
+      [SettingId.initialWindowSize, 1 << 20],
     );
     for (const id of [1, 3]) peer.send(peer.request(id, "/test.Echo/Stream"), peer.data(id, new Uint8Array(0), true));
     peer.receive();
@@ -383,7 +383,7 @@ describe("an answer that has to wait", () => {
   function ask(streamWindow: number): { peer: RawPeer; receivedBytes: () => number } {
     const setup = new ServerSetup();
     setup.server.unary("/test.Large/Get", (call) => call.respond(large));
-    const peer = setup.open([Setting.initialWindowSize, streamWindow]);
+    const peer = setup.open([SettingId.initialWindowSize, streamWindow]);
     peer.send(frame(FrameType.windowUpdate, 0, 0, uint32(2 ** 24)));
     peer.socket.stalled = streamWindow > 0;
     peer.send(peer.unary(1, "/test.Large/Get", hello));
@@ -405,7 +405,7 @@ describe("an answer that has to wait", () => {
   test("a response that waits for the stream's window continues when the client's settings extend all windows", () => {
     const { peer, receivedBytes } = ask(0);
     expect(receivedBytes()).toBe(0);
-    peer.send(settingsFrame([Setting.initialWindowSize, 2 ** 24]));
+    peer.send(settingsFrame([SettingId.initialWindowSize, 2 ** 24]));
     expect(receivedBytes()).toBe(large.length + 5);
   });
 });

@@ -5,11 +5,11 @@
  * `HttpHandler`.
  */
 import {
-  EvictingAccount,
+  EvictingMemoryBudget,
   type FailDetails,
   invariant,
   type MemorySizes,
-  SharedAccount,
+  SharedMemoryBudget,
   type Timer,
 } from "@quorate/base";
 import net, { type ListenOptions, type Server as NetServer, type Socket } from "node:net";
@@ -26,11 +26,11 @@ import type { HttpExchange, HttpHandler } from "./http-exchange.ts";
 import { OpenCalls } from "./open-calls.ts";
 import { type GrpcServerOptions, type Http1Handler, type ServerSettings, toSettings } from "./options.ts";
 import { type PrefaceOutcome, PrefaceReader } from "./preface.ts";
-import { Routes, type StreamHandler, type UnaryHandler } from "./routes.ts";
+import { GrpcRoutes, type StreamHandler, type UnaryHandler } from "./routes.ts";
 import { ServerSession } from "./session.ts";
 import type { CallBase, IncompleteRequest } from "./calls.ts";
 import { SlowReaders } from "./slow-readers.ts";
-import { UnaryCall } from "./unary-call.ts";
+import { GrpcUnaryCall } from "./unary-call.ts";
 
 const sweepMs = 1000;
 /** Interval in which a closing server looks for connections without running calls. */
@@ -60,15 +60,15 @@ export interface ServerStats {
 
 export class GrpcServer implements PrefaceOutcome {
   readonly settings: ServerSettings;
-  readonly routes: Routes = new Routes();
+  readonly routes: GrpcRoutes = new GrpcRoutes();
   readonly flusher: TurnFlusher;
   readonly readQueue: SocketReadQueue;
   readonly deadlines: DeadlineWheel;
   readonly answers: AnswerMemory;
   /** If clients start many large requests and do not continue them, the oldest ones are refused. */
-  readonly incoming: EvictingAccount<IncompleteRequest>;
+  readonly incoming: EvictingMemoryBudget<IncompleteRequest>;
   /** Complete requests, until their handlers have ended. A compressed one can be a thousand times as large in memory. */
-  readonly requests: SharedAccount;
+  readonly requests: SharedMemoryBudget;
   runningCalls = 0;
   readonly openCalls: OpenCalls;
   readonly httpHandler: HttpHandler;
@@ -106,10 +106,10 @@ export class GrpcServer implements PrefaceOutcome {
     this.deadlines = new DeadlineWheel(this.settings.scheduler);
     this.answers = new AnswerMemory(this.settings.clock, this.settings.answerBytesMax, this.settings.answerBurstBytes);
     this.#slowReaders = new SlowReaders(this.settings.answerBytesMax);
-    this.incoming = new EvictingAccount(this.settings.incomingBytesMax, "oldest", (request) =>
+    this.incoming = new EvictingMemoryBudget(this.settings.incomingBytesMax, "oldest", (request) =>
       request.refuseIncomplete(),
     );
-    this.requests = new SharedAccount(this.settings.requestBytesMax);
+    this.requests = new SharedMemoryBudget(this.settings.requestBytesMax);
     this.openCalls = new OpenCalls(this.settings.openCallBytesMax);
     this.httpHandler = options.http2 ?? refuseHttp;
     this.#http1 = toHttp1Handler(options.http1);
@@ -153,7 +153,7 @@ export class GrpcServer implements PrefaceOutcome {
   }
 
   /** The same accounts by connection, with their names in the metrics. */
-  get sharedAccounts(): Readonly<Record<string, SharedAccount>> {
+  get sharedAccounts(): Readonly<Record<string, SharedMemoryBudget>> {
     const { incoming, requests, openCalls, answers } = this;
     return { incomplete_requests: incoming.shares, requests, open_calls: openCalls, responses: answers.shares };
   }
@@ -258,7 +258,7 @@ export class GrpcServer implements PrefaceOutcome {
   callEnded(call: GrpcStream, code: number, responseBytes = 0): void {
     const { observer, clock } = this.settings;
     const tookMs = clock.nowMs() - call.startedMs;
-    const isUnary = call instanceof UnaryCall;
+    const isUnary = call instanceof GrpcUnaryCall;
     observer.callEnded?.(call.path, !isUnary, code, tookMs);
     if (isUnary) observer.unaryEnded?.(call, code, tookMs, responseBytes);
   }

@@ -1,25 +1,25 @@
 /** The server's side of one HTTP/2 connection: creates calls, and enforces the limits for clients. */
 import { invariant } from "@quorate/base";
-import { ErrorCode, Setting } from "../h2/frames.ts";
+import { ErrorCode, SettingId } from "../h2/frames.ts";
 import { FieldKind } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import { RepeatedBlock } from "../h2/hpack-encoder.ts";
-import { Session } from "../h2/session.ts";
+import { Http2Session } from "../h2/session.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 import type { DeadlineWheel } from "../deadline.ts";
 import { canDecode } from "../message-reader.ts";
 import { encodeGrpcMessage, GrpcCode } from "../status.ts";
 import type { SocketReadQueue } from "../h2/socket-read-queue.ts";
 import type { TurnFlusher } from "../h2/turn.ts";
-import { type CallServer, GrpcStream, okFields, responseFields } from "./grpc-stream.ts";
-import { type HttpHandler, HttpStream } from "./http-exchange.ts";
+import { type GrpcStreamServer, GrpcStream, okFields, responseFields } from "./grpc-stream.ts";
+import { type HttpHandler, HttpExchangeStream } from "./http-exchange.ts";
 import type { OpenCalls } from "./open-calls.ts";
 import type { ServerSettings } from "./options.ts";
-import type { Routes } from "./routes.ts";
-import { Peer } from "./peer.ts";
+import type { GrpcRoutes } from "./routes.ts";
+import { RemoteEnd } from "./peer.ts";
 import { badTimeout, RequestHead } from "./request-head.ts";
-import { StreamCall } from "./stream-call.ts";
-import { UnaryCall } from "./unary-call.ts";
+import { GrpcStreamCall } from "./stream-call.ts";
+import { GrpcUnaryCall } from "./unary-call.ts";
 import type { Socket } from "node:net";
 
 const idlePingIntervalMs = 7_200_000;
@@ -29,22 +29,22 @@ const goAwayPing: Uint8Array = Uint8Array.from([0x71, 0x67, 0x6f, 0x61, 0x77, 0x
 const alivePing: Uint8Array = Uint8Array.from([0x71, 0x61, 0x6c, 0x69, 0x76, 0x65, 0x3f, 1]);
 
 /** The part of the server that its connections use. */
-export interface SessionServer extends CallServer {
+export interface SessionServer extends GrpcStreamServer {
   readonly settings: ServerSettings;
   readonly flusher: TurnFlusher;
   readonly readQueue: SocketReadQueue;
   readonly deadlines: DeadlineWheel;
   readonly openCalls: OpenCalls;
-  readonly routes: Routes;
+  readonly routes: GrpcRoutes;
   readonly httpHandler: HttpHandler;
   callStarted(path: string, streaming: boolean): void;
   sessionFailed(session: ServerSession, code: number, reason: string): void;
   sessionClosed(session: ServerSession, reason: string): void;
 }
 
-export class ServerSession extends Session {
+export class ServerSession extends Http2Session {
   readonly server: SessionServer;
-  readonly peer: Peer;
+  readonly peer: RemoteEnd;
   readonly deadlines: DeadlineWheel;
   readonly messageBytesMax: number;
   readonly responseBlock: RepeatedBlock = new RepeatedBlock(responseFields);
@@ -84,15 +84,15 @@ export class ServerSession extends Session {
       unsentBytesMax: settings.unsentBytesMax,
     });
     this.server = server;
-    this.peer = new Peer(socket);
+    this.peer = new RemoteEnd(socket);
     this.deadlines = server.deadlines;
     this.messageBytesMax = settings.receiveMessageBytesMax;
     this.#enforcesPings = enforcesPings;
     this.#startedMs = settings.clock.nowMs();
     this.#lastDataMs = this.#startedMs;
     this.announce([
-      [Setting.maxConcurrentStreams, settings.maxConcurrentStreams],
-      [Setting.maxHeaderListSize, settings.headerBytesMax],
+      [SettingId.maxConcurrentStreams, settings.maxConcurrentStreams],
+      [SettingId.maxHeaderListSize, settings.headerBytesMax],
     ]);
   }
 
@@ -132,7 +132,7 @@ export class ServerSession extends Session {
     }
     if (head.isGrpc) this.#openCall(streamId, head, endStream);
     else {
-      const stream = new HttpStream(this, streamId, head, this.server.httpHandler);
+      const stream = new HttpExchangeStream(this, streamId, head, this.server.httpHandler);
       this.#add(stream, list);
       if (endStream) this.remoteEnd(stream);
     }
@@ -188,13 +188,13 @@ export class ServerSession extends Session {
     const { route } = head;
     this.server.callStarted(head.path, route.unary === undefined);
     if (route.unary !== undefined) {
-      const call = new UnaryCall(this, streamId, head, route.unary);
+      const call = new GrpcUnaryCall(this, streamId, head, route.unary);
       this.#add(call, head.list);
       if (!canDecode(head.encoding)) call.fail(GrpcCode.unimplemented, noDecoder(head.encoding));
       if (endStream) this.remoteEnd(call);
       return;
     }
-    const call = new StreamCall(this, streamId, head);
+    const call = new GrpcStreamCall(this, streamId, head);
     this.#add(call, head.list);
     if (!canDecode(head.encoding)) call.fail(GrpcCode.unimplemented, noDecoder(head.encoding));
     else if (route.stream !== undefined) call.start(route.stream);
@@ -208,7 +208,7 @@ export class ServerSession extends Session {
 
   /** Refuses a request before it becomes a call, with an HTTP status and a gRPC status. */
   #refuse(id: number, list: HeaderList, endStream: boolean, http: number, code: number, text: string): void {
-    const stream = new HttpStream(this, id, new RequestHead(list), () => {});
+    const stream = new HttpExchangeStream(this, id, new RequestHead(list), () => {});
     this.#add(stream, list);
     stream.remoteClosed = endStream;
     this.sender.headers(
@@ -381,7 +381,7 @@ export class ServerSession extends Session {
   }
 
   protected onPeerSetting(id: number, value: number): void {
-    if (id === Setting.enablePush && value > 1) this.fail(ErrorCode.protocolError, "ENABLE_PUSH is neither 0 nor 1");
+    if (id === SettingId.enablePush && value > 1) this.fail(ErrorCode.protocolError, "ENABLE_PUSH is neither 0 nor 1");
   }
 
   protected onSettings(): void {

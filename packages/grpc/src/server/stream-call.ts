@@ -9,7 +9,7 @@ import type { StreamHandler } from "./routes.ts";
 
 const noBytes: Buffer = Buffer.alloc(0);
 
-export class StreamCall extends GrpcStream implements ServerStream {
+export class GrpcStreamCall extends GrpcStream implements ServerStream {
   #messageListener: ((message: Uint8Array) => void) | undefined = undefined;
   #halfCloseListener: (() => void) | undefined = undefined;
   #drainListener: (() => void) | undefined = undefined;

@@ -22,7 +22,7 @@ const answerDropped =
 /** Reused for all responses of one part, because the sender does not keep the array. */
 const onePart: Uint8Array[] = [noMessage];
 
-export class UnaryCall extends GrpcStream implements ServerCall {
+export class GrpcUnaryCall extends GrpcStream implements ServerCall {
   readonly #handler: UnaryHandler;
   message: Uint8Array = noMessage;
   keyCount = 0;

@@ -1,7 +1,14 @@
 import { SeededRandom } from "@quorate/base";
 import { execute } from "../execute.ts";
 import { ModelStore } from "../model-store.ts";
-import type { History, HistoryResponse, OkResult, Operation, OperationResult, SeenKeyValue } from "../operation.ts";
+import type {
+  History,
+  HistoryResponse,
+  OkResult,
+  HistoryOperation,
+  OperationResult,
+  SeenKeyValue,
+} from "../operation.ts";
 import { eachSeen, hasWritten } from "../requests.ts";
 
 /** Errors that a faulty store could make. */
@@ -28,23 +35,34 @@ export const breakages = [
 export type Breakage = (typeof breakages)[number];
 
 /** Puts an error into one or several operations. Returns undefined when the history has no operation for it. */
-type Break = (operations: readonly Operation[], random: SeededRandom) => Operation[] | undefined;
+type Break = (operations: readonly HistoryOperation[], random: SeededRandom) => HistoryOperation[] | undefined;
 
-function answered(operation: Operation): operation is Operation & { readonly result: OkResult } {
+function answered(operation: HistoryOperation): operation is HistoryOperation & { readonly result: OkResult } {
   return operation.result.status === "ok";
 }
 
-function choose(operations: readonly Operation[], random: SeededRandom, fits: (one: Operation) => boolean): number {
-  const places = operations.map((_, place) => place).filter((place) => fits(operations[place] as Operation));
+function choose(
+  operations: readonly HistoryOperation[],
+  random: SeededRandom,
+  fits: (one: HistoryOperation) => boolean,
+): number {
+  const places = operations.map((_, place) => place).filter((place) => fits(operations[place] as HistoryOperation));
   return places.length === 0 ? -1 : (places[random.below(places.length)] as number);
 }
 
-function withResult(operations: readonly Operation[], place: number, result: OperationResult): Operation[] {
+function withResult(
+  operations: readonly HistoryOperation[],
+  place: number,
+  result: OperationResult,
+): HistoryOperation[] {
   return operations.map((operation, at) => (at === place ? { ...operation, result } : operation));
 }
 
 /** Changes the response of one suitable operation. */
-function change(fits: (one: Operation) => boolean, by: (result: OkResult, random: SeededRandom) => OkResult): Break {
+function change(
+  fits: (one: HistoryOperation) => boolean,
+  by: (result: OkResult, random: SeededRandom) => OkResult,
+): Break {
   return (operations, random) => {
     const place = choose(operations, random, (one) => answered(one) && fits(one));
     const operation = operations[place];
@@ -53,11 +71,11 @@ function change(fits: (one: Operation) => boolean, by: (result: OkResult, random
   };
 }
 
-const isWrite = (one: Operation): boolean => answered(one) && hasWritten(one.result.response);
-const isRead = (one: Operation): boolean => one.request.kind === "range" && (one.request.revision ?? 0) === 0;
-const shows = (one: Operation): boolean => answered(one) && seenIn(one).length > 0;
+const isWrite = (one: HistoryOperation): boolean => answered(one) && hasWritten(one.result.response);
+const isRead = (one: HistoryOperation): boolean => one.request.kind === "range" && (one.request.revision ?? 0) === 0;
+const shows = (one: HistoryOperation): boolean => answered(one) && seenIn(one).length > 0;
 
-function seenIn(operation: Operation): SeenKeyValue[] {
+function seenIn(operation: HistoryOperation): SeenKeyValue[] {
   const seen: SeenKeyValue[] = [];
   if (answered(operation)) eachSeen(operation.request, operation.result.response, (kv) => seen.push(kv));
   return seen;
@@ -103,9 +121,9 @@ function changeSeen(by: (kv: SeenKeyValue) => SeenKeyValue | null): Break {
 }
 
 /** Returns the store after all successful writes in the order of their revisions. */
-function replayed(operations: readonly Operation[]): ModelStore {
+function replayed(operations: readonly HistoryOperation[]): ModelStore {
   const store = new ModelStore({ revision: 1, compactRevision: -1, kvs: [] }, false);
-  const writes = operations.filter((one) => isWrite(one)) as (Operation & { readonly result: OkResult })[];
+  const writes = operations.filter((one) => isWrite(one)) as (HistoryOperation & { readonly result: OkResult })[];
   for (const { request, result } of writes.sort((a, b) => a.result.revision - b.result.revision)) {
     store.revision = Math.max(store.revision, result.revision - 1);
     execute(store, request);
@@ -132,19 +150,19 @@ function rerun(what: "lose" | "double" | "deny"): Break {
   return (operations, random) => {
     const place = choose(operations, random, isWrite);
     if (place < 0) return undefined;
-    const at = (one: Operation): number => (answered(one) ? one.result.revision : Number.POSITIVE_INFINITY);
+    const at = (one: HistoryOperation): number => (answered(one) ? one.result.revision : Number.POSITIVE_INFINITY);
     const order = operations
       .map((_, i) => i)
       .sort((a, b) => {
-        const left = operations[a] as Operation;
-        const right = operations[b] as Operation;
+        const left = operations[a] as HistoryOperation;
+        const right = operations[b] as HistoryOperation;
         if (at(left) === at(right)) return Number(isWrite(right)) - Number(isWrite(left)) || a - b;
         return at(left) < at(right) ? -1 : 1;
       });
     const store = new ModelStore({ revision: 1, compactRevision: -1, kvs: [] }, false);
     const results = new Map<number, OperationResult>();
     for (const i of order) {
-      const { request, result } = operations[i] as Operation;
+      const { request, result } = operations[i] as HistoryOperation;
       if (result.status !== "ok") continue;
       const mark = store.mark();
       const response = execute(store, request);
@@ -225,7 +243,7 @@ const table: Readonly<Record<Breakage, Break>> = {
     return withResult(operations, place, { status: "ok", revision, response: { ...response, kvs } });
   },
   "untrue-compacted": (operations, random) => {
-    const past = (one: Operation): boolean => one.request.kind === "range" && (one.request.revision ?? 0) > 0;
+    const past = (one: HistoryOperation): boolean => one.request.kind === "range" && (one.request.revision ?? 0) > 0;
     const place = choose(operations, random, (one) => answered(one) && (past(one) || one.request.kind === "compact"));
     return place < 0 ? undefined : withResult(operations, place, { status: "failed", error: "compacted" });
   },

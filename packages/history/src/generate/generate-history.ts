@@ -1,11 +1,11 @@
 import { SeededRandom } from "@quorate/base";
 import { execute } from "../execute.ts";
 import { ModelStore } from "../model-store.ts";
-import type { History, HistoryRequest, Operation, OperationResult } from "../operation.ts";
+import type { History, HistoryRequest, HistoryOperation, OperationResult } from "../operation.ts";
 import { isSerializable } from "../requests.ts";
-import { type RequestOptions, RequestSource } from "./requests.ts";
+import { type RandomRequestOptions, RequestSource } from "./requests.ts";
 
-export interface GenerateOptions extends RequestOptions {
+export interface GenerateOptions extends RandomRequestOptions {
   readonly seed: number;
   readonly operations: number;
   readonly clients: number;
@@ -35,7 +35,7 @@ class RandomClients {
   readonly #pending: Pending[] = [];
   /** Operations that their clients gave up. They may still take effect. */
   readonly #abandoned: Pending[] = [];
-  readonly #done: Operation[] = [];
+  readonly #done: HistoryOperation[] = [];
   #now = 1000;
   #known = 1;
 
@@ -45,7 +45,7 @@ class RandomClients {
     this.#source = new RequestSource(this.#random, options);
   }
 
-  run(): Operation[] {
+  run(): HistoryOperation[] {
     let begun = 0;
     while (this.#done.length < this.#options.operations) {
       // Sometimes two things happen at the same time.

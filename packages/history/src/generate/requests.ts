@@ -11,7 +11,7 @@ import type {
 } from "../operation.ts";
 
 /** Options of random requests. */
-export interface RequestOptions {
+export interface RandomRequestOptions {
   readonly keys: number;
   /** Whether to compact and to read earlier revisions. */
   readonly past: boolean;
@@ -30,10 +30,10 @@ function chance(random: Random, percent: number): boolean {
 /** Generates random requests for few keys. */
 export class RequestSource {
   readonly #random: Random;
-  readonly #options: RequestOptions;
+  readonly #options: RandomRequestOptions;
   #values = 0;
 
-  constructor(random: Random, options: RequestOptions) {
+  constructor(random: Random, options: RandomRequestOptions) {
     this.#random = random;
     this.#options = options;
   }

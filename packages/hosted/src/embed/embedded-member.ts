@@ -1,9 +1,9 @@
 /** A member inside a Node program. It has its own thread, so that a stalled program does not cost the leadership. */
 import { connect, type ConnectOptions, type Etcd, type TlsOptions } from "@quorate/client";
-import { Clients } from "../clients.ts";
+import { OwnedClients } from "../clients.ts";
 import { Thread } from "../thread.ts";
 import type { MemberEvent, MemberHost } from "./member-host.ts";
-import { type LogRecord, type MemberSettings, optionsIn, planOf, type StopReason } from "./settings.ts";
+import { type LogRecord, type MemberSettings, optionsIn, memberPlanOf, type StopReason } from "./settings.ts";
 
 export interface EmbeddedMember extends AsyncDisposable {
   readonly name: string;
@@ -25,7 +25,7 @@ export interface EmbeddedMember extends AsyncDisposable {
  * @throws InputError for a wrong option, and Error if the ports, the directory or the cluster refuse the start.
  */
 export async function startMember(settings: MemberSettings): Promise<EmbeddedMember> {
-  const plan = planOf(settings);
+  const plan = memberPlanOf(settings);
   const { name, user, log } = settings;
   // This checks the user. A client connects only at its first call.
   await connect({ endpoints: "localhost", user }).close();
@@ -55,7 +55,7 @@ export async function startMember(settings: MemberSettings): Promise<EmbeddedMem
     )
     .then((reason) => thread.close().then(() => reason));
   const ownTls = tls && { ...tls, renewed: () => renewed ?? tls };
-  const clients = new Clients("member");
+  const clients = new OwnedClients("member");
   const close = async (): Promise<void> => {
     await clients.close();
     // The member may have stopped by itself.

@@ -2,11 +2,11 @@
 import { checkName, checkNames, demand } from "@quorate/client/input";
 import { Thread } from "../thread.ts";
 import type { InitHost } from "./init-host.ts";
-import { accessOf, type ClusterAccess, optionsIn, type Urls } from "./settings.ts";
+import { accessOf, type ClusterAccess, optionsIn, type UrlsSetting } from "./settings.ts";
 
 export interface InitSettings extends ClusterAccess {
   /** Hosts, `host:port` or peer URLs of the first members. All of them must wait. */
-  readonly peers: Urls;
+  readonly peers: UrlsSetting;
   /** For members with etcd's TLS flags, in place of `clusterKey`: the files of a member. */
   readonly peerTls?: Readonly<Record<"certFile" | "keyFile" | "trustedCaFile", string>> | undefined;
   /** The file of a snapshot of Quorate or etcd, from which the cluster continues. */

@@ -15,7 +15,7 @@ export interface LogRecord {
 
 export type StopReason = "removed" | "fatal" | "closed";
 
-export type Urls = string | readonly string[];
+export type UrlsSetting = string | readonly string[];
 
 /** How the members know each other. */
 export interface ClusterAccess {
@@ -30,20 +30,20 @@ export interface MemberSettings extends ClusterAccess {
   /** Must survive restarts, and belong to this member alone. */
   readonly dataDir: string;
   /** The peer URL of each first member, by name. It must be the same for all of them. With data, it is ignored. */
-  readonly cluster?: Readonly<Record<string, Urls>> | undefined;
+  readonly cluster?: Readonly<Record<string, UrlsSetting>> | undefined;
   /** Client URLs of a running cluster to join, in place of `cluster`. With data, the start is an ordinary one. */
-  readonly join?: Urls | undefined;
+  readonly join?: UrlsSetting | undefined;
   /**
    * Hosts, `host:port` or peer URLs of members, as for `quorate start`. The member then never founds a cluster: `init`
    * does. With `join`, it is another name for `peerUrl`.
    */
-  readonly peers?: Urls | undefined;
+  readonly peers?: UrlsSetting | undefined;
   /** Where the others reach this member. Default: its entry in `peers`, or the address from which it reaches them. */
-  readonly peerUrl?: Urls | undefined;
+  readonly peerUrl?: UrlsSetting | undefined;
   /** With `join`: the member, by name or ID, whose place this one takes. */
   readonly replace?: string | undefined;
   /** The URL for clients. Default: a free port at 127.0.0.1. */
-  readonly clients?: Urls | undefined;
+  readonly clients?: UrlsSetting | undefined;
   readonly zone?: string | undefined;
   /** For `client()`, and for `join`, which needs the role `root`. */
   readonly user?: User | undefined;
@@ -96,7 +96,7 @@ export function optionsIn(message: string, call = "startMember"): string {
   return named.length === 0 ? "" : ` (in ${call}, ${named.join(", and ")})`;
 }
 
-function urlsOf(what: string, given: Urls): string[] {
+function urlsOf(what: string, given: UrlsSetting): string[] {
   const urls = [given].flat().flatMap((text) => {
     checkName(what, text);
     return settingItems(text);
@@ -106,7 +106,7 @@ function urlsOf(what: string, given: Urls): string[] {
 }
 
 /** Members need the scheme and the port. */
-function memberUrlsOf(what: string, given: Urls): string[] {
+function memberUrlsOf(what: string, given: UrlsSetting): string[] {
   return urlsOf(what, given).map((url) => {
     demand(
       /^(https?:\/\/[^/]+:\d+\/?|unixs?:.+)$/.test(url),
@@ -128,7 +128,7 @@ function checkFlags(flags: readonly string[]): void {
   }
 }
 
-function clusterFlags(name: string, cluster: Readonly<Record<string, Urls>>): string[] {
+function clusterFlags(name: string, cluster: Readonly<Record<string, UrlsSetting>>): string[] {
   const isObject = typeof cluster === "object" && cluster !== null && !Array.isArray(cluster);
   demand(isObject, "cluster", "an object of names and peer URLs", cluster);
   const members = Object.entries(cluster).map(([other, urls]) => {
@@ -143,7 +143,7 @@ function clusterFlags(name: string, cluster: Readonly<Record<string, Urls>>): st
 
 /** @throws InputError */
 export function accessOf(
-  peers: Urls,
+  peers: UrlsSetting,
   { clusterKey, insecure = false }: ClusterAccess,
 ): { readonly peers: string; readonly clusterKey: string; readonly isInsecure: boolean } {
   demand(typeof insecure === "boolean", "insecure", "true or false", insecure);
@@ -183,7 +183,7 @@ function peerFlags(name: string, settings: MemberSettings): string[] {
 }
 
 /** @throws InputError */
-export function planOf(settings: MemberSettings): MemberPlan {
+export function memberPlanOf(settings: MemberSettings): MemberPlan {
   const names = ["name", "dataDir", "cluster", ...uselessWith.cluster, "clients", "zone", "user", "flags", "log"];
   checkNames("startMember", settings, names);
   const { dataDir, cluster, join, replace, clients, zone, user, flags = [], log } = settings;

@@ -29,7 +29,7 @@ function toSeed([key, value]: readonly [string, unknown]): readonly [string, Uin
 }
 
 /** @throws InputError */
-export function planOf(options: TestClusterOptions): ClusterPlan {
+export function clusterPlanOf(options: TestClusterOptions): ClusterPlan {
   checkNames("testCluster", options, ["members", "seed", "tls", "auth"]);
   const { members = 1, seed = {}, tls = false, auth = false } = options;
   demand(

@@ -10,10 +10,10 @@ import {
   type User,
 } from "@quorate/client";
 import { demand } from "@quorate/client/input";
-import { Clients } from "../clients.ts";
+import { OwnedClients } from "../clients.ts";
 import { Thread } from "../thread.ts";
 import type { ClusterHost } from "./cluster-host.ts";
-import { planOf, type TestClusterOptions } from "./options.ts";
+import { clusterPlanOf, type TestClusterOptions } from "./options.ts";
 
 /** Each fault resolves when the majority has a leader again, or at once if no majority is left. */
 export interface TestMember {
@@ -107,7 +107,7 @@ async function check(sessions: readonly { check?(): Promise<void> }[]): Promise<
 
 /** Starts a cluster, and resolves when it serves. @throws InputError for a wrong option. */
 export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const plan = planOf(options);
+  const plan = clusterPlanOf(options);
   const thread = new Thread<ClusterHost>("cluster");
   const started = await thread.call("start", plan).catch(async (error: unknown) => {
     await thread.close();
@@ -115,7 +115,7 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   });
   const endpoints = started.members.map(({ endpoint }) => endpoint);
   const tls = started.ca === undefined ? undefined : { ca: started.ca };
-  const clients = new Clients("cluster");
+  const clients = new OwnedClients("cluster");
   const client = (more: ConnectOptions = {}): Etcd => {
     // With the ID, the client need not ask most members for it before its first call.
     const own = more.endpoints === undefined ? { clusterId: started.clusterId } : {};

@@ -1,5 +1,5 @@
 import { encodeCompactionRequest, KvError } from "@quorate/api";
-import { check } from "@quorate/backend";
+import { checkDatabase } from "@quorate/backend";
 import { DiskError, type LogFields, type Logger } from "@quorate/base";
 import { WatchedDisk } from "@quorate/base/testing";
 import { anonymous, RequestKind } from "@quorate/state";
@@ -63,7 +63,7 @@ test("a defragmentation directly after a compaction frees disk space, and writes
   member.verify();
   await cluster.settle(member.storage.backend.commit());
   cluster.kill("m1");
-  expect([...check(cluster.node("m1").disk, "/data/member/snap/db")]).toEqual([]);
+  expect([...checkDatabase(cluster.node("m1").disk, "/data/member/snap/db")]).toEqual([]);
   const again = await cluster.boot("m1");
   await cluster.clock.until(() => again.isLeader);
   const found = again.machine.store.range({ key: new TextEncoder().encode(`meanwhile ${writes - 1}`) });

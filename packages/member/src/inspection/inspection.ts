@@ -5,10 +5,10 @@ import type { Entry } from "@quorate/raft";
 import type { MemberRecord, ClusterMembership } from "@quorate/state";
 import {
   hasWal,
-  LogRemains,
+  WalSalvage,
   logStart,
   readRecords,
-  readRemains,
+  salvageWal,
   readWal,
   Snapshotter,
   validSnapshots,
@@ -79,7 +79,7 @@ async function attempt<Facts>(read: () => Facts | Promise<Facts>): Promise<Facts
 
 interface WholeLog {
   readonly facts: LogFacts;
-  readonly records: LogRemains;
+  readonly records: WalSalvage;
   /** A start needs a database with this entry. */
   readonly snapshotIndex: LogIndex;
 }
@@ -88,7 +88,7 @@ interface WholeLog {
 function readLog({ disk }: OfflinePorts, walDir: string, snapshotter: Snapshotter): WholeLog | Unreadable {
   if (disk.info(walDir) === undefined || !hasWal(disk, walDir))
     return { problem: "missing", text: `${walDir} has no log` };
-  const records = new LogRemains();
+  const records = new WalSalvage();
   readRecords(disk, walDir, ({ type, data }) => records.add(type, data));
   const { memberId, clusterId, ...content } = contentOf(records);
   if (memberId === undefined || clusterId === undefined)
@@ -145,7 +145,7 @@ export async function inspectDirectory(
     found = { problem: database?.index === 0 ? "missing" : "damaged", text };
   }
   const isWhole = log !== undefined && !isUnreadable(found) && found.index <= log.facts.last.index;
-  const records = isWhole ? log.records : readable(await attempt(() => readRemains(disk, walDir)));
+  const records = isWhole ? log.records : readable(await attempt(() => salvageWal(disk, walDir)));
   const unapplied = records?.entries.filter(({ index }) => index > (database?.index ?? 0)) ?? [];
   return {
     log: isUnreadable(read) ? read : read.facts,

@@ -1,7 +1,7 @@
 /** What a log tells, and how far it continues a database. */
 import { decodeMetadata, type LogEnd } from "@quorate/api";
 import { crc32cUpdate, type LogIndex, type MemberId, type Term } from "@quorate/base";
-import type { LogRemains } from "@quorate/wal";
+import type { WalSalvage } from "@quorate/wal";
 
 export interface LogContent {
   /** Undefined if the record with the IDs is damaged. */
@@ -16,7 +16,7 @@ export interface LogContent {
   readonly isRestored: boolean;
 }
 
-export function contentOf({ metadata, last, commit, entries, snapshots }: LogRemains): LogContent {
+export function contentOf({ metadata, last, commit, entries, snapshots }: WalSalvage): LogContent {
   const ids = metadata && decodeMetadata(metadata);
   return {
     memberId: ids?.nodeId,

@@ -3,7 +3,7 @@ import { type LogIndex, runAtOnce } from "@quorate/base";
 import { MvccStore } from "@quorate/mvcc";
 import type { Entry } from "@quorate/raft";
 import { StateMachine } from "@quorate/state";
-import { LogRemains, readRemains } from "@quorate/wal";
+import { WalSalvage, salvageWal } from "@quorate/wal";
 import { rowsOf, tablesOf } from "../data-dir/database.ts";
 import { applyOffline } from "../data-dir/offline-apply.ts";
 import { openOffline } from "../data-dir/offline.ts";
@@ -73,7 +73,7 @@ export async function salvageBackup(
   const taken = [backupPath, partial].find((path) => disk.info(path) !== undefined);
   if (taken !== undefined) throw new RestoreError(`${taken} exists; choose another name`);
   const database = databasePath === undefined ? undefined : await readDatabaseFacts(ports, databasePath);
-  const remains = walDir === undefined ? new LogRemains() : readRemains(disk, walDir);
+  const remains = walDir === undefined ? new WalSalvage() : salvageWal(disk, walDir);
   if (walDir !== undefined && remains.last.index === 0) throw new RestoreError(`${walDir} has no entry of a log`);
   const log = contentOf(remains);
   if (forkOf({ log, database: undefined }, { log: undefined, database }) !== undefined)

@@ -5,7 +5,7 @@ import {
   findFastest,
   hexId,
   type MemberId,
-  sleep,
+  sleepOn,
   type Timer,
   toClusterId,
   type Wait,
@@ -238,7 +238,7 @@ export async function planJoin(options: MemberOptions, ports: StartPorts): Promi
   do {
     const plan = await tryJoin(options, ports);
     if (plan !== undefined) return plan;
-    await sleep(ports.clock, versionRetryMs);
+    await sleepOn(ports.clock, versionRetryMs);
   } while (ports.clock.nowMs() < endMs);
   throw new BootError(
     "incompatible with current running cluster: no other member returned the cluster version; " +

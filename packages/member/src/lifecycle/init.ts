@@ -1,5 +1,5 @@
 /** The side of the command in `quorate init`. `founding.ts` has the protocol. */
-import { type DiskFile, errorText, hexId, sleep, toHex } from "@quorate/base";
+import { type DiskFile, errorText, hexId, sleepOn, toHex } from "@quorate/base";
 import {
   backupPath,
   clusterOf,
@@ -214,7 +214,7 @@ async function look(tool: Tool, endMs: number): Promise<{ readonly reports: At[]
 export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<bigint | undefined> {
   const { clock } = ports;
   const tool = toolOf(ports, timeoutMs);
-  for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, 2 * retryMs)) {
+  for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, 2 * retryMs)) {
     const { verdict } = await look(tool, endMs);
     if (verdict.kind === "exists") return verdict.cluster.clusterId;
     if (verdict.kind === "found") return undefined;
@@ -228,7 +228,7 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
   const { clock, random } = ports;
   const tool = toolOf(ports, timeoutMs);
   let last: { readonly machines: readonly Machine[]; readonly founding: Founding } | undefined;
-  for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs + random.below(retryMs))) {
+  for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, retryMs + random.below(retryMs))) {
     const { reports, verdict } = await look(tool, endMs);
     let obstacle: LifecycleError | undefined;
     if (verdict.kind === "exists") {

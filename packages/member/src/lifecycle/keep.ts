@@ -10,7 +10,7 @@
  *
  * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be repeated.
  */
-import { sleep, type Timer } from "@quorate/base";
+import { sleepOn, type Timer } from "@quorate/base";
 import { byNewestLog, type Card } from "../asking/card.ts";
 import type { Reply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
@@ -96,7 +96,7 @@ async function look(tool: Tool, member: string, leftMs: number): Promise<{ verdi
 /** @param patienceMs how long it waits for machines that do not answer. */
 async function planChoice(tool: Tool, member: string, patienceMs: number): Promise<Choice> {
   const { clock, machines } = tool;
-  for (const endMs = clock.nowMs() + patienceMs; ; await sleep(clock, retryMs)) {
+  for (const endMs = clock.nowMs() + patienceMs; ; await sleepOn(clock, retryMs)) {
     const { verdict, reports } = await look(tool, member, endMs - clock.nowMs());
     const mayPass = verdict.kind === "hidden" || ofKind(reports, "silent").some(({ isUnknown }) => isUnknown);
     if (mayPass && clock.nowMs() < endMs) continue;
@@ -131,7 +131,7 @@ async function stopOthers(tool: Tool, { kept: [{ card: kept }], leaving }: KeepP
     const reply = await order(tool, url, "stop", { kept });
     if (reply.kind === "refused") throw interrupted(`the member at ${url} cannot stop serving: ${reply.why}`);
   };
-  for (const endMs = clock.nowMs() + servingMs; ; await sleep(clock, retryMs)) {
+  for (const endMs = clock.nowMs() + servingMs; ; await sleepOn(clock, retryMs)) {
     const reports = await Promise.all(answering(leaving).map((url) => askReport(machines, url, { against: kept })));
     const [first, ...more] = reports.filter(mayWrite);
     if (first === undefined) return reports;

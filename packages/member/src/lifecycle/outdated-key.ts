@@ -1,5 +1,5 @@
 /** Keeps a machine from serving while its copy of the cluster key accepts credentials that another member refuses. */
-import { sleep } from "@quorate/base";
+import { sleepOn } from "@quorate/base";
 import { type At, ofKind } from "../asking/reports.ts";
 import type { Storage } from "../data-dir/storage.ts";
 import type { KeyTrust, MemberOptions, MemberPorts } from "../options.ts";
@@ -57,6 +57,6 @@ export async function awaitCurrentKey(
     if (outdated === undefined) return;
     if (round % roundsPerWarning === 0)
       logger.log("warn", "this member waits for a newer cluster key", { reason: outdatedKeyText(options, outdated) });
-    await sleep(clock, pauseMs);
+    await sleepOn(clock, pauseMs);
   }
 }

@@ -10,7 +10,7 @@
  * Raft does the rest. So a command that is interrupted has either changed nothing, or can be repeated.
  */
 import { memberText } from "@quorate/api";
-import { compareIds, sleep } from "@quorate/base";
+import { compareIds, sleepOn } from "@quorate/base";
 import { isEmpty } from "../asking/card.ts";
 import type { Reply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
@@ -114,7 +114,7 @@ export async function planRecovery(
   const { clock } = ports;
   const tool = toolOf(ports, timeoutMs);
   let hasTold = false;
-  for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs)) {
+  for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, retryMs)) {
     const reports = await ownReports(tool, endMs - clock.nowMs());
     const verdict = decideRecovery(reports);
     if ("from" in verdict) checkRights(verdict.survivors);

@@ -1,4 +1,4 @@
-import { answered, brokenOff, silentLogger, sleep, timedOut } from "@quorate/base";
+import { answered, brokenOff, silentLogger, sleepOn, timedOut } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { TestCluster } from "../testing/cluster.ts";
@@ -32,7 +32,7 @@ test.each([
   const members = [1n, 2n].map((id) => ({ id, peerUrls: [`http://m${id}`] }));
   const closed = async () => ({ kind: "closed" });
   const runsAs = (_urls, _who, ms) =>
-    sleep(clock, Math.min(ms, 3000)).then(() => (ms < 3000 ? paused : answered(true)));
+    sleepOn(clock, Math.min(ms, 3000)).then(() => (ms < 3000 ? paused : answered(true)));
   const ports = { clock, logger: silentLogger, peers, directory: { members: closed, identity: closed, runsAs } };
   const storage = {
     memberId: 1n,

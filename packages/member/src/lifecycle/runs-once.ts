@@ -4,7 +4,7 @@
  * until the original reboots.
  */
 import { clauseFor } from "@quorate/api";
-import { findFastest, hexId, type MemberId, sleep, type Unknown } from "@quorate/base";
+import { findFastest, hexId, type MemberId, sleepOn, type Unknown } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import type { Storage } from "../data-dir/storage.ts";
@@ -94,7 +94,7 @@ async function refuseIfRunning(
         reason: result.why,
         advice,
       });
-      if (!result.isLate) await sleep(clock, machines.deadlines.firstMs);
+      if (!result.isLate) await sleepOn(clock, machines.deadlines.firstMs);
     }
   };
   const told = firstOf(others, async (urls) => {

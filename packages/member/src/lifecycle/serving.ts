@@ -1,5 +1,5 @@
 /** Waits until a founded or recovered cluster serves. */
-import { sleep } from "@quorate/base";
+import { sleepOn } from "@quorate/base";
 import { type At, isLed, type Report } from "../asking/reports.ts";
 import { askReport } from "../asking/survey.ts";
 import type { Tool } from "./tool.ts";
@@ -21,7 +21,7 @@ export function whenAll(
   return Promise.all(
     urls.map(async (url) => {
       for (;;) {
-        await sleep(clock, pollMs);
+        await sleepOn(clock, pollMs);
         const report = await askReport(machines, url);
         if (isDone(report) || clock.nowMs() >= endMs) return report;
       }

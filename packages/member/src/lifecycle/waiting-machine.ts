@@ -1,5 +1,5 @@
 /** A machine that runs no member yet. It answers on its ports, and with `quorate start` it obeys `quorate init`. */
-import { hexId, sleep } from "@quorate/base";
+import { hexId, sleepOn } from "@quorate/base";
 import { type Card, readCard } from "../asking/card.ts";
 import { clusterOf, readPledge } from "../asking/founding.ts";
 import type { Reply } from "../asking/orders.ts";
@@ -165,7 +165,7 @@ export class WaitingMachine implements WaitingHost {
 
   async pause(ms: number): Promise<void> {
     if (this.pledges !== undefined) this.pledges.isApplying = false;
-    await this.#unlessDecided(() => sleep(this.#ports.clock, ms));
+    await this.#unlessDecided(() => sleepOn(this.#ports.clock, ms));
   }
 
   #report(): WaitingReport {

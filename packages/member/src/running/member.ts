@@ -6,14 +6,14 @@ import {
   type LeaseId,
   type LogIndex,
   type MemberId,
-  MemoryAccount,
+  MemoryBudget,
   type MemorySizes,
   type Scheduler,
   type Term,
   type Timer,
   toLeaseId,
 } from "@quorate/base";
-import type { Message, MessageChannel, Status } from "@quorate/raft";
+import type { Message, MessageChannel, RaftStatus } from "@quorate/raft";
 import { encodeMemberJson, type Outcome, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
 import type { LeftUrls } from "../asking/left-urls.ts";
@@ -72,7 +72,7 @@ export class Member {
   /** Sends changes of keys to watchers. */
   readonly watches: WatchHub;
   /** The memory of large responses to transactions. The service that sends them counts it. */
-  readonly txnResponses: MemoryAccount;
+  readonly txnResponses: MemoryBudget;
   /** 5 s plus twice the election timeout. */
   readonly requestTimeoutMs: number;
   readonly #storage: Storage;
@@ -105,7 +105,7 @@ export class Member {
     this.#storage = storage;
     this.#onStop =
       ports.peers === undefined ? onStop : stayingUp(ports, storage, () => this.identity.lastCard(), onStop);
-    this.txnResponses = new MemoryAccount(options.memory.txnResponses);
+    this.txnResponses = new MemoryBudget(options.memory.txnResponses);
     this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory);
     const parts = new MemberParts(options, ports, storage, link, {
       onRetired: () => this.#retire(),
@@ -245,7 +245,7 @@ export class Member {
     return this.#parts.context.node.term;
   }
 
-  raftStatus(): Status {
+  raftStatus(): RaftStatus {
     return this.#parts.context.node.status();
   }
 

@@ -1,5 +1,5 @@
 import { compareBytes } from "@quorate/base";
-import type { MetaStore, RowStore, RowVisitor } from "../ports.ts";
+import type { MetaStore, RowStore, BorrowedRowVisitor } from "../ports.ts";
 
 interface Row {
   readonly key: Uint8Array;
@@ -39,7 +39,7 @@ export class MemoryRows implements RowStore {
     return this.#is(at, key) ? this.#rows[at]?.value : undefined;
   }
 
-  range(from: Uint8Array, to: Uint8Array, visit: RowVisitor, limit: number): number {
+  range(from: Uint8Array, to: Uint8Array, visit: BorrowedRowVisitor, limit: number): number {
     let visited = 0;
     for (let at = this.#lowerBound(from); visited < limit; at++) {
       const row = this.#rows[at];

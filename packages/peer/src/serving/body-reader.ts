@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { type Clock, concatBytes, emptyBytes, type EvictingAccount } from "@quorate/base";
+import { type Clock, concatBytes, emptyBytes, type EvictingMemoryBudget } from "@quorate/base";
 import type { PeerLimits } from "../limits.ts";
 import type { MeasuredUpload } from "../snapshots/upload-slots.ts";
 
@@ -21,7 +21,7 @@ export class BodyReader implements MeasuredUpload {
   readonly #request: IncomingMessage;
   readonly #clock: Clock;
   readonly #limits: PeerLimits;
-  readonly #memory: EvictingAccount<BodyReader>;
+  readonly #memory: EvictingMemoryBudget<BodyReader>;
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #receivedParts = 0;
@@ -36,7 +36,7 @@ export class BodyReader implements MeasuredUpload {
   #aborted: Error | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(request: IncomingMessage, clock: Clock, limits: PeerLimits, memory: EvictingAccount<BodyReader>) {
+  constructor(request: IncomingMessage, clock: Clock, limits: PeerLimits, memory: EvictingMemoryBudget<BodyReader>) {
     this.#request = request;
     this.from = request.socket.remoteAddress ?? "";
     this.#clock = clock;

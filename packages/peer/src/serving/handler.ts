@@ -3,7 +3,7 @@ import {
   type Clock,
   CorruptError,
   errorText,
-  EvictingAccount,
+  EvictingMemoryBudget,
   hexId,
   type LogFields,
   type Logger,
@@ -100,9 +100,9 @@ export class PeerHandler {
   readonly #routes: ReadonlyMap<string, readonly [method: string, Exchange]>;
   readonly #processes: DuplicateDetector = new DuplicateDetector();
   /** The largest incomplete body is refused, so that an attacker cannot keep out the small messages of members. */
-  readonly #memory: EvictingAccount<BodyReader>;
+  readonly #memory: EvictingMemoryBudget<BodyReader>;
   /** Members read at once, so the oldest unread response is aborted. A single one can have any size. */
-  readonly #leaseAnswers: EvictingAccount<ServerResponse>;
+  readonly #leaseAnswers: EvictingMemoryBudget<ServerResponse>;
   readonly #snapshots: UploadSlots;
   /** Snapshots that are being received or checked. A check continues when another upload takes the place of this one. */
   readonly #unfinishedSnapshots: (string | undefined)[] = [];
@@ -114,10 +114,12 @@ export class PeerHandler {
     this.#context = context;
     const { limits, clock } = context;
     this.#repeats = new RepeatFilter(() => clock.nowMs());
-    this.#memory = new EvictingAccount(limits.postBytesMax, "largest", (body) =>
+    this.#memory = new EvictingMemoryBudget(limits.postBytesMax, "largest", (body) =>
       body.abort(new Error("posted messages need too much memory")),
     );
-    this.#leaseAnswers = new EvictingAccount(limits.leaseAnswerBytesMax, "older", (response) => response.destroy());
+    this.#leaseAnswers = new EvictingMemoryBudget(limits.leaseAnswerBytesMax, "older", (response) =>
+      response.destroy(),
+    );
     this.#snapshots = new UploadSlots(clock, limits.snapshotsMax);
     this.#raises = new RateLimit(clock, raises.burst, raises.perSecond);
     this.#routes = new Map<string, readonly [string, Exchange]>([

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { PassThrough } from "node:stream";
-import { type Clock, concatBytes, emptyBytes, EvictingAccount, toMemberId, utf8Encode } from "@quorate/base";
+import { type Clock, concatBytes, emptyBytes, EvictingMemoryBudget, toMemberId, utf8Encode } from "@quorate/base";
 import { processClock } from "@quorate/base/testing";
 import { encodeMessage, type Message, MessageType, type Snapshot } from "@quorate/raft";
 import { afterEach, describe, expect, test, vi } from "vitest";
@@ -76,7 +76,12 @@ describe("snapshots between members", () => {
   });
 
   /** Uploads `parts` to a member. */
-  async function upload(to: TestMember, memory: EvictingAccount<BodyReader>, clock: Clock, ...parts: Uint8Array[]) {
+  async function upload(
+    to: TestMember,
+    memory: EvictingMemoryBudget<BodyReader>,
+    clock: Clock,
+    ...parts: Uint8Array[]
+  ) {
     const request = new PassThrough();
     Object.assign(request, { socket: { setTimeout: () => undefined } });
     const body = new BodyReader(request as unknown as IncomingMessage, clock, defaultLimits, memory);
@@ -101,7 +106,7 @@ describe("snapshots between members", () => {
       turns += 1;
       processClock.nextTurn(run);
     };
-    const memory = new EvictingAccount<BodyReader>(Number.POSITIVE_INFINITY, "largest", () => undefined);
+    const memory = new EvictingMemoryBudget<BodyReader>(Number.POSITIVE_INFINITY, "largest", () => undefined);
     const { outcome } = await upload(b, memory, { ...processClock, nextTurn }, lengthOf(bytes.length), bytes);
     expect(outcome).toEqual({ status: 204, text: "" });
     expect(turns).toBeGreaterThan(0);
@@ -113,7 +118,7 @@ describe("snapshots between members", () => {
     ["is malformed", concatBytes([lengthOf(10), new Uint8Array(10).fill(255)])],
   ])("an upload whose message %s leaves no memory behind", async (_what, bytes) => {
     const b = await scope.start(0xb2n);
-    const memory = new EvictingAccount<BodyReader>(Number.POSITIVE_INFINITY, "largest", () => undefined);
+    const memory = new EvictingMemoryBudget<BodyReader>(Number.POSITIVE_INFINITY, "largest", () => undefined);
     const release = vi.spyOn(memory, "release");
     const { body, outcome } = await upload(b, memory, processClock, bytes);
     expect(outcome.status).toBe(400);

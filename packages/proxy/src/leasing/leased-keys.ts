@@ -1,4 +1,4 @@
-import { EvictingAccount, textOfBytes } from "@quorate/base";
+import { EvictingMemoryBudget, textOfBytes } from "@quorate/base";
 import { type KeyRange, RangeSet } from "../key-range.ts";
 
 /** A write of a range is compared with all of these. */
@@ -37,7 +37,7 @@ export class LeasedKeys {
   readonly #keys: Map<string, LeasedKey> = new Map();
   /** The time until which a key is not taken. */
   readonly #pauses: Map<string, number> = new Map();
-  readonly #pauseMemory: EvictingAccount<string>;
+  readonly #pauseMemory: EvictingMemoryBudget<string>;
   readonly #bytesMax: number;
   #bytes = 0;
 
@@ -46,7 +46,7 @@ export class LeasedKeys {
     this.#nowMs = nowMs;
     this.#pauseMs = pauseMs;
     this.#bytesMax = bytesMax * (1 - pausesShare);
-    this.#pauseMemory = new EvictingAccount(bytesMax * pausesShare, "oldest", (name) => this.#pauses.delete(name));
+    this.#pauseMemory = new EvictingMemoryBudget(bytesMax * pausesShare, "oldest", (name) => this.#pauses.delete(name));
   }
 
   /** Returns the current pair of a key. Undefined if only the cluster knows it. */

@@ -1,5 +1,5 @@
 import { WatchMethods } from "@quorate/api";
-import { SharedAccount } from "@quorate/base";
+import { SharedMemoryBudget } from "@quorate/base";
 import { logWhenFull } from "@quorate/calls";
 import { credentialsOf, type ProxyContext, type ProxyRoutes } from "../context.ts";
 import type { LeaderMonitor } from "../leader-monitor.ts";
@@ -11,7 +11,7 @@ import { WatchStream } from "./watch-stream.ts";
 export function registerWatch(routes: ProxyRoutes, context: ProxyContext, leader: LeaderMonitor): void {
   const revision = new CurrentRevision(context);
   const users = new Users(context);
-  const memory = new SharedAccount(context.memory.watches);
+  const memory = new SharedMemoryBudget(context.memory.watches);
   logWhenFull({ watches: memory }, context);
   routes.stream(WatchMethods.watch, (stream) => {
     const { broadcasts, release } = users.open(stream);

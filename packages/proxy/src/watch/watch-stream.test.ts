@@ -7,7 +7,7 @@ import {
   Status,
   type WatchResponse,
 } from "@quorate/api";
-import { largestLimits, MemoryAccount } from "@quorate/base";
+import { largestLimits, MemoryBudget } from "@quorate/base";
 import { failed } from "@quorate/client/testing";
 import { VirtualClock } from "@quorate/base/testing";
 import type { ServerStream } from "@quorate/grpc";
@@ -31,7 +31,7 @@ function partsOf(context: ProxyContext): WatchParts & { revision: CurrentRevisio
     credentials: [],
     broadcasts: new Broadcasts(context, []),
     revision,
-    memory: new MemoryAccount(largestLimits.watches),
+    memory: new MemoryBudget(largestLimits.watches),
     namespace,
   };
 }
@@ -120,7 +120,7 @@ test("watches of a proxy keep only their keys in memory, and are refused when th
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
   const ranges: KeyRange[] = [];
   const broadcasts = { add: (range: KeyRange) => ranges.push(range), remove: () => undefined, progress: { stop() {} } };
-  const memory = new MemoryAccount(250_000);
+  const memory = new MemoryBudget(250_000);
   const parts = { ...partsOf(context), broadcasts: broadcasts as unknown as Broadcasts, memory };
   const responses: WatchResponse[] = [];
   const held: number[] = [];

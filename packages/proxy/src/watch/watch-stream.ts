@@ -15,7 +15,7 @@ import {
   errorText,
   IdMap,
   type Scheduler,
-  type SharedAccount,
+  type SharedMemoryBudget,
   type StreamCall,
 } from "@quorate/base";
 import type { Caller, Fields } from "@quorate/client";
@@ -39,7 +39,7 @@ export interface WatchParts {
   readonly credentials: Fields;
   readonly broadcasts: Broadcasts;
   readonly revision: CurrentRevision;
-  readonly memory: SharedAccount;
+  readonly memory: SharedMemoryBudget;
   readonly namespace: Namespace;
 }
 

@@ -20,7 +20,7 @@ import type {
   ConfChangeV2,
   ConfState,
 } from "../types.ts";
-import { bytesSize, Cursor, idSize, putBytes, putId, putUvarint } from "./wire.ts";
+import { bytesSize, WireCursor, idSize, putBytes, putId, putUvarint } from "./wire.ts";
 
 /** A configuration without members. */
 export const emptyConfState: ConfState = {
@@ -68,11 +68,11 @@ export function encodeConfState(state: ConfState): Uint8Array {
 
 /** @throws CorruptError */
 export function decodeConfState(bytes: Uint8Array, where = "raftpb.ConfState"): ConfState {
-  return readConfState(new Cursor(bytes, 0, bytes.length, where));
+  return readConfState(new WireCursor(bytes, 0, bytes.length, where));
 }
 
 /** Reads a configuration up to the end of the cursor's message. */
-export function readConfState(c: Cursor): ConfState {
+export function readConfState(c: WireCursor): ConfState {
   const lists: MemberId[][] = [[], [], [], []];
   let autoLeave = false;
   for (let tag = c.tag(); tag !== 0; tag = c.tag()) {
@@ -106,7 +106,7 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
  * @throws CorruptError for invalid bytes or an unknown type.
  */
 export function decodeConfChange(bytes: Uint8Array, where = "raftpb.ConfChange"): ConfChange {
-  const c = new Cursor(bytes, 0, bytes.length, where);
+  const c = new WireCursor(bytes, 0, bytes.length, where);
   let id = 0n;
   let type = 0;
   let nodeId: bigint = noMember;
@@ -121,7 +121,7 @@ export function decodeConfChange(bytes: Uint8Array, where = "raftpb.ConfChange")
   return { id, type: checkedType(c, type), nodeId: nodeId as MemberId, context };
 }
 
-function checkedType(c: Cursor, type: number): ConfChangeType {
+function checkedType(c: WireCursor, type: number): ConfChangeType {
   if (type > 3) c.fail(`configuration change type ${type} is unknown`);
   return type as ConfChangeType;
 }
@@ -155,7 +155,7 @@ export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
  * @throws CorruptError for invalid bytes or unknown types.
  */
 export function decodeConfChangeV2(bytes: Uint8Array, where = "raftpb.ConfChangeV2"): ConfChangeV2 {
-  const c = new Cursor(bytes, 0, bytes.length, where);
+  const c = new WireCursor(bytes, 0, bytes.length, where);
   let transition = 0;
   const changes: ConfChangeSingle[] = [];
   let context = emptyBytes;
@@ -169,7 +169,7 @@ export function decodeConfChangeV2(bytes: Uint8Array, where = "raftpb.ConfChange
   return { transition: transition as ConfChangeTransition, changes, context };
 }
 
-function readSingle(c: Cursor): ConfChangeSingle {
+function readSingle(c: WireCursor): ConfChangeSingle {
   const outer = c.enter();
   let type = 0;
   let nodeId: bigint = noMember;

@@ -8,7 +8,7 @@
  */
 import { emptyBytes } from "@quorate/base";
 import { type Entry, type EntryType, newEntry } from "../types.ts";
-import { bytesSize, Cursor, putBytes, putUvarint, uvarintSize } from "./wire.ts";
+import { bytesSize, WireCursor, putBytes, putUvarint, uvarintSize } from "./wire.ts";
 
 /** Encodings up to this size share slabs of memory. */
 const slabEntryBytesMax = 4096;
@@ -25,7 +25,7 @@ const unusedBuffers: WeakSet<ArrayBufferLike> = new WeakSet();
 let slab: Uint8Array = emptyBytes;
 let slabUsed = 0;
 
-const cursor: Cursor = new Cursor(emptyBytes, 0, 0, "");
+const cursor: WireCursor = new WireCursor(emptyBytes, 0, 0, "");
 
 /** Returns the size of the encoding. */
 export function entrySize(entry: Entry): number {
@@ -129,7 +129,7 @@ export function decodeEntry(bytes: Uint8Array, from = 0, to: number = bytes.leng
 const fieldsMax = 100;
 
 /** Reads an entry up to the end of the cursor's message. */
-export function readEntry(c: Cursor): Entry {
+export function readEntry(c: WireCursor): Entry {
   const start = c.at;
   let type = 0;
   let term = 0;

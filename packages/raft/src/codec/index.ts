@@ -31,4 +31,4 @@ export {
   hardStateSize,
   writeHardState,
 } from "./snapshot.ts";
-export { bytesSize, Cursor as WireCursor, idSize, putBytes, putId, putUvarint, uvarintSize } from "./wire.ts";
+export { bytesSize, WireCursor, idSize, putBytes, putId, putUvarint, uvarintSize } from "./wire.ts";

@@ -17,7 +17,7 @@ import { concatBytes, CorruptError, emptyBytes, type MemberId, noMember } from "
 import { type Entry, type Message, MessageType, type Snapshot } from "../types.ts";
 import { encodeEntry, entrySize, readEntry, writeEntry } from "./entry.ts";
 import { readSnapshot, snapshotSize, writeSnapshot } from "./snapshot.ts";
-import { bytesSize, Cursor, idSize, putBytes, putId, putUvarint, uvarintSize } from "./wire.ts";
+import { bytesSize, WireCursor, idSize, putBytes, putId, putUvarint, uvarintSize } from "./wire.ts";
 
 /**
  * Maximum number of entries in one message. An append of etcd has at most 1 MiB of entries with at least 22 bytes each,
@@ -40,7 +40,7 @@ const otherFieldsMax = 1000;
 const otherBytesMax = 64 * 1024;
 
 const noEntries: readonly Entry[] = [];
-const cursor: Cursor = new Cursor(emptyBytes, 0, 0, "");
+const cursor: WireCursor = new WireCursor(emptyBytes, 0, 0, "");
 
 /**
  * Returns the encoded size of `message`. Encodes and caches the entries of an append, because the log and the messages

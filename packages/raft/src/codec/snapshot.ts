@@ -12,7 +12,7 @@
 import { emptyBytes, type MemberId, noMember } from "@quorate/base";
 import type { HardState, Snapshot, SnapshotMetadata } from "../types.ts";
 import { confStateSize, emptyConfState, readConfState, writeConfState } from "./conf.ts";
-import { bytesSize, Cursor, idSize, putBytes, putId, putUvarint, uvarintSize } from "./wire.ts";
+import { bytesSize, WireCursor, idSize, putBytes, putId, putUvarint, uvarintSize } from "./wire.ts";
 
 export function hardStateSize(state: HardState): number {
   return 3 + uvarintSize(state.term) + idSize(state.vote) + uvarintSize(state.commit);
@@ -41,7 +41,7 @@ export function decodeHardState(
   to: number = bytes.length,
   where = "raftpb.HardState",
 ): HardState {
-  const c = new Cursor(bytes, from, to, where);
+  const c = new WireCursor(bytes, from, to, where);
   let term = 0;
   let vote: bigint = noMember;
   let commit = 0;
@@ -78,10 +78,10 @@ export function encodeSnapshotMetadata(metadata: SnapshotMetadata): Uint8Array {
 
 /** @throws CorruptError */
 export function decodeSnapshotMetadata(bytes: Uint8Array, where = "raftpb.SnapshotMetadata"): SnapshotMetadata {
-  return readSnapshotMetadata(new Cursor(bytes, 0, bytes.length, where));
+  return readSnapshotMetadata(new WireCursor(bytes, 0, bytes.length, where));
 }
 
-function readSnapshotMetadata(c: Cursor): SnapshotMetadata {
+function readSnapshotMetadata(c: WireCursor): SnapshotMetadata {
   let confState = emptyConfState;
   let index = 0;
   let term = 0;
@@ -122,11 +122,11 @@ export function encodeSnapshot(snapshot: Snapshot): Uint8Array {
  * @throws CorruptError
  */
 export function decodeSnapshot(bytes: Uint8Array, where = "raftpb.Snapshot"): Snapshot {
-  return readSnapshot(new Cursor(bytes, 0, bytes.length, where));
+  return readSnapshot(new WireCursor(bytes, 0, bytes.length, where));
 }
 
 /** Reads a snapshot up to the end of the cursor's message. */
-export function readSnapshot(c: Cursor): Snapshot {
+export function readSnapshot(c: WireCursor): Snapshot {
   let data = emptyBytes;
   let metadata: SnapshotMetadata = { confState: emptyConfState, index: 0, term: 0 };
   for (let tag = c.tag(); tag !== 0; tag = c.tag()) {

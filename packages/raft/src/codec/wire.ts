@@ -92,7 +92,7 @@ const idsMax = 10_000;
 /**
  * Reads protobuf values from `[at, limit)` of a buffer. Throws a `CorruptError` that names `where` for invalid data.
  */
-export class Cursor {
+export class WireCursor {
   buffer: Uint8Array;
   /** Position of the next byte. */
   at: number;

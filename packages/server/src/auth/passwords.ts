@@ -6,7 +6,7 @@ import {
   type CallPeer,
   type Clock,
   FairQueue,
-  SharedAccount,
+  SharedMemoryBudget,
   type Signal,
   type Timer,
 } from "@quorate/base";
@@ -59,7 +59,7 @@ export async function servePasswords(): Promise<void> {
 /** Hashes and compares passwords in other threads, so that logins delay no heartbeat. */
 export class Passwords {
   /** Each waiting job counts as 1. */
-  readonly places: SharedAccount = new SharedAccount(waitingMax);
+  readonly places: SharedMemoryBudget = new SharedMemoryBudget(waitingMax);
   readonly #clock: Clock;
   readonly #cost: number;
   readonly #threadsMax: number;

@@ -4,9 +4,9 @@ import {
   type Call,
   type CancelReason,
   emptyBytes,
-  type EvictingAccount,
+  type EvictingMemoryBudget,
   type FailDetails,
-  type SharedAccount,
+  type SharedMemoryBudget,
   type StreamCall,
   type Timer,
   type UnaryCall,
@@ -29,8 +29,8 @@ const sizeOf = (message: Uint8Array | readonly Uint8Array[]): number =>
 /** What all calls of the gateway share. The accounts are those of the gRPC server. */
 export interface GatewayParts extends ResponderParts {
   readonly messageBytesMax: number;
-  readonly incoming: EvictingAccount<IncompleteRequest>;
-  readonly requests: SharedAccount;
+  readonly incoming: EvictingMemoryBudget<IncompleteRequest>;
+  readonly requests: SharedMemoryBudget;
   readonly observer: GrpcServerObserver;
 }
 

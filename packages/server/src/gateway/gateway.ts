@@ -3,8 +3,8 @@ import {
   type Call,
   type CallPeer,
   type CallServer,
-  EvictingAccount,
-  type SharedAccount,
+  EvictingMemoryBudget,
+  type SharedMemoryBudget,
   type StreamCall,
   type UnaryCall,
 } from "@quorate/base";
@@ -45,13 +45,13 @@ export class Gateway implements CallServer {
   /** @param namesUsers tells whether the common name of a client certificate is a user over gRPC now. */
   constructor({ settings, incoming, requests }: GrpcServer, namesUsers: () => boolean) {
     const { clock, observer, scheduler, receiveMessageBytesMax: messageBytesMax } = settings;
-    const unread = new EvictingAccount<HttpStream>(settings.answerBytesMax, "older", (http) => http.destroy());
+    const unread = new EvictingMemoryBudget<HttpStream>(settings.answerBytesMax, "older", (http) => http.destroy());
     const answers = new JsonAnswers(clock, settings.answerBytesMax);
     this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, incoming, requests, unread, answers };
     this.#namesUsers = namesUsers;
   }
 
-  get responses(): SharedAccount {
+  get responses(): SharedMemoryBudget {
     return this.#parts.unread.shares;
   }
 

@@ -3,7 +3,7 @@ import {
   type Clock,
   type Timer,
   concatBytes,
-  type EvictingAccount,
+  type EvictingMemoryBudget,
   type Lane,
   PartMeter,
   type Steps,
@@ -34,7 +34,7 @@ export interface ResponderParts {
   readonly answers: JsonAnswers;
   readonly lane: Lane;
   /** Responses that wait for their conversion or their client. Above its limit, the oldest one loses its connection. */
-  readonly unread: EvictingAccount<HttpStream>;
+  readonly unread: EvictingMemoryBudget<HttpStream>;
 }
 
 /** Sends the responses of one call as JSON, in their order. A long one takes several turns. */

@@ -1,10 +1,10 @@
 import type { Call } from "@quorate/base";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type HttpExchange, Peer } from "@quorate/grpc";
+import { type HttpExchange, RemoteEnd } from "@quorate/grpc";
 import { Http1Stream, Http2Stream, type HttpStream } from "./http-stream.ts";
 
 /** The clients of HTTP/1.1, by their sockets. */
-const peers: WeakMap<object, Peer> = new WeakMap();
+const peers: WeakMap<object, RemoteEnd> = new WeakMap();
 
 /** An HTTP request and its response, over HTTP/1.1 or HTTP/2. Header names are in lower case. */
 export interface HttpCall {
@@ -64,7 +64,7 @@ export class NodeHttpCall implements HttpCall {
 
   get peer(): Call["peer"] {
     const { socket } = this.#req;
-    const peer = peers.get(socket) ?? new Peer(socket);
+    const peer = peers.get(socket) ?? new RemoteEnd(socket);
     peers.set(socket, peer);
     return peer;
   }

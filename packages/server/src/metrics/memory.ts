@@ -1,4 +1,4 @@
-import type { MemorySizes, SharedAccount } from "@quorate/base";
+import type { MemorySizes, SharedMemoryBudget } from "@quorate/base";
 import { remoteOf } from "@quorate/calls";
 import type { MetricsWriter, Sample } from "./exposition.ts";
 
@@ -19,7 +19,7 @@ export function memoryMetrics(
 const nearlyFull = 0.8;
 
 /** Names only addresses, because the metrics need no login. */
-export function holderMetrics(w: MetricsWriter, accounts: Readonly<Record<string, SharedAccount>>): void {
+export function holderMetrics(w: MetricsWriter, accounts: Readonly<Record<string, SharedMemoryBudget>>): void {
   const holders = Object.entries(accounts).flatMap(([name, account]): Sample[] => {
     const largest = account.bytes >= nearlyFull * account.bytesMax ? account.largest() : undefined;
     return largest === undefined

@@ -1,4 +1,4 @@
-import { indexBytesMax, type SharedAccount } from "@quorate/base";
+import { indexBytesMax, type SharedMemoryBudget } from "@quorate/base";
 import type { GrpcServer } from "@quorate/grpc";
 import { compactsNearQuota, type Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
@@ -32,7 +32,7 @@ export interface MetricsSources {
   readonly grpc: GrpcServer;
   /** Responses of the JSON gateway that clients have not read. */
   readonly gatewayBytes: number;
-  readonly shared: Readonly<Record<string, SharedAccount>>;
+  readonly shared: Readonly<Record<string, SharedMemoryBudget>>;
   readonly transport: PeerTransport;
   readonly config: ServerConfig;
   readonly certificates: CertificateWatch;

@@ -1,6 +1,6 @@
 import type { Answers, CallServer, Random } from "@quorate/base";
 import { Routes, WriteTurns } from "@quorate/calls";
-import { Contest } from "@quorate/locks";
+import { LockQueue } from "@quorate/locks";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 import type { Passwords } from "../auth/passwords.ts";
 import { admit } from "../calls/admit.ts";
@@ -58,7 +58,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
   member.storage.events.onQuotaExceeded = () => context.quota.raiseNoSpace();
   const routes = new Routes(servers, context, (call, method) => admit(context, call, method));
   const serving = new Serving();
-  const contest = new Contest(member, context);
+  const contest = new LockQueue(member, context);
   new KvService(context, parts.answers).register(routes);
   registerWatch(routes, context, parts.random, watchOptions(config));
   registerLease(routes, context);

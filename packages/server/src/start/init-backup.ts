@@ -1,5 +1,5 @@
 /** Checks the file of `quorate init --from` before any machine changes. */
-import { check } from "@quorate/backend";
+import { checkDatabase } from "@quorate/backend";
 import { CorruptError } from "@quorate/base";
 import {
   type BackupContent,
@@ -23,7 +23,7 @@ export interface OpenedBackup extends InitBackup {
 /** @throws RestoreError, CorruptError, DiskError */
 export async function openInitBackup(path: string, skipsChecksum: boolean, ports: RestorePorts): Promise<OpenedBackup> {
   if (!skipsChecksum) verifyBackup(path, ports);
-  const [problem] = check(ports.disk, path);
+  const [problem] = checkDatabase(ports.disk, path);
   if (problem !== undefined) throw new CorruptError(path, problem.message);
   const content = await inspectBackup(path, ports);
   const byClock = clockRevision(content.revision, ports.clock.wallMs());

@@ -2,18 +2,18 @@ import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest, encodePutRequest, ne
 import { toLeaseId, utf8Encode } from "@quorate/base";
 import { encodeRaftRequest, RequestKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
-import type { HistoryRequest, Operation, TxnStep } from "@quorate/history";
+import type { HistoryRequest, HistoryOperation, TxnStep } from "@quorate/history";
 import { checkClientHistory, resolveUnknown } from "./history-check.ts";
 import { entryHash, GlobalLog } from "../invariants/global-log.ts";
 import { withOperationNumber, operationNumberOf } from "./operation-number.ts";
 import { KeyValueModel } from "../invariants/key-value-model.ts";
 import { proposalOf } from "./requests.ts";
 
-type Result = Operation["result"];
+type Result = HistoryOperation["result"];
 
 /** A history of operations, and a log that contains some of them. */
 class Story {
-  readonly operations: Operation[] = [];
+  readonly operations: HistoryOperation[] = [];
   readonly globalLog: GlobalLog = new GlobalLog();
   readonly model: KeyValueModel = new KeyValueModel();
 
@@ -25,7 +25,7 @@ class Story {
   }
 
   commit(place: number): void {
-    const request = (this.operations[place] as Operation).request;
+    const request = (this.operations[place] as HistoryOperation).request;
     const { kind, body } = proposalOf(request) as { readonly kind: number; readonly body: Uint8Array };
     this.append(kind, withOperationNumber(body, place));
   }

@@ -8,7 +8,7 @@ import {
   type History,
   type HistoryResponse,
   ModelStore,
-  type Operation,
+  type HistoryOperation,
   type TxnStep,
 } from "@quorate/history";
 import { isChange, type GlobalLog } from "../invariants/global-log.ts";
@@ -35,7 +35,7 @@ const leasedPrefix = "lease/";
  * Represents a write that no client recorded as a transaction with the same effect. Only lease clients and expired
  * leases may cause such writes (G2).
  */
-function unrecordedWrite(revision: number, model: KeyValueModel): Operation {
+function unrecordedWrite(revision: number, model: KeyValueModel): HistoryOperation {
   const success = model.changedAt(revision).map((key): TxnStep => {
     check(key.startsWith(leasedPrefix), "G2", () => `nobody has asked for the change of ${key} at ${revision}`);
     const version = model.at(key, revision);
@@ -51,7 +51,7 @@ function unrecordedWrite(revision: number, model: KeyValueModel): Operation {
  *
  * @param operations receives the writes that no client recorded as well.
  */
-function effectsOf(operations: Operation[], globalLog: GlobalLog, model: KeyValueModel): Effects {
+function effectsOf(operations: HistoryOperation[], globalLog: GlobalLog, model: KeyValueModel): Effects {
   const effects = new Map<number, Effect>();
   const recorded = operations.length;
   for (let index = 1; index <= globalLog.commit; index++) {
@@ -74,7 +74,7 @@ function effectsOf(operations: Operation[], globalLog: GlobalLog, model: KeyValu
 }
 
 /** Checks that each acknowledged write is in the log and created the revision of its response (G2). */
-function checkAnswered(operations: readonly Operation[], effects: Effects): void {
+function checkAnswered(operations: readonly HistoryOperation[], effects: Effects): void {
   for (const [place, { request, result }] of operations.entries()) {
     if (result.status !== "ok" || !canWrite(request)) continue;
     const effect = effects.get(place);
@@ -89,11 +89,11 @@ function checkAnswered(operations: readonly Operation[], effects: Effects): void
 }
 
 /** Executes all operations again in log order, to find the responses that were lost. */
-function answersOf(operations: readonly Operation[], effects: Effects): Map<number, HistoryResponse> {
+function answersOf(operations: readonly HistoryOperation[], effects: Effects): Map<number, HistoryResponse> {
   const store = new ModelStore({ revision: 1, compactRevision: -1, kvs: [] }, false);
   const answers = new Map<number, HistoryResponse>();
   for (const [place, { index, revision }] of effects) {
-    const answer = execute(store, (operations[place] as Operation).request);
+    const answer = execute(store, (operations[place] as HistoryOperation).request);
     check(
       store.revision === revision,
       "G2",
@@ -114,7 +114,7 @@ export function resolveUnknown(history: History, globalLog: GlobalLog, model: Ke
   const effects = effectsOf(all, globalLog, model);
   checkAnswered(all, effects);
   const answers = answersOf(all, effects);
-  const operations = all.map((operation, place): Operation => {
+  const operations = all.map((operation, place): HistoryOperation => {
     if (operation.result.status !== "unknown") return operation;
     const effect = effects.get(place);
     const response = answers.get(place);

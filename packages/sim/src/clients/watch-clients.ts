@@ -1,6 +1,6 @@
 import { noMember, utf8Encode } from "@quorate/base";
 import { decodeKeyValue } from "@quorate/mvcc";
-import type { EventBatch, WatchChannel, Watcher, WatchEvent, WatchSink, WatchSpec } from "@quorate/watch";
+import type { EventBatch, WatchChannel, HubWatcher, EncodedEvent, WatchSink, WatchSpec } from "@quorate/watch";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
 import { keyText, type KeyValueModel } from "../invariants/key-value-model.ts";
@@ -77,7 +77,7 @@ class WatchClient implements WatchSink {
   #process: SimProcess | undefined;
   #node: SimNode | undefined;
   #channel: WatchChannel | undefined;
-  #watcher: Watcher | undefined;
+  #watcher: HubWatcher | undefined;
   #isReading = true;
   #received: Received[] = [];
 
@@ -172,12 +172,12 @@ class WatchClient implements WatchSink {
     this.#received.push({ kind: "progress", revision: member.machine.store.revision });
   }
 
-  deliver(_watcher: Watcher, batch: EventBatch, revision: number): boolean {
+  deliver(_watcher: HubWatcher, batch: EventBatch, revision: number): boolean {
     this.#received.push({ kind: "events", batch, revision });
     return this.#isReading;
   }
 
-  compacted(_watcher: Watcher, compactRevision: number): void {
+  compacted(_watcher: HubWatcher, compactRevision: number): void {
     this.#received.push({ kind: "compacted", revision: compactRevision });
   }
 
@@ -210,7 +210,7 @@ class WatchClient implements WatchSink {
   }
 
   /** @param revision the member says that the client has received everything up to here. */
-  #onEvents(events: readonly WatchEvent[], revision: number): void {
+  #onEvents(events: readonly EncodedEvent[], revision: number): void {
     const { model } = this.#clients.world;
     check(revision <= model.revision, "I15", () => `${this.name} is told of revision ${revision}, which never was`);
     const due = this.#expected(model, revision);
@@ -242,13 +242,13 @@ class WatchClient implements WatchSink {
     return key >= this.#from && (this.#to === "" || key < this.#to);
   }
 
-  #describe(model: KeyValueModel, event: WatchEvent): string {
+  #describe(model: KeyValueModel, event: EncodedEvent): string {
     const { key, revision, isDeletion } = event;
     if (this.#spec.withPrevious === true) this.#checkPrevious(model, event);
     return `${isDeletion ? "-" : "+"}${key}@${revision}`;
   }
 
-  #checkPrevious(model: KeyValueModel, { key, revision, previous }: WatchEvent): void {
+  #checkPrevious(model: KeyValueModel, { key, revision, previous }: EncodedEvent): void {
     const before = model.at(key, revision - 1);
     const told = previous === undefined ? undefined : keyText(decodeKeyValue(previous).value);
     const existed = before !== undefined && before.version > 0;

@@ -5,7 +5,7 @@ import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import {
   type EventBatch,
   type WatchChannel,
-  type Watcher,
+  type HubWatcher,
   WatchHub,
   type WatchSink,
   type WatchSpec,
@@ -33,7 +33,7 @@ export class TestClient implements WatchSink {
     this.channel = hub.open(this);
   }
 
-  deliver(watcher: Watcher, batch: EventBatch, revision: number): boolean {
+  deliver(watcher: HubWatcher, batch: EventBatch, revision: number): boolean {
     const events = this.events.get(watcher.id) ?? [];
     this.events.set(watcher.id, events);
     for (const event of batch.events) {
@@ -44,7 +44,7 @@ export class TestClient implements WatchSink {
     return this.reads;
   }
 
-  compacted(watcher: Watcher, compactRevision: number): void {
+  compacted(watcher: HubWatcher, compactRevision: number): void {
     this.compactedAt.set(watcher.id, compactRevision);
   }
 
@@ -55,7 +55,7 @@ export class TestClient implements WatchSink {
 }
 
 /** Creates a watcher. @throws Error if it is refused. */
-export function createWatcher(world: WatchWorld, client: TestClient, spec: WatchSpec): Watcher {
+export function createWatcher(world: WatchWorld, client: TestClient, spec: WatchSpec): HubWatcher {
   const watcher = client.channel.create(spec, world.store.revision);
   if (typeof watcher === "string") throw new Error(watcher);
   return watcher;

@@ -1,5 +1,5 @@
 /** The side of a member in `quorate recover`. `recover.ts` has the protocol. */
-import { type LogIndex, type MemberId, noMember, sleep, type Term } from "@quorate/base";
+import { type LogIndex, type MemberId, noMember, sleepOn, type Term } from "@quorate/base";
 import type { Card } from "../../asking/card.ts";
 import { done, type Reply, type Seen } from "../../asking/orders.ts";
 import { confirmMs } from "../../asking/reports.ts";
@@ -49,7 +49,7 @@ export class RecoveryOrders {
       () => true,
       () => false,
     );
-    return await Promise.race([read, sleep(clock, confirmMs(machines.deadlines)).then(() => false)]);
+    return await Promise.race([read, sleepOn(clock, confirmMs(machines.deadlines)).then(() => false)]);
   }
 
   #whyChanged({ badge, lastTerm, lastIndex, missing }: Seen): string | undefined {

@@ -1,4 +1,4 @@
-import { MemoryAccount, type MemorySizes, type Steps } from "@quorate/base";
+import { MemoryBudget, type MemorySizes, type Steps } from "@quorate/base";
 import { type Message, type MessageChannel, MessageType } from "@quorate/raft";
 import { type CheckContext, contentBytes, contentFault, isLongCheck, messageFault } from "./message-checks.ts";
 import type { Storage } from "../../data-dir/index.ts";
@@ -13,7 +13,7 @@ export class IncomingMessages {
   readonly #storage: Storage;
   readonly #limits: Pick<CheckContext, "txnOpsMax" | "requestBytesMax">;
   /** The memory of the large messages that wait for their check in each lane. */
-  readonly #waiting: Readonly<Record<`${MessageChannel | "snapshot"}Checks`, MemoryAccount>>;
+  readonly #waiting: Readonly<Record<`${MessageChannel | "snapshot"}Checks`, MemoryBudget>>;
 
   constructor(parts: MemberParts, storage: Storage, limits: Pick<CheckContext, "txnOpsMax" | "requestBytesMax">) {
     this.#parts = parts;
@@ -21,9 +21,9 @@ export class IncomingMessages {
     this.#limits = limits;
     const { streamedChecks, postedChecks } = parts.context.options.memory;
     this.#waiting = {
-      streamedChecks: new MemoryAccount(streamedChecks),
-      postedChecks: new MemoryAccount(postedChecks / 2),
-      snapshotChecks: new MemoryAccount(postedChecks / 2),
+      streamedChecks: new MemoryBudget(streamedChecks),
+      postedChecks: new MemoryBudget(postedChecks / 2),
+      snapshotChecks: new MemoryBudget(postedChecks / 2),
     };
   }
 

@@ -1,5 +1,5 @@
 import { isByPolicy, type Operation, quorumOf } from "@quorate/api";
-import { type MemberId, sleep, type Timer } from "@quorate/base";
+import { type MemberId, sleepOn, type Timer } from "@quorate/base";
 import type { Phase } from "../../asking/questions.ts";
 import { storedOperations } from "../../records/operation-store.ts";
 import { isSpare } from "../../records/spares.ts";
@@ -68,7 +68,7 @@ export class VoteWait {
 
   async #askWhile(isUseful: () => boolean): Promise<void> {
     const { clock, options } = this.#context;
-    while (!this.#isStopped && isUseful() && !(await this.#areSettled())) await sleep(clock, options.heartbeatMs);
+    while (!this.#isStopped && isUseful() && !(await this.#areSettled())) await sleepOn(clock, options.heartbeatMs);
   }
 
   async #areSettled(): Promise<boolean> {

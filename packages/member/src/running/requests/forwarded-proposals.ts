@@ -1,4 +1,4 @@
-import { type Clock, Fifo, largestLimits, type MemberId, MemoryAccount } from "@quorate/base";
+import { type Clock, Fifo, largestLimits, type MemberId, MemoryBudget } from "@quorate/base";
 import { type Entry, entryMemory, type Message, MessageType, type RawNode } from "@quorate/raft";
 
 /** Approximate memory of a message without its entries. */
@@ -30,7 +30,7 @@ export class ForwardedProposals {
   readonly #timeoutMs: number;
   readonly #held: Fifo<HeldProposal> = new Fifo();
   /** Proposals that do not fit are dropped. Their senders get an error after a timeout. */
-  readonly memory: MemoryAccount;
+  readonly memory: MemoryBudget;
 
   /**
    * @param timeoutMs Older proposals are not passed on, for example if this member was suspended. Their clients have got
@@ -44,7 +44,7 @@ export class ForwardedProposals {
     isAllowed: (entry: Entry, sender: MemberId) => boolean,
     bytesMax: number = largestLimits.forwardedProposals,
   ) {
-    this.memory = new MemoryAccount(bytesMax);
+    this.memory = new MemoryBudget(bytesMax);
     this.#timeoutMs = timeoutMs;
     this.#node = node;
     this.#clock = clock;

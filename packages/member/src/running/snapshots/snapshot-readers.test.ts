@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { check } from "@quorate/backend";
+import { checkDatabase } from "@quorate/backend";
 import { largestLimits, utf8Encode } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import type { HashJob, MvccStore, RangeCursor } from "@quorate/mvcc";
@@ -87,7 +87,7 @@ describe("readers of a database that a snapshot replaces", () => {
     const file = disk.open("/copy/db", "create");
     await file.writeAllAt(pieces, 0);
     file.close();
-    expect([...check(disk, "/copy/db")]).toEqual([]);
+    expect([...checkDatabase(disk, "/copy/db")]).toEqual([]);
     expect(new Set(await cluster.hashes()).size).toBe(1);
   });
 

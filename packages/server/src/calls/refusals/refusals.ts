@@ -22,7 +22,7 @@ import {
   type UnaryCall,
 } from "@quorate/base";
 import { methods } from "@quorate/calls";
-import { ContestError } from "@quorate/locks";
+import { LockQueueError } from "@quorate/locks";
 import type { Member } from "@quorate/member";
 import type { StatusMonitor } from "../../status/monitor.ts";
 import { explainCorruption, explainQuota } from "./active-alarms.ts";
@@ -34,7 +34,7 @@ import { explainLearner, explainNotLeader, explainTransfer, explainTransferee } 
 const viewMs = 50;
 
 /** Clients get the text of these errors, without a code or an explanation. */
-const plainErrors = [ContestError, NoSpaceError, FileReplacedError, DiskError];
+const plainErrors = [LockQueueError, NoSpaceError, FileReplacedError, DiskError];
 
 const mayBeApplied = " A write that has timed out may still be applied when the quorum is back.";
 

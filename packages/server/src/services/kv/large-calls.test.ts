@@ -1,4 +1,4 @@
-import { MemoryAccount, newScheduler, type Steps } from "@quorate/base";
+import { MemoryBudget, newScheduler, type Steps } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { ServerCall } from "@quorate/grpc";
 import { expect, test } from "vitest";
@@ -12,7 +12,7 @@ const fail = (_call: unknown, error: unknown): void => {
 
 test("the work for a cancelled call ends, and the call does not count as abandoned any more", async () => {
   const clock = new VirtualClock();
-  const queue = new LargeCalls(newScheduler(clock).transactions, new MemoryAccount(20 * mib), fail, () => undefined);
+  const queue = new LargeCalls(newScheduler(clock).transactions, new MemoryBudget(20 * mib), fail, () => undefined);
   const call = { cancelled: false, onCancel: () => void events.push("listens") };
   const events: string[] = [];
   function* work(): Steps<void> {
@@ -37,7 +37,7 @@ test("the work for a cancelled call ends, and the call does not count as abandon
 
 test("of a thousand large requests, only those with room in the account keep their first part, and one response is in memory", async () => {
   const clock = new VirtualClock();
-  const queue = new LargeCalls(newScheduler(clock).transactions, new MemoryAccount(20 * mib), fail, () => undefined);
+  const queue = new LargeCalls(newScheduler(clock).transactions, new MemoryBudget(20 * mib), fail, () => undefined);
   const call = { cancelled: false } as unknown as ServerCall;
   const running = new Set<number>();
   let responses = 0;
@@ -78,7 +78,7 @@ test("of a thousand large requests, only those with room in the account keep the
 test("no further outcomes are made while outcomes wait and their account is exceeded, but reads alone hold back none", async () => {
   const clock = new VirtualClock();
   const events: string[] = [];
-  const memory = new MemoryAccount(400);
+  const memory = new MemoryBudget(400);
   const queue = new LargeCalls(newScheduler(clock).transactions, memory, fail, (isFull) =>
     events.push(isFull ? "full" : "free"),
   );

@@ -1,4 +1,4 @@
-import { type Call, type Lane, type MemoryAccount, type Steps, unfinished } from "@quorate/base";
+import { type Call, type Lane, type MemoryBudget, type Steps, unfinished } from "@quorate/base";
 
 /** The estimated memory of a request after its first part. */
 const firstPartBytes = 2 * 1024 * 1024;
@@ -17,7 +17,7 @@ export class LargeCalls {
   readonly #lane: Lane;
   readonly #fail: (call: Call, error: unknown) => void;
   readonly #onFull: (isFull: boolean) => void;
-  readonly #memory: MemoryAccount;
+  readonly #memory: MemoryBudget;
   #outcomes = 0;
   #isFull = false;
 
@@ -27,7 +27,7 @@ export class LargeCalls {
    */
   constructor(
     lane: Lane,
-    memory: MemoryAccount,
+    memory: MemoryBudget,
     fail: (call: Call, error: unknown) => void,
     onFull: (isFull: boolean) => void,
   ) {

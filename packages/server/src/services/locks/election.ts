@@ -9,7 +9,15 @@ import {
 import { type Call, copyBytes, emptyBytes, equalBytes, type LeaseId, type StreamCall } from "@quorate/base";
 import type { Requester } from "@quorate/member";
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/mvcc";
-import { type Contest, ContestError, createdAt, endOf, type Entry, op, putOp } from "@quorate/locks";
+import {
+  type LockQueue,
+  LockQueueError,
+  createdAt,
+  queueRangeEnd,
+  type QueueEntry,
+  op,
+  putKeyOp,
+} from "@quorate/locks";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { whenDrained } from "../../calls/drain.ts";
 import type { Headers } from "../../calls/header.ts";
@@ -18,7 +26,7 @@ import { contestRoutes, failContest } from "./lock-errors.ts";
 const noLease = 0n as LeaseId;
 
 function known(leader: LeaderKey | undefined): LeaderKey {
-  if (leader === undefined) throw new ContestError('"leader" field must be provided');
+  if (leader === undefined) throw new LockQueueError('"leader" field must be provided');
   return leader;
 }
 
@@ -27,26 +35,26 @@ const encodeRow = ({ key, createRevision, modRevision, version, value, lease }: 
 
 /** Creates the candidate's key, or finds the existing key of its lease and updates the value. */
 async function enterElection(
-  contest: Contest,
+  contest: LockQueue,
   who: Requester,
   name: Uint8Array,
   { lease: asked, value }: CampaignRequest,
-): Promise<Entry> {
+): Promise<QueueEntry> {
   const entry = await contest.enter(who, name, asked, value);
   const { key, lease, revision } = entry;
   if (entry.value !== undefined && !equalBytes(entry.value, value)) {
-    const success = [putOp(key, value, lease)];
+    const success = [putKeyOp(key, value, lease)];
     await contest.txn(who, { compare: [createdAt(key, revision)], success, failure: [] });
   }
   return { ...entry, value: undefined };
 }
 
 /** `v3electionpb.Election`. */
-export function registerElection(routes: ServiceRoutes, context: CallContext, contest: Contest): void {
+export function registerElection(routes: ServiceRoutes, context: CallContext, contest: LockQueue): void {
   const { headers, streams } = context;
   const mayRead = (call: Call, name: Uint8Array): Promise<unknown> => {
     const prefix = contest.prefixOf(name);
-    return context.users.permitted(call, (auth, who) => auth.checkKeys(who, "read", prefix, endOf(prefix)));
+    return context.users.permitted(call, (auth, who) => auth.checkKeys(who, "read", prefix, queueRangeEnd(prefix)));
   };
   const serve = contestRoutes(routes, context);
   serve(ElectionMethods.campaign, async (request, { signal, call, who }) => {
@@ -58,7 +66,7 @@ export function registerElection(routes: ServiceRoutes, context: CallContext, co
     request.value = emptyBytes;
     call.forgetMessage(name.length);
     const won = await contest.whenFirst(name, entry, signal);
-    if (won === undefined) throw new ContestError("election: session is expired");
+    if (won === undefined) throw new LockQueueError("election: session is expired");
     return { header: headers.at(entry.enteredAt), leader: { name, key, rev: revision, lease } };
   });
   serve(ElectionMethods.proclaim, async ({ leader, value }, { who }) => {
@@ -67,19 +75,19 @@ export function registerElection(routes: ServiceRoutes, context: CallContext, co
     const put =
       lease === noLease
         ? op({ requestPut: { ...newPutRequest(), key, value, ignoreLease: true } })
-        : putOp(key, value, lease);
+        : putKeyOp(key, value, lease);
     const { response, revision } = await contest.txn(who, {
       compare: [createdAt(key, rev)],
       success: [put],
       failure: [],
     });
-    if (!response.succeeded) throw new ContestError("election: not leader");
+    if (!response.succeeded) throw new LockQueueError("election: not leader");
     return { header: headers.at(revision) };
   });
   serve(ElectionMethods.leader, async ({ name }, { call }) => {
     await mayRead(call, name);
     const { row, revision } = await contest.oldest(name);
-    if (row === undefined) throw new ContestError("election: no leader");
+    if (row === undefined) throw new LockQueueError("election: no leader");
     return { header: headers.at(revision), kv: encodeRow(row) };
   });
   serve(ElectionMethods.resign, async ({ leader }, { who }) => {
@@ -110,10 +118,10 @@ interface Leadership {
 class Observer {
   readonly #stream: StreamCall;
   readonly #headers: Headers;
-  readonly #contest: Contest;
+  readonly #contest: LockQueue;
   readonly #signal: AbortSignal;
 
-  constructor(stream: StreamCall, headers: Headers, contest: Contest, signal: AbortSignal) {
+  constructor(stream: StreamCall, headers: Headers, contest: LockQueue, signal: AbortSignal) {
     this.#stream = stream;
     this.#headers = headers;
     this.#contest = contest;
@@ -135,7 +143,7 @@ class Observer {
    */
   async #whenEntered(name: Uint8Array, revision: number): Promise<Leadership | undefined> {
     const key = this.#contest.prefixOf(name);
-    const spec = { key, rangeEnd: endOf(key), startRevision: revision + 1, skipDeletions: true };
+    const spec = { key, rangeEnd: queueRangeEnd(key), startRevision: revision + 1, skipDeletions: true };
     const events = this.#contest.watch([spec], this.#signal);
     try {
       const next = await events.next();

@@ -23,7 +23,7 @@ import {
   LockMethods,
 } from "@quorate/api";
 import { silentLogger, toLeaseId, utf8Decode, utf8Encode } from "@quorate/base";
-import { Contest } from "@quorate/locks";
+import { LockQueue } from "@quorate/locks";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Users } from "../../auth/users.ts";
 import { ServedMember, TestCall } from "../../testing/served-member.ts";
@@ -124,7 +124,7 @@ test.each([
   ["Campaign", ElectionMethods.campaign, encodeCampaignRequest({ name: queue, value: new Uint8Array(1000) })],
 ])("%s keeps only a copy of the name while it waits", async (_, path, message) => {
   const served = await ServedMember.start();
-  const whenFirst = vi.spyOn(Contest.prototype, "whenFirst");
+  const whenFirst = vi.spyOn(LockQueue.prototype, "whenFirst");
   const call = served.begin(path, message);
   const forget = vi.spyOn(call.serverCall, "forgetMessage");
   await served.answerTo(call);
@@ -195,7 +195,7 @@ test.each([
 ])("an observer that %s reads the keys again if its events are compacted", async (_, values, expected) => {
   const { served, put, observe } = await withLeases();
   for (const value of values) await put("q/1", value);
-  const watch = vi.spyOn(Contest.prototype, "watch");
+  const watch = vi.spyOn(LockQueue.prototype, "watch");
   const { seen } = await observe();
   watch.mock.results[0]?.value.compacted();
   expect([await seen(), watch.mock.calls.length, served.member.watches.channelCount]).toEqual([expected, 2, 1]);

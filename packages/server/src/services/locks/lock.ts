@@ -1,12 +1,12 @@
 import { encodeDeleteRangeRequest, KvError, LockMethods, newDeleteRangeRequest } from "@quorate/api";
 import { copyBytes, emptyBytes } from "@quorate/base";
 import { checkDeleteRange, RequestKind } from "@quorate/state";
-import { type Contest, ContestError } from "@quorate/locks";
+import { type LockQueue, LockQueueError } from "@quorate/locks";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { contestRoutes } from "./lock-errors.ts";
 
 /** `v3lockpb.Lock`. */
-export function registerLock(routes: ServiceRoutes, context: CallContext, contest: Contest): void {
+export function registerLock(routes: ServiceRoutes, context: CallContext, contest: LockQueue): void {
   const { member, headers } = context;
   const serve = contestRoutes(routes, context);
   serve(LockMethods.lock, async (request, { signal, call, who }) => {
@@ -16,7 +16,7 @@ export function registerLock(routes: ServiceRoutes, context: CallContext, contes
     request.name = name;
     call.forgetMessage(name.length);
     const revision = await contest.whenFirst(name, entry, signal);
-    if (revision === undefined) throw new ContestError("mutex: session is expired");
+    if (revision === undefined) throw new LockQueueError("mutex: session is expired");
     return { header: headers.at(revision), key: entry.key };
   });
   serve(LockMethods.unlock, async ({ key }, { who }) => {

@@ -11,7 +11,7 @@ import {
   bytesPerDelivery,
   type EventBatch,
   type WatchChannel,
-  type Watcher,
+  type HubWatcher,
   type WatchRefusal,
   type WatchSink,
 } from "@quorate/watch";
@@ -49,7 +49,7 @@ interface SharedParts {
 
 /** A watcher that wants progress notifications. */
 interface Notified {
-  readonly watcher: Watcher;
+  readonly watcher: HubWatcher;
   /** Whether the watcher got no event in the last interval. */
   isQuiet: boolean;
 }
@@ -73,7 +73,7 @@ export class WatchStream implements WatchSink {
   /** Watchers that want progress notifications, by ID. */
   readonly #notified: IdMap<number, Notified> = new IdMap();
   /** Watchers whose large responses may be split, by ID. */
-  readonly #fragmented: IdMap<number, Watcher> = new IdMap();
+  readonly #fragmented: IdMap<number, HubWatcher> = new IdMap();
   #progressTimer: Timer | undefined;
   #progressIntervalMs = 0;
   /** True if a timer is set, or a later turn notifies the remaining watchers. */
@@ -206,7 +206,7 @@ export class WatchStream implements WatchSink {
     this.#channel.resume();
   }
 
-  deliver(watcher: Watcher, batch: EventBatch, revision: number): boolean {
+  deliver(watcher: HubWatcher, batch: EventBatch, revision: number): boolean {
     const { id } = watcher;
     this.#parts.context.traffic.onEvents(watcher.key, batch.byteLength);
     const notified = this.#notified.size > 0 ? this.#notified.get(id) : undefined;
@@ -243,14 +243,14 @@ export class WatchStream implements WatchSink {
     return this.#send([head, idField, ...parts]) && takesMore;
   }
 
-  compacted(watcher: Watcher, compactRevision: number): void {
+  compacted(watcher: HubWatcher, compactRevision: number): void {
     const header = this.#parts.headers.at(0);
     this.#send(encodeWatchResponse({ header, watchId: watcher.id, canceled: true, compactRevision }));
   }
 
   // Progress notifications
 
-  #notifyProgress(watcher: Watcher): void {
+  #notifyProgress(watcher: HubWatcher): void {
     this.#notified.set(watcher.id, { watcher, isQuiet: true });
     if (this.#isNotifying) return;
     this.#isNotifying = true;

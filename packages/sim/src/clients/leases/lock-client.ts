@@ -1,7 +1,7 @@
 import { encodeDeleteRangeRequest, newDeleteRangeRequest } from "@quorate/api";
 import { emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
 import { anonymous, type Member } from "@quorate/member";
-import { Contest, createdAt, putOp } from "@quorate/locks";
+import { LockQueue, createdAt, putKeyOp } from "@quorate/locks";
 import { RequestKind } from "@quorate/state";
 import type { RandomStream } from "../../time/random-stream.ts";
 import { EventKind } from "../../time/scheduler.ts";
@@ -49,9 +49,12 @@ export class LockClient {
     this.#fence = 0;
   }
 
-  #contest(member: Member): Contest {
+  #contest(member: Member): LockQueue {
     const nothing = (): void => undefined;
-    return new Contest(member, { quota: { check: nothing, checkLease: nothing }, streams: { onClose: () => nothing } });
+    return new LockQueue(member, {
+      quota: { check: nothing, checkLease: nothing },
+      streams: { onClose: () => nothing },
+    });
   }
 
   #lock(): void {
@@ -87,7 +90,7 @@ export class LockClient {
     const fence = this.#fence;
     const request = {
       compare: [createdAt(this.#key, fence)],
-      success: [putOp(guarded, utf8Encode(String(fence)), noLease)],
+      success: [putKeyOp(guarded, utf8Encode(String(fence)), noLease)],
       failure: [],
     };
     client.ask(async (member) => {

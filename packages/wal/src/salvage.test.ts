@@ -2,7 +2,7 @@ import { noMember } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import { EntryType, newEntry } from "@quorate/raft";
 import { expect, test } from "vitest";
-import { logStart, readRecords, readRemains, RecordType, Wal } from "./index.ts";
+import { logStart, readRecords, salvageWal, RecordType, Wal } from "./index.ts";
 
 const ofTerm = (term, ...indexes) =>
   indexes.map((index) => newEntry(EntryType.normal, term, index, new Uint8Array(1500).fill(7)));
@@ -19,7 +19,7 @@ async function damaged(batches, number, offset, bytes) {
   return disk;
 }
 
-const indexesIn = (disk) => readRemains(disk, "/wal").entries.map(({ index }) => index);
+const indexesIn = (disk) => salvageWal(disk, "/wal").entries.map(({ index }) => index);
 const five = [ofTerm(2, 1, 2, 3, 4, 5)];
 
 test.each([

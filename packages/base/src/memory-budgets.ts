@@ -1,7 +1,7 @@
 import type { CallPeer } from "./calls.ts";
 
 /** Counts the memory for one purpose. Its user refuses further work when it is full. */
-export class MemoryAccount {
+export class MemoryBudget {
   readonly bytesMax: number;
   #bytes = 0;
 
@@ -40,13 +40,13 @@ export function isWithinShare(held: number, used: number, max: number): boolean 
   return held / max <= (8 * Math.max(0, 1 - used / max)) ** 2;
 }
 
-export interface Holding {
+export interface ConnectionMemory {
   readonly peer: CallPeer;
   readonly bytes: number;
 }
 
 /** An account that clients share. Memory without a `peer` is the server's own, and has only the limit of the account. */
-export class SharedAccount extends MemoryAccount {
+export class SharedMemoryBudget extends MemoryBudget {
   /** Called whenever a client is refused, or must wait. */
   onFull: (() => void) | undefined;
   readonly #held: Map<CallPeer, number> = new Map();
@@ -56,8 +56,8 @@ export class SharedAccount extends MemoryAccount {
   }
 
   /** Visits all connections that hold memory. */
-  largest(): Holding | undefined {
-    let found: Holding | undefined;
+  largest(): ConnectionMemory | undefined {
+    let found: ConnectionMemory | undefined;
     for (const [peer, bytes] of this.#held) if (bytes > (found?.bytes ?? 0)) found = { peer, bytes };
     return found;
   }
@@ -89,9 +89,9 @@ export type EvictionOrder = "oldest" | "older" | "largest";
  * Counts the memory of several holders. Above its limit it evicts some, so that those that stall cannot keep others out.
  * A connection that has more than half of the memory loses its holders first.
  */
-export class EvictingAccount<Holder> {
+export class EvictingMemoryBudget<Holder> {
   /** The same memory by connection. Only this class adds to it. */
-  readonly shares: SharedAccount;
+  readonly shares: SharedMemoryBudget;
   readonly #order: EvictionOrder;
   readonly #evict: (holder: Holder) => void;
   /** The oldest first. */
@@ -99,7 +99,7 @@ export class EvictingAccount<Holder> {
 
   /** @param evict must free the memory of a holder. It no longer counts. */
   constructor(bytesMax: number, order: EvictionOrder, evict: (holder: Holder) => void) {
-    this.shares = new SharedAccount(bytesMax);
+    this.shares = new SharedMemoryBudget(bytesMax);
     this.#order = order;
     this.#evict = evict;
   }

@@ -7,8 +7,8 @@ import { accessOptions, contextOf } from "../lifecycle/context.ts";
 import { init, runInit } from "../lifecycle/init.ts";
 import { Options, parseOptions } from "../pflag.ts";
 import { FakeIo } from "../testing/fake-io.ts";
-import { foundOnce } from "./founding.ts";
-import { wishText } from "./verdicts.ts";
+import { bootstrapOnce } from "./bootstrap.ts";
+import { requestText } from "./verdicts.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -33,14 +33,14 @@ async function newJob(meanwhile) {
     },
     replace: async (_, { data }) => Object.assign(stored, { data }),
   };
-  return { c, stored, run: () => foundOnce({ name: "q", marks: {}, io, api }, c, wish) };
+  return { c, stored, run: () => bootstrapOnce({ name: "q", marks: {}, io, api }, c, wish) };
 }
 
 test("chart: a job that is withdrawn during its init founds nothing, and a later one can", patient, async () => {
-  const { c, stored, run } = await newJob(() => ({ wanted: wishText({ ...wish, source: "s3://b" }) }));
+  const { c, stored, run } = await newJob(() => ({ wanted: requestText({ ...wish, source: "s3://b" }) }));
   await expect(run()).rejects.toThrow("a later upgrade has changed the values");
   expect(await findCluster(c.ports, 60_000)).toBeUndefined();
-  stored.data = { wanted: wishText(wish) };
+  stored.data = { wanted: requestText(wish) };
   await run();
   expect(stored.data.clusterId).toBe((await findCluster(c.ports, 60_000)).toString(16));
 });

@@ -1,7 +1,7 @@
 import { LockedSegmentError, SegmentError } from "../errors.ts";
 import type { Timeline, Segment } from "../format/names.ts";
-import type { Target } from "../target.ts";
-import { mapAhead, type Work } from "../work.ts";
+import type { BackupTarget } from "../target.ts";
+import { mapAhead, type LongTask } from "../work.ts";
 import { routeTo, spansOf } from "./coverage.ts";
 import { gapText, nearestText } from "./explain.ts";
 import { identityAdvice, readsMax } from "./rebuild.ts";
@@ -14,9 +14,9 @@ export interface Check {
 }
 
 async function damageOf(
-  target: Target,
+  target: BackupTarget,
   segment: Segment,
-  { signal }: Work,
+  { signal }: LongTask,
 ): Promise<[Segment, SegmentError] | undefined> {
   try {
     for await (const _chunk of target.read(segment)) signal.throwIfAborted();
@@ -30,7 +30,11 @@ async function damageOf(
 const damageShownMax = 20;
 
 /** Reads every segment, and names the gaps. */
-export async function checkSegments(target: Target, { name, segments }: Timeline, work: Work): Promise<Check[]> {
+export async function checkSegments(
+  target: BackupTarget,
+  { name, segments }: Timeline,
+  work: LongTask,
+): Promise<Check[]> {
   const damaged = new Map<Segment, string>();
   let done = 0;
   let locked = 0;

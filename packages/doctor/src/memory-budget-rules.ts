@@ -1,9 +1,9 @@
 /** Finds clients that fill the memory which all clients of a member share. */
-import type { Case } from "./case.ts";
+import type { RuleContext } from "./rule-context.ts";
 import { type Finding, warning } from "./finding.ts";
 
-export function accountFindings(c: Case): Finding[] {
-  return c.look.members.flatMap(({ label, view }) => {
+export function memoryBudgetFindings(c: RuleContext): Finding[] {
+  return c.observation.members.flatMap(({ label, view }) => {
     const holders = view?.metrics?.samples("quorate_memory_account_largest_holder_ratio") ?? [];
     if (holders.length === 0) return [];
     return warning("account-nearly-full", label, {

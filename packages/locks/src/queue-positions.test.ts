@@ -3,7 +3,7 @@ import { SeededRandom, type Steps, utf8Decode, utf8Encode } from "@quorate/base"
 import { decodeKeyValue } from "@quorate/mvcc";
 import { ServedMember } from "@quorate/server/testing";
 import { expect, test, vi } from "vitest";
-import { endOf, newQueuePlaces } from "./queue-places.ts";
+import { queueRangeEnd, newQueuePositions } from "./queue-positions.ts";
 
 test("each key of a queue has the newest of all older keys before it, after random changes", async () => {
   const served = await ServedMember.start();
@@ -20,7 +20,7 @@ test("each key of a queue has the newest of all older keys before it, after rand
   queue.sort((a, b) => a.createRevision - b.createRevision);
   expect(queue.length).toBeGreaterThan(20);
 
-  const queuePlaces = newQueuePlaces(served.member);
+  const queuePlaces = newQueuePositions(served.member);
   // Also asks for keys that do not exist.
   const revisions = Array.from({ length: store.revision + 1 }, (_, i) => i + 1);
   const found = Promise.all(revisions.map((revision) => queuePlaces.ask(utf8Encode("q/"), revision)));
@@ -37,7 +37,7 @@ test("each key of a queue has the newest of all older keys before it, after rand
 
 test("the range of a queue ends after its slash, and the prefix stays as it is", () => {
   const prefix = utf8Encode("q/");
-  expect([endOf(prefix), prefix].map((key) => utf8Decode(key))).toEqual(["q0", "q/"]);
+  expect([queueRangeEnd(prefix), prefix].map((key) => utf8Decode(key))).toEqual(["q0", "q/"]);
 });
 
 test("a long queue is read in steps at one revision, although keys change between the steps", async () => {
@@ -54,7 +54,7 @@ test("a long queue is read in steps at one revision, although keys change betwee
       for (let i = 0; i < 200; i++) put(`q/0-${store.revision}`);
     }
   });
-  const places = newQueuePlaces(served.member);
+  const places = newQueuePositions(served.member);
   const revisions = Array.from({ length: 2500 }, (_, i) => i + 2);
   const found = await served.clock.finish(Promise.all(revisions.map((one) => places.ask(utf8Encode("q/"), one))));
   expect(found.map(({ exists, older }) => exists && (older?.createRevision ?? 1))).toEqual(

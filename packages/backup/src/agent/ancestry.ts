@@ -7,9 +7,9 @@ import { emptyBytes, equalBytes, textOfBytes } from "@quorate/base";
 import { decodeKeyValue, isTombstoneKey, mainOf, revisionBound } from "@quorate/mvcc";
 import { compactedAt, keyBucket, markAt } from "../format/database.ts";
 import { noMark, type Tail } from "../format/names.ts";
-import { noSample, positionOf, type RowSample, sumOf } from "./row-sample.ts";
+import { noSample, rowPositionOf, type RowSample, rowChecksum } from "./row-sample.ts";
 
-export interface Lineage {
+export interface Ancestry {
   /** The highest revision that both are known to have. 1 if there is none. */
   readonly shared: number;
   /** Some key or revision is the same in both. Where that cannot be checked, a key from that time is enough. */
@@ -42,9 +42,9 @@ function compareSample(
   for (let has = cursor.first(); has; has = cursor.next()) {
     if (cursor.value.length === 0) continue;
     const revision = mainOf(cursor.key);
-    const sum = sums[positionOf(cursor.key)];
+    const sum = sums[rowPositionOf(cursor.key)];
     oldest = Math.min(oldest, revision);
-    if (sum === sumOf(cursor.value)) shared = revision;
+    if (sum === rowChecksum(cursor.value)) shared = revision;
     else if (sum !== undefined) return { oldest, shared: Math.min(shared, revision - 1), differing: revision };
     else if (revision > last) break;
   }
@@ -53,7 +53,7 @@ function compareSample(
 }
 
 /** For a target that the agent cannot read. The names have the marks of some revisions. @param tails in order. */
-export function lineageByMarks(snapshot: Backend, tails: readonly Tail[], sample: RowSample = noSample): Lineage {
+export function ancestryByMarks(snapshot: Backend, tails: readonly Tail[], sample: RowSample = noSample): Ancestry {
   const last = tails.at(-1)?.last ?? 1;
   const compacted = compactedAt(snapshot);
   const jump = findJump(snapshot, last);
@@ -140,7 +140,7 @@ function compareVersions(
 }
 
 /** @param backup the timeline at its revision `last`. */
-export function lineageByRows(snapshot: Backend, backup: Backend, last: number): Lineage {
+export function ancestryByRows(snapshot: Backend, backup: Backend, last: number): Ancestry {
   const { shared, differs } = compareRows(snapshot, backup, last);
   const later = newestKeys(backup, shared);
   const versions = compareVersions(snapshot, later, last);

@@ -4,7 +4,7 @@ import { AlarmAction, type AlarmResponse, newAlarmResponse } from "@quorate/api"
 import { CommandError, Exit } from "../io.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
-import { clusterOption, endpointsOf, isCallFailure, textOf } from "./endpoint.ts";
+import { clusterOption, selectedEndpoints, isCallFailure, failureText } from "./endpoint.ts";
 
 function expectNoArguments(c: Context, command: string): void {
   if (c.args.length > 0) throw new CommandError(Exit.badArgs, `${command} command accepts no arguments`);
@@ -57,7 +57,7 @@ const defrag: CtlCommand = {
     // The text is the same for every output format, but an unknown format is refused.
     c.printer();
     let failed = false;
-    for (const endpoint of await endpointsOf(c)) {
+    for (const endpoint of await selectedEndpoints(c)) {
       const startMs = c.io.nowMs();
       const took = (): string => durationText(c.io.nowMs() - startMs);
       try {
@@ -66,7 +66,7 @@ const defrag: CtlCommand = {
       } catch (error) {
         if (!isCallFailure(error)) throw error;
         failed = true;
-        c.io.err(`Failed to defragment etcd member[${endpoint}]. took ${took()}. (${textOf(error)})\n`);
+        c.io.err(`Failed to defragment etcd member[${endpoint}]. took ${took()}. (${failureText(error)})\n`);
         c.explain(error.explanation);
       }
     }
@@ -74,4 +74,4 @@ const defrag: CtlCommand = {
   },
 };
 
-export const upkeepCommands: readonly CtlCommand[] = [alarmList, alarmDisarm, defrag];
+export const maintenanceCommands: readonly CtlCommand[] = [alarmList, alarmDisarm, defrag];

@@ -7,7 +7,7 @@ import { SegmentReader } from "./segment-reader.ts";
 import { decodeSnapshotRecord, type LogPosition } from "./snapshot-record.ts";
 
 /** The records of a log. Unlike `Replay`, this accepts gaps between the entries. */
-export class LogRemains {
+export class WalSalvage {
   metadata: Uint8Array | undefined;
   commit: LogIndex = 0;
   /** Sorted by index. */
@@ -68,7 +68,7 @@ export class LogRemains {
 }
 
 /** Returns false if no valid record follows. */
-function addNext(reader: SegmentReader, remains: LogRemains): boolean {
+function addNext(reader: SegmentReader, remains: WalSalvage): boolean {
   try {
     if (reader.next() !== "record") return false;
     remains.add(reader.type, reader.buffer.subarray(reader.from, reader.to));
@@ -79,8 +79,8 @@ function addNext(reader: SegmentReader, remains: LogRemains): boolean {
   }
 }
 
-function readFiles(disk: Disk, paths: readonly string[]): LogRemains {
-  const remains = new LogRemains();
+function readFiles(disk: Disk, paths: readonly string[]): WalSalvage {
+  const remains = new WalSalvage();
   for (const path of paths) {
     const file = disk.open(path, "read");
     try {
@@ -102,7 +102,7 @@ function readFiles(disk: Disk, paths: readonly string[]): LogRemains {
  *
  * @throws DiskError
  */
-export function readRemains(disk: Disk, directory: string): LogRemains {
+export function salvageWal(disk: Disk, directory: string): WalSalvage {
   const paths = listSegments(disk, directory).map(({ name }) => `${directory}/${name}`);
   const remains = readFiles(disk, paths);
   // A start takes a zeroed sector for a torn write. It cuts the log there, and keeps the file under this name.

@@ -27,7 +27,7 @@ import { decodeKeyValue, valueOf } from "@quorate/mvcc";
 import { ServedMember, type TestCall } from "@quorate/server/testing";
 import { getEventListeners } from "node:events";
 import { describe, expect, test, vi } from "vitest";
-import { Contest, op, putOp } from "./contest.ts";
+import { LockQueue, op, putKeyOp } from "./lock-queue.ts";
 
 const name = utf8Encode("name");
 
@@ -318,7 +318,7 @@ async function openContest() {
   const quota = { check: vi.fn(), checkLease: vi.fn() };
   const listeners = new Set<() => void>();
   const onClose = (listener: () => void) => (listeners.add(listener), () => void listeners.delete(listener));
-  const contest = new Contest(served.member, { quota, streams: { onClose } });
+  const contest = new LockQueue(served.member, { quota, streams: { onClose } });
   const enter = (lease: bigint, value = "") =>
     served.clock.finish(contest.enter(anonymous, name, toLeaseId(lease), utf8Encode(value)));
   const exists = (key: Uint8Array): boolean => served.member.machine.store.state(key) !== undefined;
@@ -353,7 +353,7 @@ test("a transaction of a queue needs no room in the database to delete, and is c
     served.clock.finish(contest.txn(anonymous, { compare: [], success, failure: [] }));
   await run(op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: name } }));
   expect(quota.check).not.toHaveBeenCalled();
-  await expect(run(putOp(emptyBytes, name, toLeaseId(1n)))).rejects.toThrow("key is not provided");
+  await expect(run(putKeyOp(emptyBytes, name, toLeaseId(1n)))).rejects.toThrow("key is not provided");
 });
 
 test.each([

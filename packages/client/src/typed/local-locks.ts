@@ -3,21 +3,21 @@ import { AbortError } from "@quorate/base";
 import { throwIfAborted } from "../signals.ts";
 
 /** Ends a turn. Call it once. */
-export type EndTurn = () => void;
+export type ReleaseLocalLock = () => void;
 
-export class Turns {
+export class LocalLocks {
   /** The names in use, each with the tasks that wait for it. */
   readonly #waiting: Map<string, Set<() => void>> = new Map();
 
   /** Returns undefined if the name is in use. */
-  tryTake(name: string): EndTurn | undefined {
+  tryTake(name: string): ReleaseLocalLock | undefined {
     if (this.#waiting.has(name)) return undefined;
     this.#waiting.set(name, new Set());
     return () => this.#pass(name);
   }
 
   /** @throws AbortError when the signal fires. */
-  async take(name: string, signal: AbortSignal): Promise<EndTurn> {
+  async take(name: string, signal: AbortSignal): Promise<ReleaseLocalLock> {
     throwIfAborted(signal);
     return (
       this.tryTake(name) ??

@@ -4,8 +4,16 @@ import { findCluster } from "@quorate/member";
 import type { CommandError } from "../io.ts";
 import type { LifecycleContext } from "../lifecycle/context.ts";
 import { runInit } from "../lifecycle/init.ts";
-import { foundingOf, recordFounding, refused, type Release } from "./release.ts";
-import { asksForNew, type Founding, isWithdrawn, mayFound, recordFor, type Wish, wishText } from "./verdicts.ts";
+import { bootstrapRecordOf, recordBootstrap, refused, type Release } from "./release.ts";
+import {
+  asksForNew,
+  type BootstrapRecord,
+  isWithdrawn,
+  mayBootstrap,
+  recordFor,
+  type InitRequest,
+  requestText,
+} from "./verdicts.ts";
 
 const clusterExists = (): CommandError =>
   refused(
@@ -13,7 +21,7 @@ const clusterExists = (): CommandError =>
     "Nothing was founded or restored. That needs empty volumes in all pods. To keep this cluster, upgrade with --set init.from=,init.replaces= and remove both from your files of values.",
   );
 
-function notAllowed({ clusterId }: Founding, { replaces, source }: Wish): CommandError {
+function notAllowed({ clusterId }: BootstrapRecord, { replaces, source }: InitRequest): CommandError {
   if (clusterId === undefined) {
     return refused(
       `init.replaces names the cluster ${replaces}, but this release has no record of a cluster`,
@@ -30,38 +38,42 @@ function notAllowed({ clusterId }: Founding, { replaces, source }: Wish): Comman
 }
 
 /** Refuses a restore that `foundOnce` would refuse, before Helm changes anything or keeps the values. */
-export async function checkWish(release: Release, wish: Wish, hasMember: () => Promise<boolean>): Promise<void> {
-  const record = (await foundingOf(release)) ?? {};
-  if (!asksForNew(record, wish) || record.begun === wishText(wish)) return;
+export async function checkInitRequest(
+  release: Release,
+  request: InitRequest,
+  hasMember: () => Promise<boolean>,
+): Promise<void> {
+  const record = (await bootstrapRecordOf(release)) ?? {};
+  if (!asksForNew(record, request) || record.begun === requestText(request)) return;
   if (await hasMember()) throw clusterExists();
-  if (!mayFound(record, wish)) throw notAllowed(record, wish);
+  if (!mayBootstrap(record, request)) throw notAllowed(record, request);
 }
 
 /** Returns the present record, if it lets this job found a cluster. */
-async function allowingRecord(release: Release, c: LifecycleContext, wish: Wish): Promise<Founding> {
-  const record = (await foundingOf(release)) ?? {};
+async function allowingRecord(release: Release, c: LifecycleContext, request: InitRequest): Promise<BootstrapRecord> {
+  const record = (await bootstrapRecordOf(release)) ?? {};
   // The hook of the first chart records nothing.
-  if (c.options.given("source") && isWithdrawn(record, wish))
+  if (c.options.given("source") && isWithdrawn(record, request))
     throw refused("a later upgrade has changed the values under init", "This job has founded and restored nothing.");
-  if (!mayFound(record, wish)) throw notAllowed(record, wish);
+  if (!mayBootstrap(record, request)) throw notAllowed(record, request);
   return record;
 }
 
-export async function foundOnce(release: Release, c: LifecycleContext, wish: Wish): Promise<void> {
+export async function bootstrapOnce(release: Release, c: LifecycleContext, request: InitRequest): Promise<void> {
   const replicas = String(c.options.string("peers").split(",").length);
   const recordExisting = async (clusterId: string): Promise<void> => {
-    const record = (await foundingOf(release)) ?? {};
-    const next = recordFor(clusterId, record, wish);
+    const record = (await bootstrapRecordOf(release)) ?? {};
+    const next = recordFor(clusterId, record, request);
     if (next === undefined) throw clusterExists();
     c.io.out(`Cluster ${clusterId} exists already. Nothing was founded or restored.\n`);
-    await recordFounding(release, { ...next, replicas: record.replicas ?? replicas });
+    await recordBootstrap(release, { ...next, replicas: record.replicas ?? replicas });
   };
   const existing = await findCluster(c.ports, c.options.number("timeout"));
   if (existing !== undefined) return await recordExisting(hexId(existing));
-  await allowingRecord(release, c, wish);
+  await allowingRecord(release, c, request);
   // Reading and sending a backup can take minutes, in which the user may upgrade again.
   const beforeFounding = async (): Promise<void> =>
-    await recordFounding(release, { ...(await allowingRecord(release, c, wish)), begun: wishText(wish) });
+    await recordBootstrap(release, { ...(await allowingRecord(release, c, request)), begun: requestText(request) });
   const { isNew, clusterId } = await runInit({ ...c, beforeFounding });
-  await (isNew ? recordFounding(release, { clusterId, ...wish, replicas }) : recordExisting(clusterId));
+  await (isNew ? recordBootstrap(release, { clusterId, ...request, replicas }) : recordExisting(clusterId));
 }

@@ -1,9 +1,9 @@
 /** A timeline is *retained* from the moment that the cluster leaves it, until an operator agrees. Nothing of it is pruned. */
 import { shellWord } from "@quorate/api";
 import type { Timeline } from "../format/names.ts";
-import type { Target } from "../target.ts";
+import type { BackupTarget } from "../target.ts";
 
-export const endOf = ({ segments }: Timeline): number => segments.at(-1)?.last ?? 0;
+export const lastRevisionOf = ({ segments }: Timeline): number => segments.at(-1)?.last ?? 0;
 
 export interface RetainedTimeline extends Timeline {
   /** The newest timeline is known to have its revisions up to this one. */
@@ -25,7 +25,7 @@ function isRetained(timeline: Timeline, next: Timeline | undefined): boolean {
   // Another ID gets into a target only through --accept-cluster. A note says that the old cluster was running all the same.
   const isReplaced = next.number === timeline.number + 1 && next.clusterId !== timeline.clusterId;
   if (isReplaced && divergences(timeline).length === 0) return false;
-  return !timeline.notes.some(({ kind, value }) => kind === "released" && value >= endOf(timeline));
+  return !timeline.notes.some(({ kind, value }) => kind === "released" && value >= lastRevisionOf(timeline));
 }
 
 export const retainedTimelines = (timelines: readonly Timeline[]): RetainedTimeline[] =>
@@ -35,12 +35,12 @@ export const retainedTimelines = (timelines: readonly Timeline[]): RetainedTimel
 
 export function retainedText(timeline: RetainedTimeline): string {
   const first = timeline.shared + 1;
-  const last = endOf(timeline);
+  const last = lastRevisionOf(timeline);
   const lacking = first > last ? "" : `, and may lack the writes of its revisions ${first} to ${last}`;
   return `the cluster does not continue timeline ${timeline.name}${lacking}`;
 }
 
-export function retainedAdvice({ store }: Target, timeline: RetainedTimeline): string {
+export function retainedAdvice({ store }: BackupTarget, timeline: RetainedTimeline): string {
   const identity = timeline.segments.some(({ isEncrypted }) => isEncrypted) ? " --identity KEY-FILE" : "";
   const target = shellWord(store.name) + identity;
   const undo = `quoratectl undo --all-keys --from ${target} --history ${timeline.number} --lost-after ${timeline.shared}`;

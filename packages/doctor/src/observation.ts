@@ -10,31 +10,31 @@ import {
 import { hexId, noMember } from "@quorate/base";
 import { type Endpoint, parseEndpoint } from "@quorate/client";
 import { groupsOf } from "./finding.ts";
-import type { HttpAnswer } from "./http-probe.ts";
-import type { Prober, View } from "./prober.ts";
+import type { HttpProbeResult } from "./http-probe.ts";
+import type { EndpointProber, EndpointView } from "./prober.ts";
 import type { PortTrust } from "./trust-probe.ts";
 
-export interface Patient extends MemberHealth {
+export interface ObservedMember extends MemberHealth {
   /** The name, or the ID if it has none. */
   readonly label: string;
   /** From any address at which it answers. */
-  readonly view: View | undefined;
-  readonly peers: readonly (HttpAnswer & { readonly url: string })[];
+  readonly view: EndpointView | undefined;
+  readonly peers: readonly (HttpProbeResult & { readonly url: string })[];
   /** Of its peer port. Undefined if all members try new connections themselves. */
   readonly trust: PortTrust | undefined;
   /** At a revision that all members have. */
   readonly hash: HashKVResponse | undefined;
 }
 
-export interface Look {
+export interface Observation {
   readonly wallMs: number;
   /** In the order of the endpoints from the user. */
-  readonly given: readonly View[];
+  readonly given: readonly EndpointView[];
   /** Also those of the advertised client URLs. */
-  readonly views: readonly View[];
+  readonly views: readonly EndpointView[];
   /** The views of the cluster that most endpoints belong to. */
-  readonly own: readonly View[];
-  readonly members: readonly Patient[];
+  readonly own: readonly EndpointView[];
+  readonly members: readonly ObservedMember[];
   readonly status: ClusterStatusResponse;
 }
 
@@ -52,25 +52,26 @@ export function endpointsIn(urls: readonly string[]): Endpoint[] {
 
 export const addressOf = ({ tls, host, port }: Endpoint): string => `${tls} ${host} ${port}`;
 
-export const hasLeader = ({ status, metrics }: View): boolean =>
+export const hasLeader = ({ status, metrics }: EndpointView): boolean =>
   status === undefined ? metrics?.value("etcd_server_has_leader") === 1 : status.leader !== noMember;
 
 /** etcd and earlier releases of Quorate do not try new connections for doctor. */
-export const checksConnections = (view: View | undefined): boolean => (view?.health?.connections.length ?? 0) > 0;
+export const checksConnections = (view: EndpointView | undefined): boolean =>
+  (view?.health?.connections.length ?? 0) > 0;
 
-export const startOf = (view: View | undefined): number | undefined =>
+export const startOf = (view: EndpointView | undefined): number | undefined =>
   view?.metrics?.value("process_start_time_seconds");
 
 /** Returns one start time for each process. Earlier releases of Quorate tell it with an error of a few milliseconds. */
-export const processesIn = (views: readonly (View | undefined)[]): number[] =>
+export const processesIn = (views: readonly (EndpointView | undefined)[]): number[] =>
   views
     .flatMap((view) => startOf(view) ?? [])
     .filter((start, at, all) => all.findIndex((other) => Math.abs(other - start) < 0.008) === at);
 
-const usefulness = ({ canRead, status }: View): number => Number(canRead) * 2 ** 52 + (status?.raftIndex ?? 0);
+const usefulness = ({ canRead, status }: EndpointView): number => Number(canRead) * 2 ** 52 + (status?.raftIndex ?? 0);
 
 /** Without rights, a read proves nothing. But a member loses its leader when that loses its quorum. */
-export const reachesQuorum = (view: View): boolean =>
+export const reachesQuorum = (view: EndpointView): boolean =>
   view.canRead ||
   view.health?.hasQuorum === true ||
   (view.health === undefined && hasLeader(view) && view.isReadDenied);
@@ -78,8 +79,8 @@ export const reachesQuorum = (view: View): boolean =>
 /** The state by what this machine sees, for a cluster without a member of Quorate. */
 function stateOf(
   member: MemberHealth,
-  view: View | undefined,
-  peers: Patient["peers"],
+  view: EndpointView | undefined,
+  peers: ObservedMember["peers"],
   hasQuorum: boolean,
 ): Pick<MemberHealth, "state" | "reason"> {
   if (view !== undefined) {
@@ -92,12 +93,12 @@ function stateOf(
   return { state: hasQuorum && peers.some(({ isAlive }) => isAlive) ? "healthy" : "unreachable", reason: "" };
 }
 
-async function viewsOf(prober: Prober): Promise<Pick<Look, "given" | "views" | "own">> {
+async function viewsOf(prober: EndpointProber): Promise<Pick<Observation, "given" | "views" | "own">> {
   prober.begin();
   const given = await Promise.all(prober.given.map((endpoint) => prober.view(endpoint)));
   const answering = given.filter(({ clusterId }) => clusterId !== undefined);
   const clusterId = groupsOf(answering, (view) => view.clusterId)[0]?.[0].clusterId;
-  const isOwn = (view: View): boolean => view.id !== undefined && (view.clusterId ?? clusterId) === clusterId;
+  const isOwn = (view: EndpointView): boolean => view.id !== undefined && (view.clusterId ?? clusterId) === clusterId;
   const known = new Set(prober.given.map(addressOf));
   const listed = endpointsIn(
     given
@@ -117,7 +118,7 @@ async function viewsOf(prober: Prober): Promise<Pick<Look, "given" | "views" | "
 }
 
 /** @param hashTimeoutMs undefined compares no data. */
-export async function lookAt(prober: Prober, hashTimeoutMs?: number): Promise<Look> {
+export async function observeCluster(prober: EndpointProber, hashTimeoutMs?: number): Promise<Observation> {
   const { given, views, own } = await viewsOf(prober);
   const sorted = own.toSorted((a, b) => usefulness(b) - usefulness(a));
   const hasQuorum = own.some(reachesQuorum);
@@ -132,7 +133,7 @@ export async function lookAt(prober: Prober, hashTimeoutMs?: number): Promise<Lo
   const commitIndex = Math.max(0, ...own.map(({ status }) => status?.raftIndex ?? 0));
   const revisions = own.flatMap((view) => (reachesQuorum(view) ? (view.status?.header?.revision ?? []) : []));
   const members = await Promise.all(
-    (health?.members ?? listed).map(async (member): Promise<Patient> => {
+    (health?.members ?? listed).map(async (member): Promise<ObservedMember> => {
       const view = own.find(({ id }) => id === member.id);
       const isHashed = hashTimeoutMs !== undefined && view !== undefined && reachesQuorum(view) && revisions.length > 1;
       const secure = own.every(checksConnections) ? undefined : endpointsIn(member.peerUrls).find(({ tls }) => tls);

@@ -3,7 +3,7 @@ import { BackupError } from "../errors.ts";
 import {
   eventsOf,
   type Timeline,
-  type Note,
+  type TimelineNote,
   noteName,
   parseSegment,
   type Segment,
@@ -17,7 +17,7 @@ import {
   type StoredSettings,
   writeRecord,
 } from "../format/records.ts";
-import { retainedAdvice, retainedTimelines, retainedText } from "../restore/held.ts";
+import { retainedAdvice, retainedTimelines, retainedText } from "../restore/retained.ts";
 import { namesIn } from "../stores/store.ts";
 import { pause } from "../work.ts";
 import type { AgentContext } from "./context.ts";
@@ -29,7 +29,7 @@ const pollMs = { wake: 250, notes: 5000 } as const;
 const keepText = (keepMs: number): string => (keepMs === Infinity ? "forever" : durationText(keepMs));
 
 /** Stores the settings, reports retained timelines, and removes expired segments. */
-export class Upkeep {
+export class Retention {
   /** Set it to end the pause between two rounds. */
   isDue = false;
   readonly #context: AgentContext;
@@ -121,7 +121,7 @@ export class Upkeep {
     else if (eventsOf(segments).some((segment) => isExpired({ ...segment, last: segment.first })))
       for await (const page of target.store.pages(name))
         await remove(page.flatMap((one) => parseSegment(name, one) ?? []));
-    const isSpent = ({ kind, value }: Note): boolean =>
+    const isSpent = ({ kind, value }: TimelineNote): boolean =>
       segments.every(isExpired) ||
       (kind === "overdue" && !snapshotsOf(segments).some(({ lastMs }) => lastMs === value));
     for (const note of notes.filter(isSpent)) await target.store.remove(noteName(name, note));

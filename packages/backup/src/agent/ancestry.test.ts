@@ -4,9 +4,9 @@ import { silentLogger } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { revisionKey } from "@quorate/mvcc";
 import { expect, test } from "vitest";
-import { keyBucket, markAt, tailOf } from "../format/database.ts";
+import { keyBucket, markAt, databaseTail } from "../format/database.ts";
 import { encodeChanges } from "../format/events.ts";
-import { type Lineage, lineageByMarks, lineageByRows } from "./lineage.ts";
+import { type Ancestry, ancestryByMarks, ancestryByRows } from "./ancestry.ts";
 import { extendSample, noSample, sampleOf } from "./row-sample.ts";
 
 /** From revision 2 on, `a` puts that key, and `-a` deletes it. `|` compacts, and `^` is the jump of a recovery. */
@@ -48,7 +48,7 @@ async function databaseOf(words: string): Promise<Backend> {
   return database;
 }
 
-function textOf({ shared, isRelated, hasDiverged, jumpedTo }: Lineage): string {
+function textOf({ shared, isRelated, hasDiverged, jumpedTo }: Ancestry): string {
   if (hasDiverged) return `parted ${shared}`;
   if (!isRelated) return "unproven";
   return jumpedTo === undefined ? "continues" : "jumped";
@@ -79,9 +79,12 @@ test.each([
   async (saved, live, rows, marks) => {
     const backup = await databaseOf(saved);
     const snapshot = await databaseOf(live);
-    const { last } = tailOf(backup);
+    const { last } = databaseTail(backup);
     const tails = Array.from({ length: last }, (_, at) => ({ last: at + 1, lastMs: 0, mark: markAt(backup, at + 1) }));
-    expect([lineageByRows(snapshot, backup, last), lineageByMarks(snapshot, tails)].map(textOf)).toEqual([rows, marks]);
+    expect([ancestryByRows(snapshot, backup, last), ancestryByMarks(snapshot, tails)].map(textOf)).toEqual([
+      rows,
+      marks,
+    ]);
   },
 );
 
@@ -98,9 +101,9 @@ test.each([
   async (saved, live, ...expected) => {
     const backup = await databaseOf(saved);
     const snapshot = await databaseOf(live);
-    const tail = { ...tailOf(backup), lastMs: 0 };
+    const tail = { ...databaseTail(backup), lastMs: 0 };
     const samples = [sampleOf(backup, tail.last), noSample];
-    expect(samples.map((sample) => textOf(lineageByMarks(snapshot, [tail], sample)))).toEqual(expected);
+    expect(samples.map((sample) => textOf(ancestryByMarks(snapshot, [tail], sample)))).toEqual(expected);
   },
 );
 

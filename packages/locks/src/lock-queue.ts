@@ -19,7 +19,7 @@ import type { Member, Requester } from "@quorate/member";
 import { decodeKeyValue, type KeyValue, SortOrder, SortTarget } from "@quorate/mvcc";
 import { checkTxn, RequestKind, txnCost } from "@quorate/state";
 import { EventQueue } from "./event-queue.ts";
-import { endOf, newQueuePlaces, type QueuePlaces } from "./queue-places.ts";
+import { queueRangeEnd, newQueuePositions, type QueuePositions } from "./queue-positions.ts";
 import { SharedReadings } from "./shared-readings.ts";
 
 const noLease = 0n as LeaseId;
@@ -39,16 +39,16 @@ export const createdAt = (key: Uint8Array, revision: number): TxnRequest["compar
   createRevision: revision,
 });
 
-export const putOp = (key: Uint8Array, value: Uint8Array, lease: LeaseId): RequestOp =>
+export const putKeyOp = (key: Uint8Array, value: Uint8Array, lease: LeaseId): RequestOp =>
   op({ requestPut: { ...newPutRequest(), key, value, lease } });
 
 /** A refusal of the lock service or the election service. Its message is the text of etcd. */
-export class ContestError extends Error {
+export class LockQueueError extends Error {
   override readonly name: string = "ContestError";
 }
 
 /** What the queue needs of its server. */
-export interface ContestHost {
+export interface LockQueueHost {
   /** The checks throw `KvError` if there is no room. */
   readonly quota: { check(cost: number): void; checkLease(): void };
   /** `listener` is called when the server stops. The server then waits until the returned function is called. */
@@ -63,7 +63,7 @@ export interface OldestKey {
 }
 
 /** A client's place in the queue for a name. */
-export interface Entry {
+export interface QueueEntry {
   readonly key: Uint8Array;
   readonly lease: LeaseId;
   /** The lease was granted only for this call, so no other call can have the same key. */
@@ -82,16 +82,16 @@ export interface Entry {
  * The queue that locks and elections share. Each client creates a key under `<name>/`, and the oldest key wins. Go's
  * `concurrency` package uses the same keys, so its clients and ours exclude each other.
  */
-export class Contest {
+export class LockQueue {
   readonly #member: Member;
-  readonly #host: ContestHost;
-  readonly #places: QueuePlaces;
+  readonly #host: LockQueueHost;
+  readonly #places: QueuePositions;
   readonly #oldest: SharedReadings<undefined, OldestKey>;
 
-  constructor(member: Member, host: ContestHost) {
+  constructor(member: Member, host: LockQueueHost) {
     this.#member = member;
     this.#host = host;
-    this.#places = newQueuePlaces(member);
+    this.#places = newQueuePositions(member);
     this.#oldest = new SharedReadings(member, (prefix) => this.#readOldest(prefix));
   }
 
@@ -124,7 +124,7 @@ export class Contest {
 
   *#readOldest(prefix: Uint8Array): Steps<() => OldestKey> {
     const order = { sortOrder: SortOrder.ascend, sortTarget: SortTarget.create };
-    const requestRange = { ...newRangeRequest(), key: prefix, rangeEnd: endOf(prefix), limit: 1, ...order };
+    const requestRange = { ...newRangeRequest(), key: prefix, rangeEnd: queueRangeEnd(prefix), limit: 1, ...order };
     const { kv } = this.#member.machine;
     const outcome = yield* kv.readOnlyTxn({ compare: [], success: [op({ requestRange })], failure: [] });
     if (outcome.kind === "refused") throw new KvError(outcome.code);
@@ -143,18 +143,18 @@ export class Contest {
   }
 
   /** Creates the client's key, or finds the existing key of its lease. */
-  async enter(who: Requester, name: Uint8Array, asked: LeaseId, value: Uint8Array): Promise<Entry> {
+  async enter(who: Requester, name: Uint8Array, asked: LeaseId, value: Uint8Array): Promise<QueueEntry> {
     const prefix = this.prefixOf(name);
     const lease = asked === noLease ? await this.#grantLease(who) : asked;
     // A negative lease has a minus sign, as in the keys of etcd's clients.
     const key = concatBytes([prefix, utf8Encode(lease.toString(16))]);
     // All members apply this. Counting is fast even if very many clients wait, but searching the oldest key is not.
     const count = op({
-      requestRange: { ...newRangeRequest(), key: prefix, rangeEnd: endOf(prefix), countOnly: true },
+      requestRange: { ...newRangeRequest(), key: prefix, rangeEnd: queueRangeEnd(prefix), countOnly: true },
     });
     const { response, revision } = await this.txn(who, {
       compare: [createdAt(key, 0)],
-      success: [putOp(key, value, lease), count],
+      success: [putKeyOp(key, value, lease), count],
       failure: [op({ requestRange: { ...newRangeRequest(), key } }), count],
     });
     const row = response.succeeded ? undefined : response.responses[0]?.responseRange?.kvs[0];
@@ -178,7 +178,7 @@ export class Contest {
    * @throws AbortError when the signal fires, KvError when the member stops. The key is deleted then, because no client
    * would release the lock.
    */
-  async whenFirst(name: Uint8Array, entry: Entry, signal: AbortSignal): Promise<number | undefined> {
+  async whenFirst(name: Uint8Array, entry: QueueEntry, signal: AbortSignal): Promise<number | undefined> {
     if (entry.isAlone) {
       // A client with its own lease can call again and finds its key.
       if (!signal.aborted || !entry.isAnonymous) return entry.enteredAt;
@@ -209,13 +209,13 @@ export class Contest {
    * Deletes the key. Also resolves if this fails, because the key ends with its lease. Thousands of clients can leave
    * together, so they share the time of each turn.
    */
-  #leave(name: Uint8Array, entry: Entry): Promise<void> {
+  #leave(name: Uint8Array, entry: QueueEntry): Promise<void> {
     return new Promise((resolve) => {
       this.#member.scheduler.clients.start(() => void this.#deleteKey(name, entry).then(resolve));
     });
   }
 
-  async #deleteKey(name: Uint8Array, entry: Entry): Promise<void> {
+  async #deleteKey(name: Uint8Array, entry: QueueEntry): Promise<void> {
     try {
       while (!(await this.#tryToLeave(name, entry)));
     } catch {
@@ -229,7 +229,7 @@ export class Contest {
    *
    * @returns false if the older key was deleted in the meantime.
    */
-  async #tryToLeave(name: Uint8Array, entry: Entry): Promise<boolean> {
+  async #tryToLeave(name: Uint8Array, entry: QueueEntry): Promise<boolean> {
     // The token of the client may have ended while it waited.
     const { root } = this.#member.machine.auth;
     const success = [op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: entry.key } })];
@@ -240,7 +240,7 @@ export class Contest {
     return (await this.txn(root, { compare, success, failure: [] })).response.succeeded;
   }
 
-  async #wait(name: Uint8Array, entry: Entry, signal: AbortSignal): Promise<number | undefined> {
+  async #wait(name: Uint8Array, entry: QueueEntry, signal: AbortSignal): Promise<number | undefined> {
     for (;;) {
       const { revision, exists, older } = await this.#places.ask(this.prefixOf(name), entry.revision);
       if (!exists) return undefined;

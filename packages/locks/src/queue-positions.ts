@@ -7,7 +7,7 @@ import { SharedReadings } from "./shared-readings.ts";
 const keysPerStep = 1000;
 
 /** The place of a client in its queue, at one revision. */
-export interface Place {
+export interface QueuePosition {
   readonly revision: number;
   /** Whether the client's own key exists. */
   readonly exists: boolean;
@@ -21,19 +21,19 @@ export interface OlderKey {
 }
 
 /** Returns the end of the range of all keys with this prefix, which must end with a slash. */
-export function endOf(prefix: Uint8Array): Uint8Array {
+export function queueRangeEnd(prefix: Uint8Array): Uint8Array {
   const end = prefix.slice();
   end[end.length - 1] = (end[end.length - 1] as number) + 1;
   return end;
 }
 
 /** Finds the places of clients that wait for a lock or in an election, by the create revisions of their keys. */
-export type QueuePlaces = SharedReadings<number, Place>;
+export type QueuePositions = SharedReadings<number, QueuePosition>;
 
-export function newQueuePlaces(member: Member): QueuePlaces {
+export function newQueuePositions(member: Member): QueuePositions {
   return new SharedReadings(member, function* (prefix, createRevisions) {
     const places = yield* placesOf(member.machine.store, prefix, createRevisions);
-    return (createRevision) => places.get(createRevision) as Place;
+    return (createRevision) => places.get(createRevision) as QueuePosition;
   });
 }
 
@@ -47,7 +47,7 @@ function* placesOf(
   store: MvccStore,
   prefix: Uint8Array,
   createRevisions: readonly number[],
-): Steps<ReadonlyMap<number, Place>> {
+): Steps<ReadonlyMap<number, QueuePosition>> {
   const { revision } = store;
   const sorted = Float64Array.from(new Set(createRevisions)).sort();
   const existing: Set<number> = new Set();
@@ -55,7 +55,7 @@ function* placesOf(
   const meter = new PartMeter(keysPerStep);
   const release = store.pinNewest();
   try {
-    const walk = store.stateWalk(prefix, endOf(prefix), revision);
+    const walk = store.stateWalk(prefix, queueRangeEnd(prefix), revision);
     while (!walk.ended) {
       const state = walk.next();
       if (state !== undefined) {
@@ -72,7 +72,7 @@ function* placesOf(
   } finally {
     release();
   }
-  const places: Map<number, Place> = new Map();
+  const places: Map<number, QueuePosition> = new Map();
   let older: OlderKey | undefined;
   for (const [at, createRevision] of sorted.entries()) {
     older = between[at] ?? older;

@@ -28,7 +28,7 @@ export interface KnownKeys {
 }
 
 /** `timeoutMs` limits the time until the watch has begun. */
-export interface HistoryOptions extends CallLimits {
+export interface ContinuousWatchOptions extends CallLimits {
   readonly from?: number | undefined;
   readonly prevKv?: boolean | undefined;
   readonly known?: KnownKeys | undefined;
@@ -52,7 +52,7 @@ function hasCaughtUp(goal: Goal, revision: number, count: number): boolean {
 const isSame = (a: KeyValue, b: KeyValue | undefined): boolean =>
   a.modRevision === b?.modRevision && equalBytes(a.key, b.key) && equalBytes(a.value, b.value);
 
-export class History {
+export class ContinuousWatch {
   /** Resolves when a member has created the watch. */
   readonly started: Promise<void>;
   readonly #calls: Calls;
@@ -68,12 +68,12 @@ export class History {
   #since = 1;
   /** Events that end with the last changed revision. */
   #last: readonly WatchEvent[];
-  readonly #onCurrent: HistoryOptions["onCurrent"];
+  readonly #onCurrent: ContinuousWatchOptions["onCurrent"];
   /** Why the last stream has failed. */
   #interruption: { readonly error: unknown } | undefined;
   #goal: Goal | undefined;
 
-  constructor(calls: Calls, range: KeyRange, options: HistoryOptions) {
+  constructor(calls: Calls, range: KeyRange, options: ContinuousWatchOptions) {
     const { from = 0, prevKv = false, known, signal } = options;
     if (calls.closing.aborted) throw closedError();
     this.#calls = calls;

@@ -9,34 +9,34 @@ import {
   shellWord,
 } from "@quorate/api";
 import type { Step } from "./finding.ts";
-import type { Look, Patient } from "./look.ts";
-import type { View } from "./prober.ts";
+import type { Observation, ObservedMember } from "./observation.ts";
+import type { EndpointView } from "./prober.ts";
 
 /** Returns the start of a command for these endpoints, with the options of the user. */
 export type CommandStart = (endpoints: readonly string[]) => string;
 
 /** Returns the last value of a flag. Undefined if the command line lacks it. */
-export function flagOf({ args }: Pick<View, "args">, name: string): string | undefined {
+export function flagOf({ args }: Pick<EndpointView, "args">, name: string): string | undefined {
   const at = args.findLastIndex((arg) => arg.replace(/^--?/, "").replace(/=.*/s, "") === name && arg.startsWith("-"));
   if (at < 0) return undefined;
   const next = args[at + 1] ?? "-";
   return /=(.*)/s.exec(args[at] ?? "")?.[1] ?? (next.startsWith("-") ? "true" : next);
 }
 
-export class Case {
-  readonly look: Look;
+export class RuleContext {
+  readonly observation: Observation;
   /** The looks before, oldest first. */
-  readonly earlier: readonly Look[];
+  readonly earlier: readonly Observation[];
   readonly #start: CommandStart;
 
-  constructor(look: Look, earlier: readonly Look[], start: CommandStart) {
-    this.look = look;
+  constructor(observation: Observation, earlier: readonly Observation[], start: CommandStart) {
+    this.observation = observation;
     this.earlier = earlier;
     this.#start = start;
   }
 
   /** Returns the member as the look before has seen it. */
-  before({ id }: Patient): Patient | undefined {
+  before({ id }: ObservedMember): ObservedMember | undefined {
     return this.earlier.at(-1)?.members.find((member) => member.id === id);
   }
 
@@ -46,8 +46,8 @@ export class Case {
   }
 
   /** Returns a command for the working voters, apart from `without`. */
-  ctl(words: readonly string[], without?: Patient): string {
-    const { members, given } = this.look;
+  ctl(words: readonly string[], without?: ObservedMember): string {
+    const { members, given } = this.observation;
     const working = members.filter(
       (member) => member !== without && member.role === "voter" && member.state === "healthy",
     );
@@ -56,23 +56,23 @@ export class Case {
     return [this.#start(endpoints), ...words.map(shellWord)].join(" ");
   }
 
-  machine(member: Patient): Machine {
+  machine(member: ObservedMember): Machine {
     const seen = [member, ...this.earlier.flatMap(({ members }) => members.filter(({ id }) => id === member.id))];
     const dataDir = seen.map(({ view }) => view && flagOf(view, "data-dir")).find((path) => path?.startsWith("/"));
-    return { ...machineIn(this.look.members, member, member.label, this.ctl([], member)), dataDir };
+    return { ...machineIn(this.observation.members, member, member.label, this.ctl([], member)), dataDir };
   }
 
-  steps(member: Patient, ...actions: readonly Action[]): Step[] {
+  steps(member: ObservedMember, ...actions: readonly Action[]): Step[] {
     return adviceSteps(this.machine(member), [{ actions }]);
   }
 
   /** @param state what doctor has found, if the cluster tells another one. */
-  advice(member: Patient, state: string = member.state): Step[] {
-    const { members, status } = this.look;
+  advice(member: ObservedMember, state: string = member.state): Step[] {
+    const { members, status } = this.observation;
     return adviceSteps(this.machine(member), memberAdvice(members, { ...member, state }, status.hasQuorum));
   }
 
-  replacement(member: Patient): Step[] {
-    return this.steps(member, ...replacementOf(this.look.members, member));
+  replacement(member: ObservedMember): Step[] {
+    return this.steps(member, ...replacementOf(this.observation.members, member));
   }
 }

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { EvictingAccount, MemoryAccount } from "./memory-accounts.ts";
+import { EvictingMemoryBudget, MemoryBudget } from "./memory-budgets.ts";
 
 test("an account refuses what exceeds its limit unless it is empty, and has room again after a release", () => {
-  const account = new MemoryAccount(100);
+  const account = new MemoryBudget(100);
   expect([60, 41, 40, 1].map((bytes) => account.tryAdd(bytes))).toEqual([true, false, true, false]);
   account.add(-100);
   expect([500, 1].map((bytes) => account.tryAdd(bytes))).toEqual([true, false]);
@@ -15,7 +15,7 @@ test.each([
   ["largest", ["b"], ["d"], 60],
 ] as const)("an account that evicts the %s holder stays within its limit", (order, first, second, left) => {
   const evicted: string[] = [];
-  const account: EvictingAccount<string> = new EvictingAccount(100, order, (holder) => {
+  const account: EvictingMemoryBudget<string> = new EvictingMemoryBudget(100, order, (holder) => {
     evicted.push(holder);
     // Holders also release their memory themselves.
     account.release(holder);

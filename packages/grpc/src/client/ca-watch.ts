@@ -26,7 +26,7 @@ function isInDoubt(socket: TLSSocket, before: string, now: string): boolean {
  *
  * @param used the options of the handshake.
  */
-export function watchAuthorities(
+export function watchTrustedCas(
   clock: Clock,
   socket: TLSSocket,
   {

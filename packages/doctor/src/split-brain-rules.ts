@@ -1,6 +1,6 @@
 /** Finds a choice between two sides that waits for the operator. */
 import { critical, type Finding } from "./finding.ts";
-import type { Look } from "./look.ts";
+import type { Observation } from "./observation.ts";
 
 /** The steps of these findings would give up the writes of one side unseen. */
 const replaced: ReadonlySet<Finding["code"]> = new Set([
@@ -16,7 +16,7 @@ const replaced: ReadonlySet<Finding["code"]> = new Set([
 ]);
 
 /** Puts the choice in the place of the findings that it explains. */
-export function withChoice({ views }: Look, findings: readonly Finding[]): Finding[] {
+export function withSplitBrain({ views }: Observation, findings: readonly Finding[]): Finding[] {
   const telling = views.filter(({ health }) => (health?.choice ?? "") !== "");
   const text = telling[0]?.health?.choice;
   if (text === undefined) return [...findings];
