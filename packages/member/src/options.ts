@@ -52,7 +52,7 @@ export interface MemberOptions {
   readonly compactionSleepMs?: number;
   readonly quotaBytes: number;
   /** The member publishes these if `quorate init` has created its files at this start. */
-  readonly foundingRows?: readonly OwnRow[];
+  readonly bootstrapRows?: readonly OwnRow[];
   /** The memory budget of the key index, for `compact-near-quota`. Default: no limit. */
   readonly indexBytesMax?: number;
   /** With so many leases, this member refuses to grant more. Default: no limit. */
@@ -85,8 +85,8 @@ export interface MemberOptions {
   readonly removedId?: MemberId | undefined;
   /** The cluster continues from this member. */
   readonly recovery?: Recovery;
-  /** The member of this directory has just stopped to join the side at `urls`. `card` is its last card, as JSON. */
-  readonly leaving?: { readonly card: string; readonly urls: readonly string[] } | undefined;
+  /** The member of this directory has just stopped to join the side at `urls`. `handshake` is its last card, as JSON. */
+  readonly leaving?: { readonly handshake: string; readonly urls: readonly string[] } | undefined;
   /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
   readonly zone?: string;
   /** Replaces this member by a new one if the cluster knows another disk for it. */
@@ -94,7 +94,7 @@ export interface MemberOptions {
   /** For advice: the flags with which `quorate recover` reaches the peer ports from this machine. */
   readonly accessFlags?: readonly string[];
   /** For advice: `--peers` of `quorate start`. */
-  readonly contacts?: string | undefined;
+  readonly seedPeers?: string | undefined;
   /** For advice: the flags of `quorate start` that protect its ports. */
   readonly startFlags?: readonly string[];
   /** Its client port requires certificates. */
@@ -138,7 +138,7 @@ export interface Recovery {
 /** The log of another side, as far as an operator has seen it and has agreed to drop it. */
 export interface DroppedLog {
   readonly clusterId: bigint;
-  readonly foundedAt: number;
+  readonly bootstrapIndex: number;
   readonly revision: number;
   /** The end of its lineage. */
   readonly spans: readonly Span[];
@@ -182,7 +182,7 @@ export interface PeersPort {
   /** The hosts in `--peers`, as they were written. */
   readonly hosts?: readonly string[];
   /** Returns the peer URLs that `--peers` stands for now. Never rejects. */
-  contacts(): Promise<readonly string[]>;
+  seedPeers(): Promise<readonly string[]>;
   sha256(): Sha256;
 }
 

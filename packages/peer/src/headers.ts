@@ -16,7 +16,7 @@ export const processHeader = "X-Quorate-Process";
 export const featuresHeader = "X-Quorate-Features";
 
 /** Names the process that sends Raft messages, on posts and on the responses that are streams. Only Quorate uses it. */
-export const badgeHeader = "X-Quorate-Badge";
+export const runIdHeader = "X-Quorate-Badge";
 
 /** Texts for status 412. Both sides compare them. */
 export const incompatibleVersion = "incompatible version";
@@ -43,8 +43,8 @@ export function parsePaddedId(text: string): bigint | undefined {
 
 const thisProcess = randomUUID();
 
-export const badgeHeaders = ({ badge }: PeerHost): Record<string, string> =>
-  badge === undefined ? {} : { [badgeHeader]: badge };
+export const runIdHeaders = ({ runId }: PeerHost): Record<string, string> =>
+  runId === undefined ? {} : { [runIdHeader]: runId };
 
 /** Returns the headers that identify a member in each request to a peer. */
 export function identityHeaders(host: PeerHost): Record<string, string> {
@@ -55,7 +55,7 @@ export function identityHeaders(host: PeerHost): Record<string, string> {
     [clusterIdHeader]: hexId(host.clusterId),
     [peerUrlsHeader]: host.peerUrls().join(","),
     [processHeader]: thisProcess,
-    ...badgeHeaders(host),
+    ...runIdHeaders(host),
   };
 }
 

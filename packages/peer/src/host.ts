@@ -29,7 +29,7 @@ export interface PeerHost {
   /** The features that this member announces. */
   readonly features?: readonly string[];
   /** Names this process. Its receivers get it with each message. */
-  readonly badge?: string;
+  readonly runId?: string;
   /** The current term of this member. 0 if it has not heard of any. */
   readonly term: Term;
   /** Returns the advertised peer URLs of this member. */
@@ -40,7 +40,7 @@ export interface PeerHost {
    * Passes a message to Raft. The bytes of its entries belong to the message. If Raft cannot process it at once,
    * returns a promise. Throws or rejects if Raft has stopped or refuses the message.
    */
-  step(message: Message, channel: MessageChannel, badge?: string): Promise<void> | void;
+  step(message: Message, channel: MessageChannel, runId?: string): Promise<void> | void;
   /** Reports that a message to a member may be lost. */
   reportUnreachable(id: MemberId): void;
   /** Reports that all URLs of a member refuse connections. Called after each attempt. */

@@ -27,7 +27,7 @@ export class Inbox {
     this.#peer = peer;
   }
 
-  deliver(message: Message, badge?: string): void {
+  deliver(message: Message, runId?: string): void {
     const { host, limits } = this.#peer;
     const refusal = refusalToStep(host, message, this.#peer);
     if (refusal !== undefined) {
@@ -40,7 +40,7 @@ export class Inbox {
       return;
     }
     try {
-      const taken = host.step(message, "streamed", badge);
+      const taken = host.step(message, "streamed", runId);
       if (taken !== undefined) this.#await(taken, message, counted);
     } catch (cause) {
       rethrowBug(cause);

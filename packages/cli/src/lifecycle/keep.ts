@@ -1,6 +1,6 @@
 /** `quorate recover --keep`. */
 import { cleanSetting, escapeControls, hexId, noMember } from "@quorate/base";
-import { type Choice, joinsByItself, keepSide, keysText, type Leaver, writesText } from "@quorate/member";
+import { type Choice, joinsByItself, keepBranch, keysText, type Leaver, writesText } from "@quorate/member";
 import { confirm } from "../confirm.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
@@ -9,18 +9,23 @@ import type { LifecycleContext } from "./context.ts";
 function fateOf(leaver: Leaver, choice: Choice): string {
   if (joinsByItself(leaver, choice))
     return `sets its files ASIDE, and joins${leaver.url === undefined ? " when it returns" : ""}`;
-  return leaver.card.side.contacts === undefined ? "EXITS, and keeps its files" : "was removed, and stays OUT";
+  return leaver.handshake.branch.seedPeers === undefined ? "EXITS, and keeps its files" : "was removed, and stays OUT";
 }
 
 function rowsOf(choice: Choice): string[][] {
   const { kept, leaving, unseen, recovery } = choice;
-  const isListed = (id: bigint): boolean => leaving.some(({ card }) => card.id === id);
+  const isListed = (id: bigint): boolean => leaving.some(({ handshake }) => handshake.id === id);
   return [
-    ...kept.map(({ card }) => [card.name, hexId(card.id), `revision ${card.revision}`, "goes on"]),
+    ...kept.map(({ handshake }) => [handshake.name, hexId(handshake.id), `revision ${handshake.revision}`, "goes on"]),
     ...(recovery?.missing ?? []).flatMap(({ name, id }) =>
       isListed(id) ? [] : [[name || "-", hexId(id), "unknown", "is GIVEN UP"]],
     ),
-    ...leaving.map((one) => [one.card.name, hexId(one.card.id), `revision ${one.card.revision}`, fateOf(one, choice)]),
+    ...leaving.map((one) => [
+      one.handshake.name,
+      hexId(one.handshake.id),
+      `revision ${one.handshake.revision}`,
+      fateOf(one, choice),
+    ]),
     ...unseen.map(({ name, id }) => [
       name || "-",
       hexId(id),
@@ -32,10 +37,12 @@ function rowsOf(choice: Choice): string[][] {
 
 /** Members with the same writes share a line. */
 function droppedLines(leaving: readonly Leaver[]): string[] {
-  const textOf = ({ stake }: Leaver): string =>
-    stake === undefined ? "an unknown number of writes" : `${writesText(stake)}${keysText(stake)}`;
+  const textOf = ({ divergentWrites }: Leaver): string =>
+    divergentWrites === undefined
+      ? "an unknown number of writes"
+      : `${writesText(divergentWrites)}${keysText(divergentWrites)}`;
   return [...new Set(leaving.map(textOf))].map((text) => {
-    const names = leaving.flatMap((one) => (textOf(one) === text ? one.card.name : []));
+    const names = leaving.flatMap((one) => (textOf(one) === text ? one.handshake.name : []));
     return `DROPPED, only on the side of ${names.sort().join(", ")}: ${text}`;
   });
 }
@@ -44,17 +51,19 @@ const linesText = (lines: readonly (string | false)[]): string =>
   lines.map((line) => (line === false ? "" : `${escapeControls(line)}\n`)).join("");
 
 function choiceText(choice: Choice, member: string): string {
-  const { leaving, stake, recovery } = choice;
+  const { leaving, divergentWrites, recovery } = choice;
   const table = columns([["NAME", "ID", "HOLDS", "PLAN"], ...rowsOf(choice).map((row) => row.map(escapeControls))]);
   const notes = linesText([
-    stake !== undefined && `Kept, only on the side of ${member}: ${writesText(stake)}${keysText(stake)}`,
+    divergentWrites !== undefined &&
+      `Kept, only on the side of ${member}: ${writesText(divergentWrites)}${keysText(divergentWrites)}`,
     ...droppedLines(leaving),
-    leaving.some((one) => one.stake?.access !== stake?.access) &&
+    leaving.some((one) => one.divergentWrites?.access !== divergentWrites?.access) &&
       `Warning: the sides may differ in users, roles, passwords or auth enable. Only those of ${member} stay, so check them afterwards.`,
     leaving.length > 0 && "Leases that only the other side has end too.",
     leaving.length > 0 && "No file is deleted. `quorateutl salvage` reads the dropped writes from the old files.",
-    leaving.some(({ card, url }) => url !== undefined && !card.side.isStopped && card.lead !== noMember) &&
-      "Warning: the other side still serves. The writes that it takes until this command stops it are dropped too.",
+    leaving.some(
+      ({ handshake, url }) => url !== undefined && !handshake.branch.isStopped && handshake.lead !== noMember,
+    ) && "Warning: the other side still serves. The writes that it takes until this command stops it are dropped too.",
     recovery !== undefined && "The kept side pauses while its revision jumps, and all watchers read again.",
   ]);
   return `This plan keeps the side of ${escapeControls(member)}.\n\n${table}\n${notes}`;
@@ -64,7 +73,7 @@ export async function keep(c: LifecycleContext): Promise<void> {
   const member = cleanSetting(c.options.string("keep"));
   // An unset variable in a script must not start an ordinary recovery.
   if (member === "") throw new CommandError(Exit.error, "--keep is empty; name a member of the side that goes on");
-  const { revision, leaving } = await keepSide(c.ports, {
+  const { revision, leaving } = await keepBranch(c.ports, {
     member,
     timeoutMs: c.options.number("timeout"),
     agree: async (choice, isRepeated) => {

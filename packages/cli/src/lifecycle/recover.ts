@@ -12,7 +12,7 @@ function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPl
   const fate = kind === "force" ? "is GIVEN UP" : "stays a member, but is NOT WAITED FOR";
   return [
     ...survivors.map((one) => {
-      const { name, id, lastIndex, lastTerm, revision } = one.card;
+      const { name, id, lastIndex, lastTerm, revision } = one.handshake;
       const role = one === from ? "has the newest log, and continues" : "stays, and catches up";
       const holds = `entry ${lastIndex} of term ${lastTerm}, revision ${revision}`;
       return [name, hexId(id), holds, trusted.includes(one) ? `${role}; its copy is trusted` : role];
@@ -34,7 +34,7 @@ function planText(plan: RecoveryPlan): string {
   const damaged = waiting.filter(({ condition }) => condition === "damaged").map(({ name }) => name);
   const way = kind === "force" ? "forces a smaller cluster" : "trusts a copy, and removes nobody";
   const notes = [
-    `Writes that ${from.card.name} lacks are lost. It has those up to revision ${from.card.revision} at least.`,
+    `Writes that ${from.handshake.name} lacks are lost. It has those up to revision ${from.handshake.revision} at least.`,
     "The revision jumps, so all watchers read again.",
     damaged.length > 0 &&
       `Warning: the damaged files of ${damaged.join(", ")} may hold later writes. \`quorateutl doctor DIR\` tells that. They are set aside, not deleted.`,
@@ -42,7 +42,7 @@ function planText(plan: RecoveryPlan): string {
       `Warning: members that are only cut off go on writing until they meet this cluster. One side then stops, and waits for your choice with --keep. Make sure that these do not run: ${names}. If you can start them with their data, do that instead.`,
   ].flatMap((line) => (line === false ? [] : `${escapeControls(line)}\n`));
   const table = columns([["NAME", "ID", "HOLDS", "PLAN"], ...rowsOf(plan).map((row) => row.map(escapeControls))]);
-  return `Cluster ${hexId(from.card.clusterId)} has no quorum. This plan ${way}.\n\n${table}\n${notes.join("")}`;
+  return `Cluster ${hexId(from.handshake.clusterId)} has no quorum. This plan ${way}.\n\n${table}\n${notes.join("")}`;
 }
 
 export const recover: Command<LifecycleContext> = {

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { membersOf, oldCard, urlOf } from "../testing/cards.ts";
+import { membersOf, oldHandshake, urlOf } from "../testing/handshakes.ts";
 import { LeftUrls } from "./left-urls.ts";
 
 /** The directory of m1 starts at `url`. Returns the numbers of the members that it does not call. */
-function barred({ url = urlOf(9), hasPeers = true, stored = [], contacts = [url], voucher }) {
+function barred({ url = urlOf(9), hasPeers = true, stored = [], seedPeers = [url], voucher }) {
   const members = membersOf(1, 2, 3);
   const identity = {
     record: { leftUrls: stored.map(urlOf) },
@@ -15,7 +15,7 @@ function barred({ url = urlOf(9), hasPeers = true, stored = [], contacts = [url]
     hasPeers,
     expect.unreachable,
   );
-  left.onContacts(contacts);
+  left.onSeedPeers(seedPeers);
   if (voucher !== undefined) left.onVoucher(voucher);
   return [2, 3, 4].filter((n) => left.bars([urlOf(n)])).join();
 }
@@ -24,20 +24,20 @@ test.each([
   ["is at its stored URL", { url: urlOf(1) }, ""],
   ["has only moved to TLS", { url: "https://m1:2380" }, ""],
   ["has moved with etcd's flags", { hasPeers: false, stored: [2] }, ""],
-  ["lists only other copies", { contacts: [urlOf(8), urlOf(9)] }, "2,3"],
-  ["lists a member", { contacts: [urlOf(2)] }, ""],
+  ["lists only other copies", { seedPeers: [urlOf(8), urlOf(9)] }, "2,3"],
+  ["lists a member", { seedPeers: [urlOf(2)] }, ""],
   ["has the former address of a member, and lists only itself", { url: urlOf(2) }, "3"],
-  ["finds a member under another name", { voucher: oldCard(2) }, ""],
-  ["finds a member of an earlier release", { voucher: oldCard(2, { side: { members: [] } }) }, ""],
-  ["finds another cluster", { voucher: oldCard(2, { clusterId: 8n }) }, "2,3"],
-  ["finds another copy", { voucher: oldCard(2, { side: { leftUrls: [1, 2, 3].map(urlOf) } }) }, "2,3"],
+  ["finds a member under another name", { voucher: oldHandshake(2) }, ""],
+  ["finds a member of an earlier release", { voucher: oldHandshake(2, { branch: { members: [] } }) }, ""],
+  ["finds another cluster", { voucher: oldHandshake(2, { clusterId: 8n }) }, "2,3"],
+  ["finds another copy", { voucher: oldHandshake(2, { branch: { leftUrls: [1, 2, 3].map(urlOf) } }) }, "2,3"],
   [
     "finds copies that have recorded their addresses",
-    { voucher: oldCard(8, { side: { members: membersOf(8, 9) } }) },
+    { voucher: oldHandshake(8, { branch: { members: membersOf(8, 9) } }) },
     "2,3",
   ],
   ["has recorded its address among copies", { url: urlOf(1), stored: [3, 4] }, "3"],
-  ["is back at its old address", { url: urlOf(1), stored: [1, 2, 3], contacts: [] }, ""],
+  ["is back at its old address", { url: urlOf(1), stored: [1, 2, 3], seedPeers: [] }, ""],
 ])("the stored URLs that a directory does not call if it %s", (_, facts, expected) => {
   expect(barred(facts)).toBe(expected);
 });

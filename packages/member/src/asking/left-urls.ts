@@ -5,7 +5,7 @@
  * The list is stored, because a clone that has recorded its address no longer looks moved.
  */
 import type { Storage } from "../data-dir/storage.ts";
-import type { Card } from "./card.ts";
+import type { Handshake } from "./handshake.ts";
 
 const addressOf = (url: string): string => url.replace(/^\w+:/, "");
 const overlap = (a: readonly string[], b: readonly string[]): boolean =>
@@ -47,15 +47,15 @@ export class LeftUrls {
   }
 
   /** Takes the URLs that `--peers` stands for. */
-  onContacts(contacts: readonly string[]): void {
-    this.#set(overlap(contacts, this.urls) ? [] : this.urls.filter((url) => this.#stored().includes(url)));
+  onSeedPeers(seedPeers: readonly string[]): void {
+    this.#set(overlap(seedPeers, this.urls) ? [] : this.urls.filter((url) => this.#stored().includes(url)));
   }
 
   /** Takes the card of an own contact, or of a member that expects this one here. The URLs that it calls are right. */
-  onVoucher({ clusterId, side }: Card): void {
+  onVoucher({ clusterId, branch }: Handshake): void {
     if (clusterId !== this.#storage.clusterId) return;
     // An earlier release lists no members, and calls them all.
-    const called = side.members.length === 0 ? this.urls : side.members.flatMap(({ peerUrls }) => peerUrls);
-    this.#set(this.urls.filter((url) => !called.includes(url) || side.leftUrls.includes(url)));
+    const called = branch.members.length === 0 ? this.urls : branch.members.flatMap(({ peerUrls }) => peerUrls);
+    this.#set(this.urls.filter((url) => !called.includes(url) || branch.leftUrls.includes(url)));
   }
 }

@@ -2,10 +2,10 @@ import { type MemberId, noMember, utf8Encode } from "@quorate/base";
 import { EntryType, newEntry } from "@quorate/raft";
 import { Lineage } from "@quorate/state";
 import { expect, test } from "vitest";
-import { type LogCard, lastCommonRevision, partingIndex, relationOf } from "./lineage.ts";
+import { type LogSummary, lastCommonRevision, partingIndex, relationOf } from "./lineage.ts";
 
 /** @param text entries such as `2a`: a term, and data if there is any. Those before `|` are committed and applied. */
-function log(text: string, { leads = false, knownFrom = 1 } = {}): LogCard {
+function log(text: string, { leads = false, knownFrom = 1 } = {}): LogSummary {
   const [committed = "", later = ""] = text.split("|");
   const commit = committed.trim().split(" ").length;
   const words = `${committed} ${later}`.trim().split(/ +/);
@@ -48,12 +48,12 @@ test("the last common revision of a fork comes from the log that begins a term t
 });
 
 test("two first starts are told apart after a thousand elections", () => {
-  const [a, b] = ["a", "b"].map((data): LogCard => {
+  const [a, b] = ["a", "b"].map((data): LogSummary => {
     const lineage = new Lineage(log(`1m 2 2${data}`).spans);
     for (let term = 3; term < 1000; term++)
       lineage.add(newEntry(EntryType.normal, term, term + 1, new Uint8Array(0)), 0);
     return { ...log("1m"), spans: lineage.spans };
-  }) as [LogCard, LogCard];
+  }) as [LogSummary, LogSummary];
   expect(a.spans.length).toBeLessThan(200);
   expect(relationOf(a, b)).toEqual({ kind: "forked", index: 2 });
 });

@@ -1,11 +1,11 @@
 /** Compares two logs by their lineages. */
 import type { LogIndex } from "@quorate/base";
 import { isByOperator, type Span } from "@quorate/state";
-import type { Card } from "./card.ts";
+import type { Handshake } from "./handshake.ts";
 
 /** The part of a card that describes the log. */
-export type LogCard = Pick<
-  Card,
+export type LogSummary = Pick<
+  Handshake,
   "id" | "lead" | "term" | "commit" | "commitTerm" | "applied" | "lastIndex" | "revision" | "spans"
 >;
 
@@ -26,20 +26,21 @@ function differ(a: Span, b: Span): boolean {
 }
 
 /** A leader has all entries that were committed up to its term. */
-const mustHold = (leader: LogCard, other: LogCard): boolean => leader.lead === leader.id && leader.term >= other.term;
+const mustHold = (leader: LogSummary, other: LogSummary): boolean =>
+  leader.lead === leader.id && leader.term >= other.term;
 
 /** Tells whether Raft could never replace the entries of either log at `index`. */
-function isFinal(a: LogCard, b: LogCard, index: LogIndex): boolean {
+function isFinal(a: LogSummary, b: LogSummary, index: LogIndex): boolean {
   if (index <= a.commit) return index <= b.commit || mustHold(b, a);
   return index <= b.commit && mustHold(a, b);
 }
 
 /** Tells whether the log of a leader ends before an entry that was committed in an earlier term. */
-const endsEarly = (leader: LogCard, other: LogCard): boolean =>
+const endsEarly = (leader: LogSummary, other: LogSummary): boolean =>
   mustHold(leader, other) && leader.lastIndex < other.commit && leader.term > other.commitTerm;
 
 /** The result is the same in both directions. It stays right if a card is old, because committed entries never change. */
-export function relationOf(a: LogCard, b: LogCard): Relation {
+export function relationOf(a: LogSummary, b: LogSummary): Relation {
   let index = Number.POSITIVE_INFINITY;
   let isRelated = false;
   for (const ours of a.spans) {
@@ -58,14 +59,14 @@ export function relationOf(a: LogCard, b: LogCard): Relation {
 }
 
 /** Tells whether two logs that have forked were founded separately: both are known from their start, and share no leader's entry. */
-export function areFoundedApart(a: LogCard, b: LogCard): boolean {
+export function areBootstrappedApart(a: LogSummary, b: LogSummary): boolean {
   const isShared = (ours: Span): boolean =>
     ours.term > 1 && ours.markIndex > 0 && b.spans.some(({ term, mark }) => term === ours.term && mark === ours.mark);
   return [a, b].every(({ spans }) => spans[0]?.from === 1) && !a.spans.some(isShared);
 }
 
 /** Returns the last revision before the entry at `index`, where two logs part. 0 if neither lineage tells it. */
-export function lastCommonRevision(a: LogCard, b: LogCard, index: LogIndex): number {
+export function lastCommonRevision(a: LogSummary, b: LogSummary, index: LogIndex): number {
   // One of the logs begins a term there. In the other one, a term begins only later, after some writes.
   const revisions = [a, b].map(({ spans, applied, revision }) => {
     if (applied < index) return revision;
@@ -87,7 +88,7 @@ const maybeSame = (a: Span, b: Span): boolean =>
  * After a recovery, two sides count the same terms. So a term that follows a recovery of only one log needs equal marks.
  * A term has no mark yet just after its election, or while a member installs a snapshot of it.
  */
-export function partingIndex(a: Pick<Card, "spans">, b: Pick<Card, "spans">): LogIndex {
+export function partingIndex(a: Pick<Handshake, "spans">, b: Pick<Handshake, "spans">): LogIndex {
   let end = 0;
   let isInDoubt = false;
   const terms = new Set([...a.spans, ...b.spans].map(({ term }) => term));
@@ -104,7 +105,7 @@ export function partingIndex(a: Pick<Card, "spans">, b: Pick<Card, "spans">): Lo
 }
 
 /** Tells whether the logs have entries of different terms at `index`, so that Raft would replace one of them. */
-export function differAt(a: LogCard, b: LogCard, index: LogIndex): boolean {
+export function differAt(a: LogSummary, b: LogSummary, index: LogIndex): boolean {
   const [ours, theirs] = [a, b].map(({ spans }) => spans.find(({ from, to }) => from <= index && index <= to));
   return ours !== undefined && theirs !== undefined && ours.term !== theirs.term;
 }

@@ -17,7 +17,7 @@ import type {
   RemoteCluster,
   RemoteVersions,
 } from "../options.ts";
-import { Fields, toJson } from "../records/fields.ts";
+import { Fields, toJson } from "../records/json.ts";
 import type { LeftUrls } from "./left-urls.ts";
 import { type QuestionKind, type RequestOf, type ResponseOf, responseReaders } from "./questions.ts";
 
@@ -68,7 +68,7 @@ export class Machines {
     if (result.kind !== "answer") return result;
     const { status, body } = result.value;
     // Each release with this path knows cards.
-    if (status === 404 || (status === 400 && kind !== "card")) return { kind: "foreign" };
+    if (status === 404 || (status === 400 && kind !== "handshake")) return { kind: "foreign" };
     if (status !== 200) return brokenOff(`it answers with the status ${status}`, true);
     const read = (fields: Fields): Asked<ResponseOf<Kind>> => answered(responseReaders[kind](fields));
     return Fields.parse(body, read) ?? brokenOff("it is starting, waiting or stopping", true);

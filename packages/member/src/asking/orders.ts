@@ -1,7 +1,7 @@
 /** The requests with which `quorate init` and `quorate recover` change a machine, and its reply. */
 import type { LogIndex, MemberId, Term } from "@quorate/base";
 import type { Recovery } from "../options.ts";
-import type { Fields } from "../records/fields.ts";
+import type { Fields } from "../records/json.ts";
 import { readDroppedLog } from "../records/recoveries.ts";
 
 export type Reply =
@@ -18,7 +18,7 @@ export function readReply(f: Fields): Reply {
 
 /** The member as the plan has seen it, and the main facts of that plan. */
 export interface Seen {
-  readonly badge: string;
+  readonly runId: string;
   readonly lastTerm: Term;
   readonly lastIndex: LogIndex;
   readonly from: MemberId;
@@ -26,7 +26,7 @@ export interface Seen {
 }
 
 export const readSeen = (f: Fields): Seen => ({
-  badge: f.text("badge"),
+  runId: f.text("badge"),
   lastTerm: f.count("lastTerm"),
   lastIndex: f.count("lastIndex"),
   from: f.id("from"),

@@ -4,7 +4,7 @@ import { isOfOtherService, isOtherPod } from "./other-pods.ts";
 const urlOf = (host) => `http://${host}:2380`;
 const reportsOf = (host, peerUrls = [urlOf(host)]) => [
   { kind: "waiting", peerUrls },
-  { kind: "member", card: { peerUrls } },
+  { kind: "member", handshake: { peerUrls } },
   { kind: "foreign", members: [{ peerUrls }] },
 ];
 

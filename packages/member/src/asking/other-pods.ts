@@ -6,7 +6,7 @@ import type { Report } from "./reports.ts";
 function possibleUrls(report: Report): readonly string[] {
   if (report.kind === "silent") return [];
   if (report.kind === "foreign") return report.members.flatMap(({ peerUrls }) => peerUrls);
-  return report.kind === "member" ? report.card.peerUrls : report.peerUrls;
+  return report.kind === "member" ? report.handshake.peerUrls : report.peerUrls;
 }
 
 function isPodUnlike(report: Report, fits: (url: string) => boolean): boolean {

@@ -6,9 +6,9 @@ import type { Explained, KvErrorCode } from "@quorate/api";
 import { fromHex, type MemberId, toHex } from "@quorate/base";
 import type { Floor } from "../data-dir/identity-file.ts";
 import type { DroppedLog, Recovery } from "../options.ts";
-import type { Fields } from "../records/fields.ts";
-import { type Card, readCard, readPosition } from "./card.ts";
-import type { Founding } from "./founding.ts";
+import type { Fields } from "../records/json.ts";
+import { type Handshake, readHandshake, readPosition } from "./handshake.ts";
+import type { InitPlan } from "./init-plan.ts";
 import { readReply, type Reply, type Seen } from "./orders.ts";
 import { type Applicant, type Decision, type Finding, readDecision, readFinding } from "./rejoin-messages.ts";
 import { type MemberReport, type Question, readReport, type WaitingReport } from "./reports.ts";
@@ -46,7 +46,7 @@ type AboutMember = InCluster<{ id: MemberId }>;
 
 /** For each kind, the request and the response. */
 interface Questions {
-  card: [Card, { card: Card }];
+  handshake: [Handshake, { handshake: Handshake }];
   newDisk: [AboutMember, { floor: Floor | undefined }];
   emptyStart: [AboutMember, Nothing];
   rival: [InCluster<{ urls: Urls }>, Nothing];
@@ -58,23 +58,23 @@ interface Questions {
   reach: [InCluster<{ urls: Urls; token: string }>, Reach];
   operation: [InCluster<{ call: OperationCall; request: string }>, ForwardedAnswer];
   leave: [AboutMember, Nothing];
-  votes: [AboutMember & { badge: string; phase: Phase }, { areSettled: boolean }];
+  votes: [AboutMember & { runId: string; phase: Phase }, { areSettled: boolean }];
   space: [AboutMember, { space: SpaceReport }];
   limits: [Nothing, { learnersMax: number }];
   token: [{ token: string }, { isSame: boolean }];
   hold: [Seen & { replaces: MemberId }, Reply];
   recover: [Seen & { recovery?: Recovery }, Reply];
-  pause: [{ badge: string; term: number }, Reply];
-  stop: [{ kept: Card }, Reply];
-  drop: [{ badge: string; logs: readonly DroppedLog[] }, Reply];
-  pledge: [Founding & { replaces: bigint }, Reply];
+  pause: [{ runId: string; term: number }, Reply];
+  stop: [{ kept: Handshake }, Reply];
+  drop: [{ runId: string; logs: readonly DroppedLog[] }, Reply];
+  reservation: [InitPlan & { replaces: bigint }, Reply];
   seal: [{ id: bigint; sha256: string }, Reply];
   found: [{ id: bigint }, Reply];
 }
 
 export type QuestionKind = keyof Questions;
-export type FoundingKind = "pledge" | "seal" | "found";
-export type OrderKind = "hold" | "recover" | "pause" | "stop" | "drop" | FoundingKind;
+export type InitKind = "reservation" | "seal" | "found";
+export type OrderKind = "hold" | "recover" | "pause" | "stop" | "drop" | InitKind;
 export type RequestOf<Kind extends QuestionKind> = Questions[Kind][0];
 export type ResponseOf<Kind extends QuestionKind> = Questions[Kind][1];
 
@@ -82,7 +82,7 @@ const readNothing = (): Nothing => ({});
 
 /** Each throws if the response has another form. */
 export const responseReaders: { readonly [Kind in QuestionKind]: (f: Fields) => ResponseOf<Kind> } = {
-  card: (f) => ({ card: f.object("card", readCard) }),
+  handshake: (f) => ({ handshake: f.object("card", readHandshake) }),
   newDisk: (f) => ({
     floor: f.optional("floor", (one) => ({ term: one.count("term"), log: one.object("log", readPosition) })),
   }),
@@ -107,7 +107,7 @@ export const responseReaders: { readonly [Kind in QuestionKind]: (f: Fields) => 
   pause: readReply,
   stop: readReply,
   drop: readReply,
-  pledge: readReply,
+  reservation: readReply,
   seal: readReply,
   found: readReply,
 };

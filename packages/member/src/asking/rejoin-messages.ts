@@ -2,7 +2,7 @@
 import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { type FormerMember, readFormerMember } from "../data-dir/ended-mark.ts";
-import type { Fields } from "../records/fields.ts";
+import type { Fields } from "../records/json.ts";
 
 interface StartClaim {
   readonly token: string;

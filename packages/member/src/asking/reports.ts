@@ -1,11 +1,11 @@
 /** What a machine says about itself on its peer port. `quorate start`, `init` and `recover` decide by these reports. */
 import { type Deadlines, type MemberId, noMember } from "@quorate/base";
 import type { KeyTrust, RemoteCluster, RemoteMember } from "../options.ts";
-import type { Fields } from "../records/fields.ts";
-import { type Card, readCard } from "./card.ts";
-import { type Pledge, readPledge } from "./founding.ts";
+import type { Fields } from "../records/json.ts";
+import { type Handshake, readHandshake } from "./handshake.ts";
+import { type Reservation, readReservation } from "./init-plan.ts";
 import { type Applicant, type Finding, readFinding, readMembers } from "./rejoin-messages.ts";
-import { readStake, type Stake } from "./side.ts";
+import { readDivergentWrites, type DivergentWrites } from "./branch.ts";
 
 /** Why a machine runs no member. `ended`: its member was removed, or its history was given up. */
 export const conditions = ["empty", "damaged", "ended"] as const;
@@ -22,25 +22,25 @@ export interface WaitingReport {
   /** Its `--peers`, as peer URLs. */
   readonly peers: readonly string[];
   /** The same, and the members that have called it. */
-  readonly contacts: readonly string[];
+  readonly seedPeers: readonly string[];
   readonly condition: Condition;
-  readonly pledge: Pledge | undefined;
+  readonly reservation: Reservation | undefined;
 }
 
 /** A member of another side, as it was last heard. */
-export interface Opposite {
-  readonly card: Card;
-  readonly stake: Stake | undefined;
+export interface DivergedMember {
+  readonly handshake: Handshake;
+  readonly divergentWrites: DivergentWrites | undefined;
 }
 
-export const readOpposite = (f: Fields): Opposite => ({
-  card: f.object("card", readCard),
-  stake: f.optional("stake", readStake),
+export const readDivergedMember = (f: Fields): DivergedMember => ({
+  handshake: f.object("card", readHandshake),
+  divergentWrites: f.optional("stake", readDivergentWrites),
 });
 
 export interface MemberReport {
   readonly kind: "member";
-  readonly card: Card;
+  readonly handshake: Handshake;
   readonly members: readonly RemoteMember[];
   /** Members that it has met, but that its log does not name yet. */
   readonly callers: readonly MemberId[];
@@ -56,9 +56,9 @@ export interface MemberReport {
   /** Why it takes no orders from the caller. It then names no keys. */
   readonly refusal?: string | undefined;
   /** Its writes that the member `against` in the question lacks, if they are of different histories. */
-  readonly stake: Stake | undefined;
+  readonly divergentWrites: DivergentWrites | undefined;
   /** Empty in the answer to a member. */
-  readonly opposites: readonly Opposite[];
+  readonly opposites: readonly DivergedMember[];
   readonly compactRevision: number;
   /** Undefined unless the question asks for it, without a cluster key, and for releases up to 0.3.0. */
   readonly trust?: KeyTrust | undefined;
@@ -84,9 +84,9 @@ export interface Question {
   /** Asks what its cluster key trusts. */
   readonly trust?: boolean;
   /** Asks for the stake. */
-  readonly against?: Card;
+  readonly against?: Handshake;
   /** Set by the member `against`: the members of another side that it has just heard. */
-  readonly met?: readonly Card[];
+  readonly met?: readonly Handshake[];
 }
 
 /** A machine remembers this many URLs in addition to its contacts. */
@@ -98,7 +98,7 @@ export function readReport(f: Fields): WaitingReport | MemberReport {
   if (f.text("kind") === "member") {
     return {
       kind: "member",
-      card: f.object("card", readCard),
+      handshake: f.object("card", readHandshake),
       members: readMembers(f),
       callers: f.ids("callers"),
       connected: f.ids("connected"),
@@ -107,8 +107,8 @@ export function readReport(f: Fields): WaitingReport | MemberReport {
       recoversFrom: f.id("recoversFrom"),
       finding: f.optional("finding", readFinding),
       refusal: f.has("refusal") ? f.text("refusal") : undefined,
-      stake: f.optional("stake", readStake),
-      opposites: f.has("opposites") ? f.objects("opposites", readOpposite) : [],
+      divergentWrites: f.optional("stake", readDivergentWrites),
+      opposites: f.has("opposites") ? f.objects("opposites", readDivergedMember) : [],
       compactRevision: f.has("compactRevision") ? f.count("compactRevision") : 0,
       trust: f.has("trust")
         ? f.objects("trust", (one) => ({ fingerprint: one.text("fingerprint"), revocations: one.texts("revocations") }))
@@ -123,9 +123,9 @@ export function readReport(f: Fields): WaitingReport | MemberReport {
     isStandby: f.flag("isStandby"),
     peerUrls: f.texts("peerUrls"),
     peers: f.texts(f.has("peers") ? "peers" : "contacts"),
-    contacts: f.texts("contacts"),
+    seedPeers: f.texts("contacts"),
     condition: f.choice("condition", conditions),
-    pledge: f.optional("pledge", readPledge),
+    reservation: f.optional("pledge", readReservation),
   };
 }
 
@@ -143,12 +143,12 @@ export interface SeenCluster {
 export function clustersIn(reports: readonly At[]): SeenCluster[] {
   const urls = new Map<bigint, string[]>();
   for (const one of [...ofKind(reports, "member"), ...ofKind(reports, "foreign")]) {
-    const { clusterId } = one.kind === "member" ? one.card : one;
+    const { clusterId } = one.kind === "member" ? one.handshake : one;
     urls.set(clusterId, [...(urls.get(clusterId) ?? []), one.url]);
   }
   return [...urls].map(([clusterId, some]) => ({ clusterId, urls: some }));
 }
 
 /** A learner never forgets its leader, so the connection counts too. */
-export const isLed = ({ card, connected }: MemberReport): boolean =>
-  card.lead !== noMember && (card.lead === card.id || connected.includes(card.lead));
+export const isLed = ({ handshake, connected }: MemberReport): boolean =>
+  handshake.lead !== noMember && (handshake.lead === handshake.id || connected.includes(handshake.lead));

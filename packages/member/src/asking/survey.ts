@@ -24,14 +24,16 @@ function urlsIn(report: Report): readonly string[] {
   if (report.kind === "silent") return [];
   if (report.kind === "foreign") return report.members.flatMap(({ peerUrls }) => peerUrls);
   if (report.kind === "member") {
-    const known = [...report.members, ...report.opposites.map(({ card }) => card)].flatMap(({ peerUrls }) => peerUrls);
-    return known.filter((url) => !report.card.side.leftUrls.includes(url));
+    const known = [...report.members, ...report.opposites.map(({ handshake }) => handshake)].flatMap(
+      ({ peerUrls }) => peerUrls,
+    );
+    return known.filter((url) => !report.handshake.branch.leftUrls.includes(url));
   }
-  return [...report.contacts, ...(report.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [])];
+  return [...report.seedPeers, ...(report.reservation?.initialMembers.flatMap(({ peerUrls }) => peerUrls) ?? [])];
 }
 
 const processOf = (one: At): string =>
-  one.kind === "waiting" ? one.token : one.kind === "member" ? one.card.badge : one.url;
+  one.kind === "waiting" ? one.token : one.kind === "member" ? one.handshake.runId : one.url;
 
 /**
  * Asks the contacts, and all machines that they name. A list of contacts may be short or out of date.
@@ -40,7 +42,7 @@ const processOf = (one: At): string =>
  */
 export async function survey(
   machines: Machines,
-  contacts: readonly string[],
+  seedPeers: readonly string[],
   question: Question = {},
   wait?: Wait,
 ): Promise<At[]> {
@@ -53,7 +55,7 @@ export async function survey(
   const add = (urls: readonly string[]): void => {
     for (const url of urls) if (!asked.has(url)) asked.set(url, ask(url));
   };
-  add(contacts);
+  add(seedPeers);
   const reports: At[] = [];
   // The map grows meanwhile.
   for (const report of asked.values()) reports.push(await report);

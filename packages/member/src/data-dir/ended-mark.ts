@@ -3,7 +3,7 @@
  * member in it.
  */
 import type { Disk, MemberId } from "@quorate/base";
-import { Fields, toJson } from "../records/fields.ts";
+import { Fields, toJson } from "../records/json.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
 
 /** The member that has run in a directory. */
@@ -17,9 +17,9 @@ export const readFormerMember = (f: Fields): FormerMember => ({ clusterId: f.id(
 export interface EndedMark {
   readonly former: FormerMember;
   /** The peer URLs of the members that it knew. `--peers` may not have them. */
-  readonly contacts: readonly string[];
+  readonly seedPeers: readonly string[];
   /** The last card of its member, as JSON. Earlier releases have not stored it. */
-  readonly card?: string | undefined;
+  readonly handshake?: string | undefined;
   /** Missing in the marks of earlier releases. */
   readonly own?: { readonly name: string; readonly peerUrls: readonly string[] } | undefined;
 }
@@ -34,8 +34,8 @@ export function readEndedMark(disk: Disk, dataDir: string): EndedMark | undefine
   return {
     own,
     former: fields.object("former", readFormerMember),
-    contacts: fields.texts("contacts"),
-    card: fields.has("card") ? fields.text("card") : undefined,
+    seedPeers: fields.texts("contacts"),
+    handshake: fields.has("card") ? fields.text("card") : undefined,
   };
 }
 

@@ -87,7 +87,7 @@ export interface DiskRecord {
   readonly loss?: Loss | undefined;
   /** The member has given way to another side. It takes no part in Raft until its own side goes on. */
   readonly isStopped?: boolean | undefined;
-  /** The members of other sides about which an operator must choose. Each is an `Opposite` as JSON. */
+  /** The members of other sides about which an operator must choose. Each is an `DivergedMember` as JSON. */
   readonly opposites?: readonly string[];
   /** See `left-urls.ts`. */
   readonly leftUrls?: readonly string[];

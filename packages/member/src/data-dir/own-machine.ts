@@ -3,9 +3,9 @@ import { type Action, clauseFor, type Machine, podAt } from "@quorate/api";
 import type { MemberOptions } from "../options.ts";
 
 export function ownMachine(options: Partial<MemberOptions>): Machine {
-  const { name = "NAME", advertisePeerUrls: peerUrls = [], dataDir, walDir, contacts, initialCluster } = options;
+  const { name = "NAME", advertisePeerUrls: peerUrls = [], dataDir, walDir, seedPeers, initialCluster } = options;
   const own = { listsOthers: (initialCluster?.size ?? 0) > 1 };
-  return { name, peerUrls, dataDir, walDir, own, pod: podAt(peerUrls), line: contacts ? "start" : "flags" };
+  return { name, peerUrls, dataDir, walDir, own, pod: podAt(peerUrls), line: seedPeers ? "start" : "flags" };
 }
 
 export const adviseSelf = (options: Partial<MemberOptions>, ...actions: readonly Action[]): string =>

@@ -1,6 +1,6 @@
 /** Tells whether two stopped directories belong to one history. */
 import { type LogIndex, noMember, type Term, toMemberId } from "@quorate/base";
-import { type LogCard, relationOf } from "../asking/lineage.ts";
+import { type LogSummary, relationOf } from "../asking/lineage.ts";
 import type { DatabaseFacts } from "./database-facts.ts";
 import type { LogContent } from "./log-facts.ts";
 
@@ -32,7 +32,7 @@ function forkOfEntries({ log }: Parts, other: Parts): LogIndex | undefined {
   return undefined;
 }
 
-const cardOf = ({ index, term, revision, own, restoredSpans = [] }: DatabaseFacts): LogCard => ({
+const handshakeOf = ({ index, term, revision, own, restoredSpans = [] }: DatabaseFacts): LogSummary => ({
   ...{ id: toMemberId(1n), lead: noMember, term, commitTerm: term, revision, spans: own?.spans ?? restoredSpans },
   ...{ commit: index, applied: index, lastIndex: index },
 });
@@ -44,7 +44,7 @@ function forkOfDatabases({ database: a }: Parts, { database: b }: Parts): LogInd
   const isAhead = (one: DatabaseFacts, other: DatabaseFacts): boolean =>
     one.term === 1 && one.revision > other.revision;
   if (isAhead(a, b) || isAhead(b, a)) return 1;
-  const relation = relationOf(cardOf(a), cardOf(b));
+  const relation = relationOf(handshakeOf(a), handshakeOf(b));
   return relation.kind === "forked" ? relation.index : undefined;
 }
 

@@ -36,7 +36,7 @@ test.each([
     (disk) => {
       for (const path of [walDir, "/data/member/snap"]) disk.removeTree(path);
       const own = { name: "m1", peerUrls: ["http://m1:2380"] };
-      return writeEndedMark(disk, "/data", { former: { clusterId: 1n, id: 1n }, contacts: [], own });
+      return writeEndedMark(disk, "/data", { former: { clusterId: 1n, id: 1n }, seedPeers: [], own });
     },
   ],
 ])("a directory with %s tells the name and the URL of its member", async (_, overrides, damage) => {

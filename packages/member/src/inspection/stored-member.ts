@@ -71,7 +71,7 @@ export async function storedMember(
   if (applied?.name) return applied;
   // The lists of a removed member no longer have it.
   const ended = await unlessDamaged(() => readEndedMark(disk, directories.dataDir));
-  if (ended?.own !== undefined) return { ...ended.own, otherUrls: ended.contacts };
+  if (ended?.own !== undefined) return { ...ended.own, otherUrls: ended.seedPeers };
   const inspection = await unlessDamaged(() => inspectDirectory(directories.dataDir, walDir, ports));
   const id = logged ?? (inspection && idOf(inspection));
   const replayed = among(inspection?.members, id);

@@ -8,7 +8,7 @@ test.each(["member", "foreign"])(
       kind,
       url,
       members: [],
-      ...(kind === "member" ? { card: { clusterId, side: {} } } : { clusterId }),
+      ...(kind === "member" ? { handshake: { clusterId, branch: {} } } : { clusterId }),
     });
     const reports = [at("contact", 1n), at("same", 1n), at("neighbour", 2n)];
     const kept = withoutNeighbours([{ peers: ["contact"] }], reports).filter((one) => one.kind === kind);

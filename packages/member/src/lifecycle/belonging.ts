@@ -2,7 +2,7 @@
  * Tells the own cluster from its neighbours. A survey also follows callers and stored URLs, and addresses pass from machine
  * to machine. So a cluster counts only if it has one of the own contacts as a member, or expects the machine.
  */
-import { clusterOf, type Pledge } from "../asking/founding.ts";
+import { clusterOf, type Reservation } from "../asking/init-plan.ts";
 import { type At, ofKind } from "../asking/reports.ts";
 import type { RemoteMember } from "../options.ts";
 
@@ -10,7 +10,7 @@ import type { RemoteMember } from "../options.ts";
 export interface Seeker {
   readonly peers: readonly string[];
   /** `quorate init` has named this cluster to it. */
-  readonly pledge?: Pledge | undefined;
+  readonly reservation?: Reservation | undefined;
   readonly name?: string;
   readonly peerUrls?: readonly string[];
 }
@@ -19,12 +19,15 @@ export const isAtOneOf = ({ url, aliases = [] }: At, urls: readonly string[]): b
   [url, ...aliases].some((one) => urls.includes(one));
 
 const clusterIdOf = (one: At): bigint | undefined =>
-  one.kind === "member" ? one.card.clusterId : one.kind === "foreign" ? one.clusterId : undefined;
+  one.kind === "member" ? one.handshake.clusterId : one.kind === "foreign" ? one.clusterId : undefined;
 
-function clustersOf({ peers, pledge, name, peerUrls = [] }: Seeker, reports: readonly At[]): (bigint | undefined)[] {
-  const contacts = reports.filter((one) => isAtOneOf(one, peers));
-  const silent = ofKind(contacts, "silent").flatMap(({ url }) => (peerUrls.includes(url) ? [] : url));
-  const machines = [{ name, peerUrls }, ...ofKind(contacts, "waiting")];
+function clustersOf(
+  { peers, reservation, name, peerUrls = [] }: Seeker,
+  reports: readonly At[],
+): (bigint | undefined)[] {
+  const seedPeers = reports.filter((one) => isAtOneOf(one, peers));
+  const silent = ofKind(seedPeers, "silent").flatMap(({ url }) => (peerUrls.includes(url) ? [] : url));
+  const machines = [{ name, peerUrls }, ...ofKind(seedPeers, "waiting")];
   // `member add` knows no name.
   const isKnown = (member: RemoteMember): boolean =>
     member.peerUrls.some(
@@ -33,14 +36,14 @@ function clustersOf({ peers, pledge, name, peerUrls = [] }: Seeker, reports: rea
         machines.some((one) => one.peerUrls.includes(url) && ["", one.name].includes(member.name)),
     );
   // All contacts may have been rebuilt under new names. A neighbour that has had their addresses has other contacts too.
-  const hasSameContacts = (one: At): boolean => {
-    const theirs = (one.kind === "member" && one.card.side.contacts) || [];
+  const hasSameSeedPeers = (one: At): boolean => {
+    const theirs = (one.kind === "member" && one.handshake.branch.seedPeers) || [];
     const counts =
       "members" in one && one.members.some((member) => member.peerUrls.some((url) => theirs.includes(url)));
     return counts && theirs.every((url) => peers.includes(url));
   };
-  const listing = reports.filter((one) => ("members" in one && one.members.some(isKnown)) || hasSameContacts(one));
-  return [...[...contacts, ...listing].map(clusterIdOf), pledge && clusterOf(pledge).clusterId];
+  const listing = reports.filter((one) => ("members" in one && one.members.some(isKnown)) || hasSameSeedPeers(one));
+  return [...[...seedPeers, ...listing].map(clusterIdOf), reservation && clusterOf(reservation).clusterId];
 }
 
 /** Leaves out the members of all clusters to which none of the seekers belongs. */
@@ -50,8 +53,8 @@ export function withoutNeighbours(seekers: readonly Seeker[], reports: readonly 
 }
 
 /** Returns the contacts of a command, and those of each waiting machine among them. */
-export function allContacts(contacts: readonly string[], reports: readonly At[]): string[] {
-  const all = new Set(contacts);
+export function allSeedPeers(seedPeers: readonly string[], reports: readonly At[]): string[] {
+  const all = new Set(seedPeers);
   // The set grows meanwhile.
   for (const url of all)
     for (const machine of ofKind(reports, "waiting"))
@@ -65,8 +68,8 @@ export function allContacts(contacts: readonly string[], reports: readonly At[])
  */
 export function formerCluster(urls: readonly string[], reports: readonly At[]): At | undefined {
   const isMeant = (url: string): boolean => urls.includes(url);
-  return ofKind(reports, "member").find(({ card }) => {
-    const { recovery, contacts = [] } = card.side;
-    return contacts.some(isMeant) && (recovery !== undefined || contacts.every(isMeant));
+  return ofKind(reports, "member").find(({ handshake }) => {
+    const { recovery, seedPeers = [] } = handshake.branch;
+    return seedPeers.some(isMeant) && (recovery !== undefined || seedPeers.every(isMeant));
   });
 }

@@ -160,7 +160,7 @@ test.each([
       versions: async () => answered({ cluster: clock.nowMs() < 3000 ? "not_decided" : version }),
     };
     const options = { name: "m3", dataDir: "/data", advertisePeerUrls: [urlOf("m3")], electionMs: 1000 };
-    const peers = { contacts: async () => [urlOf("m1")] };
+    const peers = { seedPeers: async () => [urlOf("m1")] };
     const ports = startPortsOf(options, {
       clock,
       directory,

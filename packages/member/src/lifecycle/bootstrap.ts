@@ -216,7 +216,7 @@ export async function findRemotes(
   try {
     if (ports.joiner !== undefined) return (await ports.joiner.members()).filter(({ id }) => id !== memberId);
     if (ports.peers !== undefined) {
-      const lists = (await ports.peers.contacts()).map(async (url) => {
+      const lists = (await ports.peers.seedPeers()).map(async (url) => {
         const { members } = await listAt([url], ports);
         if (!members.some(({ id }) => id === memberId)) throw new Error(`${url} does not know this member`);
         return members.filter(({ id }) => id !== memberId);

@@ -1,6 +1,6 @@
 /** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
 import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
-import { clusterOf } from "../asking/founding.ts";
+import { clusterOf } from "../asking/init-plan.ts";
 import type { Applicant, Decision } from "../asking/rejoin-messages.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
@@ -71,11 +71,11 @@ async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<
     needsAnswers({ line, rejoin })
       ? await askContact(options, ports, urls)
       : { urls, cluster: undefined, finding: undefined };
-  const contacts = await Promise.all([...all.values()].map(ask));
+  const seedPeers = await Promise.all([...all.values()].map(ask));
   const peerUrls = [...(initialCluster.get(name) ?? options.advertisePeerUrls)].sort();
   const { clusterId, members } = newCluster(initialCluster, token);
   const founding = { clusterId, self: memberIdFor(peerUrls, token), ids: members.map(({ id }) => id) };
-  return { line, rejoin, peerUrls, founding, contacts, memory };
+  return { line, rejoin, peerUrls, founding, seedPeers, memory };
 }
 
 async function askLeader(applicant: Applicant, { machines }: StartPorts, urls: Urls): Promise<Decision> {
@@ -102,8 +102,8 @@ async function act(
 ): Promise<BootstrapPlan | Waiting> {
   const { action, memory } = decideStart(facts);
   const line = facts.line === "start" ? "quorate start" : "--rejoin";
-  if (machine.pledges !== undefined)
-    machine.pledges.isApplying = action.kind === "ask-leader" || action.kind === "enter";
+  if (machine.reservations !== undefined)
+    machine.reservations.isApplying = action.kind === "ask-leader" || action.kind === "enter";
   await writeStartMemory(options, ports.disk, memory);
   switch (action.kind) {
     case "found":
@@ -129,9 +129,9 @@ async function act(
       throw new BootError(`${line}: ${decision.reason}; stop it first, or give this member another name and peer URL`);
     }
     case "keep-pledge": {
-      const reply = await machine.pledges?.decide(action.pledge.id);
+      const reply = await machine.reservations?.decide(action.reservation.id);
       if (reply?.kind !== "done") return { kind: "wait", reason: reply?.why ?? "" };
-      const { clusterId, members } = clusterOf(action.pledge);
+      const { clusterId, members } = clusterOf(action.reservation);
       const self = members.find(({ name }) => name === options.name);
       if (self !== undefined) return { kind: "new", memberId: self.id, clusterId, members };
       throw new BootError(`quorate init has met --data-dir ${options.dataDir} under another name; correct --name`);

@@ -1,4 +1,4 @@
-export { backupPath } from "../asking/founding.ts";
+export { backupPath } from "../asking/init-plan.ts";
 export { checkDescription } from "./bootstrap.ts";
 export { findCluster, type InitBackup, initCluster, type InitResult } from "./init.ts";
 export { LifecycleError, type ToolPorts } from "./tool.ts";
@@ -8,6 +8,6 @@ export { awaitCurrentKey } from "./outdated-key.ts";
 export { checkRunsOnce } from "./runs-once.ts";
 export { openMember } from "./start-opening.ts";
 export { DirectoryChanged } from "./waiting-machine.ts";
-export { type Choice, joinsByItself, keepSide } from "./keep.ts";
+export { type Choice, joinsByItself, keepBranch } from "./keep.ts";
 export type { Leaver } from "./keep-verdict.ts";
 export { keysText, writesText } from "../running/identity/stake.ts";

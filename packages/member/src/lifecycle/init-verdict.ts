@@ -3,7 +3,7 @@ import { toleranceOf } from "@quorate/api";
 import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "../asking/reports.ts";
 import { votersDefault } from "../records/settings.ts";
 import { largestOdd, spread } from "../records/spreading.ts";
-import { allContacts, isAtOneOf, formerCluster, withoutNeighbours } from "./belonging.ts";
+import { allSeedPeers, isAtOneOf, formerCluster, withoutNeighbours } from "./belonging.ts";
 
 export type InitVerdict =
   /** `machines` are in the order in which they pledge. `voters` are some of them, sorted by name. */
@@ -49,19 +49,19 @@ export function decideInit(
   all: readonly At[],
   isGivenUp: (url: string) => boolean,
 ): InitVerdict {
-  const contacts = allContacts(given, all);
-  const listed = ofKind(all, "waiting").filter((one) => isAtOneOf(one, contacts));
-  const pledged = listed.flatMap(({ pledge }) => pledge?.founders ?? []);
+  const seedPeers = allSeedPeers(given, all);
+  const listed = ofKind(all, "waiting").filter((one) => isAtOneOf(one, seedPeers));
+  const reservedId = listed.flatMap(({ reservation }) => reservation?.initialMembers ?? []);
   const isMeant = (one: At<WaitingReport>): boolean =>
-    listed.includes(one) || pledged.some(({ name, peerUrls }) => name === one.name && isAtOneOf(one, peerUrls));
-  const reports = withoutNeighbours([{ peers: contacts }, ...listed], all).filter(
+    listed.includes(one) || reservedId.some(({ name, peerUrls }) => name === one.name && isAtOneOf(one, peerUrls));
+  const reports = withoutNeighbours([{ peers: seedPeers }, ...listed], all).filter(
     (one) => one.kind !== "waiting" || isMeant(one),
   );
   const clusters = clustersIn(reports);
   if (clusters.length > 1) return { kind: "two-clusters", clusters };
   if (clusters[0] !== undefined) return { kind: "exists", cluster: clusters[0] };
   const machines = ofKind(reports, "waiting").sort((a, b) => (a.name < b.name ? -1 : 1));
-  if (machines.some(({ pledge }) => pledge?.isDecided)) return { kind: "starting" };
+  if (machines.some(({ reservation }) => reservation?.isDecided)) return { kind: "starting" };
   const caller = formerCluster(
     machines.flatMap(({ peerUrls }) => peerUrls),
     all,
@@ -70,7 +70,7 @@ export function decideInit(
   const used = machines.filter(({ condition }) => condition !== "empty");
   if (used.length > 0) return { kind: "not-empty", machines: used };
   const silent = ofKind(reports, "silent").filter(
-    ({ url }) => contacts.includes(url) && !isGivenUp(url) && !machines.some(({ peerUrls }) => peerUrls.includes(url)),
+    ({ url }) => seedPeers.includes(url) && !isGivenUp(url) && !machines.some(({ peerUrls }) => peerUrls.includes(url)),
   );
   if (silent.length > 0 || machines.length === 0) return { kind: "silent", reports: silent };
   const sharing = (isSame: (a: WaitingReport, b: WaitingReport) => boolean): At<WaitingReport>[] =>
@@ -79,12 +79,12 @@ export function decideInit(
   if (namesakes.length > 0) return { kind: "same-name", machines: namesakes };
   const neighbours = sharing((a, b) => a.peerUrls.some((url) => b.peerUrls.includes(url)));
   if (neighbours.length > 0) return { kind: "same-url", machines: neighbours };
-  const deciders = machines.flatMap(({ pledge }) => pledge?.founders[0]?.name ?? []);
+  const deciders = machines.flatMap(({ reservation }) => reservation?.initialMembers[0]?.name ?? []);
   const name = deciders.find((decider) => !machines.some((one) => one.name === decider));
   if (name !== undefined) return { kind: "undecided", name };
   const voters = chooseVoters(machines);
   if (voters.length === 0) return { kind: "only-standbys" };
   // The others keep an old pledge until the machine that could decide it has given it up.
-  const couldDecide = (one: WaitingReport): number => Number(one.pledge?.founders[0]?.name === one.name);
+  const couldDecide = (one: WaitingReport): number => Number(one.reservation?.initialMembers[0]?.name === one.name);
   return { kind: "found", machines: machines.toSorted((a, b) => couldDecide(b) - couldDecide(a)), voters };
 }

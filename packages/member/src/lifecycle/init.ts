@@ -3,16 +3,16 @@ import { type DiskFile, errorText, hexId, sleepOn, toHex } from "@quorate/base";
 import {
   backupPath,
   clusterOf,
-  type Founder,
-  type Founding,
+  type InitialMember,
+  type InitPlan,
   pieceBytesMax,
   pieceHeadBytes,
-} from "../asking/founding.ts";
+} from "../asking/init-plan.ts";
 import { done, type Reply } from "../asking/orders.ts";
 import { type At, isLed, ofKind, type WaitingReport } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
 import type { Sha256 } from "../options.ts";
-import { allContacts } from "./belonging.ts";
+import { allSeedPeers } from "./belonging.ts";
 import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
 import { serves, whenAll } from "./serving.ts";
 import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
@@ -151,14 +151,14 @@ async function sendBackup(
 async function found(
   tool: Tool,
   { machines, voters }: Extract<InitVerdict, { kind: "found" }>,
-  founding: Founding,
+  founding: InitPlan,
   { backup, beforeFounding }: InitOptions,
 ): Promise<LifecycleError | undefined> {
   const { id } = founding;
   for (const machine of machines) {
-    const pledge = { ...founding, replaces: machine.pledge?.id ?? 0n };
+    const reservation = { ...founding, replaces: machine.reservation?.id ?? 0n };
     const obstacle = obstacleIn(
-      await order(tool, machine.url, "pledge", pledge, tool.machines.deadlines.lastMs),
+      await order(tool, machine.url, "reservation", reservation, tool.machines.deadlines.lastMs),
       machine,
     );
     if (obstacle !== undefined) return obstacle;
@@ -174,18 +174,18 @@ async function found(
 }
 
 function resultOf(clusterId: bigint, reports: readonly At[], isNew: boolean): InitResult {
-  const own = ofKind(reports, "member").filter(({ card }) => card.clusterId === clusterId);
+  const own = ofKind(reports, "member").filter(({ handshake }) => handshake.clusterId === clusterId);
   const foreign = ofKind(reports, "foreign").filter((one) => one.clusterId === clusterId);
-  const [newest] = [...own.toSorted((a, b) => b.card.applied - a.card.applied), ...foreign];
+  const [newest] = [...own.toSorted((a, b) => b.handshake.applied - a.handshake.applied), ...foreign];
   const members = (newest?.members ?? []).map(({ id, name, isLearner, peerUrls, clientUrls }) => {
-    const zone = own.find(({ card }) => card.id === id)?.card.zone ?? "";
+    const zone = own.find(({ handshake }) => handshake.id === id)?.handshake.zone ?? "";
     return { id: hexId(id), name, zone, isVoter: !isLearner, peerUrls, clientUrls };
   });
   members.sort((a, b) => (a.name < b.name ? -1 : 1));
   return { isNew, clusterId: hexId(clusterId), hasLeader: own.some(isLed), members };
 }
 
-async function whenServing(tool: Tool, machines: readonly Machine[], founding: Founding): Promise<InitResult> {
+async function whenServing(tool: Tool, machines: readonly Machine[], founding: InitPlan): Promise<InitResult> {
   const urls = machines.map(({ url }) => url);
   const reports = await whenAll(tool, urls, serves, stepMs(founding.backup?.bytes));
   const late = machines.filter((_machine, at) => !serves(reports[at] as At));
@@ -198,10 +198,10 @@ async function whenServing(tool: Tool, machines: readonly Machine[], founding: F
 
 async function look(tool: Tool, endMs: number): Promise<{ readonly reports: At[]; readonly verdict: InitVerdict }> {
   const { clock, machines, without = [] } = tool;
-  const contacts = await tool.contacts(stepMs());
-  const reports = await survey(machines, contacts, {}, { leftMs: endMs - clock.nowMs() });
-  const verdict = decideInit(contacts, reports, (url) => without.some((host) => host.has(url)));
-  const unused = without.find((host) => !allContacts(contacts, reports).some((url) => host.has(url)));
+  const seedPeers = await tool.seedPeers(stepMs());
+  const reports = await survey(machines, seedPeers, {}, { leftMs: endMs - clock.nowMs() });
+  const verdict = decideInit(seedPeers, reports, (url) => without.some((host) => host.has(url)));
+  const unused = without.find((host) => !allSeedPeers(seedPeers, reports).some((url) => host.has(url)));
   if (verdict.kind === "found" && unused !== undefined)
     throw new LifecycleError(
       `--without ${unused.text} is no contact of the command or of a machine`,
@@ -227,7 +227,7 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
   const { timeoutMs, backup } = options;
   const { clock, random } = ports;
   const tool = toolOf(ports, timeoutMs);
-  let last: { readonly machines: readonly Machine[]; readonly founding: Founding } | undefined;
+  let last: { readonly machines: readonly Machine[]; readonly founding: InitPlan } | undefined;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, retryMs + random.below(retryMs))) {
     const { reports, verdict } = await look(tool, endMs);
     let obstacle: LifecycleError | undefined;
@@ -237,12 +237,17 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
         return resultOf(verdict.cluster.clusterId, reports, false);
     } else if (verdict.kind === "found") {
       const { machines, voters } = verdict;
-      const toFounder = ({ name, zone, peerUrls, token }: Machine): Founder => ({ name, zone, peerUrls, token });
+      const toInitialMember = ({ name, zone, peerUrls, token }: Machine): InitialMember => ({
+        name,
+        zone,
+        peerUrls,
+        token,
+      });
       const founding = {
         id: random.u64(),
-        founders: voters.map(toFounder),
-        spares: machines.filter((one) => !voters.includes(one)).map(toFounder),
-        givenUp: ofKind(reports, "silent").flatMap(({ url }) =>
+        initialMembers: voters.map(toInitialMember),
+        spares: machines.filter((one) => !voters.includes(one)).map(toInitialMember),
+        evictedPeers: ofKind(reports, "silent").flatMap(({ url }) =>
           tool.without?.some((host) => host.has(url)) ? url : [],
         ),
         backup: backup && { bytes: backup.file.size(), bump: backup.bump },

@@ -11,10 +11,10 @@
  * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be repeated.
  */
 import { sleepOn, type Timer } from "@quorate/base";
-import { byNewestLog, type Card } from "../asking/card.ts";
+import { byNewestLog, type Handshake } from "../asking/handshake.ts";
 import type { Reply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
-import type { Stake } from "../asking/side.ts";
+import type { DivergentWrites } from "../asking/branch.ts";
 import { askReport, survey } from "../asking/survey.ts";
 import type { RemoteMember } from "../options.ts";
 import { areOpposed, covers, runsStart } from "../running/identity/sides-verdict.ts";
@@ -30,7 +30,7 @@ const retryMs = 250;
 /** What the operator sees. */
 export interface Choice extends KeepPlan {
   /** The writes that only the kept side has. Undefined if no other side is known. */
-  readonly stake: Stake | undefined;
+  readonly divergentWrites: DivergentWrites | undefined;
 }
 
 export interface KeepOptions {
@@ -48,7 +48,7 @@ export interface KeepResult {
 }
 
 const listText = (members: readonly Survivor[]): string =>
-  members.map(({ card }) => `${card.name} at ${card.peerUrls.join()}`).join(", ");
+  members.map(({ handshake }) => `${handshake.name} at ${handshake.peerUrls.join()}`).join(", ");
 
 function refusalOfKeep(
   verdict: Exclude<KeepVerdict, KeepPlan>,
@@ -81,12 +81,12 @@ function refusalOfKeep(
 
 /** The first survey finds the kept side, and the second one asks all others what it lacks. */
 async function look(tool: Tool, member: string, leftMs: number): Promise<{ verdict: KeepVerdict; reports: At[] }> {
-  const contacts = await tool.contacts();
-  const first = await survey(tool.machines, contacts, { confirm: true }, { leftMs });
+  const seedPeers = await tool.seedPeers();
+  const first = await survey(tool.machines, seedPeers, { confirm: true }, { leftMs });
   checkRights(ofKind(first, "member"));
   const draft = decideKeep(member, first);
   if (draft.kind !== "keep") return { verdict: draft, reports: first };
-  const question = { confirm: true, against: draft.kept[0].card };
+  const question = { confirm: true, against: draft.kept[0].handshake };
   const reports = await Promise.all(
     first.map(async (one) => (one.kind === "member" ? await askReport(tool.machines, one.url, question) : one)),
   );
@@ -101,15 +101,15 @@ async function planChoice(tool: Tool, member: string, patienceMs: number): Promi
     const mayPass = verdict.kind === "hidden" || ofKind(reports, "silent").some(({ isUnknown }) => isUnknown);
     if (mayPass && clock.nowMs() < endMs) continue;
     if (verdict.kind !== "keep") throw refusalOfKeep(verdict, member, reports);
-    const [against] = verdict.leaving.map(({ card }) => card).toSorted(byNewestLog);
+    const [against] = verdict.leaving.map(({ handshake }) => handshake).toSorted(byNewestLog);
     const report = against && (await askReport(machines, verdict.kept[0].url, { against }));
-    return { ...verdict, stake: report?.kind === "member" ? report.stake : undefined };
+    return { ...verdict, divergentWrites: report?.kind === "member" ? report.divergentWrites : undefined };
   }
 }
 
 /** Tells whether `now` drops a write, or gives up a member, that `shown` does not. */
 function exceeds(now: KeepPlan, shown: KeepPlan): boolean {
-  const isNew = ({ card }: Leaver): boolean => !shown.dropped.some((log) => covers(log, card));
+  const isNew = ({ handshake }: Leaver): boolean => !shown.dropped.some((log) => covers(log, handshake));
   const wasGivenUp = ({ id }: RemoteMember): boolean => shown.recovery?.missing.some((one) => one.id === id) === true;
   return now.leaving.some(isNew) || now.recovery?.missing.every(wasGivenUp) === false;
 }
@@ -123,10 +123,10 @@ const interrupted = (message: string): LifecycleError =>
   );
 
 /** A member serves again while its side has a quorum, so all must be seen stopped at once. @returns their reports. */
-async function stopOthers(tool: Tool, { kept: [{ card: kept }], leaving }: KeepPlan): Promise<At[]> {
+async function stopOthers(tool: Tool, { kept: [{ handshake: kept }], leaving }: KeepPlan): Promise<At[]> {
   const { clock, machines } = tool;
   const mayWrite = (one: At): boolean =>
-    one.kind === "member" ? !one.card.side.isStopped && areOpposed(one.card, kept) : one.kind !== "waiting";
+    one.kind === "member" ? !one.handshake.branch.isStopped && areOpposed(one.handshake, kept) : one.kind !== "waiting";
   const stop = async ({ url }: At): Promise<void> => {
     const reply = await order(tool, url, "stop", { kept });
     if (reply.kind === "refused") throw interrupted(`the member at ${url} cannot stop serving: ${reply.why}`);
@@ -142,11 +142,11 @@ async function stopOthers(tool: Tool, { kept: [{ card: kept }], leaving }: KeepP
 
 /** Runs `work` while the members take no part in Raft. */
 async function whilePaused<T>(tool: Tool, members: readonly Survivor[], work: () => Promise<T>): Promise<T> {
-  const term = Math.max(...members.map(({ card }) => card.term));
-  const pause = ({ url, card: { badge } }: Survivor): Promise<Reply> => order(tool, url, "pause", { badge, term });
+  const term = Math.max(...members.map(({ handshake }) => handshake.term));
+  const pause = ({ url, handshake: { runId } }: Survivor): Promise<Reply> => order(tool, url, "pause", { runId, term });
   const replies = await Promise.all(members.map(pause));
   for (const [at, reply] of replies.entries())
-    if (reply.kind !== "done") throw interrupted(`${members[at]?.card.name}: ${reply.why}`);
+    if (reply.kind !== "done") throw interrupted(`${members[at]?.handshake.name}: ${reply.why}`);
   const renew = (): Timer =>
     tool.clock.startTimer(tool.machines.deadlines.firstMs, () => {
       timer = renew();
@@ -162,43 +162,44 @@ async function store(tool: Tool, agreed: KeepPlan, others: readonly At[]): Promi
   const question = { confirm: agreed.recovery === undefined };
   const kept = await Promise.all(agreed.kept.map(({ url }) => askReport(tool.machines, url, question)));
   const isSame = (one: At, at: number): boolean =>
-    one.kind === "member" && one.card.badge === agreed.kept[at]?.card.badge;
+    one.kind === "member" && one.handshake.runId === agreed.kept[at]?.handshake.runId;
   const reports = ofKind(kept, "member").map((one) => ({ ...one, opposites: agreed.leaving }));
-  const plan = decideKeep(agreed.kept[0].card.peerUrls[0] ?? "", [...reports, ...others]);
+  const plan = decideKeep(agreed.kept[0].handshake.peerUrls[0] ?? "", [...reports, ...others]);
   if (plan.kind !== "keep" || !kept.every(isSame) || (plan.recovery === undefined) !== question.confirm)
     throw interrupted("the kept side has changed since the plan was made");
   const {
-    kept: [{ url, card }],
+    kept: [{ url, handshake }],
     dropped: logs,
     leaving,
     recovery,
   } = plan;
   if (recovery !== undefined) return { leaving, revision: await carryOut(tool, recovery, interrupted) };
-  const reply = await order(tool, url, "drop", { badge: card.badge, logs });
-  if (reply.kind === "done") return { leaving, revision: card.revision };
+  const reply = await order(tool, url, "drop", { runId: handshake.runId, logs });
+  if (reply.kind === "done") return { leaving, revision: handshake.revision };
   throw new LifecycleError(
-    `${card.name} has not confirmed the choice: ${reply.why}`,
+    `${handshake.name} has not confirmed the choice: ${reply.why}`,
     "It is safe to run this command again.",
   );
 }
 
 /** Tells whether a member of the other side returns by itself. One that an operator has removed stays out. */
-export const joinsByItself = ({ card }: Leaver, { kept }: KeepPlan): boolean =>
-  runsStart(card) && !kept.some((one) => one.card.side.disowned.includes(card.id));
+export const joinsByItself = ({ handshake }: Leaver, { kept }: KeepPlan): boolean =>
+  runsStart(handshake) && !kept.some((one) => one.handshake.branch.removedMembers.includes(handshake.id));
 
 /** Another operator may have kept the other side meanwhile. This member has then stopped, or has joined with a new ID. */
-async function confirmKept(tool: Tool, { kept: [{ url, card }] }: KeepPlan): Promise<Card> {
-  const hasLeft = (one: At): boolean => one.kind === "member" && (one.card.id !== card.id || one.card.side.isStopped);
+async function confirmKept(tool: Tool, { kept: [{ url, handshake }] }: KeepPlan): Promise<Handshake> {
+  const hasLeft = (one: At): boolean =>
+    one.kind === "member" && (one.handshake.id !== handshake.id || one.handshake.branch.isStopped);
   const [report] = await whenAll(tool, [url], (one) => serves(one) || hasLeft(one), servingMs);
-  if (report?.kind === "member" && serves(report) && !hasLeft(report)) return report.card;
+  if (report?.kind === "member" && serves(report) && !hasLeft(report)) return report.handshake;
   throw new LifecycleError(
-    `the choice was stored, but the side of ${card.name} does not serve now`,
+    `the choice was stored, but the side of ${handshake.name} does not serve now`,
     "Another operator may have kept the other side at the same time. `quoratectl member status` shows the side that serves. No file was deleted, and `quorateutl salvage` reads those that were set aside.",
   );
 }
 
 /** Resolves when the kept side serves, and the members of the other one that answer have joined it. @throws LifecycleError */
-export async function keepSide(ports: ToolPorts, options: KeepOptions): Promise<KeepResult> {
+export async function keepBranch(ports: ToolPorts, options: KeepOptions): Promise<KeepResult> {
   const { member, timeoutMs } = options;
   const tool = toolOf(ports, options.timeoutMs);
   const shown = await planChoice(tool, member, timeoutMs);
@@ -213,7 +214,7 @@ export async function keepSide(ports: ToolPorts, options: KeepOptions): Promise<
   const joining = answering(agreed.leaving.filter((one) => joinsByItself(one, agreed)));
   const joined = await whenAll(tool, joining, serves, servingMs);
   const kept = await confirmKept(tool, agreed);
-  const late = joined.filter((one) => !serves(one) || (one.kind === "member" && areOpposed(one.card, kept)));
+  const late = joined.filter((one) => !serves(one) || (one.kind === "member" && areOpposed(one.handshake, kept)));
   if (late.length === 0) return result;
   throw new LifecycleError(
     `the kept side serves, but these machines have not joined it yet: ${late.map(({ url }) => url).join(", ")}`,

@@ -1,8 +1,8 @@
 import { answered, silentLogger } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import { toJson } from "../records/fields.ts";
-import { oldCard, reportOf } from "../testing/cards.ts";
+import { toJson } from "../records/json.ts";
+import { oldHandshake, reportOf } from "../testing/handshakes.ts";
 import { awaitCurrentKey, findOutdatedKey } from "./outdated-key.ts";
 
 /** `1ab 2` has two generations, and the revocations a and b in the first. */
@@ -23,17 +23,21 @@ test.each([
   ["1 2", "2 3", "the drop"],
   ["1", undefined, "nothing"],
 ])("the cluster key %s, next to a member with %s, lacks %s", (own, theirs, expected) => {
-  const outdated = findOutdatedKey(trustOf(own), [{ ...reportOf(oldCard(1)), trust: theirs && trustOf(theirs) }]);
+  const outdated = findOutdatedKey(trustOf(own), [{ ...reportOf(oldHandshake(1)), trust: theirs && trustOf(theirs) }]);
   expect(outdated === undefined ? "nothing" : (outdated.revocation ?? "the drop")).toBe(expected);
 });
 
 test("a member with data waits for the newer key, also after the member that has it falls silent", async () => {
   const clock = new VirtualClock();
-  const card = oldCard(1);
-  const body = toJson({ ...reportOf(card), members: [], trust: trustOf("1a") });
+  const handshake = oldHandshake(1);
+  const body = toJson({ ...reportOf(handshake), members: [], trust: trustOf("1a") });
   const identity = async () => (clock.nowMs() < 2000 ? answered({ status: 200, body }) : { kind: "closed" });
   const options = { clusterKey: { trust: () => trustOf(clock.nowMs() < 9000 ? "1" : "1a") } };
-  const storage = { memberId: 2n, clusterId: card.clusterId, machine: { membership: { list: () => [card] } } };
+  const storage = {
+    memberId: 2n,
+    clusterId: handshake.clusterId,
+    machine: { membership: { list: () => [handshake] } },
+  };
   await clock.finish(awaitCurrentKey(options, { clock, logger: silentLogger, directory: { identity } }, storage));
   expect(clock.nowMs()).toBe(9000);
 });

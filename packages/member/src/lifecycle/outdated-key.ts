@@ -18,13 +18,13 @@ export interface OutdatedKey {
 
 export function findOutdatedKey(own: KeyTrust, reports: readonly At[]): OutdatedKey | undefined {
   const known = new Set(own.flatMap(({ revocations }) => revocations));
-  for (const { card, trust = [] } of ofKind(reports, "member")) {
+  for (const { handshake, trust = [] } of ofKind(reports, "member")) {
     const shared = trust.findIndex((theirs) => own.some(({ fingerprint }) => fingerprint === theirs.fingerprint));
     if (shared < 0) continue;
     const needed = trust.slice(shared).flatMap(({ revocations }) => revocations);
     const revocation = needed.find((one) => !known.has(one));
     const hasDropped = trust[0]?.fingerprint === own[1]?.fingerprint;
-    if (revocation !== undefined || hasDropped) return { kind: "newer-key", member: card.name, revocation };
+    if (revocation !== undefined || hasDropped) return { kind: "newer-key", member: handshake.name, revocation };
   }
   return undefined;
 }
@@ -48,7 +48,7 @@ export async function awaitCurrentKey(
   const reports = new Map<string, At>();
   const ask = async (url: string): Promise<void> => {
     const result = await machines.ask([url], "report", { trust: true });
-    if (result.kind === "answer" && result.value.kind === "member" && result.value.card.clusterId === clusterId)
+    if (result.kind === "answer" && result.value.kind === "member" && result.value.handshake.clusterId === clusterId)
       reports.set(url, { ...result.value, url });
   };
   for (let round = 0; ; round++) {

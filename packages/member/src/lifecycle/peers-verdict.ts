@@ -1,7 +1,7 @@
 /** The rows of `decideStart` for `quorate start`. None of them founds a cluster that `quorate init` has not decided. */
 import { isLoopbackUrl, type MemberId } from "@quorate/base";
-import type { Card } from "../asking/card.ts";
-import { clusterOf, type Pledge } from "../asking/founding.ts";
+import type { Handshake } from "../asking/handshake.ts";
+import { clusterOf, type Reservation } from "../asking/init-plan.ts";
 import { isUnlistedLoopback } from "../asking/reach.ts";
 import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
 import type { KeyTrust, RemoteCluster } from "../options.ts";
@@ -20,12 +20,12 @@ export interface PeersFacts {
   /** The peer URLs of the members that have called it. */
   readonly callers?: readonly string[];
   /** The last card of its member, if that has stopped to join another side. */
-  readonly leaving: Card | undefined;
+  readonly leaving: Handshake | undefined;
   /** The last card of its member, if that was removed. */
-  readonly removed: Card | undefined;
+  readonly removed: Handshake | undefined;
   /** How often it has asked. */
   readonly rounds: number;
-  readonly pledge: Pledge | undefined;
+  readonly reservation: Reservation | undefined;
   /** `quorate init` is talking to this machine. */
   readonly isInitActive: boolean;
   /** Why no further directory can be set aside. */
@@ -44,7 +44,7 @@ export type Need =
   | { readonly kind: "one-cluster"; readonly clusters: readonly SeenCluster[] };
 
 export type PeersAction =
-  | { readonly kind: "keep-pledge"; readonly pledge: Pledge }
+  | { readonly kind: "keep-pledge"; readonly reservation: Reservation }
   /** Lets a member with a quorum add this machine, or replace its former member. */
   | { readonly kind: "ask-leader"; readonly urls: readonly string[] }
   /** Takes the place that `member add` has prepared in a cluster of etcd. */
@@ -59,11 +59,11 @@ const slowRoundsMax = 5;
 
 const awaiting = (need: Need): PeersAction => ({ kind: "await", need });
 
-function isDecided(pledge: Pledge, reports: readonly At[]): boolean {
-  const pledges = [pledge, ...ofKind(reports, "waiting").map((one) => one.pledge)];
-  const { clusterId } = clusterOf(pledge);
+function isDecided(reservation: Reservation, reports: readonly At[]): boolean {
+  const reservations = [reservation, ...ofKind(reports, "waiting").map((one) => one.reservation)];
+  const { clusterId } = clusterOf(reservation);
   return (
-    pledges.some((one) => one?.id === pledge.id && one.isDecided) ||
+    reservations.some((one) => one?.id === reservation.id && one.isDecided) ||
     clustersIn(reports).some((cluster) => cluster.clusterId === clusterId)
   );
 }
@@ -84,19 +84,20 @@ function placeAmongForeign({ peerUrls, condition }: PeersFacts, reports: readonl
 function joinable(facts: PeersFacts): At[] {
   const { leaving } = facts;
   if (leaving !== undefined)
-    return ofKind(facts.reports, "member").filter((one) => isLed(one) && fateOf(leaving, one.card) === "joins");
+    return ofKind(facts.reports, "member").filter((one) => isLed(one) && fateOf(leaving, one.handshake) === "joins");
   const reports = withoutNeighbours([facts], facts.reports);
   const led = ofKind(reports, "member").filter(isLed);
   const waitsForChoice = ofKind(reports, "member").filter(
-    (one) => !isLed(one) && led.some(({ card }) => fateOf(one.card, card) !== undefined),
+    (one) => !isLed(one) && led.some(({ handshake }) => fateOf(one.handshake, handshake) !== undefined),
   );
   return reports.filter((one) => !waitsForChoice.some((other) => other === one));
 }
 
 export function decideWithPeers(facts: PeersFacts): PeersAction {
-  const { condition, pledge, isInitActive, asideObstacle } = facts;
-  const isFounded = condition === "empty" && pledge !== undefined && isDecided(pledge, facts.reports);
-  if (isFounded && !pledge.spares.some(({ name }) => name === facts.name)) return { kind: "keep-pledge", pledge };
+  const { condition, reservation, isInitActive, asideObstacle } = facts;
+  const isFounded = condition === "empty" && reservation !== undefined && isDecided(reservation, facts.reports);
+  if (isFounded && !reservation.spares.some(({ name }) => name === facts.name))
+    return { kind: "keep-pledge", reservation };
   const reports = joinable(facts);
   if (facts.leaving !== undefined && reports.length === 0) {
     const maybeSlow =
@@ -112,7 +113,7 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   const members = ofKind(reports, "member");
   if (members.length === 0) return placeAmongForeign(facts, reports);
   const led = members.filter(isLed);
-  const leaders = led.filter(({ card }) => card.lead === card.id);
+  const leaders = led.filter(({ handshake }) => handshake.lead === handshake.id);
   // Both sides of a recovery have one cluster ID. A deposed leader looks the same, but only for a moment.
   if (leaders.length > 1)
     return awaiting({ kind: "one-cluster", clusters: leaders.flatMap((leader) => clustersIn([leader])) });
@@ -120,12 +121,12 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (decider === undefined) return awaiting({ kind: "quorum" });
   if (decider.finding?.state === "removed") return awaiting({ kind: "operator" });
   const { removed } = facts;
-  const { card } = decider;
+  const { handshake } = decider;
   // It listens at all addresses, but a new member would call it at the advertised one.
-  if (!isLoopbackUrl(decider.url) && card.peerUrls.every((url) => isUnlistedLoopback(url, facts.peers)))
-    return awaiting({ kind: "peer-url", url: card.peerUrls.join() });
+  if (!isLoopbackUrl(decider.url) && handshake.peerUrls.every((url) => isUnlistedLoopback(url, facts.peers)))
+    return awaiting({ kind: "peer-url", url: handshake.peerUrls.join() });
   // The cluster was recovered or rolled back since the removal.
-  if (removed?.clusterId === card.clusterId && areOpposed(removed, card) && hasStake(removed, card))
+  if (removed?.clusterId === handshake.clusterId && areOpposed(removed, handshake) && hasStake(removed, handshake))
     return awaiting({ kind: "salvage" });
   if (condition !== "empty" && asideObstacle !== undefined) return { kind: "stop", why: asideObstacle };
   const outdated = findOutdatedKey(facts.trust ?? [], members);

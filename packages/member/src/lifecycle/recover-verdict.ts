@@ -1,8 +1,8 @@
 /** Decides from the reports of all machines what `quorate recover` does. `remedyFor` chooses the way. */
 import { connectionFaultOf, quorumOf, ranked, remedyFor, withoutMissing } from "@quorate/api";
 import { compareIds, type MemberId, noMember } from "@quorate/base";
-import { cardHolder, type CardHolder } from "../asking/card-holders.ts";
-import { byNewestLog } from "../asking/card.ts";
+import { handshakeHolder, type HandshakeHolder } from "../asking/handshake-holders.ts";
+import { byNewestLog } from "../asking/handshake.ts";
 import { relationOf } from "../asking/lineage.ts";
 import { type At, type MemberReport, ofKind, type WaitingReport } from "../asking/reports.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
@@ -22,7 +22,7 @@ export interface RecoveryPlan {
   /** Writes that only they have are lost. */
   readonly missing: readonly RemoteMember[];
   /** The processes of all members that have answered. */
-  readonly badges: readonly string[];
+  readonly runIds: readonly string[];
   /** For `--keep`. */
   readonly dropped: readonly DroppedLog[];
   /** They join afterwards, unless an operator has removed them. */
@@ -40,73 +40,81 @@ export type RecoverVerdict =
   | { readonly kind: "hidden" | "running"; readonly member: Pick<RemoteMember, "id" | "name"> }
   | { readonly kind: "choose"; readonly histories: readonly (readonly Survivor[])[] };
 
-type Held = CardHolder & { readonly report: Survivor };
+type Held = HandshakeHolder & { readonly report: Survivor };
 
 function holdersIn(members: readonly Survivor[]): Held[] {
   const histories: Survivor[][] = [];
-  const fits = ({ card }: Survivor, other: Survivor): boolean =>
-    card.clusterId === other.card.clusterId && relationOf(card, other.card).kind !== "forked";
+  const fits = ({ handshake }: Survivor, other: Survivor): boolean =>
+    handshake.clusterId === other.handshake.clusterId && relationOf(handshake, other.handshake).kind !== "forked";
   // A log from before a fork fits both sides, and joins the newer one. The ID breaks ties alike for each caller.
-  const newestFirst = members.toSorted(({ card: a }, { card: b }) => byNewestLog(a, b) || compareIds(a.id, b.id));
+  const newestFirst = members.toSorted(
+    ({ handshake: a }, { handshake: b }) => byNewestLog(a, b) || compareIds(a.id, b.id),
+  );
   return newestFirst.map((report) => {
-    const { card } = report;
+    const { handshake } = report;
     const found = histories.findIndex((others) => others.every((other) => fits(report, other)));
     const history = found < 0 ? histories.push([]) - 1 : found;
     histories[history]?.push(report);
-    const holder = cardHolder(card, history);
+    const holder = handshakeHolder(handshake, history);
     // The founder of a cluster that has never had a leader can continue it.
-    const isFounder = holder.condition === "empty" && card.fence === undefined && card.voters.includes(card.id);
+    const isFounder =
+      holder.condition === "empty" && handshake.fence === undefined && handshake.voters.includes(handshake.id);
     const learners = [...report.members.flatMap(({ id, isLearner }) => (isLearner ? id : [])), ...report.callers];
     return { ...holder, report, learners, ...(isFounder && { condition: "intact" }) };
   });
 }
 
 function planOf(kind: RecoveryPlan["kind"], from: Held, trust: readonly Held[], all: readonly Held[]) {
-  const { members, card } = from.report;
-  const isMember = (id: MemberId): boolean => members.some((one) => one.id === id) || card.laterVoters.includes(id);
+  const { members, handshake } = from.report;
+  const isMember = (id: MemberId): boolean =>
+    members.some((one) => one.id === id) || handshake.laterVoters.includes(id);
   const stays = (one: Held): boolean =>
-    one.history === from.history && isMember(one.card.id) && (one.condition === "copy" || one.card.fence === undefined);
+    one.history === from.history &&
+    isMember(one.handshake.id) &&
+    (one.condition === "copy" || one.handshake.fence === undefined);
   const survivors = all.filter((one) => one === from || stays(one)).map(({ report }) => report);
-  const missing = members.filter(({ id }) => !survivors.some((one) => one.card.id === id));
+  const missing = members.filter(({ id }) => !survivors.some((one) => one.handshake.id === id));
   return { kind, from: from.report, survivors, trusted: trust.map(({ report }) => report), missing, dropped: [] };
 }
 
 /** Returns a member that does not answer, although one of `members` hears it. */
 export function hiddenMember(members: readonly Survivor[], answering: readonly Survivor[]): RemoteMember | undefined {
   const heard = members.flatMap((one) => one.members.filter(({ id }) => one.connected.includes(id)));
-  return heard.find(({ id }) => !answering.some(({ card }) => card.id === id));
+  return heard.find(({ id }) => !answering.some(({ handshake }) => handshake.id === id));
 }
 
 /** The survivor may only have missed a rotation of the key. Its side could then never meet the other one. */
-function quorumWithOtherKey({ card, members }: Survivor, reports: readonly At[]): string[] | undefined {
+function quorumWithOtherKey({ handshake, members }: Survivor, reports: readonly At[]): string[] | undefined {
   const refusing = ofKind(reports, "silent").filter(({ why }) => connectionFaultOf(why) === "certificate");
   const urls = members
-    .filter(({ id }) => card.voters.includes(id) && !ofKind(reports, "member").some((one) => one.card.id === id))
+    .filter(
+      ({ id }) => handshake.voters.includes(id) && !ofKind(reports, "member").some((one) => one.handshake.id === id),
+    )
     .flatMap(({ peerUrls }) => refusing.find(({ url }) => peerUrls.includes(url))?.url ?? []);
-  return urls.length >= quorumOf(card.voters.length) ? urls : undefined;
+  return urls.length >= quorumOf(handshake.voters.length) ? urls : undefined;
 }
 
 /** Returns the members by their histories, if a choice between them waits. */
 function waitingChoice(members: readonly Survivor[]): Survivor[][] | undefined {
-  const waits = ({ card }: Survivor): boolean =>
-    card.side.isStopped || members.some((other) => isForTable(card, other.card));
+  const waits = ({ handshake }: Survivor): boolean =>
+    handshake.branch.isStopped || members.some((other) => isForTable(handshake, other.handshake));
   const first = members.find(waits);
   if (first === undefined) return undefined;
-  const others = members.filter(({ card }) => areOpposed(card, first.card));
-  return [members.filter((one) => !others.includes(one)), others].filter((side) => side.length > 0);
+  const others = members.filter(({ handshake }) => areOpposed(handshake, first.handshake));
+  return [members.filter((one) => !others.includes(one)), others].filter((branch) => branch.length > 0);
 }
 
 export function decideRecovery(reports: readonly At[]): RecoverVerdict {
   const all = ofKind(reports, "member");
   // These join the other side as soon as it has a quorum.
-  const members = all.filter(({ card }) => !all.some((other) => fateOf(card, other.card) === "joins"));
+  const members = all.filter(({ handshake }) => !all.some((other) => fateOf(handshake, other.handshake) === "joins"));
   const histories = waitingChoice(members);
   if (histories !== undefined) return { kind: "choose", histories };
   const witness = all.find(({ isConfirmed }) => isConfirmed);
   if (witness !== undefined) return { kind: "has-quorum", witness };
   const urls = ofKind(reports, "foreign").map(({ url }) => url);
   if (urls.length > 0) return { kind: "foreign", urls };
-  const isSilent = (id: MemberId): boolean => id !== noMember && !members.some(({ card }) => card.id === id);
+  const isSilent = (id: MemberId): boolean => id !== noMember && !members.some(({ handshake }) => handshake.id === id);
   const named = (id: MemberId) =>
     members.flatMap((one) => one.members).find((one) => one.id === id) ?? { id, name: "" };
   const source = members.map(({ recoversFrom }) => recoversFrom).find(isSilent);
@@ -119,7 +127,7 @@ export function decideRecovery(reports: readonly At[]): RecoverVerdict {
   const holders = holdersIn(members);
   const remedy = withoutMissing(remedyFor(holders));
   const waiting = ofKind(reports, "waiting");
-  const badges = all.map(({ card }) => card.badge);
+  const runIds = all.map(({ handshake }) => handshake.runId);
   switch (remedy.kind) {
     case "start":
       return { kind: "electing" };
@@ -129,13 +137,13 @@ export function decideRecovery(reports: readonly At[]): RecoverVerdict {
     case "rebuild":
       return { kind: "no-data" };
     case "force":
-      return { ...planOf("force", remedy.from, [], holders), waiting, badges };
+      return { ...planOf("force", remedy.from, [], holders), waiting, runIds };
     case "trust-copy": {
       const sure = remedy.start.filter(
-        ({ condition, card }) => condition === "intact" && card.voters.includes(card.id),
+        ({ condition, handshake }) => condition === "intact" && handshake.voters.includes(handshake.id),
       );
       const [from] = ranked([...remedy.trust, ...sure]);
-      return { ...planOf("trust-copy", from as Held, remedy.trust, holders), waiting, badges };
+      return { ...planOf("trust-copy", from as Held, remedy.trust, holders), waiting, runIds };
     }
   }
 }

@@ -11,11 +11,11 @@
  */
 import { memberText } from "@quorate/api";
 import { compareIds, sleepOn } from "@quorate/base";
-import { isEmpty } from "../asking/card.ts";
+import { isEmpty } from "../asking/handshake.ts";
 import type { Reply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
-import { allContacts, withoutNeighbours } from "./belonging.ts";
+import { allSeedPeers, withoutNeighbours } from "./belonging.ts";
 import { decideRecovery, type RecoverVerdict, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
 import { serves, whenAll } from "./serving.ts";
 import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
@@ -29,13 +29,13 @@ export const refusal = (message: string, advice: string): LifecycleError =>
   new LifecycleError(message, `Nothing was changed. ${advice}`);
 
 const historyText = (members: readonly Survivor[]): string =>
-  `${members.map(({ card }) => card.name).join(", ")} at revision ${members[0]?.card.revision}`;
+  `${members.map(({ handshake }) => handshake.name).join(", ")} at revision ${members[0]?.handshake.revision}`;
 
 export function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: readonly At[]): LifecycleError {
   switch (verdict.kind) {
     case "has-quorum":
       return refusal(
-        `the cluster has a quorum, as ${memberText(verdict.witness.card)} confirms`,
+        `the cluster has a quorum, as ${memberText(verdict.witness.handshake)} confirms`,
         "`quoratectl member status` tells what it still needs.",
       );
     case "electing":
@@ -88,15 +88,15 @@ export function checkRights(members: readonly Survivor[]): void {
   const refusing = members.find((one) => one.refusal !== undefined);
   if (refusing === undefined) return;
   throw refusal(
-    `${memberText(refusing.card)} refuses this command: ${refusing.refusal}`,
+    `${memberText(refusing.handshake)} refuses this command: ${refusing.refusal}`,
     "Give the other certificate to --peer-cert-file and --peer-key-file.",
   );
 }
 
 async function ownReports(tool: Tool, leftMs: number): Promise<At[]> {
-  const contacts = await tool.contacts();
-  const reports = await survey(tool.machines, contacts, { confirm: true }, { leftMs });
-  return withoutNeighbours([{ peers: allContacts(contacts, reports) }], reports);
+  const seedPeers = await tool.seedPeers();
+  const reports = await survey(tool.machines, seedPeers, { confirm: true }, { leftMs });
+  return withoutNeighbours([{ peers: allSeedPeers(seedPeers, reports) }], reports);
 }
 
 /**
@@ -140,49 +140,57 @@ const overtaken = (message: string): LifecycleError => refusal(message, "Run thi
  */
 export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan, timeoutMs: number): Promise<number> {
   const tool = toolOf(ports, timeoutMs);
-  const isBack = ({ card }: Survivor): boolean =>
-    plan.missing.some(({ id }) => id === card.id) && !plan.badges.includes(card.badge) && !isEmpty(card);
+  const isBack = ({ handshake }: Survivor): boolean =>
+    plan.missing.some(({ id }) => id === handshake.id) && !plan.runIds.includes(handshake.runId) && !isEmpty(handshake);
   const back = ofKind(await ownReports(tool, timeoutMs), "member").find(isBack);
-  if (back !== undefined) throw overtaken(`${memberText(back.card)}: a missing member is back`);
+  if (back !== undefined) throw overtaken(`${memberText(back.handshake)}: a missing member is back`);
   return await carryOut(tool, plan, overtaken);
 }
 
 /** Each member checks first that it is still as the plan has seen it. @param errorOf for a member that is not. */
 export async function carryOut(tool: Tool, plan: RecoveryPlan, errorOf: typeof overtaken): Promise<number> {
-  const checkReply = (reply: Reply, { card }: Survivor): void => {
-    if (reply.kind !== "done") throw errorOf(`${memberText(card)}: ${reply.why}`);
+  const checkReply = (reply: Reply, { handshake }: Survivor): void => {
+    if (reply.kind !== "done") throw errorOf(`${memberText(handshake)}: ${reply.why}`);
   };
   const { from, survivors, trusted, missing, dropped } = plan;
-  const seen = ({ card: { badge, lastTerm, lastIndex } }: Survivor) => {
-    return { badge, lastTerm, lastIndex, from: from.card.id, missing: missing.map(({ id }) => id) };
+  const seen = ({ handshake: { runId, lastTerm, lastIndex } }: Survivor) => {
+    return { runId, lastTerm, lastIndex, from: from.handshake.id, missing: missing.map(({ id }) => id) };
   };
-  for (const one of survivors.toSorted((a, b) => compareIds(a.card.id, b.card.id)))
+  for (const one of survivors.toSorted((a, b) => compareIds(a.handshake.id, b.handshake.id)))
     checkReply(await order(tool, one.url, "hold", { ...seen(one), replaces: one.recoversFrom }), one);
 
-  const ids = survivors.map(({ card }) => card.id);
+  const ids = survivors.map(({ handshake }) => handshake.id);
   const staying = from.members.flatMap(({ id }) => (missing.some((one) => one.id === id) ? [] : id));
   const kept = plan.kind === "force" ? [...new Set([...ids, ...staying])] : undefined;
-  const recovery = { kept, term: Math.max(...survivors.map(({ card }) => card.term)), survivors: ids, dropped };
+  const recovery = {
+    kept,
+    term: Math.max(...survivors.map(({ handshake }) => handshake.term)),
+    survivors: ids,
+    dropped,
+  };
   const reply = await order(tool, from.url, "recover", { ...seen(from), recovery });
   // The member may have closed its port before its answer.
   if (reply.kind !== "unknown") checkReply(reply, from);
-  const hasRecovered = (report: At): boolean => report.kind === "member" && report.card.foundedAt > from.card.lastIndex;
+  const hasRecovered = (report: At): boolean =>
+    report.kind === "member" && report.handshake.bootstrapIndex > from.handshake.lastIndex;
   const copies = trusted.filter((one) => one !== from);
   // They could elect a leader that has not raised the revision.
   const [source] = copies.length === 0 ? [] : await whenAll(tool, [from.url], hasRecovered, servingMs);
   if (source !== undefined && hasRecovered(source))
     await Promise.all(copies.map((one) => order(tool, one.url, "recover", seen(one))));
 
-  const voters = from.card.voters.filter((id) => from.card.laterVoters.includes(id) && !from.card.isJoint);
-  const hasVote = ({ card, isPendingVoter }: Survivor): boolean =>
-    card.voters.includes(card.id) || (!voters.includes(card.id) && !isPendingVoter);
+  const voters = from.handshake.voters.filter(
+    (id) => from.handshake.laterVoters.includes(id) && !from.handshake.isJoint,
+  );
+  const hasVote = ({ handshake, isPendingVoter }: Survivor): boolean =>
+    handshake.voters.includes(handshake.id) || (!voters.includes(handshake.id) && !isPendingVoter);
   const isBack = (one: At): boolean => one.kind === "member" && hasRecovered(one) && serves(one) && hasVote(one);
   const urls = survivors.map(({ url }) => url);
   const reports = await whenAll(tool, urls, isBack, servingMs);
   const late = survivors.filter((_one, at) => !isBack(reports[at] as At));
-  if (late.length === 0) return Math.max(...ofKind(reports, "member").map(({ card }) => card.revision));
+  if (late.length === 0) return Math.max(...ofKind(reports, "member").map(({ handshake }) => handshake.revision));
   throw new LifecycleError(
-    `these members do not serve yet: ${late.map(({ card }) => memberText(card)).join(", ")}`,
+    `these members do not serve yet: ${late.map(({ handshake }) => memberText(handshake)).join(", ")}`,
     "Their logs say why. It is safe to run this command again.",
   );
 }

@@ -40,7 +40,7 @@ test.each([
     machine: { membership: { get: () => members[0], list: () => members } },
   };
   const startedMs = clock.nowMs();
-  const check = checkRunsOnce({ advertisePeerUrls: [url], contacts: peers && "m2" }, ports, storage);
+  const check = checkRunsOnce({ advertisePeerUrls: [url], seedPeers: peers && "m2" }, ports, storage);
   expect(await clock.finish(check.then(() => `started after ${clock.nowMs() - startedMs} ms`, String))).toMatch(
     outcome,
   );

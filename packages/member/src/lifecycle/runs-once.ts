@@ -84,8 +84,10 @@ async function refuseIfRunning(
       const isHeardByLeader = await firstOf(others, async (urls) => {
         const report = await machines.ask(urls, "report", {});
         if (report.kind !== "answer" || report.value.kind !== "member") return undefined;
-        const { card, connected } = report.value;
-        return card.clusterId === clusterId && card.lead === card.id ? connected.includes(memberId) : undefined;
+        const { handshake, connected } = report.value;
+        return handshake.clusterId === clusterId && handshake.lead === handshake.id
+          ? connected.includes(memberId)
+          : undefined;
       });
       if (!asksAgain({ result, isHeardByLeader, round })) return;
       const advice = "if it runs there, stop one of the two processes";

@@ -8,7 +8,7 @@ const pollMs = 100;
 
 /** A member that has published has a leader that commits. */
 export const serves = (report: Report): boolean =>
-  report.kind === "member" && isLed(report) && report.card.isPublished && report.card.fence === undefined;
+  report.kind === "member" && isLed(report) && report.handshake.isPublished && report.handshake.fence === undefined;
 
 /** Asks each machine until `isDone` holds for it. @returns the last reports, also after the timeout. */
 export function whenAll(

@@ -1,8 +1,8 @@
 /** The start of each line: opens the data directory. If that runs no member, the machine first waits for its place. */
 import { type Disk, DiskError, type FileLock, hexId, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
-import { readCard } from "../asking/card.ts";
-import type { Pledge } from "../asking/founding.ts";
+import { readHandshake } from "../asking/handshake.ts";
+import type { Reservation } from "../asking/init-plan.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { holdsClientWrite } from "../data-dir/client-entries.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";
@@ -15,13 +15,13 @@ import { writeStartMemory } from "../data-dir/start-memory.ts";
 import { Storage } from "../data-dir/storage.ts";
 import { storedMember } from "../inspection/stored-member.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-import { Fields } from "../records/fields.ts";
-import { givenUpRows } from "../records/recoveries.ts";
-import { foundingRow } from "../records/settings.ts";
+import { Fields } from "../records/json.ts";
+import { evictedPeersRows } from "../records/recoveries.ts";
+import { bootstrapRow } from "../records/settings.ts";
 import { checkAttributes } from "./bootstrap.ts";
 import { findPlace } from "./first-start.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
-import { forgetPledge, foundDirectory, isHalfFounded } from "./founding-files.ts";
+import { forgetReservation, foundDirectory, isHalfFounded } from "./init-files.ts";
 import { recoverLog } from "./recovered-cluster.ts";
 import { type StartPorts, startPortsOf } from "./start-ports.ts";
 import { completeLog } from "./unfinished-start.ts";
@@ -33,10 +33,10 @@ import {
   type WatchedDirectory,
 } from "./waiting-machine.ts";
 
-function leavingDirectory({ card, urls }: NonNullable<MemberOptions["leaving"]>): IdleDirectory {
-  const leaving = readCard(new Fields(JSON.parse(card)));
+function leavingDirectory({ handshake, urls }: NonNullable<MemberOptions["leaving"]>): IdleDirectory {
+  const leaving = readHandshake(new Fields(JSON.parse(handshake)));
   const former = { clusterId: leaving.clusterId, id: leaving.id };
-  return { condition: "ended", text: "another side of its cluster has gone on", leaving, former, contacts: urls };
+  return { condition: "ended", text: "another side of its cluster has gone on", leaving, former, seedPeers: urls };
 }
 
 /** For `quorate start`. Returns undefined if an ordinary start must judge the directory. */
@@ -128,7 +128,7 @@ async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promis
 /** With `quorate start`, which also outlasts damage. */
 async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promise<Storage | IdleDirectory> {
   const idle = idleDirectory(options, ports.disk);
-  if (idle?.condition !== "empty") await forgetPledge(options, ports.disk);
+  if (idle?.condition !== "empty") await forgetReservation(options, ports.disk);
   try {
     return idle ?? ((await prepareDirectory(options, ports)) ? await open(options, ports) : emptyDirectory);
   } catch (error) {
@@ -142,7 +142,7 @@ async function awaitPlace(
   options: MemberOptions,
   ports: StartPorts,
   idle: IdleDirectory,
-): Promise<BootstrapPlan | Pledge> {
+): Promise<BootstrapPlan | Reservation> {
   const { peers } = ports;
   const machine = new WaitingMachine(options, ports, watch(options, ports, idle));
   try {
@@ -151,11 +151,11 @@ async function awaitPlace(
       if (idle.condition !== "empty") await makeRoom(options, ports, idle);
       return plan;
     }
-    const pledge = machine.pledges?.pledge;
-    invariant(pledge?.isDecided === true, "quorate start founds a cluster by itself");
+    const reservation = machine.reservations?.reservation;
+    invariant(reservation?.isDecided === true, "quorate start founds a cluster by itself");
     invariant(idle.condition === "empty", "a new cluster replaces the files of a member");
-    await foundDirectory(options, { ...ports, sha256: () => peers.sha256() }, pledge, plan.memberId);
-    return pledge;
+    await foundDirectory(options, { ...ports, sha256: () => peers.sha256() }, reservation, plan.memberId);
+    return reservation;
   } finally {
     await machine.close();
   }
@@ -178,12 +178,15 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
     if (found instanceof Storage) return found;
     const place = await awaitPlace(options, ports, found);
     if (ports.peers?.memory !== undefined) ports.peers.memory.removed = undefined;
-    await forgetPledge(options, ports.disk);
+    await forgetReservation(options, ports.disk);
     // These flags were about the files that are set aside now.
     const fresh = found.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };
     if (hasPeers || found.condition !== "empty") await prepareDirectory(fresh, ports);
     if ("kind" in place) return await open(fresh, ports, place);
-    return await open({ ...options, foundingRows: [foundingRow, ...givenUpRows(place.givenUp ?? [])] }, ports);
+    return await open(
+      { ...options, bootstrapRows: [bootstrapRow, ...evictedPeersRows(place.evictedPeers ?? [])] },
+      ports,
+    );
   } finally {
     lock?.release();
   }

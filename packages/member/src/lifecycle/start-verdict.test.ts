@@ -101,9 +101,9 @@ test.each([
   ["its state is existing", [silent, silent], { ...lost, line: "existing" }, "take-place", "m1 lost"],
   ["it runs quorate join", [silent, silent], { ...warned, ...rejoin, line: "join" }, "apply", "m1"],
 ])("what an empty directory does and remembers if %s", (...[, answers, more, does, remembers]) => {
-  const contacts = answers.map((answer, at) => ({ urls: [`m${at + 1}`], ...answer }));
+  const seedPeers = answers.map((answer, at) => ({ urls: [`m${at + 1}`], ...answer }));
   const usual = { line: "new", rejoin: "off", peerUrls: ["m3"], memory: { witnesses: [], hasLostData: false } };
-  const { action, memory } = decideStart({ ...usual, founding, contacts, ...more });
+  const { action, memory } = decideStart({ ...usual, founding, seedPeers, ...more });
   expect([action.kind, action.obstacle?.kind ?? action.urls ?? []].flat().join(" ")).toBe(does);
   expect([...memory.witnesses, ...(memory.hasLostData ? ["lost"] : [])].join(" ")).toBe(remembers);
 });

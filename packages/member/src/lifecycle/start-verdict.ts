@@ -26,7 +26,7 @@ export interface StartFacts {
   readonly peerUrls: Urls;
   /** The IDs that the start line would found. */
   readonly founding: { readonly clusterId: bigint; readonly self: MemberId; readonly ids: readonly MemberId[] };
-  readonly contacts: readonly Contact[];
+  readonly seedPeers: readonly Contact[];
   readonly memory: StartMemory;
 }
 
@@ -87,18 +87,18 @@ const isLearnerThatAwaits = ({ finding, cluster, urls }: Contact): boolean =>
   cluster?.members.some(({ isLearner, peerUrls }) => isLearner && peerUrls.some((url) => urls.includes(url))) === true;
 
 /** Returns the contact that decides about `--rejoin`. One that knows this member comes first, and then a leader. */
-function deciderOf(contacts: readonly Contact[]): Contact | undefined {
-  const led = contacts.filter((one) => one.finding?.hasLeader === true && !isLearnerThatAwaits(one));
+function deciderOf(seedPeers: readonly Contact[]): Contact | undefined {
+  const led = seedPeers.filter((one) => one.finding?.hasLeader === true && !isLearnerThatAwaits(one));
   const knowing = led.filter(({ finding }) => finding?.state !== "absent");
   const best = knowing.length > 0 ? knowing : led;
   return best.find(({ finding }) => finding?.isLeader) ?? best[0];
 }
 
 function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostData }: StartMemory): StartAction {
-  const { line, rejoin, contacts, founding } = facts;
+  const { line, rejoin, seedPeers, founding } = facts;
   const first = (kind: Obstacle["kind"]): Obstacle | undefined => obstacles.find((one) => one.kind === kind);
   if (line === "join") return { kind: "apply" };
-  const decider = rejoin === "on" ? deciderOf(contacts) : undefined;
+  const decider = rejoin === "on" ? deciderOf(seedPeers) : undefined;
   if (decider !== undefined) return { kind: "ask-leader", urls: decider.urls };
   const replaceable = obstacles.find((one) => one.kind === "lost" && one.contact.finding !== undefined);
   if (replaceable !== undefined) return { kind: "wait", obstacle: replaceable };
@@ -109,7 +109,7 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
   if (line === "existing") return { kind: "take-place" };
   if (known !== undefined) return { kind: "refuse", obstacle: known };
   // If the cluster of the start line has run, this member founds nothing. It is only late.
-  const isLate = contacts.some(
+  const isLate = seedPeers.some(
     ({ cluster }) => cluster?.clusterId === founding.clusterId && cluster.members.some(hasRun),
   );
   if (isLate) return { kind: "found" };
@@ -129,7 +129,7 @@ export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin
 export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
   // That line founds nothing, so it has nothing to remember.
   if (facts.line === "start") return { action: decideWithPeers(facts), memory: noMemory };
-  const obstacles = facts.contacts.flatMap((contact) => obstacleAt(contact, facts) ?? []);
+  const obstacles = facts.seedPeers.flatMap((contact) => obstacleAt(contact, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.
   const witnesses = obstacles.flatMap((one) =>
     one.kind === "no-place" || one.kind === "other-token" ? [] : [one.contact.urls],

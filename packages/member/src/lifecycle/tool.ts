@@ -10,7 +10,7 @@ export interface ToolPorts {
   readonly clock: Clock;
   readonly random: Random;
   /** Returns the peer URLs that `--peers` stands for now. @param timeoutMs for DNS, by default a second. */
-  contacts(timeoutMs?: number): Promise<readonly string[]>;
+  seedPeers(timeoutMs?: number): Promise<readonly string[]>;
   /** The machines of `--without`. Each tells whether a peer URL is its own. */
   readonly without?: readonly { readonly text: string; has(url: string): boolean }[];
 }

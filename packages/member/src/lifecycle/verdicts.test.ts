@@ -1,8 +1,14 @@
 import { expect, test } from "vitest";
-import { clusterOf } from "../asking/founding.ts";
-import { unknownSide } from "../asking/side.ts";
+import { clusterOf } from "../asking/init-plan.ts";
+import { unknownBranch } from "../asking/branch.ts";
 import { decideOnContact } from "../running/contacts/contact-verdict.ts";
-import { aheadCard, oldCard, recoveredCard, reportOf, restoredCard } from "../testing/cards.ts";
+import {
+  aheadHandshake,
+  oldHandshake,
+  recoveredHandshake,
+  reportOf,
+  restoredHandshake,
+} from "../testing/handshakes.ts";
 import { decideInit as decideWithout, mayPass } from "./init-verdict.ts";
 import { decideWithPeers } from "./peers-verdict.ts";
 import { decideRecovery } from "./recover-verdict.ts";
@@ -12,20 +18,20 @@ const named = (n) => ({ name: `m${n}`, zone: "", peerUrls: [urlOf(n)] });
 const listed = (...numbers) => numbers.map((n) => ({ ...named(n), id: BigInt(n), isLearner: false }));
 const voters = [1n, 2n, 3n];
 
-function card(n, more = {}) {
+function handshake(n, more = {}) {
   const { lastIndex = 20, lastTerm = 2 } = more;
   return {
     ...named(n),
-    ...{ badge: `b${n}`, clusterId: 7n, id: BigInt(n), disk: { id: BigInt(n), starts: 1 }, lead: 0n, term: lastTerm },
+    ...{ runId: `b${n}`, clusterId: 7n, id: BigInt(n), disk: { id: BigInt(n), starts: 1 }, lead: 0n, term: lastTerm },
     ...{ commit: 10, commitTerm: 2, applied: 10, lastIndex, lastTerm, reach: { index: lastIndex, term: lastTerm } },
-    ...{ isPublished: true, isConfirmed: true, revision: 5, hasWrites: true, foundedAt: 0, spans: [] },
-    ...{ voters, laterVoters: voters, isJoint: false, side: unknownSide(lastIndex) },
+    ...{ isPublished: true, isConfirmed: true, revision: 5, hasWrites: true, bootstrapIndex: 0, spans: [] },
+    ...{ voters, laterVoters: voters, isJoint: false, branch: unknownBranch(lastIndex) },
     ...more,
   };
 }
 
-const member = (n, ofCard = {}, more = {}) => ({
-  ...{ kind: "member", url: urlOf(n), card: card(n, ofCard), members: listed(1, 2, 3) },
+const member = (n, ofHandshake = {}, more = {}) => ({
+  ...{ kind: "member", url: urlOf(n), handshake: handshake(n, ofHandshake), members: listed(1, 2, 3) },
   ...{ callers: [], connected: [], isConfirmed: false, recoversFrom: 0n },
   ...more,
 });
@@ -40,29 +46,29 @@ const waiting = (n, more = {}) => ({
 });
 const silent = (n) => ({ kind: "silent", url: urlOf(n), why: "timeout" });
 const etcd = (n, members = listed(1, 2, 3)) => ({ kind: "foreign", url: urlOf(n), clusterId: 7n, members });
-const pledge = { id: 9n, founders: [1, 2, 3].map(named), spares: [named(4)], isDecided: false };
-const decideInit = (contacts, reports) => decideWithout(contacts, reports, (url) => url === urlOf(9));
+const reservation = { id: 9n, initialMembers: [1, 2, 3].map(named), spares: [named(4)], isDecided: false };
+const decideInit = (seedPeers, reports) => decideWithout(seedPeers, reports, (url) => url === urlOf(9));
 const initOfAll = (reports) =>
   decideInit(
     reports.map(({ url }) => url),
     reports,
   );
-const calling = (...numbers) => ({ side: { ...unknownSide(20), contacts: numbers.map(urlOf) } });
+const calling = (...numbers) => ({ branch: { ...unknownBranch(20), seedPeers: numbers.map(urlOf) } });
 const neighbour = (members) => member(5, { clusterId: 8n, lead: 5n }, { members });
-const decided = { ...pledge, isDecided: true };
+const decided = { ...reservation, isDecided: true };
 
 test.each([
   ["nobody", [], {}, "init"],
   ["only empty machines", [waiting(1), waiting(2)], {}, "init"],
-  ["an init that has not decided", [waiting(1, { pledge })], { pledge }, "init"],
-  ["an init that has decided", [waiting(1, { pledge: decided })], { pledge }, "keep-pledge"],
-  ["another init that has decided", [waiting(1, { pledge: { ...decided, id: 8n } })], { pledge }, "init"],
-  ["the pledged cluster", [member(1, { clusterId: clusterOf(pledge).clusterId })], { pledge }, "keep-pledge"],
-  ["an init that has decided, as a spare", [waiting(1, { pledge: decided })], { pledge, name: "m4" }, "init"],
+  ["an init that has not decided", [waiting(1, { reservation })], { reservation }, "init"],
+  ["an init that has decided", [waiting(1, { reservation: decided })], { reservation }, "keep-pledge"],
+  ["another init that has decided", [waiting(1, { reservation: { ...decided, id: 8n } })], { reservation }, "init"],
+  ["the pledged cluster", [member(1, { clusterId: clusterOf(reservation).clusterId })], { reservation }, "keep-pledge"],
+  ["an init that has decided, as a spare", [waiting(1, { reservation: decided })], { reservation, name: "m4" }, "init"],
   [
     "the pledged cluster, as a spare",
-    [member(1, { lead: 1n, clusterId: clusterOf(pledge).clusterId })],
-    { pledge, name: "m4", isInitActive: true },
+    [member(1, { lead: 1n, clusterId: clusterOf(reservation).clusterId })],
+    { reservation, name: "m4", isInitActive: true },
     "ask-leader",
   ],
   ["a caller with etcd's default peer URL", [silent(1)], { callers: ["http://localhost:2380"] }, "peer-url"],
@@ -93,18 +99,43 @@ test.each([
   ["a contact under another name", [{ ...neighbour(listed(5)), aliases: [urlOf(1)] }], {}, "ask-leader"],
   [
     "an old member next to a restored cluster",
-    [oldCard(1), restoredCard(2)].map((one) => reportOf(one)),
+    [oldHandshake(1), restoredHandshake(2)].map((one) => reportOf(one)),
     {},
     "ask-leader",
   ],
-  ["a side that has all its writes", [leader(1), reportOf(recoveredCard(4))], { leaving: oldCard(3) }, "ask-leader"],
-  ["such a side without a leader", [reportOf(recoveredCard(4, { lead: 0n }))], { leaving: oldCard(3) }, "reopen"],
-  ["such a side that is slow", [{ ...silent(4), isUnknown: true }], { leaving: oldCard(3), rounds: 4 }, "answer"],
-  ["such a side that stays silent", [{ ...silent(4), isUnknown: true }], { leaving: oldCard(3), rounds: 5 }, "reopen"],
-  ["such a side that is off", [silent(4)], { leaving: oldCard(3), rounds: 1 }, "reopen"],
-  ["a recovered cluster, after its removal", [reportOf(recoveredCard(2))], { removed: oldCard(3) }, "ask-leader"],
-  ["one that lacks its writes, after its removal", [reportOf(recoveredCard(2))], { removed: aheadCard(3) }, "salvage"],
-  ["a side that lacks its writes", [reportOf(recoveredCard(4))], { leaving: aheadCard(3) }, "reopen"],
+  [
+    "a side that has all its writes",
+    [leader(1), reportOf(recoveredHandshake(4))],
+    { leaving: oldHandshake(3) },
+    "ask-leader",
+  ],
+  [
+    "such a side without a leader",
+    [reportOf(recoveredHandshake(4, { lead: 0n }))],
+    { leaving: oldHandshake(3) },
+    "reopen",
+  ],
+  ["such a side that is slow", [{ ...silent(4), isUnknown: true }], { leaving: oldHandshake(3), rounds: 4 }, "answer"],
+  [
+    "such a side that stays silent",
+    [{ ...silent(4), isUnknown: true }],
+    { leaving: oldHandshake(3), rounds: 5 },
+    "reopen",
+  ],
+  ["such a side that is off", [silent(4)], { leaving: oldHandshake(3), rounds: 1 }, "reopen"],
+  [
+    "a recovered cluster, after its removal",
+    [reportOf(recoveredHandshake(2))],
+    { removed: oldHandshake(3) },
+    "ask-leader",
+  ],
+  [
+    "one that lacks its writes, after its removal",
+    [reportOf(recoveredHandshake(2))],
+    { removed: aheadHandshake(3) },
+    "salvage",
+  ],
+  ["a side that lacks its writes", [reportOf(recoveredHandshake(4))], { leaving: aheadHandshake(3) }, "reopen"],
 ])("start with %s", (_, reports, more, expected) => {
   const action = decideWithPeers({
     condition: "empty",
@@ -150,7 +181,7 @@ test.each([
   ],
   [
     "machines that a recovered standby calls",
-    [waiting(2), waiting(3), member(5, { side: { ...calling(2, 5).side, recovery: {} } }, { members: listed(5) })],
+    [waiting(2), waiting(3), member(5, { branch: { ...calling(2, 5).branch, recovery: {} } }, { members: listed(5) })],
     "former-cluster",
   ],
   [
@@ -166,15 +197,15 @@ test.each([
   ["only standbys", [2, 3].map((n) => waiting(n, { isStandby: true })), "only-standbys"],
   ["one name twice", [waiting(2), waiting(3, { name: "m2" })], "same-name"],
   ["one URL twice", [waiting(2), waiting(3, { peerUrls: [urlOf(2)] })], "same-url"],
-  ["an earlier init that has decided", [waiting(2, { pledge: decided }), waiting(3)], "starting"],
-  ["an earlier init whose first machine is silent", [silent(1), waiting(2, { pledge }), waiting(3)], "undecided"],
-  ["an earlier init that has not decided", [1, 2, 3].map((n) => waiting(n, { pledge })), "found"],
+  ["an earlier init that has decided", [waiting(2, { reservation: decided }), waiting(3)], "starting"],
+  ["an earlier init whose first machine is silent", [silent(1), waiting(2, { reservation }), waiting(3)], "undecided"],
+  ["an earlier init that has not decided", [1, 2, 3].map((n) => waiting(n, { reservation })), "found"],
 ])("init with %s", (_, reports, expected) => {
   expect(decideInit([2, 3].map(urlOf), reports).kind).toBe(expected);
 });
 
 test("init waits for the silent machine that decides another init, but not for a mistake", () => {
-  expect(mayPass(decideInit([urlOf(2)], [silent(1), waiting(2, { pledge })]))).toBe(true);
+  expect(mayPass(decideInit([urlOf(2)], [silent(1), waiting(2, { reservation })]))).toBe(true);
   expect(mayPass(initOfAll([waiting(1, { name: "twin" }), waiting(2, { name: "twin" })]))).toBe(false);
 });
 
@@ -196,8 +227,8 @@ test.each([
 });
 
 test("init replaces an earlier pledge first at the machine that could decide it", () => {
-  const earlier = { ...pledge, founders: [named(2)], spares: [named(1)] };
-  const { machines } = initOfAll([1, 2].map((n) => waiting(n, { pledge: earlier })));
+  const earlier = { ...reservation, initialMembers: [named(2)], spares: [named(1)] };
+  const { machines } = initOfAll([1, 2].map((n) => waiting(n, { reservation: earlier })));
   expect(machines.map(({ name }) => name)).toEqual(["m2", "m1"]);
 });
 
@@ -220,8 +251,12 @@ test.each([
   ["a member that only a survivor reaches", [member(1, {}, { connected: [2n] })], "hidden"],
   ["another recovery", [member(1, {}, { recoversFrom: 2n })], "running"],
   ["two clusters", [member(1), member(2, { clusterId: 8n })], "choose"],
-  ["two sides", [aheadCard(1), recoveredCard(4)].map((one) => reportOf(one)), "choose"],
-  ["a member that has stopped for another side", [reportOf(aheadCard(1, { side: { isStopped: true } }))], "choose"],
+  ["two sides", [aheadHandshake(1), recoveredHandshake(4)].map((one) => reportOf(one)), "choose"],
+  [
+    "a member that has stopped for another side",
+    [reportOf(aheadHandshake(1, { branch: { isStopped: true } }))],
+    "choose",
+  ],
   ["one survivor", [member(1), waiting(2), silent(3)], "force from m1 without m2,m3"],
   ["a longer log", [ofFive(1), ofFive(2, { lastIndex: 21 })], "force from m2 without m3,m4,m5"],
   [
@@ -241,7 +276,7 @@ test.each([
   ],
 ])("recover with %s", (_, reports, expected) => {
   const { kind, from, missing } = decideRecovery(reports);
-  expect(from ? `${kind} from ${from.card.name} without ${missing.map(({ name }) => name)}` : kind).toBe(expected);
+  expect(from ? `${kind} from ${from.handshake.name} without ${missing.map(({ name }) => name)}` : kind).toBe(expected);
 });
 
 const serving = { isConfirmed: true, members: listed(1, 2) };
@@ -255,8 +290,8 @@ test.each([
   ["another cluster", member(1, { clusterId: 8n }, serving), {}, "warn"],
   [
     "a second process of it, while it is fenced",
-    member(3, { badge: "other" }),
-    { own: card(3, { fence: "copy" }) },
+    member(3, { runId: "other" }),
+    { own: handshake(3, { fence: "copy" }) },
     "twin",
   ],
   ...[
@@ -266,12 +301,14 @@ test.each([
     { own: [3], at: 1, theirs: [1, 3], expected: "none" },
   ].map(({ own, at, theirs, expected }): [string, object, object, string] => [
     `a copy that leads at m${String(at)} and calls ${String(theirs)}, while it leads and calls ${String(own)}`,
-    member(3, { badge: "other", lead: 3n, peerUrls: [urlOf(at)], ...calling(...theirs) }, serving),
-    { hasLeader: true, own: card(3, { lead: 3n, ...calling(...own) }) },
+    member(3, { runId: "other", lead: 3n, peerUrls: [urlOf(at)], ...calling(...theirs) }, serving),
+    { hasLeader: true, own: handshake(3, { lead: 3n, ...calling(...own) }) },
     expected,
   ]),
   ["itself", member(3, {}, serving), {}, "none"],
-  ["a second process of it that serves", member(3, { badge: "other" }, serving), {}, "twin"],
+  ["a second process of it that serves", member(3, { runId: "other" }, serving), {}, "twin"],
 ])("a running member meets %s", (_, contact, more, expected) => {
-  expect(decideOnContact({ own: card(3), hasLeader: false, hasRemovedIt: false, contact, ...more })).toBe(expected);
+  expect(decideOnContact({ own: handshake(3), hasLeader: false, hasRemovedIt: false, contact, ...more })).toBe(
+    expected,
+  );
 });

@@ -1,7 +1,7 @@
 /** A machine that runs no member yet. It answers on its ports, and with `quorate start` it obeys `quorate init`. */
 import { hexId, sleepOn } from "@quorate/base";
-import { type Card, readCard } from "../asking/card.ts";
-import { clusterOf, readPledge } from "../asking/founding.ts";
+import { type Handshake, readHandshake } from "../asking/handshake.ts";
+import { clusterOf, readReservation } from "../asking/init-plan.ts";
 import type { Reply } from "../asking/orders.ts";
 import { isOfOtherService } from "../asking/other-pods.ts";
 import { reach, unreachable } from "../asking/reach.ts";
@@ -11,11 +11,11 @@ import { survey } from "../asking/survey.ts";
 import type { EndedMark } from "../data-dir/ended-mark.ts";
 import { whyNotAside } from "../data-dir/removing.ts";
 import type { LeaseAnswer, MemberOptions, PeersPort, RemoteMember, WaitingHost } from "../options.ts";
-import { Fields, toJson } from "../records/fields.ts";
+import { Fields, toJson } from "../records/json.ts";
 import { isAtOneOf } from "./belonging.ts";
 import { hasClusterVersion } from "./bootstrap.ts";
 import type { PeersFacts } from "./peers-verdict.ts";
-import { Pledges } from "./pledges.ts";
+import { Reservations } from "./reservations.ts";
 import type { StartPorts } from "./start-ports.ts";
 
 export interface IdleDirectory extends Partial<EndedMark> {
@@ -23,7 +23,7 @@ export interface IdleDirectory extends Partial<EndedMark> {
   /** For the operator. */
   readonly text: string;
   /** See `PeersFacts`. */
-  readonly leaving?: Card;
+  readonly leaving?: Handshake;
 }
 
 export const emptyDirectory: IdleDirectory = { condition: "empty", text: "it is empty" };
@@ -46,14 +46,14 @@ const otherLine: Reply = { kind: "refused", why: "it does not run quorate start,
 export class WaitingMachine implements WaitingHost {
   reason = "It is asking its contacts.";
   /** Only `quorate start` has them. */
-  readonly pledges: Pledges | undefined;
+  readonly reservations: Reservations | undefined;
   readonly directory: WatchedDirectory;
   readonly #options: MemberOptions;
   readonly #ports: StartPorts;
   #token: string | undefined;
   #rounds = 0;
   #listening: { close(): Promise<void> } | undefined;
-  #contacts: readonly string[] = [];
+  #seedPeers: readonly string[] = [];
   /** The URLs from `--peers` that have led to a pod of another Service in the last round. */
   #misleading: readonly string[] = [];
   /** The URLs of members that have called here, or that a former member knew. `--peers` may not have them. */
@@ -62,11 +62,11 @@ export class WaitingMachine implements WaitingHost {
   constructor(options: MemberOptions, ports: StartPorts, directory: WatchedDirectory) {
     this.#options = options;
     this.#ports = ports;
-    this.#callers = directory.contacts ?? [];
+    this.#callers = directory.seedPeers ?? [];
     this.directory = directory;
     if (ports.peers?.memory !== undefined && directory.leaving === undefined)
       ports.peers.memory.removed = directory.former ?? ports.peers.memory.removed;
-    this.pledges = ports.peers && new Pledges(options, ports, ports.peers);
+    this.reservations = ports.peers && new Reservations(options, ports, ports.peers);
   }
 
   /** Names this process, so that others can check that they reach it. */
@@ -92,7 +92,7 @@ export class WaitingMachine implements WaitingHost {
   async listen(): Promise<void> {
     if (this.#listening !== undefined) return;
     // `quorate init` must learn the contacts from the first report on.
-    this.#contacts = (await this.#ports.peers?.contacts()) ?? [];
+    this.#seedPeers = (await this.#ports.peers?.seedPeers()) ?? [];
     this.#listening = await this.#ports.listen?.(this);
   }
 
@@ -117,46 +117,47 @@ export class WaitingMachine implements WaitingHost {
 
   /** Ends a wait early, with undefined, when `quorate init` has decided. */
   #unlessDecided<T>(wait: () => Promise<T>): Promise<T | undefined> {
-    const { pledges } = this;
+    const { reservations } = this;
     return new Promise((resolve, reject) => {
-      if (pledges?.pledge?.isDecided === true) return resolve(undefined);
-      if (pledges !== undefined) pledges.onDecided = () => resolve(undefined);
+      if (reservations?.reservation?.isDecided === true) return resolve(undefined);
+      if (reservations !== undefined) reservations.onDecided = () => resolve(undefined);
       wait().then(resolve, reject);
     });
   }
 
-  async #askContacts(peers: PeersPort): Promise<At[]> {
-    const listed = await peers.contacts();
-    this.#contacts = listed.filter((url) => !this.#misleading.includes(url));
-    const founders = this.pledges?.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [];
-    const urls = [...listed, ...this.#callers, ...founders];
+  async #askSeedPeers(peers: PeersPort): Promise<At[]> {
+    const listed = await peers.seedPeers();
+    this.#seedPeers = listed.filter((url) => !this.#misleading.includes(url));
+    const initialMembers = this.reservations?.reservation?.initialMembers.flatMap(({ peerUrls }) => peerUrls) ?? [];
+    const urls = [...listed, ...this.#callers, ...initialMembers];
     const reports = await survey(this.#ports.machines, urls, { applicant: this.applicant, trust: true });
     const strangers = reports.filter((one) =>
       isOfOtherService(this.#options.advertisePeerUrls, peers.hosts ?? [], one),
     );
     this.#misleading = listed.filter((url) => strangers.some((one) => isAtOneOf(one, [url])));
-    this.#contacts = listed.filter((url) => !this.#misleading.includes(url));
+    this.#seedPeers = listed.filter((url) => !this.#misleading.includes(url));
     return reports;
   }
 
   async facts(peers: PeersPort): Promise<PeersFacts> {
-    const reports = (await this.#unlessDecided(() => this.#askContacts(peers))) ?? [];
-    const pledged = this.pledges?.pledge && clusterOf(this.pledges.pledge).clusterId;
+    const reports = (await this.#unlessDecided(() => this.#askSeedPeers(peers))) ?? [];
+    const reservedId = this.reservations?.reservation && clusterOf(this.reservations.reservation).clusterId;
     // With `quorate init`, an operator has named this machine for the new cluster.
-    if (peers.memory !== undefined && clustersIn(reports).some(({ clusterId }) => clusterId === pledged))
+    if (peers.memory !== undefined && clustersIn(reports).some(({ clusterId }) => clusterId === reservedId))
       peers.memory.removed = undefined;
     return {
       line: "start",
       condition: this.directory.condition,
       name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,
-      peers: this.#contacts,
+      peers: this.#seedPeers,
       callers: this.#callers,
-      removed: this.directory.card === undefined ? undefined : Fields.parse(this.directory.card, readCard),
+      removed:
+        this.directory.handshake === undefined ? undefined : Fields.parse(this.directory.handshake, readHandshake),
       rounds: ++this.#rounds,
       leaving: this.directory.leaving,
-      pledge: this.pledges?.pledge,
-      isInitActive: this.pledges?.isActive === true,
+      reservation: this.reservations?.reservation,
+      isInitActive: this.reservations?.isActive === true,
       asideObstacle: whyNotAside(this.#ports.disk, this.#options.dataDir),
       trust: this.#options.clusterKey?.trust(),
       reports,
@@ -164,7 +165,7 @@ export class WaitingMachine implements WaitingHost {
   }
 
   async pause(ms: number): Promise<void> {
-    if (this.pledges !== undefined) this.pledges.isApplying = false;
+    if (this.reservations !== undefined) this.reservations.isApplying = false;
     await this.#unlessDecided(() => sleepOn(this.#ports.clock, ms));
   }
 
@@ -177,21 +178,21 @@ export class WaitingMachine implements WaitingHost {
       zone,
       isStandby: reserve === "standby",
       peerUrls,
-      peers: this.#contacts,
-      contacts: [...this.#contacts, ...this.#callers],
+      peers: this.#seedPeers,
+      seedPeers: [...this.#seedPeers, ...this.#callers],
       condition: this.directory.condition,
-      pledge: this.pledges?.pledge,
+      reservation: this.reservations?.reservation,
     };
   }
 
   #obey(f: Fields): Promise<Reply> | Reply | undefined {
-    const { pledges } = this;
-    if (pledges === undefined) return f.has("pledge") ? otherLine : undefined;
+    const { reservations } = this;
+    if (reservations === undefined) return f.has("pledge") ? otherLine : undefined;
     if (this.directory.condition !== "empty") return undefined;
     return (
-      f.optional("pledge", (one) => pledges.accept(readPledge(one), one.id("replaces"))) ??
-      f.optional("seal", (one) => pledges.seal(one.id("id"), one.text("sha256"))) ??
-      f.optional("found", (one) => pledges.decide(one.id("id")))
+      f.optional("pledge", (one) => reservations.accept(readReservation(one), one.id("replaces"))) ??
+      f.optional("seal", (one) => reservations.seal(one.id("id"), one.text("sha256"))) ??
+      f.optional("found", (one) => reservations.decide(one.id("id")))
     );
   }
 
@@ -200,7 +201,7 @@ export class WaitingMachine implements WaitingHost {
     // For the caller, an answer without a report means that the machine is starting.
     if (this.directory.hasChanged()) return toJson({});
     const urls =
-      Fields.parse(body, (fields) => fields.object("card", readCard).peerUrls) ??
+      Fields.parse(body, (fields) => fields.object("card", readHandshake).peerUrls) ??
       Fields.parse(body, (fields) => fields.object("report", (question) => question.texts("from"))) ??
       [];
     this.#callers = [...new Set([...this.#callers, ...urls])].slice(-callersMax);
@@ -208,7 +209,7 @@ export class WaitingMachine implements WaitingHost {
   }
 
   async receive(piece: Uint8Array): Promise<LeaseAnswer> {
-    const reply = (await this.pledges?.receive(piece)) ?? otherLine;
+    const reply = (await this.reservations?.receive(piece)) ?? otherLine;
     return reply.kind === "done" ? { status: 200, body: "" } : { status: 409, body: reply.why };
   }
 }

@@ -2,7 +2,7 @@
 import { type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { type OwnRow, type OwnState, restoredFromKey, type Span, spansFromJson } from "@quorate/state";
 import type { DroppedLog } from "../options.ts";
-import { Fields, toJson } from "./fields.ts";
+import { Fields, toJson } from "./json.ts";
 
 type Rows = Pick<OwnState, "get">;
 
@@ -17,7 +17,7 @@ export interface RecoveryRecord {
 }
 
 /** `at`: the own history has contained the choice since this entry, or a later one. */
-export type Drop = DroppedLog & { readonly at: LogIndex };
+export type DropRecord = DroppedLog & { readonly at: LogIndex };
 
 /** The cluster and the revision of the backup from which a history was restored. */
 export interface Ancestor {
@@ -29,7 +29,7 @@ export interface Ancestor {
 
 const recoveryKey = "recovery";
 const dropsKey = "drops";
-const givenUpKey = "given-up";
+const evictedPeersKey = "given-up";
 /** Each card has them. A member that only an older one covers waits for a new choice. */
 const dropsMax = 6;
 
@@ -42,13 +42,13 @@ export const readRecoveryRecord = (f: Fields): RecoveryRecord => ({
 
 export const readDroppedLog = (f: Fields): DroppedLog => ({
   clusterId: f.id("clusterId"),
-  foundedAt: f.count("foundedAt"),
+  bootstrapIndex: f.count("foundedAt"),
   revision: f.count("revision"),
   spans: spansFromJson(f.raw("spans")),
   absent: f.ids("absent"),
 });
 
-export const readDrop = (f: Fields): Drop => ({ ...readDroppedLog(f), at: f.count("at") });
+export const readDrop = (f: Fields): DropRecord => ({ ...readDroppedLog(f), at: f.count("at") });
 
 export const recoveryRow = (record: RecoveryRecord): OwnRow => ({ key: recoveryKey, value: toJson(record) });
 
@@ -57,7 +57,7 @@ export function recoveryOf(rows: Rows): RecoveryRecord | undefined {
   return json === undefined ? undefined : Fields.parse(json, readRecoveryRecord);
 }
 
-export function dropsOf(rows: Rows): Drop[] {
+export function dropsOf(rows: Rows): DropRecord[] {
   const json = rows.get(dropsKey);
   return json === undefined ? [] : (Fields.parse(json, (f) => f.objects("drops", readDrop)) ?? []);
 }
@@ -86,7 +86,7 @@ export function ancestorOf(rows: Rows): Ancestor | undefined {
   return clusterId === undefined || !Number.isSafeInteger(revision) ? undefined : { clusterId, revision, recoveries };
 }
 
-export const givenUpRows = (urls: readonly string[]): OwnRow[] =>
-  urls.length === 0 ? [] : [{ key: givenUpKey, value: urls.join(" "), rank: 0 }];
+export const evictedPeersRows = (urls: readonly string[]): OwnRow[] =>
+  urls.length === 0 ? [] : [{ key: evictedPeersKey, value: urls.join(" "), rank: 0 }];
 
-export const givenUpOf = (rows: Rows): string[] => rows.get(givenUpKey)?.split(" ") ?? [];
+export const evictedPeersOf = (rows: Rows): string[] => rows.get(evictedPeersKey)?.split(" ") ?? [];

@@ -36,7 +36,7 @@ export const settingRow = ({ name, value }: Setting): OwnRow => ({ key: keyOf(na
 export const compactsNearQuota = (own: Pick<OwnState, "get">): boolean => textOf(own, "compact-near-quota") === "on";
 
 /** What `quorate init` sets. With the lowest rank, it never replaces a value that an operator has set. */
-export const foundingRow: OwnRow = { key: keyOf("compact-near-quota"), value: "on", rank: 0 };
+export const bootstrapRow: OwnRow = { key: keyOf("compact-near-quota"), value: "on", rank: 0 };
 
 export const listSettings = (own: Pick<OwnState, "get">): Setting[] =>
   names.map((name) => ({ name, value: textOf(own, name) }));

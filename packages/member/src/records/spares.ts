@@ -26,15 +26,15 @@ export const pinRow = (id: MemberId, role: "voter" | "learner" | ""): OwnRow => 
 
 const stoppingKey = (id: MemberId): string => memberKey("stopping", id);
 
-export const stoppingRow = (id: MemberId, badge: string, index: number): OwnRow => ({
+export const stoppingRow = (id: MemberId, runId: string, index: number): OwnRow => ({
   key: stoppingKey(id),
-  value: `${badge} ${index}`,
+  value: `${runId} ${index}`,
 });
 
 /** Returns the index at which this process has announced its stop. The next one has another badge, so the row can stay. */
-export function stopIndexOf({ own }: Machine, id: MemberId, badge: string | undefined): number | undefined {
+export function stopIndexOf({ own }: Machine, id: MemberId, runId: string | undefined): number | undefined {
   const [stored, index] = own.get(stoppingKey(id))?.split(" ") ?? [];
-  return stored !== undefined && stored === badge ? Number(index) : undefined;
+  return stored !== undefined && stored === runId ? Number(index) : undefined;
 }
 
 export function isPinned({ membership, own }: Machine, id: MemberId): boolean {

@@ -104,7 +104,7 @@ export class Member {
     this.clusterId = storage.clusterId;
     this.#storage = storage;
     this.#onStop =
-      ports.peers === undefined ? onStop : stayingUp(ports, storage, () => this.identity.lastCard(), onStop);
+      ports.peers === undefined ? onStop : stayingUp(ports, storage, () => this.identity.lastHandshake(), onStop);
     this.txnResponses = new MemoryBudget(options.memory.txnResponses);
     this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory);
     const parts = new MemberParts(options, ports, storage, link, {
@@ -354,16 +354,16 @@ export class Member {
    * Handles a Raft message from another member. Ignores removed members.
    *
    * @param channel posted messages are checked more strictly, because anybody can send them.
-   * @param badge of the sender's connection. Undefined for etcd and earlier releases.
+   * @param runId of the sender's connection. Undefined for etcd and earlier releases.
    * @returns why the message was refused. Undefined if it was accepted or ignored.
    */
-  step(message: Message, channel: MessageChannel = "streamed", badge?: string): MessageRefusal {
-    return this.#incoming.step(message, channel, badge);
+  step(message: Message, channel: MessageChannel = "streamed", runId?: string): MessageRefusal {
+    return this.#incoming.step(message, channel, runId);
   }
 
   /** The same, but a large message is checked in several turns. Only then the result is a promise. */
-  receive(message: Message, channel: MessageChannel, badge?: string): MessageRefusal | Promise<MessageRefusal> {
-    return this.#incoming.receive(message, channel, badge);
+  receive(message: Message, channel: MessageChannel, runId?: string): MessageRefusal | Promise<MessageRefusal> {
+    return this.#incoming.receive(message, channel, runId);
   }
 
   /** Rejects with a `KvError` unless the running members reach a machine that answers with `token`. */

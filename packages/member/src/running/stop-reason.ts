@@ -1,9 +1,9 @@
 import { DiskError } from "@quorate/base";
-import type { Card } from "../asking/card.ts";
+import type { Handshake } from "../asking/handshake.ts";
 import { writeEndedMark } from "../data-dir/ended-mark.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { MemberPorts } from "../options.ts";
-import { toJson } from "../records/fields.ts";
+import { toJson } from "../records/json.ts";
 import type { GivingWay } from "./identity/conflict-handler.ts";
 
 /** Why a member stopped by itself. */
@@ -21,7 +21,7 @@ const isDeleted = (error: unknown): boolean => error instanceof DiskError && ["E
 export function stayingUp(
   { disk, logger, peers }: MemberPorts,
   storage: Storage,
-  lastCard: () => Card,
+  lastHandshake: () => Handshake,
   onStop: OnStop,
 ): OnStop {
   const { dataDir, name, advertisePeerUrls } = storage.options;
@@ -37,11 +37,11 @@ export function stayingUp(
     if (reason.kind === "removed" && !reason.known) return onStop({ kind: "rejoin" });
     logger.log("warn", "the cluster has gone on without this member; its files are kept", { "data-dir": dataDir });
     const { machine, remotes } = storage;
-    const contacts = [...machine.membership.list(), ...remotes].flatMap(({ peerUrls }) => peerUrls);
+    const seedPeers = [...machine.membership.list(), ...remotes].flatMap(({ peerUrls }) => peerUrls);
     writeEndedMark(disk, dataDir, {
       former,
-      contacts,
-      card: toJson(lastCard()),
+      seedPeers,
+      handshake: toJson(lastHandshake()),
       own: { name, peerUrls: advertisePeerUrls },
     }).then(
       () => onStop({ kind: "rejoin" }),

@@ -213,8 +213,8 @@ export class TestCluster {
   }
 
   /** Programs that announce no features have no cards either. */
-  #badgeOf({ member, program }: Node): string | undefined {
-    return program.features === undefined ? undefined : member?.identity.badge;
+  #runIdOf({ member, program }: Node): string | undefined {
+    return program.features === undefined ? undefined : member?.identity.runId;
   }
 
   #link(from: Node): PeerLink {
@@ -235,16 +235,16 @@ export class TestCluster {
   }
 
   #deliver(from: Node, bytes: Uint8Array, to: MemberId): void {
-    const badge = this.#badgeOf(from);
+    const runId = this.#runIdOf(from);
     this.clock.startTimer(deliveryMs, () => {
       const node = this.#target(to);
       if (node !== undefined && this.#reaches(from, node))
-        node.running.step(decodeMessage(bytes), "streamed", node.program.features && badge);
+        node.running.step(decodeMessage(bytes), "streamed", node.program.features && runId);
     });
   }
 
   #deliverSnapshot(from: Node, message: Message, database: OutgoingDatabase): void {
-    const badge = this.#badgeOf(from);
+    const runId = this.#runIdOf(from);
     const chunks: Uint8Array[] = [];
     const source = database.chunks();
     invariant(Symbol.iterator in source, "the test disk reads databases synchronously");
@@ -264,7 +264,7 @@ export class TestCluster {
           await sink.commit();
         };
         received().then(() => {
-          node.member?.step(decodeMessage(encodeMessage(message)), "streamed", node.program.features && badge);
+          node.member?.step(decodeMessage(encodeMessage(message)), "streamed", node.program.features && runId);
           from.member?.reportSnapshot(message.to, true);
         }, failed);
       } catch {

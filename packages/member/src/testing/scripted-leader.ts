@@ -158,7 +158,7 @@ export class ScriptedLeader {
     const identity = {
       peer: (id: MemberId) => {
         const { program } = this.#peerOf(id);
-        if (program === "quorate") return { standing: "trusted", card: { features: ["operations"] } };
+        if (program === "quorate") return { standing: "trusted", handshake: { features: ["operations"] } };
         return { standing: program === "etcd" ? "foreign" : "unknown" };
       },
       greet: async (urls: readonly string[]) => {
@@ -166,7 +166,7 @@ export class ScriptedLeader {
         this.greeted.push(name);
         const { answers, applied } = this.peer(name);
         return answers
-          ? { kind: "card", card: { clusterId, id: this.idOf(name), disk: {}, applied } }
+          ? { kind: "handshake", handshake: { clusterId, id: this.idOf(name), disk: {}, applied } }
           : { kind: "closed" };
       },
     };

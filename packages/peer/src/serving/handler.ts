@@ -22,8 +22,8 @@ import { inBackground, rethrowBug } from "../bugs.ts";
 import type { StreamKind } from "../context.ts";
 import { hashRevisionOf } from "../queries/hash-request.ts";
 import {
-  badgeHeader,
-  badgeHeaders,
+  runIdHeader,
+  runIdHeaders,
   clusterIdHeader,
   clusterIdMismatch,
   featuresHeader,
@@ -219,7 +219,7 @@ export class PeerHandler {
     const body = this.#bodyOf(request);
     try {
       const bytes = await body.allCounted(limits.postBytesMax);
-      await this.#stepParts(bytes, response, body, headerOf(request.headersDistinct, badgeHeader));
+      await this.#stepParts(bytes, response, body, headerOf(request.headersDistinct, runIdHeader));
     } catch (cause) {
       rethrowBug(cause);
       answer(response, { status: 400, body: "error reading raft message" }, { ...headers, Connection: "close" });
@@ -233,7 +233,7 @@ export class PeerHandler {
     bytes: Uint8Array,
     response: ServerResponse,
     body: BodyReader,
-    badge: string | undefined,
+    runId: string | undefined,
   ): Promise<void> {
     const { host } = this.#context;
     const headers = this.#clusterHeaders();
@@ -262,7 +262,7 @@ export class PeerHandler {
         if (refused !== undefined) throw new Error(refused);
         if (raisesTerm(message, host.term) && !this.#raises.passes())
           throw new Error("too many messages raise the term");
-        await host.step(message, "posted", badge);
+        await host.step(message, "posted", runId);
       } catch (cause) {
         rethrowBug(cause);
         this.#warn("failed to process Raft message", { from: hexId(message.from) }, errorText(cause));
@@ -294,8 +294,8 @@ export class PeerHandler {
     const body = this.#bodyOf(request);
     this.#snapshots.add(body);
     this.#unfinishedSnapshots.push(address);
-    const badge = headerOf(request.headersDistinct, badgeHeader);
-    const outcome = await receiveSnapshot(body, host, limits.snapshotMessageBytesMax, badge);
+    const runId = headerOf(request.headersDistinct, runIdHeader);
+    const outcome = await receiveSnapshot(body, host, limits.snapshotMessageBytesMax, runId);
     this.#unfinishedSnapshots.splice(this.#unfinishedSnapshots.indexOf(address), 1);
     this.#snapshots.remove(body);
     const from = (headerOf(request.headersDistinct, serverFrom) ?? "").slice(0, 16);
@@ -329,7 +329,7 @@ export class PeerHandler {
       this.#noteSender(request, id);
       const isDuplicate = id === host.memberId;
       // A new member calls itself while it applies old entries, if its predecessor had the same URL.
-      const isItself = host.badge !== undefined && headerOf(request.headersDistinct, badgeHeader) === host.badge;
+      const isItself = host.runId !== undefined && headerOf(request.headersDistinct, runIdHeader) === host.runId;
       if (!isItself) refusals.refusedStream(request.headersDistinct, id, isDuplicate ? "duplicate" : "unknown");
       return refuse(404, senderNotFound);
     }
@@ -340,7 +340,7 @@ export class PeerHandler {
     // An earlier request on this connection has no response yet. Members use a new connection for each stream.
     if (response.socket === null) return void request.socket.destroy();
     this.#noteProcess(request, id);
-    response.writeHead(200, { ...headers, ...badgeHeaders(host) });
+    response.writeHead(200, { ...headers, ...runIdHeaders(host) });
     response.flushHeaders();
     peer.attach(kind, response);
   }

@@ -22,7 +22,7 @@ export async function receiveSnapshot(
   body: BodyReader,
   host: PeerHost,
   messageBytesMax: number,
-  badge?: string,
+  runId?: string,
 ): Promise<UploadOutcome> {
   let message: Message;
   let rest: Uint8Array;
@@ -43,7 +43,7 @@ export async function receiveSnapshot(
     return refused(500, `failed to save KV snapshot (${errorText(cause)})`);
   }
   try {
-    await host.step(message, "posted", badge);
+    await host.step(message, "posted", runId);
   } catch (cause) {
     rethrowBug(cause);
     return refused(500, `failed to process raft message (${errorText(cause)})`);

@@ -8,7 +8,7 @@ import { ChunkedBody } from "./chunked-body.ts";
 import type { PeerContext, StreamKind } from "../context.ts";
 import type { FrameParser } from "../codecs/frame-parser.ts";
 import {
-  badgeHeader,
+  runIdHeader,
   clusterIdMismatch,
   headerOf,
   identityHeaders,
@@ -166,7 +166,7 @@ export class StreamReader {
   }
 
   #read(response: IncomingMessage, splitter: ResponseSplitter, onEnd: (end: StreamEnd) => void): void {
-    const parser = this.#newParser(headerOf(response.headers, badgeHeader));
+    const parser = this.#newParser(headerOf(response.headers, runIdHeader));
     let over = false;
     const end = (text: string, quiet: boolean): void => {
       if (over) return;
@@ -234,8 +234,8 @@ export class StreamReader {
     }
   }
 
-  #newParser(badge: string | undefined): FrameParser {
-    const deliver = (message: Message): void => this.#inbox.deliver(message, badge);
+  #newParser(runId: string | undefined): FrameParser {
+    const deliver = (message: Message): void => this.#inbox.deliver(message, runId);
     if (this.#kind === "message") return new MessageDecoder(deliver);
     return new MsgAppDecoder(this.#peer.peerId, this.#peer.host.memberId, deliver);
   }

@@ -91,7 +91,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     // `quorate start` includes it.
     rejoin: config.rejoin && config.peers === "",
     accessFlags: accessFlagsOf(config),
-    contacts: config.peers || undefined,
+    seedPeers: config.peers || undefined,
     startFlags: startFlagsOf(config),
     reserve: config.peers === "" ? undefined : config.isStandby ? "standby" : "spare",
     autoDefrag: config.autoDefrag,

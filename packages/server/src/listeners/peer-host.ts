@@ -48,8 +48,8 @@ export class MemberPeerHost implements PeerHost {
     return this.#member().version;
   }
 
-  get badge(): string {
-    return this.#member().identity.badge;
+  get runId(): string {
+    return this.#member().identity.runId;
   }
 
   get term(): Term {
@@ -65,8 +65,8 @@ export class MemberPeerHost implements PeerHost {
     return this.#member().machine.membership.isRemoved(id);
   }
 
-  step(message: Message, channel: MessageChannel, badge?: string): Promise<void> | undefined {
-    const refusal = this.#member().receive(message, channel, badge);
+  step(message: Message, channel: MessageChannel, runId?: string): Promise<void> | undefined {
+    const refusal = this.#member().receive(message, channel, runId);
     if (refusal instanceof Promise) return refusal.then(throwRefusal);
     throwRefusal(refusal);
     return undefined;

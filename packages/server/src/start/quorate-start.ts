@@ -37,7 +37,7 @@ export function startLine(onWaiting?: () => void): Joining {
       memory,
       isOutdated: () => restarts?.isOutdated === true,
       hosts: parseContacts(peers, !isInsecure).map(({ host }) => host),
-      contacts: () => resolveContacts(parseContacts(peers, !isInsecure)),
+      seedPeers: () => resolveContacts(parseContacts(peers, !isInsecure)),
       sha256: () => createHash("sha256"),
     }),
   };

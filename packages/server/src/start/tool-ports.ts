@@ -64,6 +64,6 @@ export async function openToolPorts(access: PeerAccess): Promise<ToolPorts> {
     clock,
     random: new NodeRandom(),
     directory: createDirectory(newScheduler(clock), silentLogger, { tls }),
-    contacts: (timeoutMs) => resolveContacts(contacts, timeoutMs),
+    seedPeers: (timeoutMs) => resolveContacts(contacts, timeoutMs),
   };
 }

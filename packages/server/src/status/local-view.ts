@@ -36,7 +36,7 @@ interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
   readonly zone: string | undefined;
   readonly isForeign: boolean;
   readonly holds: Pick<MemberHealth, "lastTerm" | "lastIndex" | "revision">;
-  readonly line: Pick<MemberOptions, "accessFlags" | "contacts" | "startFlags">;
+  readonly line: Partial<Pick<MemberOptions, "accessFlags" | "startFlags"> & { contacts: string | undefined }>;
 }
 
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
@@ -198,11 +198,11 @@ export class LocalView {
 
   #fenceOf(id: MemberId): string | undefined {
     const { identity } = this.#member;
-    const { hasConflict, reason, card } = identity.peer(id);
+    const { hasConflict, reason, handshake } = identity.peer(id);
     // A wiped member is in conflict with all others, but the fault is its own.
     if (hasConflict && identity.fence === undefined) return reason;
     // A copy that has stopped is only unreachable.
-    return this.#isHeard(id) ? card?.fence : undefined;
+    return this.#isHeard(id) ? handshake?.fence : undefined;
   }
 
   #ofSelf(index: LogIndex, answers: PeerAnswers): Findings {
@@ -220,7 +220,7 @@ export class LocalView {
       zone: options.zone ?? "",
       isForeign: false,
       holds,
-      line: options,
+      line: { ...options, contacts: options.seedPeers },
     };
   }
 
@@ -242,20 +242,20 @@ export class LocalView {
     else if (leader !== noMember && view?.leader === noMember) {
       silence = "it runs, but it has no contact with the leader";
     }
-    const { standing, card, hasConflict } = this.#member.identity.peer(id);
+    const { standing, handshake, hasConflict } = this.#member.identity.peer(id);
     const isForeign = standing === "foreign";
     let index = isForeign && silence === undefined ? undefined : record.index;
-    if (standing === "fenced" && own === undefined) index = hasConflict ? undefined : card?.lastIndex;
+    if (standing === "fenced" && own === undefined) index = hasConflict ? undefined : handshake?.lastIndex;
     // A new leader knows no position until the member has answered.
     else if (progress !== undefined && progress.match > 0) index = progress.match;
     else if (id === leader) index = this.#member.committed;
     else if (view !== undefined && own !== undefined) index = view.commitIndex - own.lagEntries;
     const fence = this.#fenceOf(id) ?? this.#fenceIn(answers, id);
     // The log of a fenced member does not grow, so its card stays right.
-    const { lastTerm = 0, lastIndex = 0 } = own ?? (fence === undefined ? undefined : card) ?? {};
-    const holds = { lastTerm, lastIndex, revision: own?.revision || (card?.revision ?? 0) };
+    const { lastTerm = 0, lastIndex = 0 } = own ?? (fence === undefined ? undefined : handshake) ?? {};
+    const holds = { lastTerm, lastIndex, revision: own?.revision || (handshake?.revision ?? 0) };
     const ofDisk = { stall: record.stallAt(this.#member.clock.nowMs()), isDiskSlow: own?.isDiskSlow ?? false };
-    return { fence, silence, ...ofDisk, index, zone: own?.zone ?? card?.zone, isForeign, holds, line: own ?? {} };
+    return { fence, silence, ...ofDisk, index, zone: own?.zone ?? handshake?.zone, isForeign, holds, line: own ?? {} };
   }
 
   /** Only the leader knows what is committed. Others count from its last answer, unless it runs etcd and gives none. */

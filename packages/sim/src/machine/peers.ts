@@ -8,7 +8,7 @@ export function waitingPortsOf(machine: {
 }): Pick<MemberPorts, "listen" | "peers"> {
   const { contacts } = machine;
   return {
-    ...(contacts && { peers: { contacts: async () => machine.contacts ?? [], sha256: () => createHash("sha256") } }),
+    ...(contacts && { peers: { seedPeers: async () => machine.contacts ?? [], sha256: () => createHash("sha256") } }),
     listen: async (host) => {
       machine.waiting = host;
       return {

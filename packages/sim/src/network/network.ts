@@ -21,7 +21,7 @@ interface SentMessage {
   readonly to: Host;
   readonly bytes: Uint8Array;
   /** Names the process that has sent it. */
-  readonly badge: string | undefined;
+  readonly runId: string | undefined;
 }
 
 export class Network {
@@ -157,11 +157,11 @@ export class Network {
 
   /** Sends some earlier messages again. */
   replay(): void {
-    for (const { to, bytes, badge } of this.old) {
+    for (const { to, bytes, runId } of this.old) {
       if (!this.random.chance(500) || to.process === undefined) continue;
       this.scheduler.after(this.random.below(200_000), EventKind.message, to.process, () => {
         const message = decodeMessage(bytes);
-        if (to.member !== undefined && to.member.id === message.to) to.member.step(message, "streamed", badge);
+        if (to.member !== undefined && to.member.id === message.to) to.member.step(message, "streamed", runId);
       });
     }
   }
@@ -186,8 +186,8 @@ export class NodeLink implements PeerLink {
   /** The member of this process. The host may have another one when a message arrives. */
   member: Member | undefined;
 
-  get badge(): string | undefined {
-    return this.#network.hidesIdentities ? undefined : this.member?.identity.badge;
+  get runId(): string | undefined {
+    return this.#network.hidesIdentities ? undefined : this.member?.identity.runId;
   }
 
   addPeer(id: MemberId, urls: readonly string[]): void {
@@ -249,7 +249,7 @@ export class NodeLink implements PeerLink {
     }
     const bytes = encodeMessage(message);
     const once = message.type === MessageType.prop;
-    const sent = { to, bytes, badge: this.badge };
+    const sent = { to, bytes, runId: this.runId };
     if (!once) network.keep(sent);
     const stream = message.type === MessageType.app ? 1 : 0;
     network.transmit(this.#host, to, bytes, stream, once, () => {
@@ -259,7 +259,7 @@ export class NodeLink implements PeerLink {
     });
   }
 
-  #deliver({ to, bytes, badge }: SentMessage): void {
+  #deliver({ to, bytes, runId }: SentMessage): void {
     const message = decodeMessage(bytes);
     const { member } = to;
     if (member === undefined || !this.isAddressee(to, message.to)) return;
@@ -269,7 +269,7 @@ export class NodeLink implements PeerLink {
       if (message.from === this.#host.member?.id) this.reportRemoval(to);
       return;
     }
-    member.step(message, to.channelFrom(message.from), badge);
+    member.step(message, to.channelFrom(message.from), runId);
   }
 
   /** Tells the other side which member has connected. */

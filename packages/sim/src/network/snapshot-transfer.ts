@@ -13,7 +13,7 @@ interface Carrier {
 }
 
 interface Sender {
-  readonly badge: string | undefined;
+  readonly runId: string | undefined;
   isAddressee(to: Host, id: MemberId): boolean;
 }
 
@@ -168,7 +168,7 @@ export class SnapshotTransfer {
     sink.commit().then(
       () => {
         if (process?.alive !== true || to.process !== process) return;
-        to.member?.step(decodeMessage(bytes), "streamed", this.#sender.badge);
+        to.member?.step(decodeMessage(bytes), "streamed", this.#sender.runId);
         this.#report(true);
       },
       () => this.#report(false),

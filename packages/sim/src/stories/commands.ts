@@ -4,7 +4,7 @@ import {
   type Choice,
   type InitBackup,
   initCluster,
-  keepSide,
+  keepBranch,
   LifecycleError,
   planRecovery,
   recoverCluster,
@@ -57,7 +57,7 @@ async function run(
     clock: new ProcessClock(scheduler, process, workstation.time, random, workstation.speed),
     random,
     without: without.map(({ name, url }) => ({ text: name, has: (other: string) => other === url })),
-    contacts: async () => contacts.map(({ url }) => url),
+    seedPeers: async () => contacts.map(({ url }) => url),
   })
     .then(
       () => void (hasSucceeded = true),
@@ -86,7 +86,7 @@ export function init(site: Site, how: CommandRun, bytes?: Buffer): Promise<boole
 export function recover(site: Site, how: CommandRun, onPlan: () => void = () => undefined): Promise<boolean> {
   return run(site, how, async (ports) => {
     const plan = await planRecovery(ports, timeoutMs);
-    site.note(`  recover: ${plan.kind} from ${plan.from.card.name}`);
+    site.note(`  recover: ${plan.kind} from ${plan.from.handshake.name}`);
     await how.meanwhile?.();
     onPlan();
     await recoverCluster(ports, plan, timeoutMs);
@@ -96,7 +96,7 @@ export function recover(site: Site, how: CommandRun, onPlan: () => void = () => 
 /** @param member as `--keep` takes it. */
 export function keep(site: Site, judge: Judge, how: CommandRun, member: string): Promise<boolean> {
   const agree = async ({ kept, leaving, recovery }: Choice, isRepeated: boolean): Promise<void> => {
-    const keys = leaving.flatMap(({ stake }) => stake?.keys ?? []);
+    const keys = leaving.flatMap(({ divergentWrites }) => divergentWrites?.keys ?? []);
     site.note(
       `  keep ${member}: ${recovery === undefined ? "no jump" : "a jump"}, and the other side has ${keys.join()}`,
     );
@@ -104,5 +104,5 @@ export function keep(site: Site, judge: Judge, how: CommandRun, member: string):
     judge.onAgreed(keys);
     judge.onForced(site.machines.filter((one) => kept.some(({ url }) => url === one.url)));
   };
-  return run(site, how, (ports) => keepSide(ports, { member, timeoutMs, agree }));
+  return run(site, how, (ports) => keepBranch(ports, { member, timeoutMs, agree }));
 }

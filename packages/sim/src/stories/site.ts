@@ -166,7 +166,7 @@ export class Site implements NodeWorld {
     const follows = ({ member }: Machine): boolean =>
       member !== undefined &&
       member.lead === leader.member?.id &&
-      member.identity.peer(member.lead).card?.badge === leader.member.identity.badge &&
+      member.identity.peer(member.lead).handshake?.runId === leader.member.identity.runId &&
       !member.identity.peer(member.lead).hasConflict;
     return this.machines.filter((one) => one === leader || (one.isReady && follows(one)));
   }

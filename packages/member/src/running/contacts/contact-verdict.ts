@@ -1,12 +1,12 @@
 /** Decides what a running member with `quorate start` learns from a contact that is of no other side. */
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 import type { MemberReport } from "../../asking/reports.ts";
 import { conflictOf } from "../identity/conflict.ts";
 
 export interface ContactFacts {
-  readonly own: Card;
+  readonly own: Handshake;
   readonly hasLeader: boolean;
-  readonly contact: Pick<MemberReport, "card" | "isConfirmed" | "members">;
+  readonly contact: Pick<MemberReport, "handshake" | "isConfirmed" | "members">;
   /** The own history has removed the contact. */
   readonly hasRemovedIt: boolean;
 }
@@ -20,23 +20,25 @@ export interface ContactFacts {
  */
 export type ContactVerdict = "none" | "greet" | "ended" | "twin" | "warn";
 
-const lists = ({ side }: Card, { peerUrls }: Card): boolean => peerUrls.some((url) => side.contacts?.includes(url));
+const lists = ({ branch }: Handshake, { peerUrls }: Handshake): boolean =>
+  peerUrls.some((url) => branch.seedPeers?.includes(url));
 
 /** Each copy of an only voter can elect itself. None yields to one that is not in its own `--peers`. */
-function yieldsTo(own: Card, twin: Card): boolean {
+function yieldsTo(own: Handshake, twin: Handshake): boolean {
   if (own.lead !== own.id || twin.lead !== twin.id || !lists(own, twin)) return false;
   const ahead = twin.revision - own.revision;
   return ahead > 0 || (ahead === 0 && (!lists(twin, own) || twin.peerUrls.join() < own.peerUrls.join()));
 }
 
 export function decideOnContact({ own, hasLeader, contact, hasRemovedIt }: ContactFacts): ContactVerdict {
-  const { card, isConfirmed, members } = contact;
-  if (card.clusterId !== own.clusterId) return isConfirmed ? "warn" : "none";
+  const { handshake, isConfirmed, members } = contact;
+  if (handshake.clusterId !== own.clusterId) return isConfirmed ? "warn" : "none";
   const isPreferred =
-    (isConfirmed && (!hasLeader || yieldsTo(own, card))) || (own.fence !== undefined && card.fence === undefined);
-  if (card.id === own.id) return card.badge !== own.badge && isPreferred ? "twin" : "none";
+    (isConfirmed && (!hasLeader || yieldsTo(own, handshake))) ||
+    (own.fence !== undefined && handshake.fence === undefined);
+  if (handshake.id === own.id) return handshake.runId !== own.runId && isPreferred ? "twin" : "none";
   if (members.some(({ id }) => id === own.id)) return "greet";
   if (!isConfirmed) return "none";
-  if (hasRemovedIt || conflictOf(own, card) !== undefined) return "warn";
+  if (hasRemovedIt || conflictOf(own, handshake) !== undefined) return "warn";
   return hasLeader ? "none" : "ended";
 }

@@ -65,18 +65,20 @@ export class ContactWatch {
   async #ask(): Promise<void> {
     const { clock, left, machines, membership, options, storage } = this.#context;
     const stored = [...membership.list(), ...storage.remotes].flatMap(({ peerUrls }) => peerUrls);
-    const listed = await this.#peers.contacts();
-    left.onContacts(listed);
+    const listed = await this.#peers.seedPeers();
+    left.onSeedPeers(listed);
     this.#answering = new Map(listed.map((url) => [url, this.#answering.get(url) ?? []]));
     this.#publishContacts();
-    const contacts = [...new Set([...listed, ...this.#callers])];
+    const seedPeers = [...new Set([...listed, ...this.#callers])];
     this.#callers = [];
     // A question in return asks for no further one.
     const questionFor = (url: string) => ({
       confirm: true,
       from: listed.includes(url) ? options.advertisePeerUrls : [],
     });
-    const urls = this.#isLed ? contacts.filter((url) => !stored.includes(url)) : [...new Set([...contacts, ...stored])];
+    const urls = this.#isLed
+      ? seedPeers.filter((url) => !stored.includes(url))
+      : [...new Set([...seedPeers, ...stored])];
     await Promise.all(urls.map(async (url) => this.#take(await askReport(machines, url, questionFor(url)))));
     this.#sinceMs = clock.nowMs();
     this.#warnOfLeftUrls();
@@ -112,41 +114,45 @@ export class ContactWatch {
   #listMoves(): void {
     const { identity, membership } = this.#context;
     for (const { id, name, peerUrls } of membership.list()) {
-      const { card, hasConflict } = identity.peer(id);
-      if (card === undefined || hasConflict || name === "" || this.#checked.get(id) === card.badge) continue;
+      const { handshake, hasConflict } = identity.peer(id);
+      if (handshake === undefined || hasConflict || name === "" || this.#checked.get(id) === handshake.runId) continue;
       // This also ends the search at an address that the member has left again.
-      if (card.peerUrls.join() !== peerUrls.join() || this.#checked.has(id)) this.#addresses.list(name, card.peerUrls);
-      this.#checked.set(id, card.badge);
+      if (handshake.peerUrls.join() !== peerUrls.join() || this.#checked.has(id))
+        this.#addresses.list(name, handshake.peerUrls);
+      this.#checked.set(id, handshake.runId);
     }
   }
 
   async #take(contact: At): Promise<void> {
     const { identity, left, logger, membership } = this.#context;
-    const own = await identity.card();
+    const own = await identity.handshake();
     if (own === undefined || contact.kind !== "member") return;
-    const { card, url } = contact;
+    const { handshake, url } = contact;
     if (this.#answering.has(url)) {
-      this.#answering.set(url, card.peerUrls);
+      this.#answering.set(url, handshake.peerUrls);
       this.#publishContacts();
-      left.onVoucher(card);
+      left.onVoucher(handshake);
     }
-    if (identity.sides.meet(card, contact)) {
+    if (identity.sides.meet(handshake, contact)) {
       // A side that need only join is not watched. But a firewall may keep it from asking here, and it would serve on.
-      if (fateOf(card, own) === "joins") await askReport(this.#context.machines, url, { against: own, met: [] });
+      if (fateOf(handshake, own) === "joins") await askReport(this.#context.machines, url, { against: own, met: [] });
       return;
     }
-    switch (decideOnContact({ own, hasLeader: this.#isLed, contact, hasRemovedIt: membership.isRemoved(card.id) })) {
+    switch (
+      decideOnContact({ own, hasLeader: this.#isLed, contact, hasRemovedIt: membership.isRemoved(handshake.id) })
+    ) {
       case "none":
         return;
       case "greet":
         // Another process of this member may run where the contact expects it.
         this.onAsked(contact.members.find(({ id }) => id === own.id)?.peerUrls ?? []);
-        if (identity.peer(card.id).card?.badge !== card.badge) await identity.greet([url], {}, card.id);
+        if (identity.peer(handshake.id).handshake?.runId !== handshake.runId)
+          await identity.greet([url], {}, handshake.id);
         return;
       case "ended":
         return this.#onStop({
           kind: "conflict",
-          message: `${card.name} has a quorum without this member`,
+          message: `${handshake.name} has a quorum without this member`,
           isFinal: true,
         });
       case "twin": {
@@ -158,7 +164,7 @@ export class ContactWatch {
         if (!this.#repeats.passes(url)) return;
         logger.log("error", "a contact serves another cluster or history", {
           url,
-          "remote-cluster-id": hexId(card.clusterId),
+          "remote-cluster-id": hexId(handshake.clusterId),
           advice:
             "if --peers is right, stop the side that you do not want, and move its data directories away; its machines then join the other side",
         });

@@ -1,6 +1,6 @@
 /** The side of a member in `quorate recover`. `recover.ts` has the protocol. */
 import { type LogIndex, type MemberId, noMember, sleepOn, type Term } from "@quorate/base";
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 import { done, type Reply, type Seen } from "../../asking/orders.ts";
 import { confirmMs } from "../../asking/reports.ts";
 import type { DroppedLog, Recovery } from "../../options.ts";
@@ -52,9 +52,9 @@ export class RecoveryOrders {
     return await Promise.race([read, sleepOn(clock, confirmMs(machines.deadlines)).then(() => false)]);
   }
 
-  #whyChanged({ badge, lastTerm, lastIndex, missing }: Seen): string | undefined {
+  #whyChanged({ runId, lastTerm, lastIndex, missing }: Seen): string | undefined {
     const { identity, node } = this.#context;
-    if (badge !== identity.badge || this.#isRestarting) return "it has restarted since the plan was made";
+    if (runId !== identity.runId || this.#isRestarting) return "it has restarted since the plan was made";
     // A leader without a quorum still appends the writes of its clients, so a longer log proves nothing. A paused
     // member commits only if it is the only voter.
     if ((node.termAt(node.lastIndex) ?? 0) !== lastTerm || (node.commit > lastIndex && !identity.pause.isOn))
@@ -74,26 +74,26 @@ export class RecoveryOrders {
   }
 
   /** @param term a member that has passed it has its new leader already. */
-  pause(badge: string, term: Term): Reply {
+  pause(runId: string, term: Term): Reply {
     const { identity, machines, node } = this.#context;
-    if (badge !== identity.badge || node.term > term) return overtaken("it has gone on since the plan was made");
+    if (runId !== identity.runId || node.term > term) return overtaken("it has gone on since the plan was made");
     identity.pause.begin(term, machines.deadlines.lastMs);
     return done;
   }
 
   /** Stops serving, because an operator keeps the side of `kept`. */
-  async stopFor(kept: Card): Promise<Reply> {
+  async stopFor(kept: Handshake): Promise<Reply> {
     const { identity } = this.#context;
-    const own = await identity.card();
+    const own = await identity.handshake();
     if (own === undefined || !areOpposed(own, kept)) return overtaken("it has changed since the plan was made");
     identity.sides.stopFor(kept);
     return done;
   }
 
   /** Stores a choice in a side that serves. */
-  async drop(badge: string, logs: readonly DroppedLog[]): Promise<Reply> {
+  async drop(runId: string, logs: readonly DroppedLog[]): Promise<Reply> {
     const { identity, node, storage } = this.#context;
-    if (badge !== identity.badge) return overtaken("it has restarted since the plan was made");
+    if (runId !== identity.runId) return overtaken("it has restarted since the plan was made");
     await this.#requests.proposeOwn([dropsRow(storage.machine.own, logs, node.commit + 1)]);
     return done;
   }

@@ -3,12 +3,12 @@
  * voted with its first disk, so it needs a floor like a copy: from a member with a quorum, or from the other voters.
  */
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import { type Card, isEmpty } from "../../asking/card.ts";
+import { type Handshake, isEmpty } from "../../asking/handshake.ts";
 import type { Floor } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { CopyWait } from "./copy-wait.ts";
 import type { Handshakes } from "./handshakes.ts";
-import { hasPublished, type OwnCard } from "./own-card.ts";
+import { hasPublished, type OwnHandshake } from "./own-card.ts";
 import type { OwnFence } from "./own-fence.ts";
 import type { PeerState } from "./peer-state.ts";
 
@@ -22,11 +22,11 @@ export function confirmNewDisk({ membership, node, storage }: CoreContext, id: M
 export class Adoption {
   readonly #context: CoreContext;
   readonly #handshakes: Handshakes;
-  readonly #own: OwnCard;
+  readonly #own: OwnHandshake;
   readonly #fence: OwnFence;
   #isAsking = false;
 
-  constructor(context: CoreContext, handshakes: Handshakes, own: OwnCard, fence: OwnFence) {
+  constructor(context: CoreContext, handshakes: Handshakes, own: OwnHandshake, fence: OwnFence) {
     this.#context = context;
     this.#handshakes = handshakes;
     this.#own = own;
@@ -38,8 +38,10 @@ export class Adoption {
     const own = this.#own.for();
     if (!isEmpty(own)) return;
     const peers = this.#handshakes.all().filter(({ isReachable, conflict }) => isReachable && !conflict?.forkedAt);
-    const helpers = peers.filter(({ card }) => card?.lead !== noMember && card?.about?.isPublished === false);
-    const helper = helpers.find(({ id, card }) => card?.lead === id) ?? helpers[0];
+    const helpers = peers.filter(
+      ({ handshake }) => handshake?.lead !== noMember && handshake?.about?.isPublished === false,
+    );
+    const helper = helpers.find(({ id, handshake }) => handshake?.lead === id) ?? helpers[0];
     if (helper !== undefined) {
       this.#isAsking = true;
       this.#ask(helper, own).catch((error: unknown) => this.#context.fail(error));
@@ -47,14 +49,14 @@ export class Adoption {
     }
     // Without a leader, all other voters together can say the same.
     const reports = new CopyWait(own.id, 0n);
-    for (const { card } of peers)
-      if (card?.about?.badge === own.badge && !card.about.isPublished) reports.onReport(card);
+    for (const { handshake } of peers)
+      if (handshake?.about?.runId === own.runId && !handshake.about.isPublished) reports.onReport(handshake);
     const floor = reports.reportedFloor(own);
     if (floor === undefined || reports.awaited(own, new Set()).length > 0) return;
     this.#adopt(floor, "the other voters report that this member has never published");
   }
 
-  async #ask({ id }: PeerState, own: Card): Promise<void> {
+  async #ask({ id }: PeerState, own: Handshake): Promise<void> {
     const { machines, requestTimeoutMs: workMs } = this.#context;
     const request = { clusterId: own.clusterId, id: own.id };
     const result = await machines.ask(this.#handshakes.urlsOf(id), "newDisk", request, { workMs });
@@ -66,7 +68,7 @@ export class Adoption {
 
   #adopt(floor: Floor, reason: string): void {
     const { disk } = this.#context.storage.identity.record;
-    const known = this.#handshakes.all().map(({ card }) => card?.about?.disk?.generation ?? 0);
+    const known = this.#handshakes.all().map(({ handshake }) => handshake?.about?.disk?.generation ?? 0);
     // Members that are down may know a later generation than the reachable ones, but not one after this index.
     const generation = 1 + Math.max(disk.generation, floor.log.index, ...known);
     this.#fence.lift(floor, reason, { disk: { ...disk, generation }, loss: undefined });

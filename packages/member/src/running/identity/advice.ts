@@ -1,8 +1,8 @@
 /** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
 import { type Action, isCopyReason, lastResortText, recoverCommand, remedyFor, withoutMissing } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId } from "@quorate/base";
-import { cardHolder } from "../../asking/card-holders.ts";
-import { type Card, isBlank, isEmpty } from "../../asking/card.ts";
+import { handshakeHolder } from "../../asking/handshake-holders.ts";
+import { type Handshake, isBlank, isEmpty } from "../../asking/handshake.ts";
 import { lastCommonRevision } from "../../asking/lineage.ts";
 import { adviseOther, adviseSelf } from "../../data-dir/own-machine.ts";
 import type { MemberOptions } from "../../options.ts";
@@ -13,7 +13,7 @@ import { keysAfter, keysText } from "./stake.ts";
 
 /** A member with which this one is in conflict. */
 export interface Opponent {
-  readonly card: Card;
+  readonly handshake: Handshake;
   readonly conflict: Conflict;
 }
 
@@ -23,10 +23,15 @@ export const labelsOf = ({ membership }: CoreContext, ids: readonly MemberId[]):
   ids.map((id) => labelOf(id, membership.get(id)?.name ?? "")).join(", ");
 
 export const namesOf = (opponents: readonly Opponent[]): string =>
-  opponents.map(({ card }) => labelOf(card.id, card.name)).join(", ");
+  opponents.map(({ handshake }) => labelOf(handshake.id, handshake.name)).join(", ");
 
 /** Says which writes of this member the history of `other` lacks. */
-export function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt: LogIndex | undefined): string {
+export function ownWrites(
+  context: CoreContext,
+  own: Handshake,
+  other: Handshake,
+  forkedAt: LogIndex | undefined,
+): string {
   const { dataDir } = context.options;
   if (isEmpty(own)) return `--data-dir ${dataDir} holds no write.`;
   const common = forkedAt === undefined || forkedAt <= 1 ? 0 : lastCommonRevision(own, other, forkedAt);
@@ -47,43 +52,48 @@ export const ownRecover = ({ options: { advertisePeerUrls, accessFlags = [] } }:
   recoverCommand({ peerUrls: advertisePeerUrls, accessFlags });
 
 /** `--rejoin` discards a directory without writes by itself. */
-const wayBack = ({ contacts }: MemberOptions, holdsNothing: boolean): Action[] =>
-  holdsNothing && contacts === undefined ? ["rejoin"] : ["move-away", "rejoin"];
+const wayBack = ({ seedPeers }: MemberOptions, holdsNothing: boolean): Action[] =>
+  holdsNothing && seedPeers === undefined ? ["rejoin"] : ["move-away", "rejoin"];
 
 export const lostDataText = (advise: typeof adviseSelf, options: MemberOptions, holdsNothing: boolean): string =>
   `If the old data still exists, ${advise(options, "start-old")}. Otherwise ${advise(options, ...wayBack(options, holdsNothing))}.`;
 
-/** Tells whether the remedy for two histories goes on with the data of `card`, because only that one has writes. */
-function prevails(card: Card, other: Card): boolean {
-  const remedy = withoutMissing(remedyFor([cardHolder(other, 0), cardHolder(card, 1)]));
-  return "replace" in remedy && remedy.replace.every((replaced) => replaced.card !== card);
+/** Tells whether the remedy for two histories goes on with the data of `handshake`, because only that one has writes. */
+function prevails(handshake: Handshake, other: Handshake): boolean {
+  const remedy = withoutMissing(remedyFor([handshakeHolder(other, 0), handshakeHolder(handshake, 1)]));
+  return "replace" in remedy && remedy.replace.every((replaced) => replaced.handshake !== handshake);
 }
 
-function causeOf(own: Card, { card, conflict }: Opponent): string {
+function causeOf(own: Handshake, { handshake, conflict }: Opponent): string {
   if (conflict.isOtherCluster) return "another cluster with the same member IDs";
   if (conflict.isOtherDiskLost) return "another history, on a new disk: it was wiped or restored from a backup";
-  if (isBlank(own) || isBlank(card)) return "another history: all members of a restored cluster need the same backup";
+  if (isBlank(own) || isBlank(handshake))
+    return "another history: all members of a restored cluster need the same backup";
   return "another history: the logs have forked, as after the rollback of a disk";
 }
 
 /** Says why the side that goes on does not count a member. */
-export function goingOnText({ membership, options }: CoreContext, own: Card, opponents: readonly Opponent[]): string {
-  const [{ card, conflict }] = opponents as [Opponent];
+export function goingOnText(
+  { membership, options }: CoreContext,
+  own: Handshake,
+  opponents: readonly Opponent[],
+): string {
+  const [{ handshake, conflict }] = opponents as [Opponent];
   const names = namesOf(opponents);
-  const keep = `It may hold the last copy of writes up to its revision ${card.revision}, so keep its data directory.`;
-  if (membership.isRemoved(card.id))
+  const keep = `It may hold the last copy of writes up to its revision ${handshake.revision}, so keep its data directory.`;
+  if (membership.isRemoved(handshake.id))
     return `${names} was removed, and has called from the old cluster. Keep it stopped. ${keep}`;
-  if (isEmpty(card)) {
+  if (isEmpty(handshake)) {
     const what = conflict.isOtherDiskLost
       ? "has lost its data, and runs with an empty directory"
       : "has an empty directory of another cluster";
     return `${names} ${what}. It is fenced: its votes do not count. ${lostDataText(adviseOther, options, true)}`;
   }
-  const back = prevails(card, own)
+  const back = prevails(handshake, own)
     ? "This cluster holds no write, so stop its members, and go on with that data; 'quorateutl doctor' prints the steps."
     : `To bring it into this cluster, ${adviseOther(options, "move-away", "rejoin")}.`;
   if (!conflict.isOwnDiskLost)
-    return `${names} belongs to ${causeOf(own, { card, conflict })}. It is fenced. ${keep} ${back}`;
+    return `${names} belongs to ${causeOf(own, { handshake, conflict })}. It is fenced. ${keep} ${back}`;
   return (
     `${names} belongs to an earlier history: this cluster has started again from empty or restored directories. It goes ` +
     `on, because it has a quorum. ${names} is fenced. ${keep} ${back}`
@@ -91,11 +101,11 @@ export function goingOnText({ membership, options }: CoreContext, own: Card, opp
 }
 
 /** Says what is wrong between this member and `opponents`, and what to do. */
-export function conflictText(context: CoreContext, own: Card, opponents: readonly Opponent[]): string {
-  const [{ card, conflict }] = opponents as [Opponent];
+export function conflictText(context: CoreContext, own: Handshake, opponents: readonly Opponent[]): string {
+  const [{ handshake, conflict }] = opponents as [Opponent];
   const names = namesOf(opponents);
   const { options } = context;
-  const writes = (): string => ownWrites(context, own, card, conflict.forkedAt);
+  const writes = (): string => ownWrites(context, own, handshake, conflict.forkedAt);
   if (conflict.isForcedOut) {
     return (
       `${names} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
@@ -111,33 +121,33 @@ export function conflictText(context: CoreContext, own: Card, opponents: readonl
     const now = isBlank(own) ? " This directory is a restored backup, and a backup cannot repair one member." : related;
     return `${lost}${now} ${writes()} ${back} If this directory is the one to keep, stop ${names} for good, and ${again}.`;
   }
-  if (isEmpty(card)) return goingOnText(context, own, opponents);
+  if (isEmpty(handshake)) return goingOnText(context, own, opponents);
   const cause = causeOf(own, opponents[0] as Opponent);
-  const other = prevails(own, card)
+  const other = prevails(own, handshake)
     ? "The other side holds no write."
     : `To go on with the data of the other side, ${adviseSelf(options, ...wayBack(options, isEmpty(own)))}.`;
-  const run = options.contacts && ownRecover(context);
+  const run = options.seedPeers && ownRecover(context);
   const how: Action[] = run ? ["start", { clause: "recover it", run }] : ["force", { clause: "add new members" }];
   return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other side, ${adviseSelf(options, ...how)}.`;
 }
 
 /** What this member knows about itself and the others. */
 export interface Sight {
-  readonly own: Card;
-  readonly peers: readonly Pick<PeerState, "card" | "conflict" | "isReachable" | "isForeign">[];
+  readonly own: Handshake;
+  readonly peers: readonly Pick<PeerState, "handshake" | "conflict" | "isReachable" | "isForeign">[];
 }
 
 /** Says what to do if the members that do not answer are lost. */
 function lastResortIn(context: CoreContext, { own, peers }: Sight): string {
-  const others = peers.flatMap(({ card, conflict, isReachable }) =>
-    card === undefined || !isReachable ? [] : cardHolder(card, Number(conflict?.forkedAt !== undefined)),
+  const others = peers.flatMap(({ handshake, conflict, isReachable }) =>
+    handshake === undefined || !isReachable ? [] : handshakeHolder(handshake, Number(conflict?.forkedAt !== undefined)),
   );
-  const remedy = remedyFor([cardHolder(own, 0), ...others]);
+  const remedy = remedyFor([handshakeHolder(own, 0), ...others]);
   // The cards do not show for which learners a single voter waits.
   if (remedy.kind === "start" && isCopyReason(own.fence ?? "")) return adviseSelf(context.options, "trust-copy");
   const recover = peers.some(({ isForeign }) => isForeign) ? undefined : ownRecover(context);
-  const isStart = context.options.contacts !== undefined;
-  return lastResortText(remedy, ({ card }) => labelOf(card.id, card.name), { recover, isStart });
+  const isStart = context.options.seedPeers !== undefined;
+  return lastResortText(remedy, ({ handshake }) => labelOf(handshake.id, handshake.name), { recover, isStart });
 }
 
 /** Says who a cluster without a quorum waits for. */

@@ -1,5 +1,5 @@
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { type Loss, publishedDisk } from "../../data-dir/identity-file.ts";
 import { adviseSelf } from "../../data-dir/own-machine.ts";
@@ -9,7 +9,7 @@ import { conflictText, goingOnText, lostDataText, waitingText } from "./advice.t
 import { inTheWayText, movedText, replacedText, stopText } from "./giving-way-text.ts";
 import { type Action, decideGivingWay, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
 import type { Handshakes } from "./handshakes.ts";
-import type { OwnCard } from "./own-card.ts";
+import type { OwnHandshake } from "./own-card.ts";
 import type { PeerState } from "./peer-state.ts";
 import { hasStake, isForTable, runsStart } from "./sides-verdict.ts";
 
@@ -36,13 +36,13 @@ const contactsMax = 8;
 export class ConflictHandler {
   readonly #context: CoreContext;
   readonly #handshakes: Handshakes;
-  readonly #own: OwnCard;
+  readonly #own: OwnHandshake;
   readonly #listener: ConflictListener;
   readonly #warned: Map<string, number> = new Map();
   /** The member tells its peers of a rival, and then stops. */
   #isLeaving = false;
 
-  constructor(context: CoreContext, handshakes: Handshakes, own: OwnCard, listener: ConflictListener) {
+  constructor(context: CoreContext, handshakes: Handshakes, own: OwnHandshake, listener: ConflictListener) {
     this.#context = context;
     this.#handshakes = handshakes;
     this.#own = own;
@@ -56,12 +56,12 @@ export class ConflictHandler {
     if (this.#context.storage.identity.record.isStopped === true) return;
     const situation = this.#situation();
     const { action, fencedBy } = decideGivingWay(situation);
-    if (fencedBy !== undefined) this.#remember(fencedBy.card, { isFenced: true });
+    if (fencedBy !== undefined) this.#remember(fencedBy.handshake, { isFenced: true });
     switch (action.kind) {
       case "stay":
         return this.#warnOfRivals(situation);
       case "rejoin":
-        return this.rejoin(action.rival.card.peerUrls);
+        return this.rejoin(action.rival.handshake.peerUrls);
       case "moved":
         return this.#end(movedText(situation.own, action.witness), false);
       case "replaced":
@@ -71,13 +71,13 @@ export class ConflictHandler {
     }
   }
 
-  #rivals(own: Card, peers: readonly PeerState[]): Rival[] {
+  #rivals(own: Handshake, peers: readonly PeerState[]): Rival[] {
     const contacts = this.#context.storage.identity.record.loss?.contacts ?? [];
     return peers.flatMap((peer) => {
-      const { card, conflict } = peer;
-      if (card === undefined || conflict === undefined || isForTable(own, card)) return [];
-      const hasWon = contacts.some((urls) => urls.join() === card.peerUrls.join());
-      return { card, conflict, known: this.#own.knowledgeOf(peer), hasWon };
+      const { handshake, conflict } = peer;
+      if (handshake === undefined || conflict === undefined || isForTable(own, handshake)) return [];
+      const hasWon = contacts.some((urls) => urls.join() === handshake.peerUrls.join());
+      return { handshake, conflict, known: this.#own.knowledgeOf(peer), hasWon };
     });
   }
 
@@ -90,14 +90,14 @@ export class ConflictHandler {
       own,
       storedUrls: membership.get(localId)?.peerUrls ?? [],
       voters: own.voters.length > 0 ? own.voters : [localId, ...this.#handshakes.urls.keys()],
-      removed: rivals.flatMap(({ card, conflict }) =>
-        conflict.hasCommonPast ? card.voters.filter((id) => membership.isRemoved(id)) : [],
+      removed: rivals.flatMap(({ handshake, conflict }) =>
+        conflict.hasCommonPast ? handshake.voters.filter((id) => membership.isRemoved(id)) : [],
       ),
       // A learner never forgets its leader by itself.
       hasLeader: lead === localId || link.activeSince(lead) > 0,
       mayRejoin: this.#mayRejoin(),
       mayHaveSuccessor: this.#listener.mayHaveSuccessor(),
-      allies: reachable.flatMap(({ card, conflict }) => (conflict === undefined ? (card ?? []) : [])),
+      allies: reachable.flatMap(({ handshake, conflict }) => (conflict === undefined ? (handshake ?? []) : [])),
       rivals,
     };
   }
@@ -118,7 +118,7 @@ export class ConflictHandler {
     return options.rejoin === true && node.pendingSnapshotIndex === 0 && !holdsClientWrite(storage.machine, unapplied);
   }
 
-  #remember({ peerUrls }: Pick<Card, "peerUrls">, changes: Partial<Loss>): void {
+  #remember({ peerUrls }: Pick<Handshake, "peerUrls">, changes: Partial<Loss>): void {
     const { identity } = this.#context.storage;
     const before = identity.record.loss ?? { contacts: [], isFenced: false, isDiscarded: false };
     const isKnown = peerUrls.length === 0 || before.contacts.some((urls) => urls.join() === peerUrls.join());
@@ -147,10 +147,10 @@ export class ConflictHandler {
     // A member that has stopped decides nothing, but is still worth a warning.
     const known = this.#rivals(own, this.#handshakes.all());
     const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
-    const hasLeader = isLed || rivals.some(({ card }) => isFenced && card.lead !== noMember);
+    const hasLeader = isLed || rivals.some(({ handshake }) => isFenced && handshake.lead !== noMember);
     const waiting = hasLeader ? "" : ` ${waitingText(this.#context, missing, { own, peers: this.#handshakes.all() })}`;
     for (const opponent of known) {
-      const { disk, id } = opponent.card;
+      const { disk, id } = opponent.handshake;
       const message = opponent.conflict.isOwnDiskLost
         ? "another member knows another disk for this member"
         : "fenced a member with another disk or history";
@@ -184,18 +184,18 @@ export class ConflictHandler {
 
   #stop({ own, allies, hasLeader }: Situation, action: Extract<Action, { kind: "stop" }>): void {
     const { clusterId, machines, options } = this.#context;
-    const [{ card }] = action.rivals;
+    const [{ handshake }] = action.rivals;
     const isContest = action.rule === "claimed" || action.rule === "outranked";
     // The next start asks the rival before it serves.
-    if (isContest) this.#remember(card, {});
+    if (isContest) this.#remember(handshake, {});
     const message = stopText(this.#context, own, action);
     // `quorate start` would set the files of a removed member aside when it joins again.
-    const isFinal = action.rule === "removed" && !(runsStart(own) && hasStake(own, card));
+    const isFinal = action.rule === "removed" && !(runsStart(own) && hasStake(own, handshake));
     const stop = (): void => this.#end(message, isFinal);
     if (!isContest || !hasLeader || own.voters.length < 3) return stop();
     // The other members have a quorum without this one, and the rival may not call them.
     this.#isLeaving = true;
-    const request = { clusterId, urls: card.peerUrls };
+    const request = { clusterId, urls: handshake.peerUrls };
     const told = allies.map(({ id }) =>
       machines.ask(this.#handshakes.urlsOf(id), "rival", request, { onceMs: 2 * options.heartbeatMs }),
     );

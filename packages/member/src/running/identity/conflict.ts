@@ -1,7 +1,7 @@
 /** Decides from two cards whether their members may exchange Raft messages. Both members get the same result. */
 import type { LogIndex } from "@quorate/base";
-import { type Card, isBlank } from "../../asking/card.ts";
-import { areFoundedApart, type Relation, relationOf } from "../../asking/lineage.ts";
+import { type Handshake, isBlank } from "../../asking/handshake.ts";
+import { areBootstrappedApart, type Relation, relationOf } from "../../asking/lineage.ts";
 import { partedByRecovery } from "./sides-verdict.ts";
 
 /** Why two members must not exchange Raft messages, as one of them sees it. Several reasons can hold. */
@@ -22,7 +22,7 @@ export interface Conflict {
 }
 
 /** Tells whether `witness` knows that `member` had another disk. */
-function hasLostDisk(member: Card, witness: Card, relation: Relation): boolean {
+function hasLostDisk(member: Handshake, witness: Handshake, relation: Relation): boolean {
   const { about } = witness;
   if (about === undefined) return false;
   if (about.disk === undefined) return about.isPublished && isBlank(member);
@@ -35,14 +35,14 @@ function hasLostDisk(member: Card, witness: Card, relation: Relation): boolean {
  * Tells whether `member` has run in a cluster, but never in that of `witness`. This finds another history after an
  * upgrade, when neither disks nor lineages are known yet.
  */
-function isStranger(member: Card, witness: Card): boolean {
+function isStranger(member: Handshake, witness: Handshake): boolean {
   const { about } = witness;
-  const isUnseen = about?.isAwaitedFounder === true && about.disk === undefined;
+  const isUnseen = about?.isAwaitedInitialMember === true && about.disk === undefined;
   return isUnseen && member.isPublished && witness.isPublished && member.about?.disk === undefined;
 }
 
 /** @returns undefined if the members belong to one history, and have the disks that the other one knows. */
-export function conflictOf(own: Card, other: Card): Conflict | undefined {
+export function conflictOf(own: Handshake, other: Handshake): Conflict | undefined {
   const isOtherCluster = own.clusterId !== other.clusterId;
   const relation: Relation = isOtherCluster ? { kind: "forked", index: 1 } : relationOf(own, other);
   const areStrangers = relation.kind === "unknown" && (isStranger(own, other) || isStranger(other, own));
@@ -60,6 +60,6 @@ export function conflictOf(own: Card, other: Card): Conflict | undefined {
   if (forkedAt === undefined && !isOwnDiskLost && !isOtherDiskLost) return undefined;
   const isForcedOut = isRemoved && forkedAt !== undefined;
   const isRelated = relation.kind === "related" && forkedAt === undefined;
-  const hasCommonPast = !isOtherCluster && !(relation.kind === "forked" && areFoundedApart(own, other));
+  const hasCommonPast = !isOtherCluster && !(relation.kind === "forked" && areBootstrappedApart(own, other));
   return { isOtherCluster, isOwnDiskLost, isOtherDiskLost, isForcedOut, forkedAt, isRelated, hasCommonPast };
 }

@@ -1,7 +1,7 @@
 import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import type { Floor } from "../../data-dir/identity-file.ts";
-import { type Card, isEmpty } from "../../asking/card.ts";
+import { type Handshake, isEmpty } from "../../asking/handshake.ts";
 import { higherFloor, isBehind, noFloor } from "./vote-floor.ts";
 
 /**
@@ -15,7 +15,7 @@ import { higherFloor, isBehind, noFloor } from "./vote-floor.ts";
 export class CopyWait {
   readonly #localId: MemberId;
   readonly #readContext: Uint8Array;
-  readonly #reports: Map<MemberId, Card> = new Map();
+  readonly #reports: Map<MemberId, Handshake> = new Map();
 
   /** @param nonce tells the answer to this wait from earlier ones. */
   constructor(localId: MemberId, nonce: bigint) {
@@ -40,8 +40,8 @@ export class CopyWait {
   }
 
   /** Takes a card that was written after this member's start. */
-  onReport(card: Card): void {
-    this.#reports.set(card.id, card);
+  onReport(handshake: Handshake): void {
+    this.#reports.set(handshake.id, handshake);
   }
 
   /**
@@ -50,11 +50,11 @@ export class CopyWait {
    * @param excused members that cannot report, and count as if they had.
    * @param lost members whose machine has shown that their data is gone. They are not awaited if the rest is a quorum.
    */
-  awaited(own: Card, excused: ReadonlySet<MemberId>, lost: readonly MemberId[] = []): MemberId[] {
+  awaited(own: Handshake, excused: ReadonlySet<MemberId>, lost: readonly MemberId[] = []): MemberId[] {
     // The copy's own list of voters may be old too.
-    const cards = [own, ...this.#reports.values()];
-    const newest = cards.reduce((a, b) => (b.applied > a.applied ? b : a));
-    const longest = cards.reduce((a, b) => (isBehind(endOf(a), endOf(b)) ? b : a));
+    const handshakes = [own, ...this.#reports.values()];
+    const newest = handshakes.reduce((a, b) => (b.applied > a.applied ? b : a));
+    const longest = handshakes.reduce((a, b) => (isBehind(endOf(a), endOf(b)) ? b : a));
     const isJoint = newest.isJoint || longest.isJoint;
     const lists = [newest.voters, longest.laterVoters];
     const unneeded = (voters: readonly MemberId[]): ReadonlySet<MemberId> =>
@@ -71,8 +71,8 @@ export class CopyWait {
    */
   #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>, isJoint: boolean): MemberId[] {
     const others = voters.filter((id) => id !== this.#localId);
-    const cards = others.flatMap((id) => this.#reports.get(id) ?? []);
-    const sure = cards.filter((card) => card.fence === undefined && !isEmpty(card));
+    const handshakes = others.flatMap((id) => this.#reports.get(id) ?? []);
+    const sure = handshakes.filter((handshake) => handshake.fence === undefined && !isEmpty(handshake));
     if (!isJoint && voters.length % 2 === 0 && sure.length >= voters.length / 2) return [];
     return others.filter((id) => !this.#reports.has(id) && !excused.has(id));
   }
@@ -82,12 +82,14 @@ export class CopyWait {
   }
 
   /** Returns the floor that the reports give. Undefined while this member knows no voter at all. */
-  reportedFloor(own: Card): Floor | undefined {
-    const cards = [...this.#reports.values()];
-    if ([own, ...cards].every(({ voters }) => voters.length === 0)) return undefined;
-    const voters = new Set([own, ...cards].flatMap((card) => [...card.voters, ...card.laterVoters]));
+  reportedFloor(own: Handshake): Floor | undefined {
+    const handshakes = [...this.#reports.values()];
+    if ([own, ...handshakes].every(({ voters }) => voters.length === 0)) return undefined;
+    const voters = new Set(
+      [own, ...handshakes].flatMap((handshake) => [...handshake.voters, ...handshake.laterVoters]),
+    );
     // A learner cannot be elected, so only its committed entries may be required.
-    const floors = cards.map(({ id, term, reach, commit, commitTerm }) => ({
+    const floors = handshakes.map(({ id, term, reach, commit, commitTerm }) => ({
       term,
       log: voters.has(id) ? reach : { term: commitTerm, index: commit },
     }));
@@ -95,4 +97,4 @@ export class CopyWait {
   }
 }
 
-const endOf = ({ lastTerm, lastIndex }: Card): Floor["log"] => ({ term: lastTerm, index: lastIndex });
+const endOf = ({ lastTerm, lastIndex }: Handshake): Floor["log"] => ({ term: lastTerm, index: lastIndex });

@@ -2,7 +2,7 @@ import { hexId, LogLimit, type MemberId, noMember, type Term } from "@quorate/ba
 import { entryMemory, type Message, MessageType } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
 import type { PeerState } from "./peer-state.ts";
-import { memberOfBadge } from "../../asking/card.ts";
+import { memberOfRunId } from "../../asking/handshake.ts";
 import type { Handshakes } from "./handshakes.ts";
 
 /** What happens to a message. A held one is offered again later, or dropped. */
@@ -49,14 +49,14 @@ export class Gate {
     this.#log = new LogLimit(context.logger, context.clock);
   }
 
-  /** @param badge of the connection. Undefined for etcd and earlier releases, which cannot be checked. */
-  check(message: Message, badge: string | undefined): Passage {
-    const peer = badge === undefined ? this.#handshakes.find(message.from) : this.#handshakes.withBadge(badge);
+  /** @param runId of the connection. Undefined for etcd and earlier releases, which cannot be checked. */
+  check(message: Message, runId: string | undefined): Passage {
+    const peer = runId === undefined ? this.#handshakes.find(message.from) : this.#handshakes.withRunId(runId);
     // Without a badge, the message is not from the process of the card.
-    if (peer !== undefined && (badge !== undefined || peer.card === undefined)) peer.wasHeard = true;
-    if (badge === undefined) return "pass";
+    if (peer !== undefined && (runId !== undefined || peer.handshake === undefined)) peer.wasHeard = true;
+    if (runId === undefined) return "pass";
     if (peer === undefined) {
-      this.#handshakes.want(memberOfBadge(badge) ?? noMember);
+      this.#handshakes.want(memberOfRunId(runId) ?? noMember);
       return "hold";
     }
     if (peer.conflict !== undefined) return "drop";
@@ -67,15 +67,15 @@ export class Gate {
   #checkTerm(message: Message, peer: PeerState): Passage {
     const { term } = message;
     const { node } = this.#context;
-    const cardTerm = peer.card?.term ?? 0;
+    const handshakeTerm = peer.handshake?.term ?? 0;
     if (!isFromLeader(message)) {
-      if (message.type === MessageType.vote && cardTerm < term) this.#onCandidate(message, peer);
+      if (message.type === MessageType.vote && handshakeTerm < term) this.#onCandidate(message, peer);
       return "pass";
     }
     // Raft only tells the sender of the newer term.
     if (term < node.term) return "pass";
-    if (cardTerm > term) return "drop";
-    if (cardTerm < term) {
+    if (handshakeTerm > term) return "drop";
+    if (handshakeTerm < term) {
       this.#handshakes.want(peer.id);
       return "hold";
     }
@@ -92,8 +92,9 @@ export class Gate {
 
   /** A card of the candidate's present log is enough. Otherwise a new one arrives while the vote is being synced. */
   #onCandidate({ term, index, logTerm }: Message, peer: PeerState): void {
-    const { card } = peer;
-    if (card?.lastIndex === index && card.lastTerm === logTerm) peer.card = { ...card, term, lead: noMember };
+    const { handshake } = peer;
+    if (handshake?.lastIndex === index && handshake.lastTerm === logTerm)
+      peer.handshake = { ...handshake, term, lead: noMember };
     else this.#handshakes.want(peer.id);
   }
 
@@ -101,7 +102,7 @@ export class Gate {
   #hasOtherLeader(peer: PeerState, term: Term): boolean {
     const { node } = this.#context;
     const followedOther = this.#followed.term === term && this.#followed.id !== peer.id;
-    const hasMore = node.termAt(node.lastIndex) === term && node.lastIndex > (peer.card?.lastIndex ?? 0);
+    const hasMore = node.termAt(node.lastIndex) === term && node.lastIndex > (peer.handshake?.lastIndex ?? 0);
     if (!followedOther && !hasMore) return false;
     // Its card may only be old.
     this.#handshakes.want(peer.id);

@@ -2,14 +2,14 @@ import { expect, test } from "vitest";
 import { decideGivingWay, isOutranked } from "./giving-way.ts";
 
 const disk = { name: "d", generation: 0 };
-const card = (id, more = {}) => ({
+const handshake = (id, more = {}) => ({
   ...{ id, disk, peerUrls: ["here"], voters: [1n, 2n, 3n], lead: 0n, lastTerm: 2 },
-  ...{ revision: 10, hasWrites: true, foundedAt: 0, spans: [], ...more },
+  ...{ revision: 10, hasWrites: true, bootstrapIndex: 0, spans: [], ...more },
 });
 const unwritten = { revision: 1, hasWrites: false };
 const empty = { ...unwritten, lastTerm: 1 };
 const alone = { voters: [1n] };
-const restored = { foundedAt: 1, revision: 5 };
+const restored = { bootstrapIndex: 1, revision: 5 };
 const restoredAndUsed = { ...restored, spans: [{ term: 2, revision: 4 }] };
 const quorum = { lead: 4n };
 const more = { revision: 20 };
@@ -17,7 +17,7 @@ const less = { revision: 3 };
 
 /** By default, the rival is the voter 2 after a fork, and has no quorum. */
 const rival = ({ id = 2n, about = {}, conflict = {}, known = {}, hasWon = false, ...fields } = {}) => ({
-  card: card(id, { about: { standing: "member", claim: "started", isPublished: true, ...about }, ...fields }),
+  handshake: handshake(id, { about: { standing: "member", claim: "started", isPublished: true, ...about }, ...fields }),
   conflict: { forkedAt: 1, ...conflict },
   known: { standing: "member", claim: "started", ...known },
   hasWon,
@@ -34,9 +34,9 @@ const single = (fields) =>
   rival({ voters: [2n], lead: 2n, about: unknown, conflict: apart, known: { claim: "awaited" }, ...fields });
 const founder = (fields) => stranger({ conflict: apart, about: { claim: "awaited", isPublished: false }, ...fields });
 const knowsCopyAt = (url, copyGeneration = 1) => ({
-  allies: [card(2n, { about: { disk: { ...disk, copyGeneration }, peerUrls: [url] } })],
+  allies: [handshake(2n, { about: { disk: { ...disk, copyGeneration }, peerUrls: [url] } })],
 });
-const knowsRemoval = { allies: [card(2n, { about: { standing: "removed", peerUrls: [] } })] };
+const knowsRemoval = { allies: [handshake(2n, { about: { standing: "removed", peerUrls: [] } })] };
 const led = { hasLeader: true };
 const rejoin = { mayRejoin: true };
 
@@ -67,7 +67,7 @@ test.each([
     "lacks the writes of its cluster, and is claimed by a stray",
     unwritten,
     [stranger()],
-    { allies: [card(2n)] },
+    { allies: [handshake(2n)] },
     "stay",
   ],
   ["is called because of a typo", alone, [neighbour({ ...quorum, ...more, about: unknown })], led, "stay"],
@@ -75,7 +75,7 @@ test.each([
   ["serves a restored backup, and meets a stray", { ...alone, ...restoredAndUsed }, [stranger()], led, "stay"],
   [
     "was forced, and the old quorum is ending",
-    { ...alone, foundedAt: 9 },
+    { ...alone, bootstrapIndex: 9 },
     [stranger({ ...quorum, ...more })],
     { ...led, removed: [5n] },
     "stay",
@@ -94,7 +94,7 @@ test.each([
   ],
   ["claims a member that runs alone", {}, [single({ ...more, known: {} })], led, "stay"],
   ["would found next to a member with data", empty, [single()], {}, "stay fenced"],
-  ["is late for a cluster with a stray", empty, [single()], { allies: [card(3n)] }, "stay"],
+  ["is late for a cluster with a stray", empty, [single()], { allies: [handshake(3n)] }, "stay"],
   ["has founded next to a member with data", unwritten, [single()], led, "outranked fenced"],
   ["awaits a member that has started alone", {}, [single(unwritten)], led, "stay"],
   ["is alone with data, and awaited by an empty cluster", alone, [founder({ ...quorum, ...unwritten })], led, "stay"],
@@ -103,7 +103,7 @@ test.each([
   ["has lost two voters to a fork", {}, [rival(), rival({ id: 3n })], {}, "outnumbered"],
   ["has two empty voters", {}, [rival(empty), rival({ id: 3n, ...empty })], {}, "stay"],
 ])("the verdict for a member that %s", (...[, fields, rivals, facts, expected]) => {
-  const own = card(1n, fields);
+  const own = handshake(1n, fields);
   const { action, fencedBy } = decideGivingWay({
     own,
     voters: own.voters,
@@ -119,10 +119,10 @@ test.each([
 test("both sides rank two histories alike: writes, then intent, then revision, then voters", () => {
   const marked = { spans: [{ markIndex: 4, mark: 7 }] };
   const ascending = [unwritten, restored, less, alone, {}, marked, more, restoredAndUsed].map((fields) =>
-    card(1n, fields),
+    handshake(1n, fields),
   );
   for (const [at, own] of ascending.entries()) {
-    const outranked = ascending.map((other) => isOutranked(own, { card: other, conflict: { forkedAt: 1 } }));
+    const outranked = ascending.map((other) => isOutranked(own, { handshake: other, conflict: { forkedAt: 1 } }));
     expect(outranked).toEqual(ascending.map((_other, i) => i > at));
   }
 });

@@ -20,12 +20,12 @@
  */
 import { invariant, type MemberId, noMember } from "@quorate/base";
 import { supersedes } from "../../data-dir/identity-file.ts";
-import { type Card, isAlone, isBlank, isEmpty, type Knowledge } from "../../asking/card.ts";
+import { type Handshake, isAlone, isBlank, isEmpty, type Knowledge } from "../../asking/handshake.ts";
 import type { Conflict } from "./conflict.ts";
 
 /** A reachable member with which this one is in conflict. */
 export interface Rival {
-  readonly card: Card;
+  readonly handshake: Handshake;
   readonly conflict: Conflict;
   /** What this member knows about it. */
   readonly known: Pick<Knowledge, "standing" | "claim">;
@@ -34,7 +34,7 @@ export interface Rival {
 }
 
 export interface Situation {
-  readonly own: Card;
+  readonly own: Handshake;
   /** The peer URLs that the own directory records for this member. */
   readonly storedUrls: readonly string[];
   /** For a member that has applied nothing yet, these are all members that it calls. */
@@ -47,7 +47,7 @@ export interface Situation {
   /** See `RejoinWatch`. */
   readonly mayHaveSuccessor: boolean;
   /** The reachable members of its own history. */
-  readonly allies: readonly Card[];
+  readonly allies: readonly Handshake[];
   readonly rivals: readonly Rival[];
 }
 
@@ -59,7 +59,7 @@ export type Action =
   | { readonly kind: "rejoin"; readonly rival: Rival }
   | { readonly kind: "stop"; readonly rule: StopRule; readonly rivals: readonly [Rival, ...Rival[]] }
   /** In its own history, a copy at other URLs has taken its place, or another member has. */
-  | { readonly kind: "moved" | "replaced"; readonly witness: Card };
+  | { readonly kind: "moved" | "replaced"; readonly witness: Handshake };
 
 export interface Verdict {
   readonly action: Action;
@@ -68,45 +68,52 @@ export interface Verdict {
 }
 
 /** Tells whether an operator has asked for this history: by a restore, or by a forced start, since it parted from the other. */
-const isIntended = ({ foundedAt }: Card, { forkedAt = 1 }: Conflict): boolean => foundedAt >= forkedAt;
+const isIntended = ({ bootstrapIndex }: Handshake, { forkedAt = 1 }: Conflict): boolean => bootstrapIndex >= forkedAt;
 
 /** A restored backup may be an attempt to repair one member. It counts as a cluster from its first own write on. */
-function isSettled(card: Card, conflict: Conflict): boolean {
-  const restoredRevision = card.spans.find(({ term }) => term > 1)?.revision ?? card.revision;
-  return isIntended(card, conflict) && (card.foundedAt > 1 || card.revision > restoredRevision);
+function isSettled(handshake: Handshake, conflict: Conflict): boolean {
+  const restoredRevision = handshake.spans.find(({ term }) => term > 1)?.revision ?? handshake.revision;
+  return isIntended(handshake, conflict) && (handshake.bootstrapIndex > 1 || handshake.revision > restoredRevision);
 }
 
-function rankOf(card: Card, conflict: Conflict): number[] {
-  const revision = isIntended(card, conflict) && !isSettled(card, conflict) ? 1 : card.revision;
+function rankOf(handshake: Handshake, conflict: Conflict): number[] {
+  const revision = isIntended(handshake, conflict) && !isSettled(handshake, conflict) ? 1 : handshake.revision;
   // The last one only breaks a tie.
-  const mark = card.spans.findLast(({ markIndex }) => markIndex > 0)?.mark ?? 0;
-  return [Number(card.hasWrites), Number(isSettled(card, conflict)), revision, card.voters.length, mark];
+  const mark = handshake.spans.findLast(({ markIndex }) => markIndex > 0)?.mark ?? 0;
+  return [Number(handshake.hasWrites), Number(isSettled(handshake, conflict)), revision, handshake.voters.length, mark];
 }
 
 /** Tells whether the rival's history ranks above the own one. The rival gets the opposite result. */
-export function isOutranked(own: Card, { card, conflict }: Pick<Rival, "card" | "conflict">): boolean {
+export function isOutranked(own: Handshake, { handshake, conflict }: Pick<Rival, "handshake" | "conflict">): boolean {
   const ours = rankOf(own, conflict);
-  const theirs = rankOf(card, conflict);
+  const theirs = rankOf(handshake, conflict);
   const at = ours.findIndex((value, i) => value !== theirs[i]);
   return (theirs[at] ?? 0) > (ours[at] ?? 0);
 }
 
 /** A learner never forgets its leader, so only a voter proves a quorum. */
-function hasQuorum({ card }: Rival, { removed, own }: Situation): boolean {
-  const staying = card.voters.filter((id) => id !== own.id && !removed.includes(id));
-  return card.lead !== noMember && card.voters.includes(card.id) && staying.length * 2 > card.voters.length;
+function hasQuorum({ handshake }: Rival, { removed, own }: Situation): boolean {
+  const staying = handshake.voters.filter((id) => id !== own.id && !removed.includes(id));
+  return (
+    handshake.lead !== noMember &&
+    handshake.voters.includes(handshake.id) &&
+    staying.length * 2 > handshake.voters.length
+  );
 }
 
 /** Tells whether two histories are versions of one cluster. Otherwise they have only used the same address. */
-const areAkin = (own: Card, { card, conflict }: Rival): boolean =>
-  !conflict.isOtherCluster || card.about?.standing === "member" || card.voters.some((id) => own.voters.includes(id));
+const areAkin = (own: Handshake, { handshake, conflict }: Rival): boolean =>
+  !conflict.isOtherCluster ||
+  handshake.about?.standing === "member" ||
+  handshake.voters.some((id) => own.voters.includes(id));
 
 /** Tells whether a rival that this member's history never contained counts this member as one of its own that has run. */
-function isClaimedBy(own: Card, { card, conflict, known, hasWon }: Rival): boolean {
+function isClaimedBy(own: Handshake, { handshake, conflict, known, hasWon }: Rival): boolean {
   // The rival may be an older copy by now, which has forgotten its claim. A blank log is of a member that is joining.
-  const hasClaimed = hasWon && card.hasWrites && !own.hasWrites && !isBlank(own);
+  const hasClaimed = hasWon && handshake.hasWrites && !own.hasWrites && !isBlank(own);
   // A member that is joining has its ID from a quorum. An older cluster that had its name and URL does not matter.
-  const isMeant = card.about?.claim === "started" && (card.about.standing === "member" || own.voters.includes(own.id));
+  const isMeant =
+    handshake.about?.claim === "started" && (handshake.about.standing === "member" || own.voters.includes(own.id));
   return (
     (isMeant || hasClaimed) &&
     known.standing === "unknown" &&
@@ -125,35 +132,37 @@ function yieldsTo(rival: Rival, situation: Situation): boolean {
 /** Tells whether both sides could take writes, and this one must end. */
 function losesContest(rival: Rival, situation: Situation): boolean {
   const { own, hasLeader } = situation;
-  const { card, conflict, known, hasWon } = rival;
+  const { handshake, conflict, known, hasWon } = rival;
   if (conflict.forkedAt === undefined || (known.standing === "removed" && conflict.hasCommonPast)) return false;
   // That one stops by the rule about claims.
-  if (isAlone(card) && known.claim === "started" && card.about?.standing === "unknown") return false;
-  const awaitsRival = known.claim === "awaited" && card.about?.claim === "none";
-  const isAwaited = card.about?.claim === "awaited" && isAlone(own);
+  if (isAlone(handshake) && known.claim === "started" && handshake.about?.standing === "unknown") return false;
+  const awaitsRival = known.claim === "awaited" && handshake.about?.claim === "none";
+  const isAwaited = handshake.about?.claim === "awaited" && isAlone(own);
   // The only voter needs nobody for a write, so it does not wait until the rival has its quorum.
   const isUrgent =
-    ((hasLeader || awaitsRival) && hasQuorum(rival, situation)) || hasWon || (isAwaited && card.hasWrites);
+    ((hasLeader || awaitsRival) && hasQuorum(rival, situation)) || hasWon || (isAwaited && handshake.hasWrites);
   return (areAkin(own, rival) || isAwaited || awaitsRival) && isUrgent && isOutranked(own, rival);
 }
 
 /** An empty directory is no history. A member that never published may yet be accepted with its new disk. */
-function isDecidedAgainst(own: Card, { card, conflict }: Rival): boolean {
-  if (isEmpty(card)) return false;
+function isDecidedAgainst(own: Handshake, { handshake, conflict }: Rival): boolean {
+  if (isEmpty(handshake)) return false;
   return (
-    !isEmpty(own) || card.about?.isPublished === true || (conflict.forkedAt !== undefined && !conflict.isOtherCluster)
+    !isEmpty(own) ||
+    handshake.about?.isPublished === true ||
+    (conflict.forkedAt !== undefined && !conflict.isOtherCluster)
   );
 }
 
-function offersPlace(own: Card, rival: Rival): boolean {
-  const { card, conflict } = rival;
-  const isLost = conflict.isOwnDiskLost && card.about?.isPublished === true;
+function offersPlace(own: Handshake, rival: Rival): boolean {
+  const { handshake, conflict } = rival;
+  const isLost = conflict.isOwnDiskLost && handshake.about?.isPublished === true;
   const isMisplaced =
     isEmpty(own) && !conflict.isOtherCluster && conflict.forkedAt !== undefined && !conflict.isForcedOut;
-  return card.lead !== noMember && (isLost || isMisplaced || isClaimedBy(own, rival));
+  return handshake.lead !== noMember && (isLost || isMisplaced || isClaimedBy(own, rival));
 }
 
-function knowsOfMove({ about }: Card, { own, storedUrls }: Situation): boolean {
+function knowsOfMove({ about }: Handshake, { own, storedUrls }: Situation): boolean {
   if (about === undefined || about.peerUrls.length === 0 || !supersedes(about.disk, own.disk)) return false;
   return !about.peerUrls.some((url) => own.peerUrls.includes(url) || storedUrls.includes(url));
 }
@@ -164,7 +173,7 @@ function stopFor(rule: StopRule, [first, ...more]: readonly Rival[]): Action | u
 
 function actionOf(situation: Situation): Action {
   const { own, voters, hasLeader, mayRejoin, mayHaveSuccessor, allies, rivals } = situation;
-  const witness = allies.find((card) => knowsOfMove(card, situation));
+  const witness = allies.find((handshake) => knowsOfMove(handshake, situation));
   if (witness !== undefined) return { kind: "moved", witness };
   // Other members learn of their removal from the voters that they know.
   const remover = isAlone(own) ? allies.find(({ about }) => about?.standing === "removed") : undefined;
@@ -177,7 +186,7 @@ function actionOf(situation: Situation): Action {
   const removal = stopFor("removed", mayHaveSuccessor ? [] : removers);
   if (removal !== undefined) return removal;
   if (mayRejoin && isEmpty(own)) return { kind: "stay" };
-  const against = rivals.filter((rival) => voters.includes(rival.card.id) && isDecidedAgainst(own, rival));
+  const against = rivals.filter((rival) => voters.includes(rival.handshake.id) && isDecidedAgainst(own, rival));
   return (
     stopFor(
       "claimed",
@@ -191,8 +200,8 @@ function actionOf(situation: Situation): Action {
 }
 
 /** Tells whether an empty founder would found a second cluster next to the data of a member in its list. */
-export const isInTheWay = (own: Card, { card, conflict, known }: Rival): boolean =>
-  isEmpty(own) && known.claim === "awaited" && !isEmpty(card) && conflict.forkedAt !== undefined;
+export const isInTheWay = (own: Handshake, { handshake, conflict, known }: Rival): boolean =>
+  isEmpty(own) && known.claim === "awaited" && !isEmpty(handshake) && conflict.forkedAt !== undefined;
 
 function isFencedBy(rival: Rival, { own, allies }: Situation, action: Action): boolean {
   const { conflict } = rival;

@@ -1,15 +1,17 @@
 import { hexId, type MemberId, noMember, retryPauseMs } from "@quorate/base";
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 import type { Heard, How } from "../../asking/machines.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";
 import type { PeerLink } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";
 import { conflictOf } from "./conflict.ts";
-import { knownDisk, type OwnCard, peersWith } from "./own-card.ts";
+import { knownDisk, type OwnHandshake, peersWith } from "./own-card.ts";
 import { PeerState } from "./peer-state.ts";
 
 /** The result of a call at the peer URLs of a member. */
-export type Greeting = { readonly kind: "card"; readonly card: Card } | Exclude<Heard<never>, { kind: "answer" }>;
+export type Greeting =
+  | { readonly kind: "handshake"; readonly handshake: Handshake }
+  | Exclude<Heard<never>, { kind: "answer" }>;
 
 /** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
 const repeatHeartbeats = 2;
@@ -21,9 +23,9 @@ const strangerMs = 60_000;
 
 export interface HandshakeListener {
   /** A card has arrived. A report is one that was written after this member's start. */
-  onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void;
+  onHandshake(peer: PeerState, handshake: Handshake, report: "no" | "first" | "later"): void;
   /** A card has arrived that was meant for another member, or for the one that was at this address before. */
-  onStrayCard(card: Card): void;
+  onStrayHandshake(handshake: Handshake): void;
   /** Messages that wait may be able to pass. */
   onProgress(): void;
 }
@@ -32,16 +34,16 @@ export interface HandshakeListener {
 export class Handshakes {
   readonly #context: CoreContext;
   readonly #link: PeerLink;
-  readonly #own: OwnCard;
+  readonly #own: OwnHandshake;
   readonly #listener: HandshakeListener;
   readonly #peers: Map<MemberId, PeerState> = new Map();
-  readonly #byBadge: Map<string, PeerState> = new Map();
+  readonly #byRunId: Map<string, PeerState> = new Map();
   /** The URLs that the transport uses. */
   readonly urls: Map<MemberId, readonly string[]> = new Map();
   isRunning = false;
 
   /** @param link the transport, which does not know of fences. */
-  constructor(context: CoreContext, link: PeerLink, own: OwnCard, listener: HandshakeListener) {
+  constructor(context: CoreContext, link: PeerLink, own: OwnHandshake, listener: HandshakeListener) {
     this.#context = context;
     this.#link = link;
     this.#own = own;
@@ -52,8 +54,8 @@ export class Handshakes {
     return this.#peers.get(id);
   }
 
-  withBadge(badge: string): PeerState | undefined {
-    return this.#byBadge.get(badge);
+  withRunId(runId: string): PeerState | undefined {
+    return this.#byRunId.get(runId);
   }
 
   all(): PeerState[] {
@@ -77,7 +79,7 @@ export class Handshakes {
       const isPutOff = peer.wants > asksPerTickMax;
       peer.wants = 0;
       if (!this.urls.has(peer.id) && (membership.isRemoved(peer.id) || nowMs - peer.heardMs > strangerMs)) {
-        this.#byBadge.delete(peer.badge);
+        this.#byRunId.delete(peer.runId);
         this.#peers.delete(peer.id);
       } else if (peer.asking === "no" && (isPutOff || this.#isDue(peer, nowMs))) this.want(peer.id);
     }
@@ -108,7 +110,7 @@ export class Handshakes {
 
   /** Requests a new card of a member, in the background. */
   want(id: MemberId): void {
-    if (!this.isRunning || (!this.urls.has(id) && this.find(id)?.card === undefined)) return;
+    if (!this.isRunning || (!this.urls.has(id) && this.find(id)?.handshake === undefined)) return;
     const peer = this.#get(id);
     if (peer.asking !== "no") {
       peer.asking = "again";
@@ -119,7 +121,7 @@ export class Handshakes {
     peer.askedMs = this.#context.clock.nowMs();
     this.ask(id)
       .then((greeting) => {
-        const isRepeated = peer.asking === "again" && greeting.kind === "card";
+        const isRepeated = peer.asking === "again" && greeting.kind === "handshake";
         peer.asking = "no";
         if (isRepeated) this.want(id);
       })
@@ -131,7 +133,7 @@ export class Handshakes {
     const peer = this.#get(id);
     const askedMs = this.#context.clock.nowMs();
     const greeting = await this.greet(this.urlsOf(id), how, id);
-    const isItself = greeting.kind === "card" && greeting.card.id === id;
+    const isItself = greeting.kind === "handshake" && greeting.handshake.id === id;
     // A newer process may have called in the meantime.
     if (!isItself && askedMs >= (peer.startsMs.at(-1) ?? 0)) {
       peer.isReachable = false;
@@ -140,21 +142,21 @@ export class Handshakes {
     peer.wasTried = true;
     peer.closedSinceMs = greeting.kind === "closed" ? (peer.closedSinceMs ?? askedMs) : undefined;
     // The process there has ignored this card, because it was meant for another ID.
-    if (greeting.kind === "card" && !isItself && !this.urls.has(greeting.card.id) && this.urls.has(id))
-      this.want(greeting.card.id);
+    if (greeting.kind === "handshake" && !isItself && !this.urls.has(greeting.handshake.id) && this.urls.has(id))
+      this.want(greeting.handshake.id);
     if (this.isRunning) this.#listener.onProgress();
     return greeting;
   }
 
   urlsOf(id: MemberId): readonly string[] {
-    return this.urls.get(id) ?? this.find(id)?.card?.peerUrls ?? [];
+    return this.urls.get(id) ?? this.find(id)?.handshake?.peerUrls ?? [];
   }
 
   #onForeign(peer: PeerState): void {
     // A member that has moved calls from elsewhere, and another program may have its old URL.
     const { clock, options } = this.#context;
-    if (peer.card !== undefined && clock.nowMs() - peer.heardMs < quietHeartbeats * options.heartbeatMs) return;
-    this.#byBadge.delete(peer.badge);
+    if (peer.handshake !== undefined && clock.nowMs() - peer.heardMs < quietHeartbeats * options.heartbeatMs) return;
+    this.#byRunId.delete(peer.runId);
     peer.endProcess();
     peer.isForeign = true;
     peer.hasStartedEmpty = false;
@@ -166,47 +168,49 @@ export class Handshakes {
     const { clock, machines } = this.#context;
     const askedMs = clock.nowMs();
     const own = this.#own.for(id === undefined ? undefined : this.#get(id));
-    const result = await machines.ask(urls, "card", own, how);
+    const result = await machines.ask(urls, "handshake", own, how);
     if (result.kind !== "answer") return result;
-    const { card } = result.value;
-    this.#take(card, askedMs);
-    return { kind: "card", card };
+    const { handshake } = result.value;
+    this.#take(handshake, askedMs);
+    return { kind: "handshake", handshake };
   }
 
   /** Takes the card of a caller, and returns the own one. */
-  answer(card: Card): Card {
-    this.#take(card, undefined);
-    return this.#own.for(this.find(card.id) ?? new PeerState(card.id));
+  answer(handshake: Handshake): Handshake {
+    this.#take(handshake, undefined);
+    return this.#own.for(this.find(handshake.id) ?? new PeerState(handshake.id));
   }
 
   /** Judges the newest card of a member again. @param leads it has sent a message of a leader in the card's term. */
   judge(peer: PeerState, leads = false): void {
-    const { card } = peer;
-    if (card !== undefined) peer.conflict = conflictOf(this.#own.for(peer), leads ? { ...card, lead: card.id } : card);
+    const { handshake } = peer;
+    if (handshake !== undefined)
+      peer.conflict = conflictOf(this.#own.for(peer), leads ? { ...handshake, lead: handshake.id } : handshake);
   }
 
-  #take(card: Card, askedMs: number | undefined): void {
+  #take(handshake: Handshake, askedMs: number | undefined): void {
     const { clock, localId, node } = this.#context;
-    if (!this.isRunning || card.about === undefined) return;
-    if (card.id === localId || card.about.id !== localId) return this.#listener.onStrayCard(card);
-    const peer = this.#get(card.id);
-    if (!peer.isCurrent(card, askedMs) || peer.isFormerMachine(card)) return;
+    if (!this.isRunning || handshake.about === undefined) return;
+    if (handshake.id === localId || handshake.about.id !== localId) return this.#listener.onStrayHandshake(handshake);
+    const peer = this.#get(handshake.id);
+    if (!peer.isCurrent(handshake, askedMs) || peer.isFormerMachine(handshake)) return;
     const nowMs = clock.nowMs();
-    if (card.badge !== peer.badge) {
+    if (handshake.runId !== peer.runId) {
       this.#noteAcknowledgements();
       // The new process may have an older log than the last one acknowledged.
-      node.forgetProgress(card.id);
+      node.forgetProgress(handshake.id);
       // It serves clients only after it has heard its leader.
       node.hurryHeartbeat();
       this.#context.schedule();
-      this.#byBadge.delete(peer.badge);
+      this.#byRunId.delete(peer.runId);
       peer.endProcess(nowMs);
-      this.#byBadge.set(card.badge, peer);
+      this.#byRunId.set(handshake.runId, peer);
       // A call from the time when its machine was off ends only by its timeout. The next one must not wait for that.
       if (askedMs === undefined) peer.asking = "no";
     }
-    const newest = peer.card !== undefined && peer.card.serial > card.serial ? peer.card : card;
-    peer.card = newest;
+    const newest =
+      peer.handshake !== undefined && peer.handshake.serial > handshake.serial ? peer.handshake : handshake;
+    peer.handshake = newest;
     peer.isForeign = false;
     peer.hasStartedEmpty = false;
     peer.isReachable = true;
@@ -214,37 +218,39 @@ export class Handshakes {
     peer.answeredMs = nowMs;
     this.judge(peer);
     if (peer.conflict === undefined) this.#store(peer, newest);
-    const isReport = askedMs !== undefined || card.about.badge === this.#own.badge;
+    const isReport = askedMs !== undefined || handshake.about.runId === this.#own.runId;
     const isFirstReport = isReport && !peer.hasReported && peer.conflict === undefined;
     peer.hasReported ||= isFirstReport;
     peer.wasTried ||= isReport;
     // Nothing else asks a member that has joined since this directory was copied.
-    if (!isReport && !peer.wasTried && !this.urls.has(card.id)) this.want(card.id);
-    this.#listener.onCard(peer, newest, isFirstReport ? "first" : isReport ? "later" : "no");
+    if (!isReport && !peer.wasTried && !this.urls.has(handshake.id)) this.want(handshake.id);
+    this.#listener.onHandshake(peer, newest, isFirstReport ? "first" : isReport ? "later" : "no");
     this.#listener.onProgress();
   }
 
   /** Makes the disk of a member durable here. Only then its messages count. */
-  #store(peer: PeerState, card: Card): void {
+  #store(peer: PeerState, handshake: Handshake): void {
     const { storage, membership } = this.#context;
-    const stored = storage.identity.record.peers[hexId(card.id)];
-    if (membership.isRemoved(card.id)) return;
-    if (supersedes(knownDisk(this.#context, card.id), card.disk)) {
+    const stored = storage.identity.record.peers[hexId(handshake.id)];
+    if (membership.isRemoved(handshake.id)) return;
+    if (supersedes(knownDisk(this.#context, handshake.id), handshake.disk)) {
       // A fenced copy sends only the request that ends its fence.
-      peer.isStored = card.fence !== undefined;
+      peer.isStored = handshake.fence !== undefined;
       return;
     }
     const isKnown =
-      stored?.name === card.disk.name && stored.generation === card.disk.generation && !supersedes(card.disk, stored);
+      stored?.name === handshake.disk.name &&
+      stored.generation === handshake.disk.generation &&
+      !supersedes(handshake.disk, stored);
     if (isKnown && peer.isStored) return;
     if (!isKnown) peer.acknowledged = 0;
     // A write that is still running may contain this disk.
     const durable = isKnown
       ? storage.identity.settled()
-      : storage.identity.save({ peers: peersWith(this.#context, card) });
+      : storage.identity.save({ peers: peersWith(this.#context, handshake) });
     durable
       .then(() => {
-        peer.isStored ||= peer.badge === card.badge;
+        peer.isStored ||= peer.runId === handshake.runId;
         if (this.isRunning) this.#listener.onProgress();
       })
       .catch((error: unknown) => this.#context.fail(error));

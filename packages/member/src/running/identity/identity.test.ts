@@ -171,7 +171,7 @@ test("a late message of a process that has ended causes only a few requests for 
   const from = cluster.node(a).running;
   const to = cluster.node(b).running;
   const asked = vi.spyOn(from, "answerIdentity");
-  to.step(newMessage(MessageType.heartbeatResp, to.id, from.id, from.term), "streamed", `${from.identity.badge}0`);
+  to.step(newMessage(MessageType.heartbeatResp, to.id, from.id, from.term), "streamed", `${from.identity.runId}0`);
   await cluster.clock.advance(1000);
   expect(asked.mock.calls.length).toBeGreaterThan(0);
   expect(asked.mock.calls.length).toBeLessThanOrEqual(44);
@@ -196,7 +196,9 @@ test("a member that never published starts again with an empty directory", async
     vi.spyOn(AttributePublisher.prototype, "start").mockImplementationOnce(() => undefined);
     const member = await cluster.boot("m4", "existing");
     const knows = () =>
-      cluster.up().every((other) => other === member || other.identity.peer(id).card?.badge === member.identity.badge);
+      cluster
+        .up()
+        .every((other) => other === member || other.identity.peer(id).handshake?.runId === member.identity.runId);
     await cluster.clock.until(knows);
     await cluster.clock.advance(attempt * 1000);
     wipe("m4");

@@ -1,7 +1,7 @@
 import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer, type Wait } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import { type Card, isEmpty, showsQuorum } from "../../asking/card.ts";
-import { stoppedReason } from "../../asking/side.ts";
+import { type Handshake, isEmpty, showsQuorum } from "../../asking/handshake.ts";
+import { stoppedReason } from "../../asking/branch.ts";
 import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { Adoption } from "./adoption.ts";
@@ -11,7 +11,7 @@ import { Gate, type HeldMessage, type Passage } from "./gate.ts";
 import type { GuardedLink } from "./guarded-link.ts";
 import { type Greeting, Handshakes } from "./handshakes.ts";
 import { IdentityRenewal } from "./identity-renewal.ts";
-import { hasPublished, laterMembers, OwnCard } from "./own-card.ts";
+import { hasPublished, laterMembers, OwnHandshake } from "./own-card.ts";
 import { OwnFence } from "./own-fence.ts";
 import { Pause } from "./pause.ts";
 import type { PeerState } from "./peer-state.ts";
@@ -26,7 +26,7 @@ export interface PeerFacts {
   readonly reason: string | undefined;
   /** Whether it has another disk or history. Unlike the wait of a copy, this does not end by itself. */
   readonly hasConflict: boolean;
-  readonly card: Card | undefined;
+  readonly handshake: Handshake | undefined;
   /** The last message or card, by `Clock.nowMs`. 0 if there was none. */
   readonly heardMs: number;
   /** When its last processes were met, oldest first. */
@@ -39,10 +39,10 @@ export interface IdentityListener {
   onGivingWay(reason: GivingWay): void;
 }
 
-function reasonOf({ card, conflict, hasStartedEmpty }: PeerState): string | undefined {
+function reasonOf({ handshake, conflict, hasStartedEmpty }: PeerState): string | undefined {
   if (hasStartedEmpty) return "its data is lost: it has tried to start with an empty data directory";
-  if (card === undefined || conflict === undefined) return card?.fence;
-  if (conflict.isOtherDiskLost && (isEmpty(card) || conflict.isRelated)) {
+  if (handshake === undefined || conflict === undefined) return handshake?.fence;
+  if (conflict.isOtherDiskLost && (isEmpty(handshake) || conflict.isRelated)) {
     return "its data is lost: the cluster knows another disk for it";
   }
   if (conflict.isOwnDiskLost) return "it knows another disk for this member";
@@ -65,7 +65,7 @@ export class Identity {
   readonly #context: CoreContext;
   readonly #link: GuardedLink;
   readonly #listener: IdentityListener;
-  readonly #own: OwnCard;
+  readonly #own: OwnHandshake;
   readonly #handshakes: Handshakes;
   readonly #gate: Gate;
   readonly #fence: OwnFence;
@@ -91,10 +91,10 @@ export class Identity {
     this.#listener = listener;
     this.#startCommit = node.commit;
     this.#wasBlank = (node.termAt(node.lastIndex) ?? 0) <= 1;
-    const own = new OwnCard(context, random.u64(), () => this.fence);
+    const own = new OwnHandshake(context, random.u64(), () => this.fence);
     const handshakes = new Handshakes(context, link.transport, own, {
-      onCard: (peer, card, report) => this.#onCard(peer, card, report),
-      onStrayCard: (card) => void this.sides.meet(card),
+      onHandshake: (peer, handshake, report) => this.#onHandshake(peer, handshake, report),
+      onStrayHandshake: (handshake) => void this.sides.meet(handshake),
       onProgress: () => this.#onProgress(),
     });
     link.handshakes = handshakes;
@@ -122,8 +122,8 @@ export class Identity {
   }
 
   /** Names this process on each of its Raft connections. */
-  get badge(): string {
-    return this.#own.badge;
+  get runId(): string {
+    return this.#own.runId;
   }
 
   /** Why this member neither votes nor acknowledges now. */
@@ -152,22 +152,35 @@ export class Identity {
 
   /** Tells whether a voter is known to have no chance in the first election after a start. */
   isBehind(id: MemberId): boolean {
-    const card = id === this.#context.localId ? this.#own.for() : this.#handshakes.find(id)?.card;
-    return card !== undefined && !this.#fence.allowsLog({ term: card.lastTerm, index: card.lastIndex });
+    const handshake = id === this.#context.localId ? this.#own.for() : this.#handshakes.find(id)?.handshake;
+    return handshake !== undefined && !this.#fence.allowsLog({ term: handshake.lastTerm, index: handshake.lastIndex });
   }
 
   peer(id: MemberId): PeerFacts {
     const peer = this.#handshakes.find(id);
     if (peer === undefined)
-      return { standing: "unknown", reason: undefined, hasConflict: false, card: undefined, heardMs: 0, startsMs: [] };
-    const { card, startsMs } = peer;
-    const standing = peer.isFenced ? "fenced" : card !== undefined ? "trusted" : peer.isForeign ? "foreign" : "unknown";
+      return {
+        standing: "unknown",
+        reason: undefined,
+        hasConflict: false,
+        handshake: undefined,
+        heardMs: 0,
+        startsMs: [],
+      };
+    const { handshake, startsMs } = peer;
+    const standing = peer.isFenced
+      ? "fenced"
+      : handshake !== undefined
+        ? "trusted"
+        : peer.isForeign
+          ? "foreign"
+          : "unknown";
     const heardMs = peer.wasHeard ? this.#context.clock.nowMs() : peer.heardMs;
     return {
       standing,
       reason: reasonOf(peer),
       hasConflict: peer.conflict !== undefined || peer.hasStartedEmpty,
-      card,
+      handshake,
       heardMs,
       startsMs,
     };
@@ -187,43 +200,43 @@ export class Identity {
 
   /** See `Side.contacts`. */
   setContacts(urls: readonly string[]): void {
-    this.#own.contacts = urls;
+    this.#own.seedPeers = urls;
   }
 
   /** Tells whether the member at `urls` may end this one by reporting its removal. Another side may not. */
   async mayReportRemoval(urls: readonly string[]): Promise<boolean> {
     const greeting = await this.greet(urls);
-    if (greeting.kind !== "card") return greeting.kind === "foreign";
+    if (greeting.kind !== "handshake") return greeting.kind === "foreign";
     const own = this.#own.for();
-    const { card } = greeting;
+    const { handshake } = greeting;
     // An older copy lacks this member in its list too.
-    if (this.sides.meet(card) || card.about?.standing !== "removed") return false;
-    return !(runsStart(own) && areOpposed(own, card) && hasStake(own, card));
+    if (this.sides.meet(handshake) || handshake.about?.standing !== "removed") return false;
+    return !(runsStart(own) && areOpposed(own, handshake) && hasStake(own, handshake));
   }
 
   /** Returns the own card, also after the stop. */
-  lastCard(): Card {
+  lastHandshake(): Handshake {
     return this.#own.for();
   }
 
   /** Returns the own card. Undefined if this member has stopped before. */
-  async card(): Promise<Card | undefined> {
+  async handshake(): Promise<Handshake | undefined> {
     await this.#applied;
     return this.#phase === "stopped" ? undefined : this.#own.for();
   }
 
   /** Takes the card of a caller, and returns the own one. Undefined if this member has stopped before. */
-  async answer(card: Card): Promise<Card | undefined> {
+  async answer(handshake: Handshake): Promise<Handshake | undefined> {
     await this.#applied;
-    return this.#phase === "stopped" ? undefined : this.#handshakes.answer(card);
+    return this.#phase === "stopped" ? undefined : this.#handshakes.answer(handshake);
   }
 
-  /** Decides about a message of another member. @param badge of its connection. */
-  check(message: Message, badge: string | undefined): Passage {
+  /** Decides about a message of another member. @param runId of its connection. */
+  check(message: Message, runId: string | undefined): Passage {
     if (this.#phase === "applying") return "hold";
     // The reports of the others decide which leader may be followed.
     if (this.#phase === "asking" && !this.#fence.isUp) return "hold";
-    const passage = this.#gate.check(message, badge);
+    const passage = this.#gate.check(message, runId);
     if (passage !== "pass") return passage;
     if (this.sides.isStopped || !this.pause.lets(message)) return "drop";
     if (!this.#fence.isUp) return "pass";
@@ -296,21 +309,22 @@ export class Identity {
     this.#context.schedule();
   }
 
-  #onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void {
+  #onHandshake(peer: PeerState, handshake: Handshake, report: "no" | "first" | "later"): void {
     const { left, options } = this.#context;
     if (peer.conflict !== undefined) return this.#onConflict(peer);
     // The machine of another side may have joined this one.
-    if (!this.sides.isIdle) this.sides.meet(card);
-    if (card.about?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true) left.onVoucher(card);
-    this.#fence.onKnownDisk(card.about?.disk);
-    const isSuperseded = supersedes(card.about?.disk, this.#context.storage.identity.record.disk);
-    if (isSuperseded || card.about?.standing === "removed") this.#conflicts.review();
-    if (report !== "no") this.#fence.onReport(card, report === "first", this.#wasBlank);
+    if (!this.sides.isIdle) this.sides.meet(handshake);
+    if (handshake.about?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true)
+      left.onVoucher(handshake);
+    this.#fence.onKnownDisk(handshake.about?.disk);
+    const isSuperseded = supersedes(handshake.about?.disk, this.#context.storage.identity.record.disk);
+    if (isSuperseded || handshake.about?.standing === "removed") this.#conflicts.review();
+    if (report !== "no") this.#fence.onReport(handshake, report === "first", this.#wasBlank);
   }
 
   #onConflict(peer: PeerState): void {
     this.#link.blocked = new Set([...this.#link.blocked, peer.id]);
-    if (peer.card === undefined || !this.sides.meet(peer.card)) this.#conflicts.review();
+    if (peer.handshake === undefined || !this.sides.meet(peer.handshake)) this.#conflicts.review();
   }
 
   /** Called when a process has refused to start as the member `id`, because its directory is empty. */

@@ -2,19 +2,19 @@ import { quorumOf } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { Lineage, type StateMachine } from "@quorate/state";
-import type { Card, Knowledge } from "../../asking/card.ts";
-import type { Side } from "../../asking/side.ts";
+import type { Handshake, Knowledge } from "../../asking/handshake.ts";
+import type { Branch } from "../../asking/branch.ts";
 import { holdsClientWrite, isWriteEntry } from "../../data-dir/client-entries.ts";
 import { type Incarnation, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import { ownFeatures } from "../../records/features.ts";
 import { parseConfChange } from "../../records/membership-entries.ts";
-import { ancestorOf, dropsOf, givenUpOf, recoveryOf } from "../../records/recoveries.ts";
+import { ancestorOf, dropsOf, evictedPeersOf, recoveryOf } from "../../records/recoveries.ts";
 import { forcedKey, forcedPrefix, replacedKey } from "../../records/row-keys.ts";
 import type { CoreContext } from "../core-context.ts";
 import { isBehind } from "./vote-floor.ts";
 
 /** See `Card.foundedAt`. */
-function foundedAt({ own }: StateMachine): LogIndex {
+function bootstrapIndex({ own }: StateMachine): LogIndex {
   const [first] = own.lineage.spans;
   const forced = own.rows().filter(({ key }) => key.startsWith(forcedPrefix));
   return Math.max(Number(first?.term === 1 && first.mark !== 0), ...forced.map(({ value }) => Number(value)));
@@ -27,9 +27,9 @@ export const hasPublished = (machine: StateMachine, id: MemberId): boolean =>
 /** What this process remembers about the receiver of a card. */
 export interface Receiver {
   readonly id: MemberId;
-  readonly badge: string;
+  readonly runId: string;
   readonly acknowledged: LogIndex;
-  readonly card: Pick<Card, "name" | "peerUrls"> | undefined;
+  readonly handshake: Pick<Handshake, "name" | "peerUrls"> | undefined;
 }
 
 /** Returns the disk of a member: the published one, unless this member has met a later one. */
@@ -47,7 +47,7 @@ export function laterMembers({ membership, storage }: CoreContext): MemberId[] {
 }
 
 /** Returns the stored disks with one more. Those of removed members are dropped. */
-export function peersWith(context: CoreContext, { id, disk }: Card): Record<string, Incarnation> {
+export function peersWith(context: CoreContext, { id, disk }: Handshake): Record<string, Incarnation> {
   const kept = Object.entries(context.storage.identity.record.peers).filter(
     ([hex]) => !context.membership.isRemoved(parseHexId(hex) as MemberId),
   );
@@ -70,11 +70,11 @@ function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): Me
 }
 
 /** Writes the cards of this member. */
-export class OwnCard {
-  readonly badge: string;
-  /** See `Side`. */
-  contacts: readonly string[] | undefined;
-  readonly #disowned: Set<MemberId> = new Set();
+export class OwnHandshake {
+  readonly runId: string;
+  /** See `Branch`. */
+  seedPeers: readonly string[] | undefined;
+  readonly #removedMembers: Set<MemberId> = new Set();
   readonly #context: CoreContext;
   readonly #fence: () => string | undefined;
   #serial = 0;
@@ -82,10 +82,10 @@ export class OwnCard {
   constructor(context: CoreContext, nonce: bigint, fence: () => string | undefined) {
     this.#context = context;
     this.#fence = fence;
-    this.badge = `${hexId(context.localId)}.${hexId(nonce)}`;
+    this.runId = `${hexId(context.localId)}.${hexId(nonce)}`;
   }
 
-  for(receiver?: Receiver): Card {
+  for(receiver?: Receiver): Handshake {
     const { clusterId, localId, node, options, storage } = this.#context;
     const { machine } = storage;
     const { disk, floor } = storage.identity.record;
@@ -100,7 +100,7 @@ export class OwnCard {
     const voters = machine.membership.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
     this.#serial += 1;
     return {
-      badge: this.badge,
+      runId: this.runId,
       serial: this.#serial,
       clusterId,
       id: localId,
@@ -119,7 +119,7 @@ export class OwnCard {
       lastTerm: last.term,
       revision: machine.store.revision,
       hasWrites: holdsClientWrite(machine, []),
-      foundedAt: foundedAt(machine),
+      bootstrapIndex: bootstrapIndex(machine),
       reach: floor !== undefined && isBehind(last, floor.log) ? floor.log : last,
       spans: lineage.spans,
       voters,
@@ -127,21 +127,22 @@ export class OwnCard {
       isJoint: machine.membership.joint !== undefined || entries.some(({ type }) => type === EntryType.confChangeV2),
       features: ownFeatures,
       fence: this.#fence(),
-      side: this.#side(entries),
+      branch: this.#branch(entries),
       about: receiver === undefined ? undefined : this.knowledgeOf(receiver),
     };
   }
 
   /** Call this with the card of another member, before the own card is compared with it. */
-  onMet({ clusterId, id, side: { recovery } }: Card): void {
+  onMet({ clusterId, id, branch: { recovery } }: Handshake): void {
     const { membership, storage } = this.#context;
     if (recovery === undefined || clusterId !== this.#context.clusterId) return;
     const isByOperator = (one: MemberId): boolean =>
       [forcedKey(one), replacedKey(one)].every((key) => storage.machine.own.get(key) === undefined);
-    for (const one of [id, recovery.by]) if (membership.isRemoved(one) && isByOperator(one)) this.#disowned.add(one);
+    for (const one of [id, recovery.by])
+      if (membership.isRemoved(one) && isByOperator(one)) this.#removedMembers.add(one);
   }
 
-  #side(unapplied: readonly Entry[]): Side {
+  #branch(unapplied: readonly Entry[]): Branch {
     const { left, membership, node, storage } = this.#context;
     const { own, appliedState } = storage.machine;
     // A snapshot that waits for its installation may have any writes.
@@ -151,17 +152,17 @@ export class OwnCard {
       members: membership.list().map(({ id, name, peerUrls }) => ({ id, name, peerUrls })),
       recovery: recoveryOf(own),
       ancestor: ancestorOf(own),
-      givenUp: givenUpOf(own),
+      evictedPeers: evictedPeersOf(own),
       drops: dropsOf(own),
-      disowned: [...this.#disowned],
-      contacts: this.contacts,
+      removedMembers: [...this.#removedMembers],
+      seedPeers: this.seedPeers,
       leftUrls: left.urls,
       isStopped: storage.identity.record.isStopped === true,
-      isDeserted: this.#isDeserted(),
+      isQuorumDisconnected: this.#isQuorumDisconnected(),
     };
   }
 
-  #isDeserted(): boolean {
+  #isQuorumDisconnected(): boolean {
     const { link, localId, membership, node } = this.#context;
     const runs = (id: MemberId): boolean => id === localId || link.activeSince(id) > 0;
     if (node.lead !== localId) return !runs(node.lead);
@@ -169,31 +170,33 @@ export class OwnCard {
     return [voters, votersOutgoing].some((half) => half.length > 0 && half.filter(runs).length < quorumOf(half.length));
   }
 
-  #claimOn({ id, card }: Receiver): Knowledge["claim"] {
+  #claimOn({ id, handshake }: Receiver): Knowledge["claim"] {
     const { membership, storage } = this.#context;
     // A URL alone may be a typo, and many clusters use the same names.
     const member =
       membership.get(id) ??
       membership
         .list()
-        .find(({ name, peerUrls }) => name === card?.name && peerUrls.some((url) => card.peerUrls.includes(url)));
+        .find(
+          ({ name, peerUrls }) => name === handshake?.name && peerUrls.some((url) => handshake.peerUrls.includes(url)),
+        );
     if (member === undefined) return "none";
     if (hasPublished(storage.machine, member.id)) return "started";
     return member.name === "" ? "none" : "awaited";
   }
 
   knowledgeOf(receiver: Receiver): Knowledge {
-    const { id, badge, acknowledged } = receiver;
+    const { id, runId, acknowledged } = receiver;
     const { membership, storage } = this.#context;
     return {
       id,
       standing: membership.isRemoved(id) ? "removed" : membership.get(id) === undefined ? "unknown" : "member",
       claim: this.#claimOn(receiver),
       peerUrls: membership.get(id)?.peerUrls ?? [],
-      badge,
+      runId,
       disk: membership.isRemoved(id) ? undefined : knownDisk(this.#context, id),
       isPublished: hasPublished(storage.machine, id),
-      isAwaitedFounder: (membership.get(id)?.name ?? "") !== "" && !hasPublished(storage.machine, id),
+      isAwaitedInitialMember: (membership.get(id)?.name ?? "") !== "" && !hasPublished(storage.machine, id),
       forcedAt: Number(storage.machine.own.get(forcedKey(id)) ?? 0),
       acknowledged,
     };

@@ -4,7 +4,7 @@ import { type Message, MessageType, newMessage } from "@quorate/raft";
 import { describe, expect, test } from "vitest";
 import type { DiskRecord, Floor } from "../../data-dir/identity-file.ts";
 import { partialContext } from "../../testing/context.ts";
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 import { OwnFence } from "./own-fence.ts";
 
 const m1 = 1n as MemberId;
@@ -16,7 +16,7 @@ const disks = { disk: { name: "d", generation: 0 }, peers: {} };
 const copy = { copy: "its files were copied" };
 
 /** By default, the member has the term 4, has committed entry 15 of term 3, and its log ends at entry 20 of term 3. */
-const card = (id: MemberId, more: Partial<Card> = {}): Card =>
+const handshake = (id: MemberId, more: Partial<Handshake> = {}): Handshake =>
   ({
     id,
     term: 4,
@@ -29,8 +29,8 @@ const card = (id: MemberId, more: Partial<Card> = {}): Card =>
     voters: [m1, m2, m3],
     laterVoters: [],
     ...more,
-  }) as Card;
-const knowing = (acknowledged: number): Card => card(m2, { about: { acknowledged } as never });
+  }) as Handshake;
+const knowing = (acknowledged: number): Handshake => handshake(m2, { about: { acknowledged } as never });
 
 /** The member m1, whose log ends at entry 10 of term 2. It has started at 1 s. */
 async function started(record: Partial<DiskRecord> = {}, options: object = {}, voters = [m1, m2, m3]) {
@@ -72,7 +72,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
     send: (messages: Message[]) => seen.sent.push(...messages),
     activeSince: (wanted: MemberId) => peers.find(({ id }) => id === wanted)?.sinceMs,
   };
-  const parts = { link, handshakes, own: { for: () => card(m1, { voters }) }, random: new SeededRandom(1) };
+  const parts = { link, handshakes, own: { for: () => handshake(m1, { voters }) }, random: new SeededRandom(1) };
   const fence = new OwnFence(context, parts as never, () => (seen.lifts += 1));
   /** Returns the fields of the new lines in the log. */
   const review = async (afterMs = 0) => {
@@ -134,8 +134,8 @@ describe("the vote floor", () => {
 
   test("the term and the commit of a first report count for ever, and the end of its log for five election timeouts", async () => {
     const { fence, clock, node, seen } = await started();
-    fence.onReport(card(m2), true, false);
-    fence.onReport(card(m3, { reach: at(3, 17) }), true, false);
+    fence.onReport(handshake(m2), true, false);
+    fence.onReport(handshake(m3, { reach: at(3, 17) }), true, false);
     const allowed = () => [14, 15, 19, 20].filter((index) => fence.allowsLog(at(3, index)));
     expect([node.term, seen.turns, fence.allowsVote(4, at(3, 20)), fence.allowsVote(5, at(3, 20))]).toEqual([
       4,
@@ -149,26 +149,30 @@ describe("the vote floor", () => {
     expect(allowed()).toEqual([15, 19, 20]);
   });
 
-  const learner = card(m2, { voters: [m1] });
+  const learner = handshake(m2, { voters: [m1] });
   test.each<[string, (fence: OwnFence) => unknown, number, object?, object?]>([
-    ["a voter", (fence) => fence.onReport(card(m2), true, false), 20],
+    ["a voter", (fence) => fence.onReport(handshake(m2), true, false), 20],
     ["a learner", (fence) => fence.onReport(learner, true, false), 15],
     ["a learner, with --trust-copy", (fence) => fence.onReport(learner, true, false), 1, { trustCopy: true }],
-    ["a voter, with --trust-copy", (fence) => fence.onReport(card(m2), true, false), 20, { trustCopy: true }],
-    ["a voter whose process has ended since", (fence) => [fence.onReport(card(m2), true, false), fence.onGone(m2)], 15],
+    ["a voter, with --trust-copy", (fence) => fence.onReport(handshake(m2), true, false), 20, { trustCopy: true }],
+    [
+      "a voter whose process has ended since",
+      (fence) => [fence.onReport(handshake(m2), true, false), fence.onGone(m2)],
+      15,
+    ],
     [
       "a voter, before this member has a leader",
-      (fence) => [fence.onReport(card(m2), true, false), fence.onLeader()],
+      (fence) => [fence.onReport(handshake(m2), true, false), fence.onLeader()],
       15,
     ],
     [
       "a voter, after this member has had a leader",
-      (fence) => [fence.onLeader(), fence.onReport(card(m2), true, false)],
+      (fence) => [fence.onLeader(), fence.onReport(handshake(m2), true, false)],
       1,
     ],
-    ["a voter that has reported before", (fence) => fence.onReport(card(m2), false, false), 1],
-    ["a voter, to a new member", (fence) => fence.onReport(card(m2), true, true), 1],
-    ["a voter, to a blank copy", (fence) => fence.onReport(card(m2), true, true), 20, {}, copy],
+    ["a voter that has reported before", (fence) => fence.onReport(handshake(m2), false, false), 1],
+    ["a voter, to a new member", (fence) => fence.onReport(handshake(m2), true, true), 1],
+    ["a voter, to a blank copy", (fence) => fence.onReport(handshake(m2), true, true), 20, {}, copy],
   ])("the report of %s sets the shortest log that gets a vote", async (...[, report, shortest, options, record]) => {
     const { fence } = await started(record, options);
     report(fence);
@@ -247,9 +251,9 @@ describe("the fence", () => {
     const awaited = async (afterMs: number) =>
       (await review(afterMs)).map((fields) => String(fields?.["awaited"]).match(/m\d/g)?.join());
     expect([await awaited(999), await awaited(1)]).toEqual([[], ["m2,m3"]]);
-    fence.onReport(card(m2), true, false);
+    fence.onReport(handshake(m2), true, false);
     expect([await awaited(9999), await awaited(1)]).toEqual([[], ["m3"]]);
-    fence.onReport(card(m3, { term: 5 }), false, false);
+    fence.onReport(handshake(m3, { term: 5 }), false, false);
     await review();
     expect([fence.isUp, identity.record.floor, fence.count]).toEqual([false, floor(5, 3, 20), 1]);
     await review();
@@ -274,7 +278,7 @@ describe("the fence", () => {
     const { fence, peers, review } = await started(copy);
     for (const peer of peers) {
       if (lost.includes(peer.id)) Object.assign(peer, { hasStartedEmpty: true });
-      else fence.onReport(card(peer.id), true, false);
+      else fence.onReport(handshake(peer.id), true, false);
     }
     await review();
     expect(fence.isUp).toBe(staysUp);
@@ -342,7 +346,7 @@ describe("the fence", () => {
   ])("a copy of %s", async (_what, voters, reporters, staysUp) => {
     const { fence, members, review } = await started(copy, {}, voters);
     if (!voters.includes(m3)) Object.assign(members[2] ?? {}, { clientUrls: [] });
-    for (const id of reporters) fence.onReport(card(id, { voters }), true, false);
+    for (const id of reporters) fence.onReport(handshake(id, { voters }), true, false);
     await review(2000);
     expect(fence.isUp).toBe(staysUp);
   });

@@ -12,11 +12,11 @@ import {
 } from "../../data-dir/identity-file.ts";
 import type { PeerLink } from "../../options.ts";
 import { belowFloorText, copyWaitText, labelsOf } from "./advice.ts";
-import { type Card, isAlone } from "../../asking/card.ts";
+import { type Handshake, isAlone } from "../../asking/handshake.ts";
 import { CopyWait } from "./copy-wait.ts";
 import { isFromLeader } from "./gate.ts";
 import type { Handshakes } from "./handshakes.ts";
-import { hasPublished, laterMembers, type OwnCard } from "./own-card.ts";
+import { hasPublished, laterMembers, type OwnHandshake } from "./own-card.ts";
 import { higherFloor, noFloor, VoteFloor } from "./vote-floor.ts";
 
 /** The end of a reported log counts for this number of election timeouts. */
@@ -48,7 +48,7 @@ export class OwnFence {
   readonly #context: CoreContext;
   readonly #link: PeerLink;
   readonly #handshakes: Handshakes;
-  readonly #own: OwnCard;
+  readonly #own: OwnHandshake;
   readonly #random: Random;
   readonly #onLifted: () => void;
   readonly #floor: VoteFloor;
@@ -62,7 +62,7 @@ export class OwnFence {
 
   constructor(
     context: CoreContext,
-    parts: { link: PeerLink; handshakes: Handshakes; own: OwnCard; random: Random },
+    parts: { link: PeerLink; handshakes: Handshakes; own: OwnHandshake; random: Random },
     onLifted: () => void,
   ) {
     this.#context = context;
@@ -155,21 +155,21 @@ export class OwnFence {
    *
    * @param wasBlank this member's log had no entry of a leader at its start.
    */
-  onReport(card: Card, isFirst: boolean, wasBlank: boolean): void {
+  onReport(handshake: Handshake, isFirst: boolean, wasBlank: boolean): void {
     const { clock, node, options } = this.#context;
-    const acknowledged = card.about?.acknowledged ?? 0;
+    const acknowledged = handshake.about?.acknowledged ?? 0;
     const hasForgotten = acknowledged > Math.max(node.lastIndex, this.#record.floor?.log.index ?? 0);
     if (isFirst && !this.isUp && hasForgotten && options.trustCopy !== true) {
-      const why = `member ${hexId(card.id)} knows that it acknowledged entry ${acknowledged}, but its log ends at ${node.lastIndex}`;
-      this.#onOutdated(why, card.id);
+      const why = `member ${hexId(handshake.id)} knows that it acknowledged entry ${acknowledged}, but its log ends at ${node.lastIndex}`;
+      this.#onOutdated(why, handshake.id);
     }
     const state = this.#state;
-    if (state.kind === "waiting") state.wait.onReport(card);
+    if (state.kind === "waiting") state.wait.onReport(handshake);
     if (!isFirst || this.#hadLeader || (wasBlank && state.kind !== "waiting")) return;
     // A learner cannot be elected, so its entries would block the election that the operator has asked for.
-    if (options.trustCopy === true && !card.voters.includes(card.id)) return;
-    this.#floor.onReport(card, clock.nowMs() + reportElections * options.electionMs);
-    node.raiseTerm(card.term);
+    if (options.trustCopy === true && !handshake.voters.includes(handshake.id)) return;
+    this.#floor.onReport(handshake, clock.nowMs() + reportElections * options.electionMs);
+    node.raiseTerm(handshake.term);
     this.#context.schedule();
   }
 
@@ -236,7 +236,7 @@ export class OwnFence {
   }
 
   /** The learners and the callers of the only voter may have become voters after the copy was made. */
-  #awaitedByOnlyVoter(own: Card, copy: CopyWait): MemberId[] {
+  #awaitedByOnlyVoter(own: Handshake, copy: CopyWait): MemberId[] {
     const { localId, membership, storage } = this.#context;
     if (!isAlone(own)) return [];
     const unneeded = new Set([localId, ...this.#excused(), ...this.#lost()]);
@@ -250,7 +250,7 @@ export class OwnFence {
     const otherDisks = peers.filter(
       ({ conflict }) => conflict?.isOtherDiskLost === true || conflict?.isOtherCluster === true,
     );
-    const theirUrls = otherDisks.flatMap(({ card }) => card?.peerUrls ?? []);
+    const theirUrls = otherDisks.flatMap(({ handshake }) => handshake?.peerUrls ?? []);
     const isTaken = (id: MemberId): boolean => this.#handshakes.urlsOf(id).some((url) => theirUrls.includes(url));
     return peers.filter(({ id, hasStartedEmpty }) => hasStartedEmpty || isTaken(id)).map(({ id }) => id);
   }
@@ -268,7 +268,7 @@ export class OwnFence {
     const { localId, node, storage } = this.#context;
     const known = [
       publishedDisk(storage.machine, localId),
-      ...this.#handshakes.all().map(({ card }) => card?.about?.disk),
+      ...this.#handshakes.all().map(({ handshake }) => handshake?.about?.disk),
     ];
     this.lift(floor, reason, {
       disk: successorOf(this.#record.disk, Math.max(node.lastIndex, floor.log.index), known),

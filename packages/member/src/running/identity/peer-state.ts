@@ -1,6 +1,6 @@
 import type { LogIndex, MemberId, Term } from "@quorate/base";
 import { supersedes } from "../../data-dir/identity-file.ts";
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 import type { Conflict } from "./conflict.ts";
 
 /** Number of earlier processes that are remembered. */
@@ -10,7 +10,7 @@ const processesKept = 16;
 export class PeerState {
   readonly id: MemberId;
   /** The newest card of its current process. */
-  card: Card | undefined;
+  handshake: Handshake | undefined;
   conflict: Conflict | undefined;
   /** It runs etcd or an earlier release, which have no cards. */
   isForeign = false;
@@ -40,19 +40,19 @@ export class PeerState {
   wants = 0;
   /** When its processes were met, oldest first. */
   readonly startsMs: number[] = [];
-  readonly #earlierBadges: string[] = [];
+  readonly #earlierRunIds: string[] = [];
 
   constructor(id: MemberId) {
     this.id = id;
   }
 
-  get badge(): string {
-    return this.card?.badge ?? "";
+  get runId(): string {
+    return this.handshake?.runId ?? "";
   }
 
   /** Tells whether Raft must not count it now. */
   get isFenced(): boolean {
-    return this.hasStartedEmpty || this.conflict !== undefined || this.card?.fence !== undefined;
+    return this.hasStartedEmpty || this.conflict !== undefined || this.handshake?.fence !== undefined;
   }
 
   /**
@@ -60,22 +60,25 @@ export class PeerState {
    *
    * @param askedMs when this member requested the card. Undefined if the other member has sent it by itself.
    */
-  isCurrent({ badge }: Card, askedMs: number | undefined): boolean {
-    if (badge === this.badge) return true;
-    if (askedMs === undefined) return !this.#earlierBadges.includes(badge);
-    return this.card === undefined || askedMs >= (this.startsMs.at(-1) ?? 0);
+  isCurrent({ runId }: Handshake, askedMs: number | undefined): boolean {
+    if (runId === this.runId) return true;
+    if (askedMs === undefined) return !this.#earlierRunIds.includes(runId);
+    return this.handshake === undefined || askedMs >= (this.startsMs.at(-1) ?? 0);
   }
 
   /** Tells whether a card is from the machine that this member has left, while it runs on the new one. */
-  isFormerMachine({ disk, peerUrls }: Card): boolean {
-    return this.isReachable && supersedes(this.card?.disk, disk) && peerUrls.join() !== this.card?.peerUrls.join();
+  isFormerMachine({ disk, peerUrls }: Handshake): boolean {
+    return (
+      this.isReachable && supersedes(this.handshake?.disk, disk) && peerUrls.join() !== this.handshake?.peerUrls.join()
+    );
   }
 
   /** Forgets the current process. @param nowMs set if a new one with a card follows. */
   endProcess(nowMs?: number): void {
-    if (this.card !== undefined && this.#earlierBadges.push(this.badge) > processesKept) this.#earlierBadges.shift();
+    if (this.handshake !== undefined && this.#earlierRunIds.push(this.runId) > processesKept)
+      this.#earlierRunIds.shift();
     if (nowMs !== undefined && this.startsMs.push(nowMs) > processesKept) this.startsMs.shift();
-    this.card = undefined;
+    this.handshake = undefined;
     this.conflict = undefined;
     this.isStored = false;
     this.followedTerm = 0;

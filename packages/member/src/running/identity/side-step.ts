@@ -1,15 +1,15 @@
 /** Turns the rulings for pairs of cards into the next step of one member. */
-import { byNewestLog, type Card, showsQuorum } from "../../asking/card.ts";
+import { byNewestLog, type Handshake, showsQuorum } from "../../asking/handshake.ts";
 import { hasStake, ruleOnSides } from "./sides-verdict.ts";
 
 export interface SideFacts {
-  readonly own: Card;
+  readonly own: Handshake;
   /** The members of the own side that have just been heard. */
-  readonly allies: readonly Card[];
+  readonly allies: readonly Handshake[];
   /** The members of other sides that have just been heard. `isConfirmed`: a quorum has confirmed its state. */
-  readonly met: readonly { readonly card: Card; readonly isConfirmed: boolean }[];
+  readonly met: readonly { readonly handshake: Handshake; readonly isConfirmed: boolean }[];
   /** The last cards of all members of other sides that still matter, also of those that are off. */
-  readonly remembered: readonly Card[];
+  readonly remembered: readonly Handshake[];
   /** Whether each member of the own side has answered, or has failed to, since the other side was met. */
   readonly hasAskedAllies: boolean;
 }
@@ -17,21 +17,21 @@ export interface SideFacts {
 export type SideStep =
   /** `abstain`: the member elects no leader, because it is about to join the other side. */
   | { readonly kind: "stay" | "abstain" }
-  | { readonly kind: "stop" | "join"; readonly other: Card }
+  | { readonly kind: "stop" | "join"; readonly other: Handshake }
   /** The member has stopped, but its side goes on. */
-  | { readonly kind: "resume"; readonly ally: Card };
+  | { readonly kind: "resume"; readonly ally: Handshake };
 
 /** A member that lags may lack the writes, the removal or the choice that decides. So the newest log speaks for its side. */
-function speakerOf({ own, allies }: SideFacts): Card {
-  const order = (a: Card, b: Card): number =>
-    byNewestLog(a, b) || Number(a.side.isStopped) - Number(b.side.isStopped) || b.applied - a.applied;
+function speakerOf({ own, allies }: SideFacts): Handshake {
+  const order = (a: Handshake, b: Handshake): number =>
+    byNewestLog(a, b) || Number(a.branch.isStopped) - Number(b.branch.isStopped) || b.applied - a.applied;
   return [own, ...allies].toSorted(order)[0] ?? own;
 }
 
 function stepAgainst(
   facts: SideFacts,
-  speaker: Card,
-  { card: other, isConfirmed }: SideFacts["met"][number],
+  speaker: Handshake,
+  { handshake: other, isConfirmed }: SideFacts["met"][number],
 ): SideStep {
   const { own, hasAskedAllies } = facts;
   const ruling = ruleOnSides(own, other);
@@ -46,9 +46,9 @@ function stepAgainst(
   return hasAskedAllies || showsQuorum(own) ? { kind: "stop", other } : { kind: "abstain" };
 }
 
-function goesOn(speaker: Card, remembered: readonly Card[]): boolean {
+function goesOn(speaker: Handshake, remembered: readonly Handshake[]): boolean {
   const rulings = remembered.flatMap((other) => ruleOnSides(speaker, other) ?? []);
-  if (speaker.side.isStopped || rulings.some(({ loser }) => loser === speaker)) return false;
+  if (speaker.branch.isStopped || rulings.some(({ loser }) => loser === speaker)) return false;
   // The side may need this member for its quorum.
   return showsQuorum(speaker) || (rulings.length > 0 && rulings.every(({ rule }) => rule === "removed"));
 }
@@ -57,6 +57,6 @@ export function decideSideStep(facts: SideFacts): SideStep {
   const speaker = speakerOf(facts);
   const steps = facts.met.map((other) => stepAgainst(facts, speaker, other));
   const first = (kind: SideStep["kind"]): SideStep | undefined => steps.find((step) => step.kind === kind);
-  if (!facts.own.side.isStopped) return first("join") ?? first("stop") ?? first("abstain") ?? { kind: "stay" };
+  if (!facts.own.branch.isStopped) return first("join") ?? first("stop") ?? first("abstain") ?? { kind: "stay" };
   return first("join") ?? (goesOn(speaker, facts.remembered) ? { kind: "resume", ally: speaker } : { kind: "stay" });
 }

@@ -1,15 +1,15 @@
 /** The limits and the pace of the watch. The stories test its decisions. */
 import { silentLogger } from "@quorate/base";
 import { expect, test } from "vitest";
-import type { Card } from "../../asking/card.ts";
-import { aheadCard, recoveredCard } from "../../testing/cards.ts";
+import type { Handshake } from "../../asking/handshake.ts";
+import { aheadHandshake, recoveredHandshake } from "../../testing/handshakes.ts";
 import { SideWatch } from "./side-watch.ts";
 
-const stake = { count: 1, keys: [], hasMoreKeys: false };
-const goingOn = (lead: bigint) => recoveredCard(4, { lead, side: { writtenAt: 15 } });
+const divergentWrites = { count: 1, keys: [], hasMoreKeys: false };
+const goingOn = (lead: bigint) => recoveredHandshake(4, { lead, branch: { writtenAt: 15 } });
 
 /** No machine answers it. */
-function watchOf(own: Card) {
+function watchOf(own: Handshake) {
   const world = { nowMs: 0, askedAtMs: [] as number[] };
   const ask = async () => {
     world.askedAtMs.push(world.nowMs);
@@ -24,14 +24,14 @@ function watchOf(own: Card) {
     machines: { ask },
     fail: (error: unknown) => expect.unreachable(String(error)),
   };
-  const watch = new SideWatch(context, { badge: own.badge, for: () => own, onMet: () => undefined }, {});
+  const watch = new SideWatch(context, { runId: own.runId, for: () => own, onMet: () => undefined }, {});
   watch.isRunning = true;
   return { world, watch };
 }
 
 test("a member remembers 16 machines of another side, and none with an invalid URL", () => {
   const { watch } = watchOf(goingOn(4n));
-  const meet = (url: string) => watch.meet({ ...aheadCard(1), peerUrls: [url] }, { stake });
+  const meet = (url: string) => watch.meet({ ...aheadHandshake(1), peerUrls: [url] }, { divergentWrites });
   meet("no URL");
   expect(watch.opposites).toEqual([]);
   for (let port = 1; port <= 20; port++) meet(`http://old:${port}`);
@@ -43,7 +43,7 @@ test.each([
   [0n, [0, 1000, 2000, 3000, 4000, 5000]],
 ])("a member with the leader %i asks the other side at %j ms", async (lead, expected) => {
   const { world, watch } = watchOf(goingOn(lead));
-  watch.meet(aheadCard(1), { stake });
+  watch.meet(aheadHandshake(1), { divergentWrites });
   for (; world.nowMs <= 5000; world.nowMs += 500) {
     watch.onTick();
     await new Promise(setImmediate);

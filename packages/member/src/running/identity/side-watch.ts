@@ -9,16 +9,16 @@
  * A member passes the cards of another side on to its own members, because they may not reach that side.
  */
 import { noMember } from "@quorate/base";
-import { byNewestLog, type Card } from "../../asking/card.ts";
-import { type Opposite, readOpposite } from "../../asking/reports.ts";
-import type { Stake } from "../../asking/side.ts";
+import { byNewestLog, type Handshake } from "../../asking/handshake.ts";
+import { type DivergedMember, readDivergedMember } from "../../asking/reports.ts";
+import type { DivergentWrites } from "../../asking/branch.ts";
 import { askReport } from "../../asking/survey.ts";
-import { Fields, toJson } from "../../records/fields.ts";
+import { Fields, toJson } from "../../records/json.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { CoreContext } from "../core-context.ts";
 import type { GivingWay } from "./conflict-handler.ts";
 import { choiceText, droppedText } from "./giving-way-text.ts";
-import type { OwnCard } from "./own-card.ts";
+import type { OwnHandshake } from "./own-card.ts";
 import { decideSideStep } from "./side-step.ts";
 import { areOpposed, fateOf, listsMember, ruleOnSides, runsStart, shareMachine } from "./sides-verdict.ts";
 
@@ -33,7 +33,7 @@ export const passedMax = 2;
 const warnMs = 30_000;
 
 interface Sighting {
-  readonly card: Card;
+  readonly handshake: Handshake;
   readonly atMs: number;
   readonly isConfirmed: boolean;
   /** When this member has last heard it itself. */
@@ -44,31 +44,32 @@ interface Sighting {
 export interface Arrival {
   readonly isPassedOn?: boolean;
   readonly isConfirmed?: boolean;
-  readonly stake?: Stake | undefined;
+  readonly divergentWrites?: DivergentWrites | undefined;
 }
 
 export interface SideListener {
   onStop(reason: GivingWay): void;
   /** This member may vote again. @param ally set if the member was stopped. */
-  onResume(ally: Card | undefined): void;
+  onResume(ally: Handshake | undefined): void;
 }
 
-const placeOf = ({ peerUrls }: Card): string => peerUrls.join();
+const placeOf = ({ peerUrls }: Handshake): string => peerUrls.join();
 
 /** A member that can join this side needs no choice, and asks by itself. */
-function matters(own: Card, other: Card): boolean {
+function matters(own: Handshake, other: Handshake): boolean {
   const ruling = ruleOnSides(own, other);
-  if (ruling === undefined) return own.side.isStopped && own.clusterId !== other.clusterId && shareMachine(own, other);
+  if (ruling === undefined)
+    return own.branch.isStopped && own.clusterId !== other.clusterId && shareMachine(own, other);
   return ruling.loser === own || ruling.fate !== "joins";
 }
 
 export class SideWatch {
   isRunning = false;
   readonly #context: CoreContext;
-  readonly #own: OwnCard;
+  readonly #own: OwnHandshake;
   readonly #listener: SideListener;
   /** By their peer URLs. They are stored, so that the choice stays in view while they are off. */
-  readonly #opposites: Map<string, Opposite>;
+  readonly #opposites: Map<string, DivergedMember>;
   readonly #sightings: Map<string, Sighting> = new Map();
   /** For each URL, when it is asked next. Infinity while it is being asked. */
   readonly #dueMs: Map<string, number> = new Map();
@@ -76,15 +77,15 @@ export class SideWatch {
   #isAbstaining = false;
   #warnedMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(context: CoreContext, own: OwnCard, listener: SideListener) {
+  constructor(context: CoreContext, own: OwnHandshake, listener: SideListener) {
     this.#context = context;
     this.#own = own;
     this.#listener = listener;
     const stored = (context.storage.identity.record.opposites ?? []).flatMap(
-      (json) => Fields.parse(json, readOpposite) ?? [],
+      (json) => Fields.parse(json, readDivergedMember) ?? [],
     );
-    this.#opposites = new Map(stored.map((one) => [placeOf(one.card), one]));
-    for (const { card } of stored) own.onMet(card);
+    this.#opposites = new Map(stored.map((one) => [placeOf(one.handshake), one]));
+    for (const { handshake } of stored) own.onMet(handshake);
   }
 
   get isStopped(): boolean {
@@ -95,7 +96,7 @@ export class SideWatch {
     return !this.isStopped && !this.#isAbstaining;
   }
 
-  get opposites(): Opposite[] {
+  get opposites(): DivergedMember[] {
     return [...this.#opposites.values()];
   }
 
@@ -107,39 +108,44 @@ export class SideWatch {
   get choice(): string | undefined {
     if (this.isIdle) return undefined;
     const own = this.#own.for();
-    const shown = this.opposites.filter(({ stake }) => stake !== undefined || this.isStopped);
-    const waits = this.isStopped || shown.some(({ card }) => ruleOnSides(own, card)?.fate !== "joins");
+    const shown = this.opposites.filter(({ divergentWrites }) => divergentWrites !== undefined || this.isStopped);
+    const waits = this.isStopped || shown.some(({ handshake }) => ruleOnSides(own, handshake)?.fate !== "joins");
     return waits ? choiceText(this.#context, own, shown) : undefined;
   }
 
   /** Takes the card of any member. @returns whether the table of two sides decides about it. */
-  meet(card: Card, arrival: Arrival = {}): boolean {
-    if (!this.isRunning || card.badge === this.#own.badge) return false;
-    this.#own.onMet(card);
+  meet(handshake: Handshake, arrival: Arrival = {}): boolean {
+    if (!this.isRunning || handshake.runId === this.#own.runId) return false;
+    this.#own.onMet(handshake);
     const own = this.#own.for();
-    const ruling = ruleOnSides(own, card);
+    const ruling = ruleOnSides(own, handshake);
     // A card that was passed on may be of an earlier process, so it proves nothing about the own side.
     if (ruling === undefined && (this.isIdle || arrival.isPassedOn === true)) return false;
-    if (this.#sight(card, arrival)) {
-      if (matters(own, card))
-        this.#remember({ card, stake: arrival.stake ?? this.#opposites.get(placeOf(card))?.stake });
-      else this.#forget(placeOf(card));
+    if (this.#sight(handshake, arrival)) {
+      if (matters(own, handshake))
+        this.#remember({
+          handshake,
+          divergentWrites: arrival.divergentWrites ?? this.#opposites.get(placeOf(handshake))?.divergentWrites,
+        });
+      else this.#forget(placeOf(handshake));
       this.#review(own);
     }
     return ruling !== undefined && ruling.rule !== "apart";
   }
 
   /** @returns false if the card is not used, for example because a later one of this machine is known. */
-  #sight(card: Card, { isPassedOn = false, isConfirmed }: Arrival): boolean {
+  #sight(handshake: Handshake, { isPassedOn = false, isConfirmed }: Arrival): boolean {
     const atMs = this.#context.clock.nowMs();
-    const before = this.#sightings.get(placeOf(card));
-    if (before === undefined && (this.#sightings.size >= sightingsMax || !checkedPeerUrls(card.peerUrls))) return false;
-    const isSameProcess = before?.card.badge === card.badge;
-    if (isSameProcess ? before.card.serial >= card.serial : isPassedOn && this.#isFresh(before?.directMs)) return false;
-    this.#sightings.set(placeOf(card), {
-      card,
+    const before = this.#sightings.get(placeOf(handshake));
+    if (before === undefined && (this.#sightings.size >= sightingsMax || !checkedPeerUrls(handshake.peerUrls)))
+      return false;
+    const isSameProcess = before?.handshake.runId === handshake.runId;
+    if (isSameProcess ? before.handshake.serial >= handshake.serial : isPassedOn && this.#isFresh(before?.directMs))
+      return false;
+    this.#sightings.set(placeOf(handshake), {
+      handshake,
       atMs,
-      isConfirmed: isConfirmed ?? (isSameProcess && before.isConfirmed && card.lead !== noMember),
+      isConfirmed: isConfirmed ?? (isSameProcess && before.isConfirmed && handshake.lead !== noMember),
       directMs: isPassedOn ? (before?.directMs ?? Number.NEGATIVE_INFINITY) : atMs,
     });
     return true;
@@ -150,15 +156,21 @@ export class SideWatch {
     return clock.nowMs() - atMs < freshElections * options.electionMs;
   }
 
-  #remember(opposite: Opposite): void {
-    const before = this.#opposites.get(placeOf(opposite.card));
+  #remember(opposite: DivergedMember): void {
+    const before = this.#opposites.get(placeOf(opposite.handshake));
     if (before === undefined && this.#opposites.size >= oppositesMax) return;
     // A stake belongs to the card that has arrived with it.
-    const isOutdated = opposite.stake === before?.stake && opposite.card.side.writtenAt !== before?.card.side.writtenAt;
-    if (isOutdated && before?.stake !== undefined) return;
-    this.#opposites.set(placeOf(opposite.card), opposite);
+    const isOutdated =
+      opposite.divergentWrites === before?.divergentWrites &&
+      opposite.handshake.branch.writtenAt !== before?.handshake.branch.writtenAt;
+    if (isOutdated && before?.divergentWrites !== undefined) return;
+    this.#opposites.set(placeOf(opposite.handshake), opposite);
     if (before === undefined) this.hurry();
-    if (before?.card.badge !== opposite.card.badge || before.stake?.count !== opposite.stake?.count) this.#save();
+    if (
+      before?.handshake.runId !== opposite.handshake.runId ||
+      before.divergentWrites?.count !== opposite.divergentWrites?.count
+    )
+      this.#save();
   }
 
   #forget(place: string): void {
@@ -184,10 +196,10 @@ export class SideWatch {
     const { clock, logger } = this.#context;
     for (const [place, { atMs }] of this.#sightings) if (!this.#isFresh(atMs)) this.#sightings.delete(place);
     // An operator cannot choose about a member that has gone before it has told its writes.
-    for (const [place, { stake }] of this.#opposites)
-      if (stake === undefined && !this.isStopped && !this.#sightings.has(place)) this.#forget(place);
+    for (const [place, { divergentWrites }] of this.#opposites)
+      if (divergentWrites === undefined && !this.isStopped && !this.#sightings.has(place)) this.#forget(place);
     if (this.isIdle) return this.#asked.clear();
-    const urls = new Set([...this.opposites.flatMap(({ card }) => card.peerUrls), ...this.#allyUrls()]);
+    const urls = new Set([...this.opposites.flatMap(({ handshake }) => handshake.peerUrls), ...this.#allyUrls()]);
     const due = [...urls].filter((url) => clock.nowMs() >= (this.#dueMs.get(url) ?? 0));
     for (const url of due) this.#ask(url).catch((error: unknown) => this.#context.fail(error));
     if (clock.nowMs() - this.#warnedMs < warnMs || ![...urls].every((url) => this.#asked.has(url))) return;
@@ -204,26 +216,30 @@ export class SideWatch {
     const heard = [...this.#sightings].filter(
       ([place, one]) => this.#opposites.has(place) && this.#isFresh(one.directMs),
     );
-    const passed = heard.map(([, { card }]) => card).toSorted(byNewestLog);
-    const confirm = this.opposites.some(({ card }) => fateOf(own, card) === "joins");
+    const passed = heard.map(([, { handshake }]) => handshake).toSorted(byNewestLog);
+    const confirm = this.opposites.some(({ handshake }) => fateOf(own, handshake) === "joins");
     const report = await askReport(machines, url, { confirm, against: own, met: passed.slice(0, passedMax) });
     const elections = this.isStopped || confirm || own.lead === noMember ? 1 : calmElections;
     this.#dueMs.set(url, clock.nowMs() + elections * options.electionMs);
     this.#asked.add(url);
     if (!this.isRunning) return;
     if (report.kind === "waiting" && report.condition === "empty") this.#forget(report.peerUrls.join());
-    if (report.kind === "member") this.meet(report.card, report);
+    if (report.kind === "member") this.meet(report.handshake, report);
     else this.#review(this.#own.for());
   }
 
-  #review(own: Card): void {
-    for (const [place, { card }] of this.#opposites) if (!matters(own, card)) this.#forget(place);
+  #review(own: Handshake): void {
+    for (const [place, { handshake }] of this.#opposites) if (!matters(own, handshake)) this.#forget(place);
     const sightings = [...this.#sightings.values()];
     const step = decideSideStep({
       own,
-      allies: sightings.map(({ card }) => card).filter((card) => !areOpposed(own, card) && listsMember(card, own)),
+      allies: sightings
+        .map(({ handshake }) => handshake)
+        .filter((handshake) => !areOpposed(own, handshake) && listsMember(handshake, own)),
       met: sightings,
-      remembered: this.opposites.map(({ card }) => this.#sightings.get(placeOf(card))?.card ?? card),
+      remembered: this.opposites.map(
+        ({ handshake }) => this.#sightings.get(placeOf(handshake))?.handshake ?? handshake,
+      ),
       hasAskedAllies: this.#allyUrls().every((url) => this.#asked.has(url)),
     });
     const hasAbstained = this.#isAbstaining;
@@ -247,9 +263,9 @@ export class SideWatch {
   }
 
   /** The new start ends the connections of all clients. */
-  stopFor(other: Card): void {
+  stopFor(other: Handshake): void {
     if (this.isStopped) return;
-    if (!this.#opposites.has(placeOf(other))) this.#remember({ card: other, stake: undefined });
+    if (!this.#opposites.has(placeOf(other))) this.#remember({ handshake: other, divergentWrites: undefined });
     this.#save(true);
     this.#context.logger.log("warn", "this member stops serving for another side of its cluster, and keeps its files", {
       "other-side": other.name,
@@ -257,13 +273,13 @@ export class SideWatch {
     this.#listener.onStop({ kind: "rejoin" });
   }
 
-  #join(own: Card, other: Card): void {
+  #join(own: Handshake, other: Handshake): void {
     this.#save(true);
     if (!runsStart(own))
       return this.#listener.onStop({ kind: "conflict", message: droppedText(this.#context, other), isFinal: true });
     this.#context.logger.log("warn", "the cluster has gone on without this member, which joins it again", {
       with: other.name,
     });
-    this.#listener.onStop({ kind: "rejoin", once: { leaving: { card: toJson(own), urls: other.peerUrls } } });
+    this.#listener.onStop({ kind: "rejoin", once: { leaving: { handshake: toJson(own), urls: other.peerUrls } } });
   }
 }

@@ -16,10 +16,10 @@
  */
 import { type LogIndex, noMember } from "@quorate/base";
 import { isByOperator } from "@quorate/state";
-import { type Card, isBlank, showsQuorum } from "../../asking/card.ts";
-import { areFoundedApart, differAt, partingIndex, relationOf } from "../../asking/lineage.ts";
+import { type Handshake, isBlank, showsQuorum } from "../../asking/handshake.ts";
+import { areBootstrappedApart, differAt, partingIndex, relationOf } from "../../asking/lineage.ts";
 import type { DroppedLog } from "../../options.ts";
-import type { Drop } from "../../records/recoveries.ts";
+import type { DropRecord } from "../../records/recoveries.ts";
 
 export type SideRule =
   | "dropped"
@@ -39,77 +39,81 @@ export type Fate = "joins" | "stops" | "waits";
 export interface Ruling {
   readonly rule: SideRule;
   /** One of the two given cards. */
-  readonly loser: Card;
+  readonly loser: Handshake;
   readonly fate: Fate;
 }
 
-type Pair = readonly [Card, Card];
+type Pair = readonly [Handshake, Handshake];
 
 /** Returns the card for which `holds`, unless it holds for both. */
-function onlyOne([a, b]: Pair, holds: (one: Card, other: Card) => boolean): Card | undefined {
+function onlyOne([a, b]: Pair, holds: (one: Handshake, other: Handshake) => boolean): Handshake | undefined {
   const ofA = holds(a, b);
   return ofA === holds(b, a) ? undefined : ofA ? a : b;
 }
 
-export const runsStart = ({ side }: Card): boolean => side.contacts !== undefined;
-export const listsMember = ({ side }: Card, { id }: Card): boolean => side.members.some((member) => member.id === id);
-const isRecovered = ({ foundedAt }: Card, at: LogIndex): boolean => foundedAt > 1 && foundedAt >= at;
+export const runsStart = ({ branch }: Handshake): boolean => branch.seedPeers !== undefined;
+export const listsMember = ({ branch }: Handshake, { id }: Handshake): boolean =>
+  branch.members.some((member) => member.id === id);
+const isRecovered = ({ bootstrapIndex }: Handshake, at: LogIndex): boolean =>
+  bootstrapIndex > 1 && bootstrapIndex >= at;
 
 /** Returns the first entry that one log has and the other one may lack. */
-export const partingOf = (a: Card, b: Card): LogIndex => (a.clusterId === b.clusterId ? partingIndex(a, b) : 1);
+export const partingOf = (a: Handshake, b: Handshake): LogIndex =>
+  a.clusterId === b.clusterId ? partingIndex(a, b) : 1;
 
 /** Tells whether a recovery has given up `other`, or would replace writes in its log that the command has not seen. */
-function leavesBehind(recovered: Card, other: Card, at: LogIndex): boolean {
-  if (recovered.foundedAt <= other.foundedAt) return false;
+function leavesBehind(recovered: Handshake, other: Handshake, at: LogIndex): boolean {
+  if (recovered.bootstrapIndex <= other.bootstrapIndex) return false;
   // A member that is joining has not applied its own addition yet.
-  if (recovered.side.members.length > 0 && !listsMember(recovered, other) && listsMember(other, other)) return true;
-  const wasCompared = recovered.side.recovery?.survivors.includes(other.id) === true;
-  return !wasCompared && other.side.writtenAt >= at && differAt(recovered, other, at);
+  if (recovered.branch.members.length > 0 && !listsMember(recovered, other) && listsMember(other, other)) return true;
+  const wasCompared = recovered.branch.recovery?.survivors.includes(other.id) === true;
+  return !wasCompared && other.branch.writtenAt >= at && differAt(recovered, other, at);
 }
 
 /** Returns where a recovery has parted two members with one cluster ID. Undefined if none has. */
-export function partedByRecovery(a: Card, b: Card): LogIndex | undefined {
-  if (a.clusterId !== b.clusterId || isBlank(a) || isBlank(b) || Math.max(a.foundedAt, b.foundedAt) <= 1)
+export function partedByRecovery(a: Handshake, b: Handshake): LogIndex | undefined {
+  if (a.clusterId !== b.clusterId || isBlank(a) || isBlank(b) || Math.max(a.bootstrapIndex, b.bootstrapIndex) <= 1)
     return undefined;
   const at = partingIndex(a, b);
   // Between members with etcd's flags, `--force-new-cluster` keeps its meaning.
-  const counts = (one: Card): boolean =>
-    isRecovered(one, at) && (runsStart(a) || runsStart(b) || (one.side.recovery?.at ?? 0) >= at);
-  if (relationOf(a, b).kind === "forked") return (counts(a) || counts(b)) && !areFoundedApart(a, b) ? at : undefined;
+  const counts = (one: Handshake): boolean =>
+    isRecovered(one, at) && (runsStart(a) || runsStart(b) || (one.branch.recovery?.at ?? 0) >= at);
+  if (relationOf(a, b).kind === "forked")
+    return (counts(a) || counts(b)) && !areBootstrappedApart(a, b) ? at : undefined;
   return (counts(a) && leavesBehind(a, b, at)) || (counts(b) && leavesBehind(b, a, at)) ? at : undefined;
 }
 
 /** Tells whether the members can never be in one cluster with their present files. */
-export const areOpposed = (a: Card, b: Card): boolean =>
+export const areOpposed = (a: Handshake, b: Handshake): boolean =>
   a.clusterId !== b.clusterId || relationOf(a, b).kind === "forked" || partedByRecovery(a, b) !== undefined;
 
 /** Tells whether both clusters have a member with the same name at the same URL. */
-export function shareMachine(a: Card, b: Card): boolean {
-  const names = new Map(a.side.members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => [url, name])));
-  return b.side.members.some(({ name, peerUrls }) => name !== "" && peerUrls.some((url) => names.get(url) === name));
+export function shareMachine(a: Handshake, b: Handshake): boolean {
+  const names = new Map(a.branch.members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => [url, name])));
+  return b.branch.members.some(({ name, peerUrls }) => name !== "" && peerUrls.some((url) => names.get(url) === name));
 }
 
-const calls = ({ side: { contacts = [], members } }: Card, { peerUrls }: Card): boolean =>
-  [...contacts, ...members.flatMap((member) => member.peerUrls)].some((url) => peerUrls.includes(url));
+const calls = ({ branch: { seedPeers = [], members } }: Handshake, { peerUrls }: Handshake): boolean =>
+  [...seedPeers, ...members.flatMap((member) => member.peerUrls)].some((url) => peerUrls.includes(url));
 
 /** A later restore begins at a higher revision. 0 for a history that began empty. */
-function restoredRevision({ spans: [first, second], revision }: Card): number {
+function restoredRevision({ spans: [first, second], revision }: Handshake): number {
   return first?.term === 1 && first.mark !== 0 ? second?.revision || revision : 0;
 }
 
 /** Tells whether `init --without` has named a member of `other`. The answer does not depend on `--peers`. */
-const hasGivenUp = ({ side }: Card, other: Card): boolean =>
-  other.side.members.some(({ peerUrls }) => peerUrls.some((url) => side.givenUp.includes(url)));
+const hasGivenUp = ({ branch }: Handshake, other: Handshake): boolean =>
+  other.branch.members.some(({ peerUrls }) => peerUrls.some((url) => branch.evictedPeers.includes(url)));
 
 /**
  * Returns the cluster that `quorate init --from` has put in the place of the other one. A restore for a test must not count.
  * So both call each other, or the operator has declared a member of the other one as gone.
  */
-function restoredOf(pair: Pair): Card | undefined {
+function restoredOf(pair: Pair): Handshake | undefined {
   const [a, b] = pair;
-  const areSiblings = a.side.ancestor !== undefined && a.side.ancestor.clusterId === b.side.ancestor?.clusterId;
+  const areSiblings = a.branch.ancestor !== undefined && a.branch.ancestor.clusterId === b.branch.ancestor?.clusterId;
   const restored =
-    onlyOne(pair, (one, other) => one.side.ancestor?.clusterId === other.clusterId) ??
+    onlyOne(pair, (one, other) => one.branch.ancestor?.clusterId === other.clusterId) ??
     onlyOne(
       pair,
       (one, other) => (areSiblings || shareMachine(one, other)) && restoredRevision(one) > restoredRevision(other),
@@ -120,50 +124,53 @@ function restoredOf(pair: Pair): Card | undefined {
 }
 
 /** Returns the choices about the cluster of `other` that an operator has made since the two have parted. */
-const dropsAgainst = ({ side }: Card, other: Card, at: LogIndex): Drop[] =>
-  side.drops.filter((drop) => drop.clusterId === other.clusterId && drop.at >= at);
+const dropsAgainst = ({ branch }: Handshake, other: Handshake, at: LogIndex): DropRecord[] =>
+  branch.drops.filter((drop) => drop.clusterId === other.clusterId && drop.at >= at);
 
 /** Tells whether the operator has seen all writes of this member. */
-export const covers = (log: DroppedLog, card: Card): boolean =>
-  log.clusterId === card.clusterId &&
-  card.foundedAt <= log.foundedAt &&
-  (log.absent.includes(card.id) || partingIndex(log, card) > card.side.writtenAt);
+export const covers = (log: DroppedLog, handshake: Handshake): boolean =>
+  log.clusterId === handshake.clusterId &&
+  handshake.bootstrapIndex <= log.bootstrapIndex &&
+  (log.absent.includes(handshake.id) || partingIndex(log, handshake) > handshake.branch.writtenAt);
 
 /** Tells whether a client has written since the first recovery or restore from `at` on. */
-function hasNewWrites({ spans, side }: Card, at: LogIndex): boolean {
-  return side.writtenAt > (spans.find((span) => span.from >= at && isByOperator(span))?.to ?? at - 1);
+function hasNewWrites({ spans, branch }: Handshake, at: LogIndex): boolean {
+  return branch.writtenAt > (spans.find((span) => span.from >= at && isByOperator(span))?.to ?? at - 1);
 }
 
-function lowerInRank(pair: Pair, at: LogIndex): Card {
-  const numbers: readonly ((card: Card) => number | bigint)[] = [
-    (card) => Number(hasNewWrites(card, at)),
-    ({ side }) => Number(side.writtenAt >= at),
-    ({ side }) => side.recovery?.wallMs ?? 0,
-    ({ side }) => side.recovery?.by ?? 0n,
+function lowerInRank(pair: Pair, at: LogIndex): Handshake {
+  const numbers: readonly ((handshake: Handshake) => number | bigint)[] = [
+    (handshake) => Number(hasNewWrites(handshake, at)),
+    ({ branch }) => Number(branch.writtenAt >= at),
+    ({ branch }) => branch.recovery?.wallMs ?? 0,
+    ({ branch }) => branch.recovery?.by ?? 0n,
     ({ spans }) => spans.findLast(isByOperator)?.mark ?? 0,
   ];
   const [a, b] = pair;
   const lower = numbers.map((of) => onlyOne(pair, (one, other) => of(one) < of(other))).find(Boolean);
-  return lower ?? (a.badge < b.badge ? a : b);
+  return lower ?? (a.runId < b.runId ? a : b);
 }
 
 /** @param continued the only side that was recovered or restored. Undefined if both were. */
-function byTable(pair: Pair, at: LogIndex, continued: Card | undefined): Ruling {
-  const stops = (rule: SideRule, loser: Card | undefined): Ruling | undefined =>
+function byTable(pair: Pair, at: LogIndex, continued: Handshake | undefined): Ruling {
+  const stops = (rule: SideRule, loser: Handshake | undefined): Ruling | undefined =>
     loser && { rule, loser, fate: "stops" };
-  const isChosen = (one: Card, other: Card): boolean => dropsAgainst(one, other, at).length > 0;
-  const hasNoSay = (one: Card, other: Card): boolean => {
-    const { recovery } = one.side;
+  const isChosen = (one: Handshake, other: Handshake): boolean => dropsAgainst(one, other, at).length > 0;
+  const hasNoSay = (one: Handshake, other: Handshake): boolean => {
+    const { recovery } = one.branch;
     return (
-      recovery !== undefined && recovery.at >= at && other.side.disowned.includes(recovery.by) && !isChosen(one, other)
+      recovery !== undefined &&
+      recovery.at >= at &&
+      other.branch.removedMembers.includes(recovery.by) &&
+      !isChosen(one, other)
     );
   };
   const removed = stops("removed", onlyOne(pair, hasNoSay));
   if (removed !== undefined) return removed;
   const old = continued && pair.find((one) => one !== continued);
-  if (old !== undefined && old.side.writtenAt < at && continued?.side.isStopped === false)
+  if (old !== undefined && old.branch.writtenAt < at && continued?.branch.isStopped === false)
     return { rule: "contained", loser: old, fate: "joins" };
-  const stopped = onlyOne(pair, ({ side }) => side.isStopped);
+  const stopped = onlyOne(pair, ({ branch }) => branch.isStopped);
   const passedOver = onlyOne(pair, (one, other) => isChosen(other, one));
   const earlier = stops("stopped", stopped) ?? stops("chosen", passedOver);
   if (earlier !== undefined) return earlier;
@@ -171,19 +178,19 @@ function byTable(pair: Pair, at: LogIndex, continued: Card | undefined): Ruling 
     return { rule: "rank", loser: lowerInRank(pair, at), fate: "stops" };
   if (hasNewWrites(continued, at)) return { rule: "written", loser: old, fate: "stops" };
   // A follower may not have noticed yet that its leader has left.
-  if (showsQuorum(old) && !old.side.isDeserted && old.lead !== continued.side.recovery?.by)
+  if (showsQuorum(old) && !old.branch.isQuorumDisconnected && old.lead !== continued.branch.recovery?.by)
     return { rule: "unwritten", loser: continued, fate: "stops" };
   return { rule: "no-quorum", loser: old, fate: "waits" };
 }
 
 /** The order of the cards does not matter. @returns undefined unless the members belong to two sides of one cluster. */
-export function ruleOnSides(a: Card, b: Card): Ruling | undefined {
+export function ruleOnSides(a: Handshake, b: Handshake): Ruling | undefined {
   if (!areOpposed(a, b)) return undefined;
   const pair = [a, b] as const;
   const at = partingOf(a, b);
   const dropped = onlyOne(
     pair,
-    (one, other) => !other.side.isStopped && dropsAgainst(other, one, at).some((drop) => covers(drop, one)),
+    (one, other) => !other.branch.isStopped && dropsAgainst(other, one, at).some((drop) => covers(drop, one)),
   );
   if (dropped !== undefined) return { rule: "dropped", loser: dropped, fate: "joins" };
   if (a.clusterId === b.clusterId) {
@@ -198,13 +205,14 @@ export function ruleOnSides(a: Card, b: Card): Ruling | undefined {
 }
 
 /** Returns what becomes of `own`. Undefined if it goes on. */
-export function fateOf(own: Card, other: Card): Fate | undefined {
+export function fateOf(own: Handshake, other: Handshake): Fate | undefined {
   const ruling = ruleOnSides(own, other);
   return ruling?.loser === own ? ruling.fate : undefined;
 }
 
 /** Tells whether the table decides between these members, in the place of the rules for accidents. */
-export const isForTable = (a: Card, b: Card): boolean => (ruleOnSides(a, b)?.rule ?? "apart") !== "apart";
+export const isForTable = (a: Handshake, b: Handshake): boolean => (ruleOnSides(a, b)?.rule ?? "apart") !== "apart";
 
-/** Tells whether `card` has taken a write of a client since it has parted from `other`. */
-export const hasStake = (card: Card, other: Card): boolean => card.side.writtenAt >= partingOf(card, other);
+/** Tells whether `handshake` has taken a write of a client since it has parted from `other`. */
+export const hasStake = (handshake: Handshake, other: Handshake): boolean =>
+  handshake.branch.writtenAt >= partingOf(handshake, other);

@@ -10,7 +10,7 @@ import {
 import { utf8Encode } from "@quorate/base";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
-import { toJson } from "../../records/fields.ts";
+import { toJson } from "../../records/json.ts";
 import { TestCluster } from "../../testing/cluster.ts";
 
 const put = (key, lease = 0n) => [RequestKind.put, encodePutRequest({ key: utf8Encode(key), lease })];
@@ -20,19 +20,28 @@ const grant = (id) => [RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl
 const revoke = (id) => [RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id })];
 const numbers = (count) => Array.from({ length: count }, (_, at) => String(at));
 
-/** Starts a cluster with a leased key. `stake` compares its leader with a member that was recovered at this moment. */
+/** Starts a cluster with a leased key. `divergentWrites` compares its leader with a member that was recovered at this moment. */
 async function parting() {
   const cluster = await TestCluster.start(3);
   const leader = cluster.leader();
   const propose = ([kind, body]) => leader.whenProposed(kind, body, anonymous).catch(() => undefined);
   for (const request of [grant(1n), put("leased", 1n)]) await cluster.settle(propose(request));
-  const card = await leader.identity.card();
-  const at = card.lastIndex + 1;
-  const jump = { term: 9, from: at, to: at, isWhole: true, markIndex: at, mark: 1, revision: card.revision };
-  const side = { ...card.side, contacts: [], members: [{ id: 1n, name: "", peerUrls: [] }] };
-  const against = { ...card, id: 1n, spans: [...card.spans, jump], foundedAt: at, applied: at, commit: at, side };
-  const stake = async () => JSON.parse(await leader.answerIdentity(toJson({ report: { against } }))).stake;
-  return { cluster, leader, propose, stake };
+  const handshake = await leader.identity.handshake();
+  const at = handshake.lastIndex + 1;
+  const jump = { term: 9, from: at, to: at, isWhole: true, markIndex: at, mark: 1, revision: handshake.revision };
+  const branch = { ...handshake.branch, seedPeers: [], members: [{ id: 1n, name: "", peerUrls: [] }] };
+  const against = {
+    ...handshake,
+    id: 1n,
+    spans: [...handshake.spans, jump],
+    bootstrapIndex: at,
+    applied: at,
+    commit: at,
+    branch,
+  };
+  const divergentWrites = async () =>
+    JSON.parse(await leader.answerIdentity(toJson({ report: { against } }))).divergentWrites;
+  return { cluster, leader, propose, divergentWrites };
 }
 
 test.each([
@@ -45,9 +54,9 @@ test.each([
   ["requests without an effect", [del("none"), revoke(2n), grant(1n)], 0, []],
   ["a compaction", [[RequestKind.compaction, encodeCompactionRequest({ revision: 2 })]], 0, []],
 ])("the writes at stake after %s", async (_, requests, count, keys) => {
-  const { cluster, propose, stake } = await parting();
+  const { cluster, propose, divergentWrites } = await parting();
   for (const request of requests) await cluster.settle(propose(request));
-  expect(await stake()).toEqual({
+  expect(await divergentWrites()).toEqual({
     count,
     keys,
     hasMoreKeys: count > 10,
@@ -57,26 +66,26 @@ test.each([
 });
 
 test("the checksum of the access changes with a role, and not with a key", async () => {
-  const { cluster, propose, stake } = await parting();
-  const { access } = await stake();
+  const { cluster, propose, divergentWrites } = await parting();
+  const { access } = await divergentWrites();
   await cluster.settle(propose(put("a")));
-  expect((await stake()).access).toBe(access);
+  expect((await divergentWrites()).access).toBe(access);
   await cluster.settle(propose([RequestKind.authRoleAdd, encodeAuthRoleAddRequest({ name: "r" })]));
-  expect((await stake()).access).not.toBe(access);
+  expect((await divergentWrites()).access).not.toBe(access);
 });
 
 test("the expiry of a lease is no write at stake", async () => {
-  const { cluster, leader, stake } = await parting();
+  const { cluster, leader, divergentWrites } = await parting();
   await cluster.clock.until(() => leader.machine.leases.size === 0, 10_000);
-  expect(await stake()).toMatchObject({ count: 0 });
+  expect(await divergentWrites()).toMatchObject({ count: 0 });
 });
 
 test("writes that are only in the log are at stake", async () => {
-  const { cluster, leader, propose, stake } = await parting();
+  const { cluster, leader, propose, divergentWrites } = await parting();
   cluster.isolate(cluster.nameOf(leader));
   const open = [put("a"), txn("b"), del("c"), grant(2n)].map(propose);
   await cluster.clock.advance(100);
-  expect(await stake()).toEqual({
+  expect(await divergentWrites()).toEqual({
     count: open.length,
     keys: ["a", "b", "c"],
     hasMoreKeys: false,

@@ -4,9 +4,9 @@ import { crc32cUpdate, emptyBytes, type LogIndex, utf8Decode } from "@quorate/ba
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
 import type { Entry } from "@quorate/raft";
 import { isByOperator, parseRaftRequest, RequestKind } from "@quorate/state";
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 import { lastCommonRevision } from "../../asking/lineage.ts";
-import type { Stake } from "../../asking/side.ts";
+import type { DivergentWrites } from "../../asking/branch.ts";
 import { isWriteEntry } from "../../data-dir/client-entries.ts";
 import { readOnlyTablesOf, rowsOf } from "../../data-dir/database.ts";
 import type { CoreContext } from "../core-context.ts";
@@ -29,7 +29,7 @@ export function keysAfter(
   { storage }: CoreContext,
   revision: number,
   unapplied: readonly Entry[],
-): Omit<Stake, "count"> {
+): Omit<DivergentWrites, "count"> {
   const keys = new Set<string>();
   const add = (key: Uint8Array): boolean => {
     // The row of a jump has no key.
@@ -44,12 +44,12 @@ export function keysAfter(
   return { keys: [...keys].slice(0, shown.keys), hasMoreKeys };
 }
 
-export const keysText = ({ keys, hasMoreKeys }: Omit<Stake, "count">): string =>
+export const keysText = ({ keys, hasMoreKeys }: Omit<DivergentWrites, "count">): string =>
   keys.length === 0
     ? ""
     : ` (keys ${keys.map((key) => JSON.stringify(key)).join(", ")}${hasMoreKeys ? " and more" : ""})`;
 
-export function writesText({ count, isOnlyOfKeys }: Stake): string {
+export function writesText({ count, isOnlyOfKeys }: DivergentWrites): string {
   const writes = count === 1 ? "1 write" : `${count || "no"} writes`;
   return isOnlyOfKeys === true
     ? `an unknown number of changes to users, roles or leases, and ${writes} of keys`
@@ -57,7 +57,7 @@ export function writesText({ count, isOnlyOfKeys }: Stake): string {
 }
 
 /** Counts the applied revisions after `common`, without those that a jump has left out. */
-function revisionsAfter({ spans, applied, revision }: Card, common: number): number {
+function revisionsAfter({ spans, applied, revision }: Handshake, common: number): number {
   const appliedSpans = spans.filter(({ from }) => from <= applied);
   let count = 0;
   let before = Math.max(1, common);
@@ -70,7 +70,7 @@ function revisionsAfter({ spans, applied, revision }: Card, common: number): num
 }
 
 /** Returns the last revision that `old` shares with the backup from which `restored` comes, if that is of its cluster. */
-function sharedWithBackup({ side: { ancestor } }: Card, old: Card): number | undefined {
+function sharedWithBackup({ branch: { ancestor } }: Handshake, old: Handshake): number | undefined {
   if (ancestor?.clusterId !== old.clusterId) return undefined;
   const missed = ancestor.recoveries.filter(({ mark }) => !old.spans.some((span) => span.mark === mark));
   const further = old.spans.filter(
@@ -79,7 +79,7 @@ function sharedWithBackup({ side: { ancestor } }: Card, old: Card): number | und
   return Math.min(ancestor.revision, old.revision, ...[...missed, ...further].map(({ revision }) => revision));
 }
 
-function commonRevision(own: Card, other: Card, at: LogIndex): number {
+function commonRevision(own: Handshake, other: Handshake, at: LogIndex): number {
   if (own.clusterId === other.clusterId) return at <= 1 ? 0 : lastCommonRevision(own, other, at);
   return sharedWithBackup(own, other) ?? sharedWithBackup(other, own) ?? 0;
 }
@@ -93,7 +93,7 @@ function accessSum({ storage }: CoreContext): number {
 }
 
 /** The count is that of the revisions, and of the writes that are only in the log. Leases and users make it at least 1. */
-export function stakeOf(context: CoreContext, own: Card, other: Card): Stake {
+export function stakeOf(context: CoreContext, own: Handshake, other: Handshake): DivergentWrites {
   const access = accessSum(context);
   if (!hasStake(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false, access };
   const { node } = context;

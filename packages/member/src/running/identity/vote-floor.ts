@@ -1,6 +1,6 @@
 import type { MemberId, Term } from "@quorate/base";
 import type { Floor, Position } from "../../data-dir/identity-file.ts";
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 
 /** Tells whether a log that ends at `a` is less up to date than one that ends at `b` (§5.4.1). */
 export const isBehind = (a: Position, b: Position): boolean =>
@@ -38,9 +38,9 @@ export class VoteFloor {
   }
 
   /** Takes the first card of a member. @param untilMs how long the end of its log counts. */
-  onReport(card: Card, untilMs: number): void {
-    this.raise({ term: card.term, log: { term: card.commitTerm, index: card.commit } });
-    if (card.voters.includes(card.id)) this.#logs.set(card.id, { log: card.reach, untilMs });
+  onReport(handshake: Handshake, untilMs: number): void {
+    this.raise({ term: handshake.term, log: { term: handshake.commitTerm, index: handshake.commit } });
+    if (handshake.voters.includes(handshake.id)) this.#logs.set(handshake.id, { log: handshake.reach, untilMs });
   }
 
   /** Called when the process of a member has ended. */

@@ -122,7 +122,7 @@ export class AddressChange {
     }
     if (!isSelf) this.#peers.redirect(member.id, urls);
     const isCounted =
-      listed.card === undefined || isSelf || this.#context.identity.peer(member.id).standing === "trusted";
+      listed.handshake === undefined || isSelf || this.#context.identity.peer(member.id).standing === "trusted";
     return isPublished && isCounted && (await this.#record(member, urls));
   }
 
@@ -141,7 +141,7 @@ export class AddressChange {
     if (membership.get(id)?.peerUrls.join() !== before.join() || wanted.join() === before.join()) return false;
     try {
       // Nobody has typed the address that `quorate start` has chosen, so the others must confirm it.
-      if (id === localId && options.addressesChanged !== true) await checkPeer(this.#context, urls, identity.badge);
+      if (id === localId && options.addressesChanged !== true) await checkPeer(this.#context, urls, identity.runId);
       await this.#changes.recordUrls(id, wanted);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;

@@ -1,12 +1,12 @@
 import { hexId, type MemberId, type Unanswered, type Wait, whyUnanswered } from "@quorate/base";
-import type { Card } from "../../asking/card.ts";
+import type { Handshake } from "../../asking/handshake.ts";
 import type { MemberContext } from "../context.ts";
 import { knownDisk } from "../identity/own-card.ts";
 import { label } from "./advice.ts";
 
 /** Whether a member answers at some URLs. etcd and earlier releases have no card. */
 export type Probe =
-  | { readonly answers: true; readonly card: Card | undefined }
+  | { readonly answers: true; readonly handshake: Handshake | undefined }
   | { readonly answers: false; readonly why: string; readonly isOther: boolean };
 
 const shownErrorMax = 120;
@@ -32,15 +32,15 @@ export async function probe(
     case "foreign": {
       const result = await machines.runsAs(urls, { clusterId, memberId: id }, wait);
       if (result.kind !== "answer") return unanswered(result);
-      return result.value ? { answers: true, card: undefined } : other("another server answers there");
+      return result.value ? { answers: true, handshake: undefined } : other("another server answers there");
     }
-    case "card": {
-      const { card } = greeting;
-      if (card.clusterId !== clusterId) return other(`the cluster ${hexId(card.clusterId)} answers there`);
-      if (card.id !== id) return other(`member ${label(card)} answers there`);
-      const disk = knownDisk(context, id) ?? card.disk;
-      const isKnown = disk.name === card.disk.name || disk.generation < card.disk.generation;
-      return isKnown ? { answers: true, card } : other("it answers there with another disk");
+    case "handshake": {
+      const { handshake } = greeting;
+      if (handshake.clusterId !== clusterId) return other(`the cluster ${hexId(handshake.clusterId)} answers there`);
+      if (handshake.id !== id) return other(`member ${label(handshake)} answers there`);
+      const disk = knownDisk(context, id) ?? handshake.disk;
+      const isKnown = disk.name === handshake.disk.name || disk.generation < handshake.disk.generation;
+      return isKnown ? { answers: true, handshake } : other("it answers there with another disk");
     }
   }
 }

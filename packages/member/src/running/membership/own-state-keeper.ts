@@ -25,7 +25,7 @@ export class OwnStateKeeper {
   ownChange(): OwnChange {
     const { localId, storage } = this.#context;
     const rows = [this.#profile, ...diskRows(localId, storage.identity.record.disk)];
-    rows.push(...(storage.options.foundingRows ?? []));
+    rows.push(...(storage.options.bootstrapRows ?? []));
     return storage.machine.own.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
   }
 

@@ -42,8 +42,8 @@ function showEarlierRelease({ identity }: Member, id: MemberId): void {
   const peer = identity.peer.bind(identity);
   vi.spyOn(identity, "peer").mockImplementation((asked) => {
     const state = peer(asked);
-    if (asked === id && state.card !== undefined)
-      Object.assign(state.card, { features: ["operations", "pending-voters"] });
+    if (asked === id && state.handshake !== undefined)
+      Object.assign(state.handshake, { features: ["operations", "pending-voters"] });
     return state;
   });
 }

@@ -164,7 +164,7 @@ export class Replacement {
     if (id === localId) return { kind: "refused", reason: runs };
     const greeting = await identity.ask(id);
     const { hasConflict, heardMs } = identity.peer(id);
-    const isItself = greeting.kind === "card" && greeting.card.id === id;
+    const isItself = greeting.kind === "handshake" && greeting.handshake.id === id;
     if (greeting.kind === "foreign" || (isItself && !hasConflict)) return { kind: "refused", reason: runs };
     // A proxy without a server closes the connection at once.
     const isPaused = greeting.kind === "unknown" && greeting.isOpen && greeting.isLate;

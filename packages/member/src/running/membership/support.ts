@@ -7,11 +7,11 @@ import { profileOf } from "../../records/profiles.ts";
 /** Tells whether a member has proved a feature. The proof lasts while it is down, and ends if it returns without it. */
 export function supports(context: MemberContext, id: MemberId, feature: Feature): boolean {
   if (id === context.localId) return true;
-  const { standing, card } = context.identity.peer(id);
+  const { standing, handshake } = context.identity.peer(id);
   if (standing === "foreign") return false;
   // A member that has not published yet proves the features of joint entries with its card. Older cards list no features.
   const isJoint = feature === "operations" || feature === "extra-voters" || feature === "spares";
-  if (isJoint && card !== undefined) return card.features?.includes(feature) === true;
+  if (isJoint && handshake !== undefined) return handshake.features?.includes(feature) === true;
   return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
 }
 

@@ -81,7 +81,7 @@ export async function judgeUpdate(
   const silenceOf = async (member: MemberRecord): Promise<Silent[]> => {
     const answer = await probe(context, member.id, member.peerUrls, context.machines.whileClientWaits);
     if (!answer.answers) return [{ member, why: answer.why }];
-    const isFenced = answer.card?.fence !== undefined || context.identity.peer(member.id).standing === "fenced";
+    const isFenced = answer.handshake?.fence !== undefined || context.identity.peer(member.id).standing === "fenced";
     return isFenced && member.id !== id ? [{ member, why: "it is fenced" }] : [];
   };
   const others = current.isLearner ? [] : voters(members).filter((member) => member.id !== id);
@@ -107,7 +107,7 @@ const update = (context: MemberContext, member: MemberRecord): string =>
 function repairOf(context: MemberContext, { member }: Silent): string {
   const { identity, link, localId, options } = context;
   const start = `First start ${label(member)} so that it listens at ${urlsText(member.peerUrls)}`;
-  const running = link.activeSince(member.id) > 0 ? identity.peer(member.id).card?.peerUrls : undefined;
+  const running = link.activeSince(member.id) > 0 ? identity.peer(member.id).handshake?.peerUrls : undefined;
   const advertised = member.id === localId ? options.advertisePeerUrls : running;
   if (advertised === undefined || advertised.join() === member.peerUrls.join()) return `${start}.`;
   return `${start}, or list it where it runs: ${update(context, { ...member, peerUrls: advertised })}.`;

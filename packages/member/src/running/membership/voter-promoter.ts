@@ -96,7 +96,7 @@ export class VoterPromoter {
     // An open connection can belong to a frozen process, or to one that listens at another URL.
     const answer = await probe(this.#context, id, member.peerUrls);
     if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
-    const obstacle = this.#readiness.whyNotReady(id, answer.card?.applied);
+    const obstacle = this.#readiness.whyNotReady(id, answer.handshake?.applied);
     if (obstacle === undefined) await this.#changes.promoteIf(id, () => this.#readiness.whyNotReady(id));
     return obstacle;
   }
@@ -111,7 +111,7 @@ export class VoterPromoter {
     if (member.name === "" || sinceMs === 0 || clock.nowMs() - sinceMs < options.electionMs) return "is not connected";
     const answer = await probe(this.#context, member.id, member.peerUrls);
     if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
-    if (answer.card?.fence !== undefined) return "is fenced";
+    if (answer.handshake?.fence !== undefined) return "is fenced";
     await this.#changes.promote(member.id);
     return undefined;
   }

@@ -1,10 +1,10 @@
 /** Answers the questions of other machines. */
 import { KvError, ProtoError } from "@quorate/api";
 import { fromHex } from "@quorate/base";
-import { readCard } from "../../asking/card.ts";
+import { readHandshake } from "../../asking/handshake.ts";
 import { readRecovery, readSeen } from "../../asking/orders.ts";
 import {
-  type FoundingKind,
+  type InitKind,
   operationCalls,
   type OrderKind,
   phases,
@@ -14,7 +14,7 @@ import {
 import { reach } from "../../asking/reach.ts";
 import { readApplicant } from "../../asking/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
-import { Fields, toJson } from "../../records/fields.ts";
+import { Fields, jsonName, toJson } from "../../records/json.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
 import { readDroppedLog } from "../../records/recoveries.ts";
@@ -46,10 +46,10 @@ const order =
     return why === undefined ? call(request, parts, caller) : () => ({ kind: "refused", why });
   };
 
-const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind> } = {
-  card: (request, { context }) => {
-    const card = readCard(request);
-    return () => context.identity.answer(card).then((own) => own && { card: own });
+const calls: { readonly [Kind in Exclude<QuestionKind, InitKind>]: Call<Kind> } = {
+  handshake: (request, { context }) => {
+    const handshake = readHandshake(request);
+    return () => context.identity.answer(handshake).then((own) => own && { handshake: own });
   },
   newDisk: (request, { context, requests }) => {
     const clusterId = request.id("clusterId") as bigint;
@@ -88,26 +88,27 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     const applicant = request.optional("applicant", readApplicant);
     const confirms = request.flag("confirm");
     const from = request.has("from") ? request.texts("from") : [];
-    const against = request.optional("against", readCard);
-    const met = request.has("met") ? request.objects("met", readCard).slice(0, passedMax) : undefined;
+    const against = request.optional("against", readHandshake);
+    const met = request.has("met") ? request.objects("met", readHandshake).slice(0, passedMax) : undefined;
     return async () => {
       const { sides } = context.identity;
       if (against !== undefined && met !== undefined) sides.meet(against);
       for (const other of met ?? []) sides.meet(other, { isPassedOn: true });
       if (commandLine instanceof ContactWatch) commandLine.onAsked(from);
       const isConfirmed = confirms && (await recovery.isConfirmed());
-      const card = await context.identity.card();
-      if (card === undefined) return undefined;
+      const handshake = await context.identity.handshake();
+      if (handshake === undefined) return undefined;
       const { connected, recoversFrom } = recovery;
       const members = context.membership.list();
       const finding = applicant && replacement.find(applicant);
       if (applicant !== undefined && finding !== undefined) blocked.onAsked(applicant, finding);
       const refusal = caller.kind === "client" ? whyDistrusted(termsOf(context.storage.machine), caller) : undefined;
-      const stake = against && areOpposed(card, against) ? stakeOf(context, card, against) : undefined;
+      const divergentWrites =
+        against && areOpposed(handshake, against) ? stakeOf(context, handshake, against) : undefined;
       const isForCommand = met === undefined && applicant === undefined && !request.has("from");
       return {
         kind: "member",
-        card,
+        handshake,
         members,
         callers: laterMembers(context),
         connected,
@@ -116,7 +117,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
         recoversFrom,
         finding,
         refusal,
-        stake: stake && refusal !== undefined ? { ...stake, keys: [] } : stake,
+        divergentWrites: divergentWrites && refusal !== undefined ? { ...divergentWrites, keys: [] } : divergentWrites,
         opposites: isForCommand && refusal === undefined ? sides.opposites : [],
         compactRevision: Math.max(0, context.storage.machine.store.compactRevision),
         trust: request.flag("trust") ? context.options.clusterKey?.trust() : undefined,
@@ -134,22 +135,22 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     return () => recovery.recover(seen, order);
   }),
   pause: order((request, { recovery }) => {
-    const badge = request.text("badge");
+    const runId = request.text("badge");
     const term = request.count("term");
-    return () => recovery.pause(badge, term);
+    return () => recovery.pause(runId, term);
   }),
   stop: order((request, { recovery }) => {
-    const kept = request.object("kept", readCard);
+    const kept = request.object("kept", readHandshake);
     return () => recovery.stopFor(kept);
   }),
   drop: order((request, { recovery }) => {
-    const badge = request.text("badge");
+    const runId = request.text("badge");
     const logs = request.objects("logs", readDroppedLog);
-    return () => recovery.drop(badge, logs);
+    return () => recovery.drop(runId, logs);
   }),
   applicant:
     (_request, { context }) =>
-    () => ({ token: context.identity.badge }),
+    () => ({ token: context.identity.runId }),
   operation: (request, { context, operations }) => {
     const call = operationCalls.find((name) => name === request.text("call"));
     const message = fromHex(request.text("request"));
@@ -165,10 +166,10 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
   },
   votes: (request, { context, policy }) => {
     const id = request.id("id");
-    const badge = request.text("badge");
+    const runId = request.text("badge");
     const phase = request.choice("phase", phases);
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
-    return async () => (isOwn ? { areSettled: await policy.areVotesSettled(id, badge, phase) } : undefined);
+    return async () => (isOwn ? { areSettled: await policy.areVotesSettled(id, runId, phase) } : undefined);
   },
   space: (request, { context, space }) => {
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId && request.id("id") === context.localId;
@@ -196,8 +197,8 @@ export async function answerIdentityCall(
   caller: PeerCaller,
 ): Promise<string | undefined> {
   const answer = Fields.parse(body, (fields) => {
-    const [kind, call] = Object.entries(calls).find(([name]) => fields.raw(name) !== undefined) ?? [];
-    return kind === undefined ? undefined : fields.object(kind, (request) => call?.(request, parts, caller));
+    const [kind, call] = Object.entries(calls).find(([name]) => fields.raw(jsonName(name)) !== undefined) ?? [];
+    return kind === undefined ? undefined : fields.object(jsonName(kind), (request) => call?.(request, parts, caller));
   });
   try {
     return answer === undefined ? undefined : toJson((await answer()) ?? {});

@@ -76,7 +76,7 @@ const withoutEffect: ReadonlySet<number> = new Set([
 export interface EntryContext {
   readonly channel: MessageChannel;
   /** Raft gets a message with a badge only after its sender has shown its card. */
-  readonly hasBadge: boolean;
+  readonly hasRunId: boolean;
   /** Maximum of operations in a transaction per level. */
   readonly txnOpsMax: number;
   /** Maximum size of a request. */
@@ -107,7 +107,7 @@ function* entryFault({ type, data }: Entry, isProposal: boolean, context: EntryC
   }
   if (type === EntryType.confChange) return membershipFault(data);
   // Only the leader writes such entries, after it has checked that no member runs etcd.
-  if (isProposal || !context.hasBadge) return "joint changes of members come only from the leader";
+  if (isProposal || !context.hasRunId) return "joint changes of members come only from the leader";
   // A leader that has joined while this member was off can only post them.
   return jointChangeFault(data);
 }

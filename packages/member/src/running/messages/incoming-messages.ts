@@ -33,29 +33,29 @@ export class IncomingMessages {
   }
 
   /** See `Member.step`. */
-  step(message: Message, channel: MessageChannel, badge: string | undefined): MessageRefusal {
-    return this.#step(message, channel, badge, false);
+  step(message: Message, channel: MessageChannel, runId: string | undefined): MessageRefusal {
+    return this.#step(message, channel, runId, false);
   }
 
   /** See `Member.receive`. */
   receive(
     message: Message,
     channel: MessageChannel,
-    badge: string | undefined,
+    runId: string | undefined,
   ): MessageRefusal | Promise<MessageRefusal> {
-    if (!isLongCheck(message, channel) || this.#isIgnored(message)) return this.#step(message, channel, badge, false);
-    const fault = messageFault(message, this.#contextFor(channel, badge), true);
+    if (!isLongCheck(message, channel) || this.#isIgnored(message)) return this.#step(message, channel, runId, false);
+    const fault = messageFault(message, this.#contextFor(channel, runId), true);
     if (fault !== undefined) return this.#refuse(message, fault);
     const lane = message.type === MessageType.snap ? "snapshotChecks" : (`${channel}Checks` as const);
     const bytes = contentBytes(message);
     if (!this.#waiting[lane].tryAdd(bytes)) return this.#refuse(message, "too many large messages arrive");
-    const checked = this.#parts.context.scheduler[lane].run(this.#checkLong(message, channel, badge));
+    const checked = this.#parts.context.scheduler[lane].run(this.#checkLong(message, channel, runId));
     return checked.finally(() => this.#waiting[lane].add(-bytes));
   }
 
-  *#checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Steps<MessageRefusal> {
-    const fault = yield* contentFault(message, this.#contextFor(channel, badge));
-    return fault === undefined ? this.#step(message, channel, badge, true) : this.#refuse(message, fault);
+  *#checkLong(message: Message, channel: MessageChannel, runId: string | undefined): Steps<MessageRefusal> {
+    const fault = yield* contentFault(message, this.#contextFor(channel, runId));
+    return fault === undefined ? this.#step(message, channel, runId, true) : this.#refuse(message, fault);
   }
 
   #isIgnored({ from }: Message): boolean {
@@ -65,15 +65,15 @@ export class IncomingMessages {
   #step(
     message: Message,
     channel: MessageChannel,
-    badge: string | undefined,
+    runId: string | undefined,
     isContentChecked: boolean,
   ): MessageRefusal {
     if (this.#isIgnored(message)) return undefined;
-    const fault = messageFault(message, this.#contextFor(channel, badge), isContentChecked);
+    const fault = messageFault(message, this.#contextFor(channel, runId), isContentChecked);
     if (fault !== undefined) return this.#refuse(message, fault);
     const { context, loop } = this.#parts;
-    const passage = context.identity.check(message, badge);
-    if (passage === "hold") this.#hold(message, channel, badge);
+    const passage = context.identity.check(message, runId);
+    if (passage === "hold") this.#hold(message, channel, runId);
     else {
       if (passage === "pass") loop.step(message);
       this.#removeUnused(message);
@@ -81,10 +81,10 @@ export class IncomingMessages {
     return undefined;
   }
 
-  #hold(message: Message, channel: MessageChannel, badge: string | undefined): void {
+  #hold(message: Message, channel: MessageChannel, runId: string | undefined): void {
     this.#parts.context.identity.hold({
       message,
-      retry: () => void this.#step(message, channel, badge, true),
+      retry: () => void this.#step(message, channel, runId, true),
       drop: () => this.#removeUnused(message),
     });
   }
@@ -99,14 +99,14 @@ export class IncomingMessages {
     if (snapshot !== undefined) this.#parts.loop.removeUnused(snapshot.metadata.index);
   }
 
-  #contextFor(channel: MessageChannel, badge: string | undefined): CheckContext {
+  #contextFor(channel: MessageChannel, runId: string | undefined): CheckContext {
     const { applier, context, snapshots } = this.#parts;
     const { machine } = this.#storage;
     return {
       txnOpsMax: this.#limits.txnOpsMax,
       requestBytesMax: this.#limits.requestBytesMax,
       channel,
-      hasBadge: badge !== undefined,
+      hasRunId: runId !== undefined,
       isLogFull: snapshots.isLogFull,
       alarms: machine.alarms.size,
       receivedRevision: (index) => this.#storage.receivedRevision(index),

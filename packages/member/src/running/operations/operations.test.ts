@@ -98,9 +98,9 @@ describe("operations", () => {
   test("a leader reports that it is deserted if only the outgoing voters of a joint change have no quorum", async () => {
     const { cluster, leader, follower, other } = await untilJoint("leader");
     cluster.kill(follower.options.name);
-    expect(leader.identity.lastCard().side.isDeserted).toBe(false);
+    expect(leader.identity.lastHandshake().branch.isQuorumDisconnected).toBe(false);
     cluster.kill(other.options.name);
-    expect(leader.identity.lastCard().side.isDeserted).toBe(true);
+    expect(leader.identity.lastHandshake().branch.isQuorumDisconnected).toBe(true);
   });
 
   test("an operation adds and removes a member with a name of 253 characters", async () => {

@@ -50,7 +50,7 @@ export class StepChecks {
 
   #obstacleOf(edit: MemberEdit): StepObstacle | undefined {
     const answer = this.#answers?.get(edit.id);
-    let why = this.#readiness.whyNotReady(edit.id, answer?.answers === true ? answer.card?.applied : undefined);
+    let why = this.#readiness.whyNotReady(edit.id, answer?.answers === true ? answer.handshake?.applied : undefined);
     if (why === undefined && this.#answers !== undefined && answer?.answers !== true) {
       why = `does not answer at its peer URLs (${answer?.why ?? "it was not asked"})`;
     }

@@ -57,7 +57,7 @@ export class Policy {
   #health: ReadonlyMap<MemberId, { readonly isHealthy: boolean; readonly sinceMs: number }> = new Map();
   #term = 0;
   /** The new members that wait to become ready, with their processes and the times of their first questions. */
-  readonly #arrivals: Map<MemberId, { readonly badge: string; readonly sinceMs: number }> = new Map();
+  readonly #arrivals: Map<MemberId, { readonly runId: string; readonly sinceMs: number }> = new Map();
   /** The start of this member's last action. */
   #actedMs: number = Number.NEGATIVE_INFINITY;
 
@@ -85,11 +85,11 @@ export class Policy {
   }
 
   /** Answers a member that starts or stops. With false, it asks again, perhaps another leader. */
-  async areVotesSettled(id: MemberId, badge: string, phase: Phase): Promise<boolean> {
+  async areVotesSettled(id: MemberId, runId: string, phase: Phase): Promise<boolean> {
     const { clock, identity, localId, membership, node, options, storage } = this.#context;
-    if (node.role !== "leader" || membership.get(id) === undefined || badge !== this.#badgeOf(id)) return false;
-    if (phase === "stopping" && !(await this.#recordStop(id, badge))) return false;
-    if (phase === "new" && !this.#isNew(id)) this.#arrivals.set(id, { badge, sinceMs: clock.nowMs() });
+    if (node.role !== "leader" || membership.get(id) === undefined || runId !== this.#runIdOf(id)) return false;
+    if (phase === "stopping" && !(await this.#recordStop(id, runId))) return false;
+    if (phase === "new" && !this.#isNew(id)) this.#arrivals.set(id, { runId, sinceMs: clock.nowMs() });
     if (!this.#parts.driver.mayDecide || membership.joint !== undefined) return false;
     const running = runningOperation(storage.machine.own);
     const facts = this.#facts([]);
@@ -108,11 +108,11 @@ export class Policy {
   }
 
   /** The mark is replicated, because a later leader must not give a vote to this process either. */
-  async #recordStop(id: MemberId, badge: string): Promise<boolean> {
+  async #recordStop(id: MemberId, runId: string): Promise<boolean> {
     const { node, storage } = this.#context;
     try {
-      if (stopIndexOf(storage.machine, id, badge) === undefined)
-        await this.#parts.requests.proposeOwn([stoppingRow(id, badge, node.lastIndex)]);
+      if (stopIndexOf(storage.machine, id, runId) === undefined)
+        await this.#parts.requests.proposeOwn([stoppingRow(id, runId, node.lastIndex)]);
       return true;
     } catch (error) {
       if (error instanceof KvError) return false;
@@ -120,14 +120,14 @@ export class Policy {
     }
   }
 
-  #badgeOf(id: MemberId): string | undefined {
+  #runIdOf(id: MemberId): string | undefined {
     const { identity, localId } = this.#context;
-    return id === localId ? identity.badge : identity.peer(id).card?.badge;
+    return id === localId ? identity.runId : identity.peer(id).handshake?.runId;
   }
 
   #isNew(id: MemberId): boolean {
     const arrival = this.#arrivals.get(id);
-    return arrival !== undefined && arrival.badge === this.#badgeOf(id);
+    return arrival !== undefined && arrival.runId === this.#runIdOf(id);
   }
 
   #observe(): void {
@@ -160,7 +160,7 @@ export class Policy {
         isReady: role !== "voter" && readiness.whyNotReady(id) === undefined,
         isConnected: this.#context.link.activeSince(id) > 0,
         isNew: this.#isNew(id),
-        stopIndex: stopIndexOf(storage.machine, id, this.#badgeOf(id)),
+        stopIndex: stopIndexOf(storage.machine, id, this.#runIdOf(id)),
         forMs: health?.isHealthy === isHealthy ? clock.nowMs() - health.sinceMs : 0,
         // The first vote of a member is no sign that it flaps.
         steadyMs: this.#backOffMs(gains.length - 1),

@@ -73,12 +73,12 @@ export class VoteWait {
 
   async #areSettled(): Promise<boolean> {
     const { clusterId, identity, lead, localId: id, machines, membership } = this.#context;
-    const { badge } = identity;
+    const { runId } = identity;
     const phase = this.#phase;
-    if (lead === id) return await this.#policy.areVotesSettled(id, badge, phase);
+    if (lead === id) return await this.#policy.areVotesSettled(id, runId, phase);
     const urls = membership.get(lead)?.peerUrls;
     if (urls === undefined) return false;
-    const result = await machines.ask(urls, "votes", { clusterId, id, badge, phase });
+    const result = await machines.ask(urls, "votes", { clusterId, id, runId, phase });
     // A leader of etcd or of an earlier release moves no vote for this member.
     return result.kind === "foreign" || (result.kind === "answer" && result.value.areSettled);
   }

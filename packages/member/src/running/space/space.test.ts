@@ -7,7 +7,7 @@ import {
 } from "@quorate/api";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test, vi } from "vitest";
-import { foundingRow } from "../../records/settings.ts";
+import { bootstrapRow } from "../../records/settings.ts";
 import { TestCluster } from "../../testing/cluster.ts";
 import { allHaveHeadroom, hasHeadroom, isWorthDefragmenting, type OtherMember, whyNotItsTurn } from "./verdict.ts";
 
@@ -122,7 +122,7 @@ test("without --auto-defrag, files and alarm stay", async () => {
 
 async function compactingCluster(overrides = {}) {
   const cluster = await TestCluster.start(1, {
-    overrides: { quotaBytes: mebibyte, foundingRows: [foundingRow], ...overrides },
+    overrides: { quotaBytes: mebibyte, bootstrapRows: [bootstrapRow], ...overrides },
   });
   const leader = cluster.leader();
   const write = async (count: number, keyOf: (at: number) => string): Promise<void> => {
@@ -146,7 +146,7 @@ test("near its quota, a cluster from quorate init compacts its oldest revisions 
 });
 
 test.each([
-  ["the setting is off", { foundingRows: [] }, () => "k"],
+  ["the setting is off", { bootstrapRows: [] }, () => "k"],
   ["live keys fill it", {}, String],
 ])("a cluster near its quota compacts nothing if %s", async (_why, overrides, keyOf) => {
   const { write, store, leader } = await compactingCluster(overrides);

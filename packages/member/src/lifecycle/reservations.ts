@@ -1,12 +1,12 @@
 /** The side of an empty machine in `quorate init`. `founding.ts` has the protocol. */
 import { DiskError, toHex } from "@quorate/base";
-import { type Founding, pieceHeadBytes, type Pledge } from "../asking/founding.ts";
+import { type InitPlan, pieceHeadBytes, type Reservation } from "../asking/init-plan.ts";
 import { done, type Reply } from "../asking/orders.ts";
 import { reach } from "../asking/reach.ts";
 import { diskErrorText } from "../data-dir/disk-error-text.ts";
 import { removeOwn } from "../data-dir/removing.ts";
 import type { MemberOptions, PeersPort, Sha256 } from "../options.ts";
-import { receivedBackup, storedPledge, storePledge } from "./founding-files.ts";
+import { receivedBackup, storedReservation, storeReservation } from "./init-files.ts";
 import type { StartPorts } from "./start-ports.ts";
 
 /** An init that was heard within this time still runs, so no other one takes its place. */
@@ -16,8 +16,8 @@ const logBytes = 128_000_000;
 
 const overtaken: Reply = { kind: "overtaken", why: "another quorate init is running" };
 
-export class Pledges {
-  pledge: Pledge | undefined;
+export class Reservations {
+  reservation: Reservation | undefined;
   /** Set while the machine asks a running cluster for a place. */
   isApplying = false;
   /** Called when the pledge is decided. */
@@ -33,7 +33,7 @@ export class Pledges {
     this.#options = options;
     this.#ports = ports;
     this.#peers = peers;
-    this.pledge = storedPledge(options, ports.disk);
+    this.reservation = storedReservation(options, ports.disk);
   }
 
   get isActive(): boolean {
@@ -55,8 +55,9 @@ export class Pledges {
   }
 
   /** @param replaces the pledge that the init has seen here, or 0. */
-  async accept(founding: Founding, replaces: bigint): Promise<Reply> {
-    if (this.isActive || this.pledge?.isDecided === true || (this.pledge?.id ?? 0n) !== replaces) return overtaken;
+  async accept(founding: InitPlan, replaces: bigint): Promise<Reply> {
+    if (this.isActive || this.reservation?.isDecided === true || (this.reservation?.id ?? 0n) !== replaces)
+      return overtaken;
     return await this.#change(async () => {
       const why = this.#whyNoRoom(founding);
       if (why !== undefined) return { kind: "refused", why };
@@ -69,7 +70,7 @@ export class Pledges {
     });
   }
 
-  #whyNoRoom({ backup }: Founding): string | undefined {
+  #whyNoRoom({ backup }: InitPlan): string | undefined {
     const { dataDir } = this.#options;
     const { disk } = this.#ports;
     const earlier = disk.info(receivedBackup(this.#options))?.size ?? 0;
@@ -80,8 +81,8 @@ export class Pledges {
       : `the restore needs ${needed} bytes in ${dataDir}, but only ${free} are free`;
   }
 
-  async #checkReach({ founders, spares }: Founding): Promise<Reply> {
-    const replies = [...founders, ...spares].map(async ({ name, peerUrls, token }): Promise<Reply> => {
+  async #checkReach({ initialMembers, spares }: InitPlan): Promise<Reply> {
+    const replies = [...initialMembers, ...spares].map(async ({ name, peerUrls, token }): Promise<Reply> => {
       const { why, isLate } = await reach(this.#ports.machines, peerUrls, token);
       if (why === "") return done;
       const text = `it cannot reach ${name} at ${why}; check --initial-advertise-peer-urls there, and the firewall`;
@@ -91,9 +92,9 @@ export class Pledges {
     return (await Promise.all(replies)).find(({ kind }) => kind !== "done") ?? done;
   }
 
-  async #store(pledge: Pledge): Promise<void> {
-    await storePledge(this.#options, this.#ports.disk, pledge);
-    this.pledge = pledge;
+  async #store(reservation: Reservation): Promise<void> {
+    await storeReservation(this.#options, this.#ports.disk, reservation);
+    this.reservation = reservation;
     this.#heardMs = this.#ports.clock.nowMs();
   }
 
@@ -101,7 +102,7 @@ export class Pledges {
   async receive(piece: Uint8Array): Promise<Reply> {
     const head = new DataView(piece.buffer, piece.byteOffset, piece.length);
     const received = this.#received;
-    if (received === undefined || piece.length < pieceHeadBytes || head.getBigUint64(0) !== this.pledge?.id)
+    if (received === undefined || piece.length < pieceHeadBytes || head.getBigUint64(0) !== this.reservation?.id)
       return overtaken;
     if (Number(head.getBigUint64(8)) !== received.bytes) return done;
     return await this.#change(async () => {
@@ -117,26 +118,26 @@ export class Pledges {
 
   /** Makes the backup durable, if it is the one with this SHA-256. */
   async seal(id: bigint, sha256: string): Promise<Reply> {
-    const pledge = this.pledge;
+    const reservation = this.reservation;
     const received = this.#received;
-    if (pledge?.id !== id || received === undefined) return overtaken;
+    if (reservation?.id !== id || received === undefined) return overtaken;
     return await this.#change(async () => {
       this.#received = undefined;
       if (toHex(received.hash.digest()) !== sha256) return { kind: "refused", why: "the backup has arrived damaged" };
       const file = this.#ports.disk.open(receivedBackup(this.#options), "write");
       await file.sync().finally(() => file.close());
       // This syncs the name of the backup too.
-      await this.#store(pledge);
+      await this.#store(reservation);
       return done;
     });
   }
 
   async decide(id: bigint): Promise<Reply> {
-    const { pledge } = this;
-    if (pledge?.id !== id) return overtaken;
-    if (pledge.isDecided) return done;
+    const { reservation } = this;
+    if (reservation?.id !== id) return overtaken;
+    if (reservation.isDecided) return done;
     return await this.#change(async () => {
-      await this.#store({ ...pledge, isDecided: true });
+      await this.#store({ ...reservation, isDecided: true });
       this.onDecided();
       return done;
     });

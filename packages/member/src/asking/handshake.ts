@@ -2,8 +2,8 @@
 import { type ClusterId, type LogIndex, type MemberId, noMember, parseHexId, type Term } from "@quorate/base";
 import { type Span, spansFromJson } from "@quorate/state";
 import type { Incarnation, Position } from "../data-dir/identity-file.ts";
-import type { Fields } from "../records/fields.ts";
-import { readSide, type Side, unknownSide } from "./side.ts";
+import type { Fields } from "../records/json.ts";
+import { readBranch, type Branch, unknownBranch } from "./branch.ts";
 
 /** What the sender of a card knows about its receiver. */
 export interface Knowledge {
@@ -17,20 +17,20 @@ export interface Knowledge {
   /** Where the sender calls the member with this ID. */
   readonly peerUrls: readonly string[];
   /** The last process of the receiver that the sender has met, or empty. */
-  readonly badge: string;
+  readonly runId: string;
   readonly disk: Incarnation | undefined;
   readonly isPublished: boolean;
   /** Whether the receiver is one of the first members, and has never published. */
-  readonly isAwaitedFounder: boolean;
+  readonly isAwaitedInitialMember: boolean;
   /** The entry with which `--force-new-cluster` removed the receiver, or 0. */
   readonly forcedAt: LogIndex;
   /** The last committed entry that the receiver has acknowledged to the sender, as far as the sender remembers. */
   readonly acknowledged: LogIndex;
 }
 
-export interface Card {
+export interface Handshake {
   /** Names the process of the sender. Each of its Raft connections has this text too. */
-  readonly badge: string;
+  readonly runId: string;
   /** Later cards of a process have higher numbers. */
   readonly serial: number;
   readonly clusterId: ClusterId;
@@ -54,7 +54,7 @@ export interface Card {
   /** Whether clients have written keys, leases, users or roles. */
   readonly hasWrites: boolean;
   /** The last entry of a forced start or a recovery. Without one, it is 1 for a restored backup, and 0 otherwise. */
-  readonly foundedAt: LogIndex;
+  readonly bootstrapIndex: LogIndex;
   /** The end of the log. For a copy that is still catching up, the end of the log that it needs. */
   readonly reach: Position;
   /** The lineage, up to `lastIndex`. */
@@ -68,29 +68,29 @@ export interface Card {
   readonly features: readonly string[] | undefined;
   /** Why the sender neither votes nor acknowledges. */
   readonly fence: string | undefined;
-  readonly side: Side;
+  readonly branch: Branch;
   /** Undefined if the sender does not know who is at the URL that it calls. */
   readonly about: Knowledge | undefined;
 }
 
 /** Tells whether the log has no entry of a leader. The first entries of a cluster have the term 1. */
-export const isBlank = (card: Card): boolean => card.lastTerm <= 1;
+export const isBlank = (handshake: Handshake): boolean => handshake.lastTerm <= 1;
 
 /** Tells whether the directory is blank, and not a restored backup either. */
-export const isEmpty = (card: Card): boolean => isBlank(card) && !card.hasWrites;
+export const isEmpty = (handshake: Handshake): boolean => isBlank(handshake) && !handshake.hasWrites;
 
 /** Tells whether the sender is the only voter. */
-export const isAlone = ({ voters, id }: Card): boolean => voters.length === 1 && voters[0] === id;
+export const isAlone = ({ voters, id }: Handshake): boolean => voters.length === 1 && voters[0] === id;
 
 /** A learner never forgets its leader, so only the card of a voter shows a quorum. */
-export const showsQuorum = ({ id, lead, voters }: Card): boolean => lead !== noMember && voters.includes(id);
+export const showsQuorum = ({ id, lead, voters }: Handshake): boolean => lead !== noMember && voters.includes(id);
 
 /** Sorts the newest log first. */
-export const byNewestLog = (a: Card, b: Card): number => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
+export const byNewestLog = (a: Handshake, b: Handshake): number => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
 
 /** Returns the member in a badge, which is `<member>.<random>`. */
-export const memberOfBadge = (badge: string): MemberId | undefined =>
-  parseHexId(badge.split(".", 1).join("")) as MemberId | undefined;
+export const memberOfRunId = (runId: string): MemberId | undefined =>
+  parseHexId(runId.split(".", 1).join("")) as MemberId | undefined;
 
 const readDisk = (f: Fields): Incarnation => ({
   name: f.text("name"),
@@ -109,17 +109,17 @@ function readKnowledge(f: Fields): Knowledge {
     standing: standing === "member" || standing === "removed" ? standing : "unknown",
     claim: claim === "started" || claim === "awaited" ? claim : "none",
     peerUrls: f.has("peerUrls") ? f.texts("peerUrls") : [],
-    badge: f.text("badge"),
+    runId: f.text("badge"),
     disk: f.optional("disk", readDisk),
     isPublished: f.flag("isPublished"),
-    isAwaitedFounder: f.flag("isAwaitedFounder"),
+    isAwaitedInitialMember: f.flag("isAwaitedFounder"),
     forcedAt: f.count("forcedAt"),
     acknowledged: f.count("acknowledged"),
   };
 }
 
-export const readCard = (f: Fields): Card => ({
-  badge: f.text("badge"),
+export const readHandshake = (f: Fields): Handshake => ({
+  runId: f.text("badge"),
   serial: f.count("serial"),
   clusterId: f.id("clusterId") as bigint as ClusterId,
   id: f.id("id"),
@@ -138,7 +138,7 @@ export const readCard = (f: Fields): Card => ({
   lastTerm: f.count("lastTerm"),
   revision: f.count("revision"),
   hasWrites: f.flag("hasWrites") || f.count("revision") > 1,
-  foundedAt: f.has("foundedAt") ? f.count("foundedAt") : 0,
+  bootstrapIndex: f.has("foundedAt") ? f.count("foundedAt") : 0,
   reach: f.object("reach", readPosition),
   spans: spansFromJson(f.raw("spans")),
   voters: f.ids("voters"),
@@ -146,6 +146,6 @@ export const readCard = (f: Fields): Card => ({
   isJoint: f.flag("isJoint"),
   features: f.raw("features") === undefined ? undefined : f.texts("features"),
   fence: f.raw("fence") === undefined ? undefined : f.text("fence"),
-  side: f.optional("side", readSide) ?? unknownSide(f.count("lastIndex")),
+  branch: f.optional("side", readBranch) ?? unknownBranch(f.count("lastIndex")),
   about: f.optional("about", readKnowledge),
 });

@@ -1,10 +1,10 @@
 /** A *side* is a history with its members. Two sides of one cluster exist after a recovery or a restore. */
 import type { LogIndex, MemberId } from "@quorate/base";
 import type { RemoteMember } from "../options.ts";
-import type { Fields } from "../records/fields.ts";
+import type { Fields } from "../records/json.ts";
 import {
   type Ancestor,
-  type Drop,
+  type DropRecord,
   readAncestor,
   readDrop,
   readRecoveryRecord,
@@ -12,28 +12,28 @@ import {
 } from "../records/recoveries.ts";
 
 /** The part of a card that decides between two sides. */
-export interface Side {
+export interface Branch {
   /** No later entry of the log is the write of a client. */
   readonly writtenAt: LogIndex;
   readonly members: readonly Pick<RemoteMember, "id" | "name" | "peerUrls">[];
   readonly recovery: RecoveryRecord | undefined;
   readonly ancestor: Ancestor | undefined;
   /** The contacts that an operator has named in `quorate init --without`. */
-  readonly givenUp: readonly string[];
-  readonly drops: readonly Drop[];
+  readonly evictedPeers: readonly string[];
+  readonly drops: readonly DropRecord[];
   /** Of the members of other sides that the sender has met, those that an operator has removed on its side. */
-  readonly disowned: readonly MemberId[];
+  readonly removedMembers: readonly MemberId[];
   /** Its `--peers`, and the peer URLs of those that answer there. Undefined with etcd's flags. */
-  readonly contacts: readonly string[] | undefined;
+  readonly seedPeers: readonly string[] | undefined;
   /** See `left-urls.ts`. */
   readonly leftUrls: readonly string[];
   readonly isStopped: boolean;
   /** The connections for its quorum have closed. Raft notices that only after an election timeout or two. */
-  readonly isDeserted: boolean;
+  readonly isQuorumDisconnected: boolean;
 }
 
 /** The writes that a member has, and another side lacks. */
-export interface Stake {
+export interface DivergentWrites {
   readonly count: number;
   /** The first ones, shortened. */
   readonly keys: readonly string[];
@@ -48,21 +48,21 @@ export interface Stake {
 export const stoppedReason = "it has stopped serving, because it has met another side of its cluster";
 
 /** The card of an earlier release has no side. Each of its entries may be a write. */
-export const unknownSide = (lastIndex: LogIndex): Side => ({
+export const unknownBranch = (lastIndex: LogIndex): Branch => ({
   writtenAt: lastIndex,
   members: [],
   recovery: undefined,
   ancestor: undefined,
-  givenUp: [],
+  evictedPeers: [],
   drops: [],
-  disowned: [],
-  contacts: undefined,
+  removedMembers: [],
+  seedPeers: undefined,
   leftUrls: [],
   isStopped: false,
-  isDeserted: false,
+  isQuorumDisconnected: false,
 });
 
-export const readSide = (f: Fields): Side => ({
+export const readBranch = (f: Fields): Branch => ({
   writtenAt: f.count("writtenAt"),
   members: f.objects("members", (one) => ({
     id: one.id("id"),
@@ -71,16 +71,16 @@ export const readSide = (f: Fields): Side => ({
   })),
   recovery: f.optional("recovery", readRecoveryRecord),
   ancestor: f.optional("ancestor", readAncestor),
-  givenUp: f.has("givenUp") ? f.texts("givenUp") : [],
+  evictedPeers: f.has("givenUp") ? f.texts("givenUp") : [],
   drops: f.objects("drops", readDrop),
-  disowned: f.ids("disowned"),
-  contacts: f.has("contacts") ? f.texts("contacts") : undefined,
+  removedMembers: f.ids("disowned"),
+  seedPeers: f.has("contacts") ? f.texts("contacts") : undefined,
   leftUrls: f.texts("leftUrls"),
   isStopped: f.flag("isStopped"),
-  isDeserted: f.flag("isDeserted"),
+  isQuorumDisconnected: f.flag("isDeserted"),
 });
 
-export const readStake = (f: Fields): Stake => ({
+export const readDivergentWrites = (f: Fields): DivergentWrites => ({
   count: f.count("count"),
   keys: f.texts("keys"),
   hasMoreKeys: f.flag("hasMoreKeys"),

@@ -3,16 +3,16 @@ import { silentLogger } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { hasWal, logStart, readWal } from "@quorate/wal";
 import { expect, test } from "vitest";
-import { foundDirectory, storePledge } from "./founding-files.ts";
-import { clusterOf } from "../asking/founding.ts";
+import { foundDirectory, storeReservation } from "./init-files.ts";
+import { clusterOf } from "../asking/init-plan.ts";
 
 async function found(disk, { id = 1n, walDir } = {}) {
-  const founders = [{ name: "m1", zone: "", peerUrls: ["http://m1:2380"], token: "t" }];
-  const pledge = { id, founders, spares: [], backup: undefined, isDecided: true };
+  const initialMembers = [{ name: "m1", zone: "", peerUrls: ["http://m1:2380"], token: "t" }];
+  const reservation = { id, initialMembers, spares: [], backup: undefined, isDecided: true };
   const options = { dataDir: "/data", walDir, walSegmentBytes: 4096 };
   const ports = { disk, clock: new VirtualClock(), logger: silentLogger, sha256: () => createHash("sha256") };
-  await storePledge(options, disk, pledge);
-  await foundDirectory(options, ports, pledge, clusterOf(pledge).members[0].id);
+  await storeReservation(options, disk, reservation);
+  await foundDirectory(options, ports, reservation, clusterOf(reservation).members[0].id);
 }
 
 function diskWith(path) {

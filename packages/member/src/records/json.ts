@@ -2,13 +2,36 @@
 import { hexId, type MemberId, parseHexId } from "@quorate/base";
 import { type Span, spansToJson } from "@quorate/state";
 
-/** Encodes a value with IDs and lineages. */
-export function toJson(value: object): string {
-  return JSON.stringify(value, (key, field: unknown) => {
-    if (typeof field === "bigint") return hexId(field);
-    return key === "spans" ? spansToJson(field as readonly Span[]) : field;
-  });
+/** The fields that have another name in JSON than in the code. Earlier releases read and write the JSON names. */
+const jsonNames: ReadonlyMap<string, string> = new Map([
+  ["bootstrapIndex", "foundedAt"],
+  ["branch", "side"],
+  ["divergentWrites", "stake"],
+  ["evictedPeers", "givenUp"],
+  ["handshake", "card"],
+  ["initialMembers", "founders"],
+  ["isAwaitedInitialMember", "isAwaitedFounder"],
+  ["isQuorumDisconnected", "isDeserted"],
+  ["removedMembers", "disowned"],
+  ["reservation", "pledge"],
+  ["runId", "badge"],
+  ["seedPeers", "contacts"],
+]);
+
+export const jsonName = (name: string): string => jsonNames.get(name) ?? name;
+
+function encode(value: unknown): unknown {
+  if (typeof value === "bigint") return hexId(value);
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(encode);
+  const json: Record<string, unknown> = {};
+  for (const [name, field] of Object.entries(value))
+    json[jsonName(name)] = name === "spans" ? spansToJson(field as readonly Span[]) : encode(field);
+  return json;
 }
+
+/** Encodes a value with IDs and lineages. */
+export const toJson = (value: object): string => JSON.stringify(encode(value));
 
 /** Reads the fields of a JSON object. Each method throws a `TypeError` if its field has another type. */
 export class Fields {

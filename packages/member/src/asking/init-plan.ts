@@ -12,9 +12,9 @@
  */
 import { hexId } from "@quorate/base";
 import { newCluster, type NewCluster } from "../data-dir/first-log.ts";
-import type { Fields } from "../records/fields.ts";
+import type { Fields } from "../records/json.ts";
 
-export interface Founder {
+export interface InitialMember {
   readonly name: string;
   readonly zone: string;
   readonly peerUrls: readonly string[];
@@ -22,37 +22,37 @@ export interface Founder {
   readonly token: string;
 }
 
-export interface Founding {
+export interface InitPlan {
   /** Random. All IDs derive from it. */
   readonly id: bigint;
   /** Sorted by name. */
-  readonly founders: readonly Founder[];
-  readonly spares: readonly Founder[];
+  readonly initialMembers: readonly InitialMember[];
+  readonly spares: readonly InitialMember[];
   /** The silent contacts that the operator has named in `--without`. */
-  readonly givenUp?: readonly string[];
+  readonly evictedPeers?: readonly string[];
   /** The size of the backup, and the number by which its revision rises. */
   readonly backup: { readonly bytes: number; readonly bump: number } | undefined;
 }
 
-export interface Pledge extends Founding {
+export interface Reservation extends InitPlan {
   readonly isDecided: boolean;
 }
 
-export const clusterOf = ({ id, founders }: Founding): NewCluster =>
-  newCluster(new Map(founders.map(({ name, peerUrls }) => [name, peerUrls])), `init-${hexId(id)}`);
+export const clusterOf = ({ id, initialMembers }: InitPlan): NewCluster =>
+  newCluster(new Map(initialMembers.map(({ name, peerUrls }) => [name, peerUrls])), `init-${hexId(id)}`);
 
-const readFounder = (f: Fields): Founder => ({
+const readInitialMember = (f: Fields): InitialMember => ({
   name: f.text("name"),
   zone: f.text("zone"),
   peerUrls: f.texts("peerUrls"),
   token: f.text("token"),
 });
 
-export const readPledge = (f: Fields): Pledge => ({
+export const readReservation = (f: Fields): Reservation => ({
   id: f.id("id"),
-  founders: f.objects("founders", readFounder),
-  spares: f.objects("spares", readFounder),
-  ...(f.has("givenUp") && { givenUp: f.texts("givenUp") }),
+  initialMembers: f.objects("founders", readInitialMember),
+  spares: f.objects("spares", readInitialMember),
+  ...(f.has("givenUp") && { evictedPeers: f.texts("givenUp") }),
   backup: f.optional("backup", (one) => ({ bytes: one.count("bytes"), bump: one.count("bump") })),
   isDecided: f.flag("isDecided"),
 });

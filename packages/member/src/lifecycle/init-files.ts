@@ -7,30 +7,30 @@
  * ```
  */
 import type { Disk, MemberId } from "@quorate/base";
-import { clusterOf, type Pledge, readPledge } from "../asking/founding.ts";
+import { clusterOf, type Reservation, readReservation } from "../asking/init-plan.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { readCheckedJson, writeCheckedJson } from "../data-dir/checked-json.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";
 import { removeLeftovers, removeOwn, unfinishedRestore } from "../data-dir/removing.ts";
 import { createMember, type RestorePorts } from "../data-dir/restore.ts";
 import type { MemberOptions } from "../options.ts";
-import { Fields, toJson } from "../records/fields.ts";
+import { Fields, toJson } from "../records/json.ts";
 
 const folderIn = ({ dataDir }: MemberOptions): string => `${dataDir}/founding`;
 export const receivedBackup = (options: MemberOptions): string => `${folderIn(options)}/backup`;
 
-export function storedPledge(options: MemberOptions, disk: Disk): Pledge | undefined {
+export function storedReservation(options: MemberOptions, disk: Disk): Reservation | undefined {
   const json = readCheckedJson(disk, `${folderIn(options)}/pledge`);
-  return json === undefined ? undefined : readPledge(new Fields(json));
+  return json === undefined ? undefined : readReservation(new Fields(json));
 }
 
-export async function storePledge(options: MemberOptions, disk: Disk, pledge: Pledge): Promise<void> {
+export async function storeReservation(options: MemberOptions, disk: Disk, reservation: Reservation): Promise<void> {
   await makeDurableDirectory(disk, options.dataDir, folderIn(options));
-  await writeCheckedJson(disk, `${folderIn(options)}/pledge`, true, (): unknown => JSON.parse(toJson(pledge)));
+  await writeCheckedJson(disk, `${folderIn(options)}/pledge`, true, (): unknown => JSON.parse(toJson(reservation)));
 }
 
 /** A member never runs next to its pledge. Otherwise it would found the cluster again after the loss of its files. */
-export async function forgetPledge(options: MemberOptions, disk: Disk): Promise<void> {
+export async function forgetReservation(options: MemberOptions, disk: Disk): Promise<void> {
   if (disk.info(folderIn(options)) === undefined) return;
   removeOwn(disk, folderIn(options));
   await disk.syncDirectory(options.dataDir);
@@ -38,7 +38,8 @@ export async function forgetPledge(options: MemberOptions, disk: Disk): Promise<
 
 /** Tells whether a crash has interrupted `foundDirectory`. A separate directory of the log may then have a log already. */
 export const isHalfFounded = (options: MemberOptions, disk: Disk): boolean =>
-  storedPledge(options, disk)?.isDecided === true && disk.info(`${options.dataDir}/${unfinishedRestore}`) !== undefined;
+  storedReservation(options, disk)?.isDecided === true &&
+  disk.info(`${options.dataDir}/${unfinishedRestore}`) !== undefined;
 
 /**
  * Writes the files of this machine's member into an empty or half founded directory.
@@ -48,16 +49,16 @@ export const isHalfFounded = (options: MemberOptions, disk: Disk): boolean =>
 export async function foundDirectory(
   options: MemberOptions,
   ports: RestorePorts,
-  pledge: Pledge,
+  reservation: Reservation,
   memberId: MemberId,
 ): Promise<void> {
   const { dataDir, walDir, walSegmentBytes } = options;
-  const cluster = clusterOf(pledge);
-  const backup = pledge.backup && {
+  const cluster = clusterOf(reservation);
+  const backup = reservation.backup && {
     backupPath: receivedBackup(options),
     // The command has checked the file, and this machine has checked its copy.
     skipChecksum: true,
-    bumpRevision: pledge.backup.bump,
+    bumpRevision: reservation.backup.bump,
     dropsSpaceAlarms: true,
   };
   const target = { dataDir, walDir, cluster, memberId, ...(walSegmentBytes && { walSegmentBytes }) };

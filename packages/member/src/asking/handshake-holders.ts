@@ -1,0 +1,25 @@
+/** Turns what running members tell each other into the facts for `remedyFor`. */
+import { type Holder, isCopyReason } from "@quorate/api";
+import { type Handshake, isEmpty } from "./handshake.ts";
+
+export interface HandshakeHolder extends Holder {
+  readonly handshake: Handshake;
+}
+
+/** @param history 0 for this member, and for those that are in no conflict with it. */
+export function handshakeHolder(handshake: Handshake, history: number): HandshakeHolder {
+  const { id, fence, voters, laterVoters } = handshake;
+  const ofFence = fence === undefined ? "intact" : isCopyReason(fence) ? "copy" : "replaced";
+  return {
+    handshake,
+    id,
+    history,
+    condition: isEmpty(handshake) ? "empty" : ofFence,
+    last: { term: handshake.lastTerm, index: handshake.lastIndex },
+    commit: handshake.commit,
+    floor: handshake.reach,
+    hasWrites: handshake.hasWrites,
+    voters: voters.join() === laterVoters.join() ? [voters] : [laterVoters, voters],
+    learners: laterVoters.includes(id) ? [] : [id],
+  };
+}
