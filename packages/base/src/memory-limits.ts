@@ -40,13 +40,15 @@ const memberShares = {
   /** Changes during a defragmentation. */
   journal: [2, 256],
   /** Large messages on the streams of members that wait for their check. Each member can send all its proposals. */
-  streamedChecks: [17, 64],
+  streamedChecks: [15, 64],
   /** The same for posted messages and for snapshots, which have one half each. */
   postedChecks: [1, 128],
   /** Posted messages that have not arrived completely. */
   peerPosts: [1, 128],
   /** Responses about leases that other members have not read. */
   peerResponses: [2, 256],
+  /** The time and the author of recent writes. A million writes need 10 MiB, and more if they have many authors. */
+  authors: [2, 64],
 } as const;
 
 /** The further accounts of a proxy. */

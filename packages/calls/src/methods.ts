@@ -1,6 +1,7 @@
 /** The table of all methods. Their kinds and codecs are generated, and a method without a rule does not compile. */
 import {
   AuthMethods,
+  AuthorsMethods,
   ClusterMethods,
   ElectionMethods,
   HealthMethods,
@@ -122,6 +123,11 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [MembershipMethods.getSettings]: { ...read("user", "membership/settings/get"), learner: true },
   [MembershipMethods.setSettings]: { ...write("admin", "membership/settings/set"), learner: true },
   [TrafficMethods.sample]: { ...read("admin", "traffic/sample"), learner: true, isLocal: true, waits: true },
+  [AuthorsMethods.find]: {
+    ...read("admin", "authors/find"),
+    learner: true,
+    ifLong: { code: "requestTooLarge", explanation: "The request has too many revisions." },
+  },
 };
 
 export function methodOf<Path extends MethodPath>(path: Path): Method<Path> {

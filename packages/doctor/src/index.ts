@@ -1,3 +1,5 @@
+export type { Authorship } from "./authors/authorship.ts";
+export { findAuthors } from "./authors/find-authors.ts";
 export { findingCodes } from "./codes.ts";
 export type { CommandStart } from "./rule-context.ts";
 export { Diagnosis } from "./diagnosis.ts";

@@ -69,6 +69,8 @@ export type {
   SameUrls,
   WaitingHost,
 } from "./options.ts";
+export type { ApplyListener } from "./running/applying/applier.ts";
+export { type Author, newAuthor, type Proposer } from "./running/requests/author.ts";
 export type { ReadWaiter } from "./running/requests/reads.ts";
 export type { Waiter } from "./running/requests/pending-proposals.ts";
 export { anonymous, type Requester } from "@quorate/state";

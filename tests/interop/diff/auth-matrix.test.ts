@@ -110,6 +110,7 @@ const ownCalls: Record<string, boolean> = {
   "Membership/GetSettings": false,
   "Membership/SetSettings": true,
   "Traffic/Sample": true,
+  "Authors/Find": true,
 };
 
 const nameOf = (path: string): string => path.replace(/^.*\./, "");

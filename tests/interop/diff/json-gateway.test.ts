@@ -149,12 +149,12 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)("the JSON gateway", () => 
     expect(outcome).toEqual([400, 3]);
   });
 
-  test("etcd has each route that Quorate has, except those for membership and samples", async () => {
+  test("etcd has each route that Quorate has, except those for membership, samples and authors", async () => {
     for (const route of [...methods.values()].flatMap((method) => method.http)) {
       const [theirs, ours] = await pair.http({ path: `/v3/${route}` });
       expect([route, theirs.status, ours.status]).toEqual([
         route,
-        /^(membership|traffic)\//.test(route) ? 404 : 501,
+        /^(membership|traffic|authors)\//.test(route) ? 404 : 501,
         501,
       ]);
     }

@@ -2344,3 +2344,252 @@ export function decodeTrafficResponse(bytes: Uint8Array): TrafficResponse {
 export const TrafficMethods = {
   sample: "/quoratepb.Traffic/Sample",
 } as const;
+
+/** `quoratepb.AuthorsRequest` */
+export interface AuthorsRequest {
+  revisions: number[];
+}
+
+/** Returns a `AuthorsRequest` with every field at its default. */
+export function newAuthorsRequest(): AuthorsRequest {
+  return {
+    revisions: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeAuthorsRequest(w: Writer, m: Partial<AuthorsRequest>): void {
+  if (m.revisions !== undefined && m.revisions.length > 0) {
+    const end = w.mark();
+    for (let i = m.revisions.length - 1; i >= 0; i--) w.varint(m.revisions[i] as number);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeAuthorsRequest(m: Partial<AuthorsRequest>): Uint8Array {
+  const w = startWriter();
+  writeAuthorsRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readAuthorsRequest(r: Reader, end: number): AuthorsRequest {
+  const m = newAuthorsRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10: {
+        const packedEnd = r.lengthEnd();
+        while (r.at < packedEnd) if (m.revisions.push(r.int64()) > numbersMax) r.countExtraField();
+        break;
+      }
+      case 8:
+        m.revisions.push(r.int64());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeAuthorsRequest(bytes: Uint8Array): AuthorsRequest {
+  const r = startReader(bytes);
+  try {
+    return readAuthorsRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.RevisionAuthor` */
+export interface RevisionAuthor {
+  revision: number;
+  timeline: string;
+  kind: string;
+  unixSeconds: number;
+  user: string;
+  certificate: string;
+  address: string;
+}
+
+/** Returns a `RevisionAuthor` with every field at its default. */
+export function newRevisionAuthor(): RevisionAuthor {
+  return {
+    revision: 0,
+    timeline: "",
+    kind: "",
+    unixSeconds: 0,
+    user: "",
+    certificate: "",
+    address: "",
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeRevisionAuthor(w: Writer, m: Partial<RevisionAuthor>): void {
+  w.stringField(58, m.address);
+  w.stringField(50, m.certificate);
+  w.stringField(42, m.user);
+  w.numberField(32, m.unixSeconds);
+  w.stringField(26, m.kind);
+  w.stringField(18, m.timeline);
+  w.numberField(8, m.revision);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeRevisionAuthor(m: Partial<RevisionAuthor>): Uint8Array {
+  const w = startWriter();
+  writeRevisionAuthor(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readRevisionAuthor(r: Reader, end: number): RevisionAuthor {
+  const m = newRevisionAuthor();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.revision = r.int64();
+        break;
+      case 18:
+        m.timeline = r.string();
+        break;
+      case 26:
+        m.kind = r.string();
+        break;
+      case 32:
+        m.unixSeconds = r.uint32();
+        break;
+      case 42:
+        m.user = r.string();
+        break;
+      case 50:
+        m.certificate = r.string();
+        break;
+      case 58:
+        m.address = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
+    }
+    fields += 1;
+    if (fields > 7) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeRevisionAuthor(bytes: Uint8Array): RevisionAuthor {
+  const r = startReader(bytes);
+  try {
+    return readRevisionAuthor(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.AuthorsResponse` */
+export interface AuthorsResponse {
+  header: ResponseHeader | undefined;
+  authors: RevisionAuthor[];
+  startRevision: number;
+  evictedRevision: number;
+  snapshotRevision: number;
+}
+
+/** Returns a `AuthorsResponse` with every field at its default. */
+export function newAuthorsResponse(): AuthorsResponse {
+  return {
+    header: undefined,
+    authors: [],
+    startRevision: 0,
+    evictedRevision: 0,
+    snapshotRevision: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeAuthorsResponse(w: Writer, m: Partial<AuthorsResponse>): void {
+  w.numberField(40, m.snapshotRevision);
+  w.numberField(32, m.evictedRevision);
+  w.numberField(24, m.startRevision);
+  if (m.authors !== undefined) {
+    for (let i = m.authors.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeRevisionAuthor(w, m.authors[i] as RevisionAuthor);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeAuthorsResponse(m: Partial<AuthorsResponse>): Uint8Array {
+  const w = startWriter();
+  writeAuthorsResponse(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readAuthorsResponse(r: Reader, end: number): AuthorsResponse {
+  const m = newAuthorsResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.authors.push(readRevisionAuthor(r, r.lengthEnd()));
+        continue;
+      case 24:
+        m.startRevision = r.int64();
+        break;
+      case 32:
+        m.evictedRevision = r.int64();
+        break;
+      case 40:
+        m.snapshotRevision = r.int64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeAuthorsResponse(bytes: Uint8Array): AuthorsResponse {
+  const r = startReader(bytes);
+  try {
+    return readAuthorsResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** Full method names of `quoratepb.Authors`. */
+export const AuthorsMethods = {
+  find: "/quoratepb.Authors/Find",
+} as const;

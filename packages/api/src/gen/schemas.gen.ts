@@ -75,6 +75,7 @@ export const methodSchemas: Readonly<Record<string, readonly [string, string]>> 
   "/quoratepb.Membership/GetSettings": ["GetSettingsRequest", "SettingsResponse"],
   "/quoratepb.Membership/SetSettings": ["SetSettingsRequest", "SettingsResponse"],
   "/quoratepb.Traffic/Sample": ["TrafficRequest", "TrafficResponse"],
+  "/quoratepb.Authors/Find": ["AuthorsRequest", "AuthorsResponse"],
 };
 
 export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = {
@@ -221,4 +222,7 @@ export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = 
   TrafficRequest: [{"no":1,"name":"duration_ms","type":"uint32"}],
   TrafficResponse: [{"no":1,"name":"header","type":"message","message":"ResponseHeader"},{"no":2,"name":"total","type":"message","message":"TrafficRow"},{"no":3,"name":"clients","type":"message","message":"TrafficRow","isRepeated":true},{"no":4,"name":"prefixes","type":"message","message":"TrafficRow","isRepeated":true}],
   TrafficRow: [{"no":1,"name":"name","type":"bytes"},{"no":2,"name":"calls","type":"uint64"},{"no":3,"name":"received_bytes","type":"uint64"},{"no":4,"name":"sent_bytes","type":"uint64"},{"no":5,"name":"time_micros","type":"uint64"},{"no":6,"name":"watches","type":"uint64"}],
+  AuthorsRequest: [{"no":1,"name":"revisions","type":"int64","isRepeated":true}],
+  AuthorsResponse: [{"no":1,"name":"header","type":"message","message":"ResponseHeader"},{"no":2,"name":"authors","type":"message","message":"RevisionAuthor","isRepeated":true},{"no":3,"name":"start_revision","type":"int64"},{"no":4,"name":"evicted_revision","type":"int64"},{"no":5,"name":"snapshot_revision","type":"int64"}],
+  RevisionAuthor: [{"no":1,"name":"revision","type":"int64"},{"no":2,"name":"timeline","type":"string"},{"no":3,"name":"kind","type":"string"},{"no":4,"name":"unix_seconds","type":"uint32"},{"no":5,"name":"user","type":"string"},{"no":6,"name":"certificate","type":"string"},{"no":7,"name":"address","type":"string"}],
 };

@@ -36,7 +36,8 @@ export class RemoteEnd {
   get certificate(): PeerCertificate | undefined {
     if (this.#certificate === null) {
       const shown = this.#socket instanceof TLSSocket ? this.#socket.getPeerCertificate() : undefined;
-      this.#certificate = shown === undefined || Object.keys(shown).length === 0 ? undefined : shown;
+      // A destroyed socket returns null.
+      this.#certificate = Object.keys(shown ?? {}).length === 0 ? undefined : shown;
     }
     return this.#certificate;
   }

@@ -1,4 +1,4 @@
-import { KvError } from "@quorate/api";
+import { type AuthorsResponse, KvError } from "@quorate/api";
 import {
   type Clock,
   type ClusterId,
@@ -21,6 +21,7 @@ import type { Storage } from "../data-dir/index.ts";
 import type { MemberOptions, MemberPorts, PeerCaller, PeerLink } from "../options.ts";
 import { isPendingVoter, listedForPeers } from "../records/pending-voters.ts";
 import { isSpareWith } from "../records/spares.ts";
+import type { ApplyListener } from "./applying/applier.ts";
 import type { EarlyElection } from "./elections/early-election.ts";
 import type { Leadership } from "./elections/leadership.ts";
 import type { Identity } from "./identity/identity.ts";
@@ -38,6 +39,7 @@ import type { MemberOperations } from "./operations/operations.ts";
 import { MemberParts } from "./parts.ts";
 import type { ClusterSettings } from "./policy/cluster-settings.ts";
 import type { Policy } from "./policy/policy.ts";
+import type { Proposer } from "./requests/author.ts";
 import type { FeatureCheck } from "./requests/feature-check.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
@@ -285,6 +287,7 @@ export class Member {
       proposals: requests.proposals.bytes,
       forwardedProposals: loop.forwarded.memory.bytes,
       log: context.node.logBytes,
+      authors: this.#parts.applier.authors.bytes,
       ...this.#incoming.memoryUsed(),
       ...this.#storage.backend.memoryUsed(),
     };
@@ -327,12 +330,22 @@ export class Member {
   }
 
   /** The same as a promise. Rejects with `KvError` if the request is refused, also when it is applied. */
-  whenProposed(kind: number, body: Uint8Array, who: Requester): Promise<Outcome> {
+  whenProposed(kind: number, body: Uint8Array, who: Proposer): Promise<Outcome> {
     return new Promise((resolve, fail) => {
       const settle = (outcome: Outcome): void =>
         outcome.kind === "refused" ? fail(new KvError(outcome.code)) : resolve(outcome);
-      this.propose(kind, body, { settle, fail }, who);
+      this.propose(kind, body, { settle, fail, author: who.author }, who);
     });
+  }
+
+  /** Tells who made these revisions, as far as this member has received their writes. */
+  findAuthors(revisions: readonly number[]): Omit<AuthorsResponse, "header"> {
+    return this.#parts.applier.authors.find(this.machine, revisions);
+  }
+
+  /** Sets the only listener for applied changes. */
+  listen(listener: ApplyListener): void {
+    this.#parts.applier.listener = listener;
   }
 
   /** Waits until this member has applied all entries that were committed at the time of the call. */

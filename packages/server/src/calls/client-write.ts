@@ -1,7 +1,8 @@
 import { AbortError, type CallPeer, type UnaryCall } from "@quorate/base";
 import { failCall, type Write } from "@quorate/calls";
-import type { Requester, Waiter } from "@quorate/member";
+import type { Author, Requester, Waiter } from "@quorate/member";
 import type { Outcome } from "@quorate/state";
+import { authorOf } from "./author.ts";
 import type { CallContext } from "./context.ts";
 
 export interface WriteRequest {
@@ -16,6 +17,7 @@ export interface WriteRequest {
 
 class ClientWrite implements Write, Waiter<Outcome> {
   readonly peer: CallPeer;
+  readonly author: Author;
   readonly bytes: number;
   readonly startedMs: number;
   readonly #context: CallContext;
@@ -26,6 +28,7 @@ class ClientWrite implements Write, Waiter<Outcome> {
 
   constructor(context: CallContext, request: WriteRequest) {
     this.peer = request.call.peer;
+    this.author = authorOf(this.peer, request.who);
     this.bytes = request.body.length;
     this.startedMs = context.scheduler.clock.nowMs();
     this.#context = context;

@@ -10,7 +10,7 @@ import {
   type Permission,
   PermissionType,
 } from "@quorate/api";
-import { emptyBytes, LogLimit } from "@quorate/base";
+import { type Call, emptyBytes, LogLimit } from "@quorate/base";
 import {
   anonymous,
   type AuthStore,
@@ -26,6 +26,7 @@ import {
 import { checkPassword } from "../auth/login.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import { refuse, storedName } from "../auth/users.ts";
+import { withAuthor } from "../calls/author.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -48,17 +49,22 @@ const minorOf = ({ member }: CallContext): number => parseVersion(member.machine
 
 function registerChanges(routes: ServiceRoutes, context: CallContext, passwords: Passwords): void {
   const { member, headers } = context;
-  const change = async (kind: number, body: Uint8Array, who: Requester, name = ""): Promise<object> => {
+  const change = async (
+    kind: number,
+    body: Uint8Array,
+    { call, who }: { call: Call; who: Requester },
+    name = "",
+  ): Promise<object> => {
     if (storedName(name).length > nameBytesMax) {
       throw new KvError("requestTooLarge", { explanation: `A name can have at most ${nameBytesMax} bytes.` });
     }
     checkAuthRequest(body, kind);
     if (kind === RequestKind.authEnable) context.users.checkKey();
-    return { header: headers.at((await member.whenProposed(kind, body, who)).revision) };
+    return { header: headers.at((await member.whenProposed(kind, body, withAuthor(call.peer, who))).revision) };
   };
   for (const [path, kind] of plainChanges) {
     routes.async(path, (request, { call, who }) =>
-      change(kind, call.message, who, "name" in request ? request.name : ""),
+      change(kind, call.message, { call, who }, "name" in request ? request.name : ""),
     );
   }
   const hashed = async (
@@ -69,14 +75,19 @@ function registerChanges(routes: ServiceRoutes, context: CallContext, passwords:
     // etcd 3.4 ignores the hash. Without the password, it would let the user log in with an empty one.
     password: minorOf(context) < 5 ? password : "",
   });
-  routes.async(AuthMethods.userAdd, async ({ name, password, options }, { who, signal }) => {
+  routes.async(AuthMethods.userAdd, async ({ name, password, options }, { call, who, signal }) => {
     const secret = options?.noPassword === true ? {} : await hashed(password, signal);
-    return await change(RequestKind.authUserAdd, encodeAuthUserAddRequest({ name, options, ...secret }), who, name);
+    return await change(
+      RequestKind.authUserAdd,
+      encodeAuthUserAddRequest({ name, options, ...secret }),
+      { call, who },
+      name,
+    );
   });
-  routes.async(AuthMethods.userChangePassword, async (request, { who, signal }) => {
+  routes.async(AuthMethods.userChangePassword, async (request, { call, who, signal }) => {
     const secret = request.password === "" ? {} : await hashed(request.password, signal);
     const body = encodeAuthUserChangePasswordRequest({ ...request, ...secret });
-    return await change(RequestKind.authUserChangePassword, body, who);
+    return await change(RequestKind.authUserChangePassword, body, { call, who });
   });
 }
 

@@ -11,9 +11,10 @@ import {
 } from "@quorate/api";
 import type { Call, LeaseId, Steps, StreamCall, UnaryCall } from "@quorate/base";
 import { failCall, type StreamListener } from "@quorate/calls";
-import type { Waiter } from "@quorate/member";
+import type { Requester, Waiter } from "@quorate/member";
 import { type Outcome, RequestKind } from "@quorate/state";
 import { refuse } from "../auth/users.ts";
+import { authorOf } from "../calls/author.ts";
 import { proposeInTurn } from "../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 
@@ -25,11 +26,13 @@ const renewalsMax = 1000;
 function answerWhenApplied(
   context: CallContext,
   call: UnaryCall,
+  who: Requester,
   encode: (outcome: Outcome) => Uint8Array,
 ): Waiter<Outcome> {
   const fail = (error: Error): void => failCall(context, call, error);
   return {
     peer: call.peer,
+    author: authorOf(call.peer, who),
     settle: (outcome) => (outcome.kind === "refused" ? fail(new KvError(outcome.code)) : call.respond(encode(outcome))),
     fail,
   };
@@ -64,7 +67,7 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
   });
   // A revocation frees locks and keys, so it does not wait for a turn.
   routes.unary(LeaseMethods.leaseRevoke, (_request, call, who) => {
-    const waiter = answerWhenApplied(context, call, () => encodeLeaseRevokeResponse({ header: headers.now() }));
+    const waiter = answerWhenApplied(context, call, who, () => encodeLeaseRevokeResponse({ header: headers.now() }));
     member.propose(RequestKind.leaseRevoke, call.message, waiter, who);
   });
   routes.async(LeaseMethods.leaseTimeToLive, async ({ id, keys: withKeys }, { signal, call }) => {

@@ -12,6 +12,7 @@ import { Quota } from "../calls/quota.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import type { StatusMonitor } from "../status/monitor.ts";
 import { registerAuth } from "./auth.ts";
+import { registerAuthors } from "./authors.ts";
 import { registerHealth } from "./health/health.ts";
 import { Serving } from "./health/serving.ts";
 import { KvService } from "./kv/kv.ts";
@@ -71,6 +72,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
     stoppedByDefrag: config.featureGates.StopGRPCServiceOnDefrag ? serving : undefined,
   });
   registerTraffic(routes, context);
+  registerAuthors(routes, context);
   registerAlarm(routes, context);
   registerDowngrade(routes, context);
   registerSnapshot(routes, context);

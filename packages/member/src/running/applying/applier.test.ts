@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { type Clock, emptyBytes } from "@quorate/base";
+import { type Clock, emptyBytes, largestLimits } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { type Entry, EntryType, newEntry } from "@quorate/raft";
 import { encodeRaftRequest, type Outcome, RequestKind, type StateMachine, OwnState } from "@quorate/state";
@@ -22,10 +22,13 @@ function applierOf(clock: Clock, machine: StateMachine, waiter?: Waiter<Outcome>
     discardUncommitted: () => undefined,
   };
   const requests = {
-    proposals: { take: () => waiter },
+    proposals: { take: () => waiter, takeLateAuthor: () => undefined },
     errors: { unknownAfterSnapshot: () => new KvError("timeout") },
   };
-  return new Applier(partialContext({ clock, storage }), { requests, changes: { take: () => undefined } });
+  return new Applier(partialContext({ clock, storage, options: { memory: largestLimits } }), {
+    requests,
+    changes: { take: () => undefined },
+  });
 }
 
 const entryAt = (index: number, body: Uint8Array): Entry => {

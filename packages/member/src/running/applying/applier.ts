@@ -1,8 +1,17 @@
 import { KvError } from "@quorate/api";
 import { budgets, CorruptError, Fifo, invariant, type LogIndex, type Term, TurnBudget } from "@quorate/base";
 import { EntryType, type Entry } from "@quorate/raft";
-import { type LongChange, type Outcome, parseRaftRequest, type RaftRequest, type StateMachine } from "@quorate/state";
+import {
+  type LongChange,
+  type MembershipEffect,
+  type Outcome,
+  parseRaftRequest,
+  type RaftRequest,
+  type StateMachine,
+} from "@quorate/state";
 import { ApplyTimes } from "./apply-times.ts";
+import { Authors, authorWithoutClient } from "./authors.ts";
+import type { Author } from "../requests/author.ts";
 import { ChangeApplier } from "../membership/change-applier.ts";
 import type { ChangeQueue } from "../membership/change-queue.ts";
 import type { MemberContext } from "../context.ts";
@@ -13,10 +22,22 @@ import type { Requests } from "../requests/requests.ts";
 /** Gives the applier access to the waiters for the outcomes of entries. */
 export interface OutcomeWaiters {
   readonly requests: {
-    readonly proposals: Pick<Requests["proposals"], "take">;
+    readonly proposals: Pick<Requests["proposals"], "take" | "takeLateAuthor">;
     readonly errors: Pick<Requests["errors"], "unknownAfterSnapshot">;
   };
   readonly changes: Pick<ChangeQueue, "take">;
+}
+
+/** Observes changes while they are applied, for the audit log. Its methods must not throw. */
+export interface ApplyListener {
+  /**
+   * A request that this member has proposed was applied.
+   *
+   * @param revision the revision that it has created, or 0 if it has changed no key.
+   */
+  onRequest(request: RaftRequest, outcome: Outcome, author: Author, revision: number): void;
+  /** The entry at `index` has changed the members. All members apply it. */
+  onMembersChanged(index: LogIndex, change: MembershipEffect): void;
 }
 
 /** An entry whose change takes several turns. */
@@ -39,6 +60,8 @@ const noEffects: readonly Effect[] = [];
  * must know about. The waiters of requests receive their outcomes at once.
  */
 export class Applier {
+  readonly authors: Authors;
+  listener: ApplyListener | undefined;
   readonly #context: MemberContext;
   readonly #changes: ChangeApplier;
   readonly #waiters: OutcomeWaiters;
@@ -57,6 +80,8 @@ export class Applier {
   #machine: StateMachine;
   #applied: LogIndex;
   #appliedTerm: Term;
+  /** The revision of the store before the current entry. */
+  #revisionBefore = 0;
   #effects: Effect[] = [];
   /** The index of the last effect "applied". */
   #reported: LogIndex;
@@ -65,6 +90,7 @@ export class Applier {
     const { clock, observer, storage } = context;
     this.#context = context;
     this.#waiters = waiters;
+    this.authors = new Authors(clock, context.options.memory.authors);
     this.#changes = new ChangeApplier(context, waiters.changes);
     this.#machine = storage.machine;
     this.#applied = storage.initial.applied;
@@ -114,6 +140,7 @@ export class Applier {
     const unfinished = this.#unfinished;
     this.#unfinished = undefined;
     unfinished?.waiter?.fail(this.#waiters.requests.errors.unknownAfterSnapshot());
+    this.authors.onSnapshot(this.#machine, machine);
     this.#machine = machine;
     this.#applied = index;
     this.#appliedTerm = term;
@@ -271,6 +298,7 @@ export class Applier {
     const waiter = this.#waiters.requests.proposals.take(request.origin, request.serial);
     let result: Outcome | LongChange;
     this.#times?.before(request.kind);
+    this.#revisionBefore = this.#machine.store.revision;
     try {
       result = this.#machine.begin(entry.index, entry.term, request, waiter !== undefined);
     } catch (error) {
@@ -293,13 +321,26 @@ export class Applier {
 
   #settle(request: RaftRequest, outcome: Outcome, waiter: Waiter<Outcome> | undefined): void {
     this.#times?.after(request.kind, outcome.kind !== "refused" || outcome.code === "compacted", request, waiter?.peer);
+    this.#recordAuthor(request, outcome, waiter);
     waiter?.settle(outcome);
+  }
+
+  #recordAuthor(request: RaftRequest, outcome: Outcome, waiter: Waiter<Outcome> | undefined): void {
+    const author =
+      waiter === undefined
+        ? this.#waiters.requests.proposals.takeLateAuthor(request.origin, request.serial)
+        : (waiter.author ?? authorWithoutClient(request));
+    if (author === undefined) return;
+    const { revision } = this.#machine.store;
+    this.authors.onApplied(author, this.#revisionBefore, revision);
+    this.listener?.onRequest(request, outcome, author, revision > this.#revisionBefore ? revision : 0);
   }
 
   #applyChange(entry: Entry): void {
     const { index } = entry;
     for (const change of this.#changes.apply(this.#machine, entry)) {
       this.#effects.push({ kind: "membersChanged", index, change });
+      this.listener?.onMembersChanged(index, change);
     }
     if (entry.type === EntryType.confChangeV2) this.#effects.push({ kind: "jointEntryApplied", index });
   }

@@ -2,11 +2,17 @@ import { KvError } from "@quorate/api";
 import { type CallPeer, type Clock, IntegerMap, invariant, type Lane, type Scheduler, type Term } from "@quorate/base";
 import type { MemberObserver } from "../../options.ts";
 import type { RequestIds } from "../../records/ids.ts";
+import type { Author } from "./author.ts";
+
+/** The number of timed-out proposals whose authors are remembered. */
+const lateAuthorsMax = 10_000;
 
 /** Receives the outcome of a proposal. Exactly one of the methods is called, once. */
 export interface Waiter<T> {
   /** The client that waits, for the log. */
   readonly peer?: CallPeer;
+  /** Undefined if no client has made the request. */
+  readonly author?: Author | undefined;
   /** When the request began, if it has waited before its proposal. For the metrics. */
   readonly startedMs?: number;
   settle(outcome: T): void;
@@ -42,6 +48,8 @@ export class PendingProposals<T> {
   readonly #observer: MemberObserver | undefined;
   readonly #timeoutMs: number;
   readonly #waiting: IntegerMap<Proposal<T>> = new IntegerMap();
+  /** The authors of failed proposals that may still be committed, by serial number. */
+  readonly #lateAuthors: Map<number, Author> = new Map();
   #queued: Proposal<T>[] = [];
   #bytes = 0;
   #lastProposed = 0;
@@ -134,7 +142,14 @@ export class PendingProposals<T> {
   #takeWaiting(isTaken: (proposal: Proposal<T>) => boolean): Proposal<T>[] {
     const taken = this.#waiting.values().filter(isTaken);
     taken.sort((a, b) => a.serial - b.serial);
-    for (const { serial } of taken) this.#waiting.delete(serial);
+    for (const { serial, waiter } of taken) {
+      this.#waiting.delete(serial);
+      if (waiter.author !== undefined) this.#lateAuthors.set(serial, waiter.author);
+    }
+    for (const oldest of this.#lateAuthors.keys()) {
+      if (this.#lateAuthors.size <= lateAuthorsMax) break;
+      this.#lateAuthors.delete(oldest);
+    }
     return taken;
   }
 
@@ -176,6 +191,14 @@ export class PendingProposals<T> {
     if (proposal === undefined) return undefined;
     this.#waiting.delete(serial);
     return this.#remove(proposal, true);
+  }
+
+  /** Returns the author of an entry whose proposal has failed with an unknown outcome. */
+  takeLateAuthor(origin: number, serial: number): Author | undefined {
+    if (origin !== this.#ids.origin) return undefined;
+    const author = this.#lateAuthors.get(serial);
+    this.#lateAuthors.delete(serial);
+    return author;
   }
 
   /** Fails timed-out proposals. @param reason returns the error of proposals that Raft had accepted. */

@@ -29,7 +29,7 @@ const entryBytesMax = recordBytesMax - 1024;
 const readsMax = 100_000;
 
 /** `own` is an encoded `OwnChange`. */
-type Author = Requester & { readonly own?: Uint8Array };
+type OwnRequester = Requester & { readonly own?: Uint8Array };
 
 const noRows = encodeOwnChange({ rows: [] });
 
@@ -73,7 +73,7 @@ export class Requests {
       .catch((error: unknown) => (error instanceof KvError ? waiter.fail(error) : this.#context.fail(error)));
   }
 
-  #queue(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Author, onlyTerm: Term): void {
+  #queue(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: OwnRequester, onlyTerm: Term): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     const { ids, node, options } = this.#context;
     const { proposals } = this;
