@@ -40,7 +40,7 @@ async function parting() {
     branch,
   };
   const divergentWrites = async () =>
-    JSON.parse(await leader.answerIdentity(toJson({ report: { against } }))).divergentWrites;
+    JSON.parse(await leader.answerIdentity(toJson({ report: { against } }))).stake;
   return { cluster, leader, propose, divergentWrites };
 }
 
