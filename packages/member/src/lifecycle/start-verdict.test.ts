@@ -71,6 +71,13 @@ test.each([
     "m1 m2",
   ],
   [
+    "that learner has not heard of the addition",
+    [finds(grows, "awaited"), finds(says(100n, ...grows.cluster.members.slice(0, 2)), "absent", led)],
+    { ...rejoin, line: "existing" },
+    "take-place",
+    "m1",
+  ],
+  [
     "a voter names a leader for this added member",
     [finds(grows, "awaited", led), finds(grows, "awaited", led)],
     { ...rejoin, line: "existing" },

@@ -81,14 +81,14 @@ function obstacleAt(contact: Contact, { founding, peerUrls, memory }: StartFacts
   return !isOwnCluster && cluster.members.some(hasRun) ? { kind: "other-cluster", contact } : undefined;
 }
 
-/** A learner never forgets its leader. If the quorum needs this awaited member, that leader never answers. */
-const isLearnerThatAwaits = ({ finding, cluster, urls }: Contact): boolean =>
-  finding?.state === "awaited" &&
+const answersAsLearner = ({ cluster, urls }: Contact): boolean =>
   cluster?.members.some(({ isLearner, peerUrls }) => isLearner && peerUrls.some((url) => urls.includes(url))) === true;
 
 /** Returns the contact that decides about `--rejoin`. One that knows this member comes first, and then a leader. */
 function deciderOf(seedPeers: readonly Contact[]): Contact | undefined {
-  const led = seedPeers.filter((one) => one.finding?.hasLeader === true && !isLearnerThatAwaits(one));
+  // A learner never forgets its leader. If the quorum needs this awaited member, that leader never answers.
+  const isAwaited = seedPeers.some(({ finding }) => finding?.state === "awaited");
+  const led = seedPeers.filter((one) => one.finding?.hasLeader === true && !(isAwaited && answersAsLearner(one)));
   const knowing = led.filter(({ finding }) => finding?.state !== "absent");
   const best = knowing.length > 0 ? knowing : led;
   return best.find(({ finding }) => finding?.isLeader) ?? best[0];
