@@ -19,6 +19,8 @@ export interface DataFacts {
   forcedOut: readonly MemberId[];
   /** Its member was fenced or has stopped because of another disk or history, and had a reason. */
   hasGivenWay: boolean;
+  /** Its member has stopped, because the cluster lists it at a URL that it got after this copy was made. */
+  isTakenForMoved: boolean;
   /** The disk of each other member at the first contact, by {@link Owner.key}. */
   readonly met: Map<string, number>;
 }
@@ -49,6 +51,7 @@ export const newData = (start?: Step): DataFacts => ({
   isDamaged: false,
   forcedOut: [],
   hasGivenWay: false,
+  isTakenForMoved: false,
   met: new Map(),
 });
 

@@ -47,6 +47,10 @@ function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
   if (rivals.some((rival) => isClaimedByName(member, rival))) return true;
   const voters = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
+  // A forced timeline that has one of its voters ranks higher.
+  const isForcedVoter = ({ data: { owner, last } }: SimNode): boolean =>
+    last?.origin.wasForced === true && voters.some(({ id }) => id === owner?.id);
+  if (rivals.some(isForcedVoter)) return true;
   const lost = voters.filter(({ id, peerUrls }) =>
     rivals.some((rival) => rival.data.owner?.id === id || network.hostAt(peerUrls) === rival),
   );
@@ -67,7 +71,8 @@ function hasMoved({ data, formerData }: SimNode, member: Member, nodes: readonly
 
 /** A member has stopped because of another disk or history. */
 export function checkStop(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
-  const hasReason = mayGiveWay(node, member, nodes, network) || hasMoved(node, member, nodes);
+  node.data.isTakenForMoved = hasMoved(node, member, nodes);
+  const hasReason = node.data.isTakenForMoved || mayGiveWay(node, member, nodes, network);
   check(hasReason, "I22", () => `${node.name} stops, although it has its own disk and no history outweighs its own`);
   node.data.hasGivenWay = true;
 }

@@ -2,7 +2,7 @@ import { isAddition, type MemberEdit, stateOfOperation } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
-import { isLaterDisk } from "../histories/data-facts.ts";
+import { isLaterDisk, knowsAnotherDisk } from "../histories/data-facts.ts";
 import { areOneHistory, isBehind } from "../histories/history-tree.ts";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
@@ -218,7 +218,7 @@ export class Recovery {
     // It has lost data, and says so.
     if (node.downReason === "refused" && (data.isDamaged || node.mayForget)) return false;
     if (node === leader || (member?.lead === leader.member?.id && member?.publisher.isPublished === true)) return true;
-    return !isLaterDisk(data) && !node.hasConflict;
+    return !isLaterDisk(data) && !node.hasConflict && !knowsAnotherDisk(data, leader.data);
   }
 
   /** Returns the machine for which the URL of a member was meant. */

@@ -1,8 +1,18 @@
 import type { MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { isLaterDisk } from "../histories/data-facts.ts";
+import { type DataFacts, isLaterDisk } from "../histories/data-facts.ts";
+import { isBehind } from "../histories/history-tree.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { World } from "../world.ts";
+
+/** Whether a copy awaits an entry that a member has reported, and that a later fault has taken from each disk. */
+function awaitsDiscardedEntry({ member }: SimNode, nodes: readonly SimNode[]): boolean {
+  const awaited = member?.storage.identity.record.floor?.log;
+  if (awaited === undefined) return false;
+  const hasIt = ({ data: { last } }: { readonly data: DataFacts }): boolean =>
+    last !== undefined && !isBehind(last, awaited);
+  return !nodes.some(hasIt) && nodes.some(({ formerData }) => formerData.some(hasIt));
+}
 
 /**
  * Returns why the first cluster must elect a leader without `--force-new-cluster`, now that all faults have ended.
@@ -19,10 +29,11 @@ export function whyLeaderIsDue(world: World): string | undefined {
     return "no disk has lost data, and the cluster has judged all changes of members";
   }
   const present = nodes.filter(({ data, isUp, hasConflict }) => {
-    return (isUp || hasConflict) && data.last?.origin === origin && !isLaterDisk(data);
+    return (isUp || hasConflict) && data.last?.origin === origin && !isLaterDisk(data) && !data.isTakenForMoved;
   });
-  const holder = present.find(({ data, member }) => member?.isLearner === false && data.last?.contains(origin.applied));
-  if (holder?.member === undefined) return undefined;
+  const isVoter = ({ id, machine }: Member): boolean => machine.membership.get(id)?.isLearner === false;
+  const holder = present.find(({ data, member }) => member && isVoter(member) && data.last?.contains(origin.applied));
+  if (holder?.member === undefined || present.some((node) => awaitsDiscardedEntry(node, nodes))) return undefined;
   const { config } = holder.member.raftStatus();
   const voters = [...config.voters, ...config.votersOutgoing];
   // Members that lag behind have other lists, and each of them must find a quorum.
