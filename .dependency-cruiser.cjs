@@ -11,6 +11,7 @@ const layers = [
   ["state", "wal", "backend", "watch"],
   ["member", "platform"],
   ["calls", "locks", "grpc", "peer", "client"],
+  ["keys"],
   ["server", "proxy", "doctor", "backup"],
   ["console", "hosted"],
   ["cli", "sim", "crash", "history"],
@@ -24,10 +25,11 @@ below.raft = ["base"]; // The Raft algorithm needs nothing else.
 below.calls = ["base", "api"]; // Knows no transport and no member.
 below.grpc = ["base"]; // Knows nothing about etcd.
 below.client = ["base", "api", "grpc", "platform"]; // Users install it without the server.
+below.keys = ["base", "api", "platform", "client"]; // Knows only etcd's API.
 below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
 below.doctor = ["base", "api", "mvcc", "backend", "member", "platform", "client"]; // Sees a cluster from outside.
-below.backup = ["base", "api", "mvcc", "backend", "platform", "client"]; // Knows etcd's API and database file.
-below.console = ["base", "api", "backup", "client", "doctor"]; // Knows no member, only etcd's API.
+below.backup = ["base", "api", "mvcc", "backend", "platform", "client", "keys"]; // Knows etcd's API and database file.
+below.console = ["base", "api", "client", "keys", "doctor"]; // Knows no member, only etcd's API.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
 below.crash.push("sim"); // For the model of the store.
@@ -175,7 +177,7 @@ module.exports = {
       to: {
         path: "node_modules/",
         pathNot:
-          "node_modules/(@aws-sdk/credential-provider-node|@peculiar/x509|@rgrove/parse-xml|@smithy/core|age-encryption|agent-base|aws4fetch|bcryptjs|fastest-levenshtein|https?-proxy-agent|jose|reflect-metadata|ws|yaml)/",
+          "node_modules/(@aws-sdk/credential-provider-node|@peculiar/x509|@rgrove/parse-xml|@smithy/core|age-encryption|agent-base|aws4fetch|bcryptjs|fastest-levenshtein|https?-proxy-agent|jose|jsonc-parser|reflect-metadata|ws|yaml)/",
       },
     },
     {

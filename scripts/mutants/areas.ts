@@ -81,7 +81,12 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/member/src/records/spares.ts",
     "packages/member/src/records/spreading.ts",
   ],
-  backup: ["packages/backup/src/", "packages/cli/src/backup/", "packages/server/src/start/init-backup.ts"],
+  backup: [
+    "packages/backup/src/",
+    "packages/keys/src/",
+    "packages/cli/src/backup/",
+    "packages/server/src/start/init-backup.ts",
+  ],
   "cluster-key": [
     "packages/platform/src/cluster-key/",
     "packages/server/src/start/key-policies.ts",

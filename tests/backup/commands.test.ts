@@ -2,10 +2,11 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { applyUndo, lastDeletions, openTarget, planUndo, verifyTarget } from "@quorate/backup";
+import { openTarget, verifyTarget } from "@quorate/backup";
 import { StoreError } from "@quorate/backup/testing";
 import { toLeaseId } from "@quorate/base";
 import type { Client } from "@quorate/client";
+import { applyPlan, lastDeletions, planUndo } from "@quorate/keys";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { clientOf } from "../e2e/support/operations.ts";
 import { freePort, repositoryRoot, Scope, ServerCluster, waitFor } from "../support/index.ts";
@@ -68,9 +69,9 @@ test("undo skips ended leases and a newer change, finishes the rest, and a secon
   const plan = await planUndo(client, { ranges: [range], past });
   await put(client, "u/299", "newer");
   await put(client, "u/100");
-  expect((await applyUndo(client, plan)).map(({ key, why }) => `${Buffer.from(key).toString()} ${why}`)).toEqual([
-    "u/299 changed",
-  ]);
+  expect(
+    (await applyPlan(client, plan, "undo")).skipped.map(({ key, why }) => `${Buffer.from(key).toString()} ${why}`),
+  ).toEqual(["u/299 changed"]);
   const second = await operator.ctl(`${line} --yes`, 7);
   expect(second).toMatch(/"u\/299" = "v", now "newer".*Keys: 1 to put, 0 to delete/s);
   expect((await client.range({ ...range, rangeEnd: Buffer.from("u1") })).count).toBe(202);
@@ -110,7 +111,7 @@ test("undo skips a key whose lease ends after the preview", async () => {
   await client.deleteRange(range);
   const plan = await planUndo(client, { ranges: [range], past });
   await client.leaseRevoke(lease);
-  expect(await applyUndo(client, plan)).toMatchObject([{ why: "leaseEnded" }]);
+  expect((await applyPlan(client, plan, "undo")).skipped).toMatchObject([{ why: "leaseEnded" }]);
   expect((await client.range(range)).count).toBe(1);
 });
 

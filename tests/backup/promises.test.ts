@@ -8,9 +8,10 @@
  */
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { allKeys, exportSnapshot, keysInBackup, openTarget, type BackupTarget, verifyTarget } from "@quorate/backup";
+import { exportSnapshot, keysInBackup, openTarget, type BackupTarget, verifyTarget } from "@quorate/backup";
 import { SeededRandom } from "@quorate/base";
 import type { Client } from "@quorate/client";
+import { allKeys } from "@quorate/keys";
 import { afterEach, expect, test } from "vitest";
 import { liveKeys, StoreError, withDatabase } from "@quorate/backup/testing";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";

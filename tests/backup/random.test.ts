@@ -4,9 +4,10 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { decodeKeyValue, type KeyValue } from "@quorate/api";
-import { allKeys, keysInBackup, openTarget, type RevisionSpan } from "@quorate/backup";
+import { keysInBackup, openTarget, type RevisionSpan } from "@quorate/backup";
 import { type LeaseId, SeededRandom, toHex, toLeaseId } from "@quorate/base";
 import { type Client, isTemporary } from "@quorate/client";
+import { allKeys } from "@quorate/keys";
 import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
 import {

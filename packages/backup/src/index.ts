@@ -1,7 +1,6 @@
 export { runAgent } from "./agent/agent.ts";
 export { AgentClock } from "./agent/agent-clock.ts";
 export { metricsText, newMetrics } from "./agent/metrics.ts";
-export { allKeys, isCompactedError, type RequestRange, rangesOfPrefixes } from "./cluster.ts";
 export { BackupError } from "./errors.ts";
 export { type RevisionSpan, spansOf } from "./restore/coverage.ts";
 export type { RestoreRequest } from "./restore/point.ts";
@@ -14,7 +13,4 @@ export { withScratchFile } from "./scratch.ts";
 export { openTarget, type BackupTarget } from "./target.ts";
 export { parseTime, periodMs, timeText } from "./times.ts";
 export { keysInBackup } from "./undo/from-backup.ts";
-export { keysDeletedAfter, lastDeletions } from "./undo/last-deletions.ts";
-export { planLines, planSummary, skipLine, type UndoPlan } from "./undo/plan.ts";
-export { applyUndo, planUndo } from "./undo/undo.ts";
 export type { LongTask } from "./work.ts";

@@ -32,6 +32,7 @@ export * from "./json-scanner.ts";
 export * from "./listen-host.ts";
 export * from "./log-limit.ts";
 export * from "./long-step.ts";
+export * from "./map-ahead.ts";
 export * from "./memory-budgets.ts";
 export * from "./memory-limits.ts";
 export * from "./ports.ts";

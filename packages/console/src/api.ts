@@ -15,7 +15,7 @@ import type { Action, Actions, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
 import { downtimeOf } from "./downtime.ts";
 import { keyActions } from "./key-changes.ts";
-import { childrenOf, Feeds, modRevisionOf, type ReadRange, versionOf } from "./keys.ts";
+import { Feeds, keyPage, modRevisionOf, type ReadRange, versionOf } from "./keys.ts";
 import { leasePage, lockNamesOf } from "./leases.ts";
 import { LockSearch } from "./lock-search.ts";
 import type { Api, Change, MemberRow } from "./messages.ts";
@@ -149,7 +149,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     },
     health: () => monitor.health(),
     history: async () => (await operations.history()).map(operationRow),
-    keys: ({ prefix, from }) => childrenOf(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from)),
+    keys: ({ prefix, from }) => keyPage(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from)),
     key: ({ key, revision }) => versionOf(read, bytesOf(key), counterOf(revision)),
     modRevision: ({ key }) => modRevisionOf(read, bytesOf(key)),
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),

@@ -9,35 +9,30 @@ import {
   newRequestOp,
   shellWord,
 } from "@quorate/api";
+import { goQuoteBytes, hexId, leaseHex, toLeaseId } from "@quorate/base";
+import { counted } from "@quorate/doctor";
 import {
-  applyUndo,
+  applyPlan,
   isCompactedError,
+  keyWord,
+  type Plan,
   planLines,
   planSummary,
   planUndo,
+  rangeOfPrefix,
+  shortKeyText as named,
   skipLine,
-  type UndoPlan,
-} from "@quorate/backup";
-import { goQuoteBytes, hexId, leaseHex, toLeaseId } from "@quorate/base";
-import { counted } from "@quorate/doctor";
+} from "@quorate/keys";
 import type { Actions } from "./actions.ts";
-import { rangeOf } from "./keys.ts";
 import { readLease, readLock } from "./leases.ts";
 import { rowsPerPage } from "./messages.ts";
 import { bytesOf, counterOf, idOf, Refusal } from "./rows.ts";
-
-/** Returns a key for a message. */
-const named = (key: Uint8Array): string => goQuoteBytes(key.subarray(0, 200));
 
 const isPlain = (bytes: Buffer): boolean => isUtf8(bytes) && !/\p{Cc}/u.test(bytes.toString());
 
 /** A transaction reads its keys and values in Go's quotes, so it can name any bytes. */
 const txnCommand = (start: string, lines: readonly string[]): string =>
   `printf '%s\\n' ${[...lines, "", ""].map(shellWord).join(" ")} | ${start} txn`;
-
-/** Other bytes than text need the quotes of bash and zsh. */
-const keyWord = (key: Buffer): string =>
-  isPlain(key) ? shellWord(key.toString()) : `$'${key.toString("hex").replace(/../g, "\\x$&")}'`;
 
 function keyOf(base64: string): Buffer {
   const key = bytesOf(base64);
@@ -74,7 +69,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
 
   delete: ({ client, ctl }, change) => {
     const key = keyOf(change.key);
-    const range = change.isPrefix ? rangeOf(key) : { key };
+    const range = change.isPrefix ? rangeOfPrefix(key) : { key };
     const words = ["del", ...(change.isPrefix ? ["--prefix"] : []), "--"];
     return {
       preview: async () => {
@@ -118,13 +113,13 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
   undo: ({ client, ctl }, change) => {
     const key = keyOf(change.key);
     const past = counterOf(change.revision);
-    const range = change.isPrefix ? rangeOf(key) : { key };
+    const range = change.isPrefix ? rangeOfPrefix(key) : { key };
     const command = (...flags: string[]): string =>
       // A shell would cut the key at a zero byte, and the command would change other keys.
       key.includes(0)
         ? "# No command line can contain the zero byte of this key."
         : `${ctl("undo", `--to-revision=${past}`, ...flags, change.isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
-    const planAt = (basis?: number): Promise<UndoPlan> =>
+    const planAt = (basis?: number): Promise<Plan> =>
       planUndo(client, { ranges: [range], past, basis }).catch((error: unknown) => {
         if (!isCompactedError(error)) throw error;
         throw new Refusal(`Revision ${past} is compacted. With a continuous backup, run:\n${command("--from=TARGET")}`);
@@ -144,7 +139,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
       },
       run: async (basis) => {
         const plan = await planAt(counterOf(Number(basis)));
-        const skipped = [...plan.skipped, ...(await applyUndo(client, plan))];
+        const skipped = [...plan.skipped, ...(await applyPlan(client, plan, "undo")).skipped];
         if (skipped.length === 0) return;
         const summary = `The undo has skipped ${counted(skipped.length, "key")}, and has finished the rest.`;
         throw new Refusal([summary, ...skipped.slice(0, rowsPerPage).map(skipLine)].join("\n"));

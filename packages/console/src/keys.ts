@@ -1,11 +1,11 @@
 /** Reads keys for the page: a tree by slashes, versions, and live changes. No answer grows with the store. */
 import type { RangeRequest, RangeResponse } from "@quorate/api";
-import { type Client, CompactedError, decodeKeyValue, prefixEnd } from "@quorate/client";
+import { type Client, CompactedError, decodeKeyValue } from "@quorate/client";
 import { hexId } from "@quorate/base";
+import { childrenOf, rangeOfPrefix } from "@quorate/keys";
 import type { KeyPage, KeyVersion, LiveChanges } from "./messages.ts";
 import { toBase64 } from "./rows.ts";
 
-const slash = 0x2f;
 const childrenMax = 100;
 /** etcd counts the whole range for each request, so a page with many large folders ends after this time. */
 const pageMs = 1000;
@@ -16,31 +16,25 @@ const idleMs = 10_000;
 
 export type ReadRange = (request: Partial<RangeRequest>) => Promise<RangeResponse & Partial<Pick<KeyPage, "survivor">>>;
 
-export const rangeOf = (prefix: Uint8Array): { key: Uint8Array; rangeEnd: Uint8Array } => ({
-  key: prefix.length === 0 ? Uint8Array.of(0) : prefix,
-  rangeEnd: prefixEnd(prefix),
-});
-
-/** Returns the keys and folders directly below a prefix. It skips the content of each folder. */
-export async function childrenOf(read: ReadRange, prefix: Buffer, from: Buffer | undefined): Promise<KeyPage> {
-  const { key: first, rangeEnd } = rangeOf(prefix);
+/** Returns one page of the keys and folders directly below a prefix. */
+export async function keyPage(read: ReadRange, prefix: Buffer, from: Buffer | undefined): Promise<KeyPage> {
   const children: KeyPage["children"][number][] = [];
   const endMs = performance.now() + pageMs;
-  let key = from ?? first;
-  for (;;) {
-    const { kvs, more, survivor } = await read({ key, rangeEnd, limit: childrenMax, keysOnly: true });
-    for (const row of kvs) {
-      const found = Buffer.from(decodeKeyValue(row).key);
-      if (found.compare(key) < 0) continue;
+  let survivor: KeyPage["survivor"];
+  const readAndNote: ReadRange = async (request) => {
+    const response = await read(request);
+    survivor = response.survivor;
+    return response;
+  };
+  for await (const part of childrenOf(readAndNote, prefix, from)) {
+    for (const { key, isFolder } of part.children) {
       if (children.length === childrenMax) return { children, next: toBase64(key), survivor };
-      const end = found.indexOf(slash, prefix.length) + 1;
-      const child = end === 0 ? found : found.subarray(0, end);
-      children.push({ key: toBase64(child), isFolder: end > 0 });
-      key = end === 0 ? Buffer.concat([child, Uint8Array.of(0)]) : prefixEnd(child);
+      children.push({ key: toBase64(key), isFolder });
     }
-    if (!more) return { children, next: undefined, survivor };
-    if (performance.now() >= endMs) return { children, next: toBase64(key), survivor };
+    if (part.next !== undefined && (children.length === childrenMax || performance.now() >= endMs))
+      return { children, next: toBase64(part.next), survivor };
   }
+  return { children, next: undefined, survivor };
 }
 
 export async function modRevisionOf(read: ReadRange, key: Uint8Array): Promise<number> {
@@ -95,7 +89,7 @@ export class Feeds {
     const feed: Feed = { count: 0, last: [], error: undefined, stop: new AbortController(), idle };
     this.#feeds.set(name, feed);
     const follow = async (): Promise<void> => {
-      for await (const { events } of this.#client.watch(rangeOf(prefix), { signal: feed.stop.signal })) {
+      for await (const { events } of this.#client.watch(rangeOfPrefix(prefix), { signal: feed.stop.signal })) {
         feed.count += events.length;
         const added = events
           .slice(-changesMax)

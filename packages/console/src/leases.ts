@@ -3,7 +3,7 @@ import { KvError } from "@quorate/api";
 import { compareIds, hexId, type LeaseId } from "@quorate/base";
 import { type Client, decodeKeyValue, SortOrder, SortTarget } from "@quorate/client";
 import { lockModeOf, holderCount } from "@quorate/client/queue-rules";
-import { rangeOf } from "./keys.ts";
+import { rangeOfPrefix } from "@quorate/keys";
 import type { LockSearch } from "./lock-search.ts";
 import { type LeasePage, type LeaseRow, type LockRow, rowsPerPage } from "./messages.ts";
 import { toBase64 } from "./rows.ts";
@@ -35,7 +35,7 @@ export async function readLease(
 }
 
 export async function readLock(client: Client, name: string): Promise<LockRow> {
-  const range = rangeOf(Buffer.concat([Buffer.from(name, "base64"), Buffer.from("/")]));
+  const range = rangeOfPrefix(Buffer.concat([Buffer.from(name, "base64"), Buffer.from("/")]));
   const { kvs, count } = await client.range({
     ...range,
     limit: queueMax,

@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { KvError } from "@quorate/api";
 import { errorText } from "@quorate/base";
-import { BackupError } from "@quorate/backup";
+import { KeysError } from "@quorate/keys";
 import { ClientError, isOutcomeUnknown } from "@quorate/client";
 import { script, style } from "../dist/console-page.js";
 import { type Backend, openBackend, type Target } from "./api.ts";
@@ -51,7 +51,7 @@ async function readJson(request: IncomingMessage): Promise<object> {
 }
 
 function failureText(error: unknown, isChange: boolean): string {
-  if (error instanceof BackupError) return [error.message, error.advice].join("\n");
+  if (error instanceof KeysError) return [error.message, error.advice].join("\n");
   const explanation = error instanceof KvError || error instanceof ClientError ? error.explanation : undefined;
   const outcome = isChange && isOutcomeUnknown(error) ? "The change may still have happened." : undefined;
   return [errorText(error), explanation, outcome].filter((line) => line !== undefined).join("\n");

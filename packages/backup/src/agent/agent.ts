@@ -8,7 +8,7 @@
  * ```
  */
 import { ClientError, isTemporary, Status } from "@quorate/client";
-import { isCompactedError, readHead } from "../cluster.ts";
+import { isCompactedError, readHead } from "@quorate/keys";
 import { BackupError, StoreError, WrongTargetError } from "../errors.ts";
 import { hasNote, type Timeline, type SnapshotFacts } from "../format/names.ts";
 import { routeTo } from "../restore/coverage.ts";

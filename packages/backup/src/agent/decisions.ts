@@ -1,5 +1,5 @@
 /** What the agent does, as pure functions. */
-import type { ClusterHead } from "../cluster.ts";
+import type { ClusterHead } from "@quorate/keys";
 import { type Timeline, timelineName, type Segment, type SnapshotFacts, type Tail } from "../format/names.ts";
 import { spansOf } from "../restore/coverage.ts";
 import { skewMsMax } from "../times.ts";

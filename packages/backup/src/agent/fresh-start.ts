@@ -1,7 +1,7 @@
 /** Continues with a snapshot, where the events cannot follow the end of the target. */
 import { DiskError } from "@quorate/base";
 import { ClientError, Status } from "@quorate/client";
-import { type ClusterHead, readHead } from "../cluster.ts";
+import { type ClusterHead, readHead } from "@quorate/keys";
 import { UnrestorableError } from "../errors.ts";
 import { withDatabase } from "../format/database.ts";
 import type { Timeline } from "../format/names.ts";

@@ -1,8 +1,8 @@
 import type { LeaseId } from "@quorate/base";
 import type { Client } from "@quorate/client";
+import { mapAhead } from "@quorate/base";
 import { decodeKeyValue, leaseOf } from "@quorate/mvcc";
 import { decodeChanges, type Recorded } from "../format/events.ts";
-import { mapAhead } from "../work.ts";
 
 const knownMax = 50_000;
 const callsMax = 64;

@@ -1,4 +1,4 @@
-import { readHead } from "../cluster.ts";
+import { readHead } from "@quorate/keys";
 import type { SnapshotFacts, Tail } from "../format/names.ts";
 import { skewMsMax } from "../times.ts";
 import { isInDoubt } from "./agent-clock.ts";

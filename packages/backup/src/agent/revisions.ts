@@ -2,7 +2,7 @@
 import { encodeKeyValue } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { type Client, ClientError, CompactedError, isTemporary, Status, type WatchEvent } from "@quorate/client";
-import { allKeys, isCompacted, isCompactedError } from "../cluster.ts";
+import { allKeys, isCompacted, isCompactedError } from "@quorate/keys";
 import { type RowChange, encodeChanges, type Recorded } from "../format/events.ts";
 import { digestOf, noMark, type Tail } from "../format/names.ts";
 import type { AgentContext } from "./context.ts";

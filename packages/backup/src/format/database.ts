@@ -4,6 +4,7 @@ import { createReadStream } from "node:fs";
 import { leasepb } from "@quorate/api";
 import { Backend } from "@quorate/backend";
 import { emptyBytes, type LeaseId, silentLogger, textOfBytes, utf8Encode } from "@quorate/base";
+import { isInRequestRange, type RequestRange } from "@quorate/keys";
 import {
   decodeKeyValue,
   isTombstoneKey,
@@ -14,7 +15,6 @@ import {
   putExportMark,
 } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
-import { isInRequestRange, type RequestRange } from "../cluster.ts";
 import type { Chunks } from "../stores/store.ts";
 import type { LongTask } from "../work.ts";
 import { type RowChange, decodeChanges, encodeChanges, type Recorded } from "./events.ts";

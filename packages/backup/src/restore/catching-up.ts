@@ -1,4 +1,4 @@
-import type { ClusterHead } from "../cluster.ts";
+import type { ClusterHead } from "@quorate/keys";
 import type { Timeline } from "../format/names.ts";
 import { emptyIfDamaged, readRecord, settingsFile, type StoredSettings } from "../format/records.ts";
 import type { BackupTarget } from "../target.ts";

@@ -1,5 +1,5 @@
 /** What an operator sees and decides when the cluster has left a timeline. */
-import { allKeys } from "../cluster.ts";
+import { allKeys } from "@quorate/keys";
 import { BackupError, UnrestorableError } from "../errors.ts";
 import { liveKeys, withDatabase } from "../format/database.ts";
 import type { Timeline } from "../format/names.ts";

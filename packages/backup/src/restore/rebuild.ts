@@ -1,5 +1,6 @@
 /** Writes the events as rows into a copy of a snapshot. No member runs meanwhile, so no lease can end. */
 import type { Backend } from "@quorate/backend";
+import { mapAhead } from "@quorate/base";
 import { BackupError, LockedSegmentError, SegmentError, UnrestorableError } from "../errors.ts";
 import { addRevision, markExport, withDatabase, writeDatabase } from "../format/database.ts";
 import {
@@ -14,7 +15,7 @@ import {
 } from "../format/names.ts";
 import type { BackupTarget } from "../target.ts";
 import { timeText } from "../times.ts";
-import { mapAhead, type LongTask } from "../work.ts";
+import type { LongTask } from "../work.ts";
 import { type RestoreRoute, routeTo, spansOf } from "./coverage.ts";
 import { nearestText, unrestorable } from "./explain.ts";
 import { type RestorePoint, pointAt, type RestoreRequest } from "./point.ts";

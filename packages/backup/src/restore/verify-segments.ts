@@ -1,7 +1,8 @@
+import { mapAhead } from "@quorate/base";
 import { LockedSegmentError, SegmentError } from "../errors.ts";
 import type { Timeline, Segment } from "../format/names.ts";
 import type { BackupTarget } from "../target.ts";
-import { mapAhead, type LongTask } from "../work.ts";
+import type { LongTask } from "../work.ts";
 import { routeTo, spansOf } from "./coverage.ts";
 import { gapText, nearestText } from "./explain.ts";
 import { identityAdvice, readsMax } from "./rebuild.ts";

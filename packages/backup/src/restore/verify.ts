@@ -3,8 +3,8 @@ import { connectionFaultOf, encodeKeyValue, KvError } from "@quorate/api";
 import { checkDatabase } from "@quorate/backend";
 import { bytesOfText, errorText, goQuoteBytes, textOfBytes } from "@quorate/base";
 import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
+import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "@quorate/keys";
 import { NodeDisk } from "@quorate/platform";
-import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "../cluster.ts";
 import { UnrestorableError } from "../errors.ts";
 import { type AuthState, authStateOf, liveKeys, withDatabase } from "../format/database.ts";
 import { digestOf, hasNote, type Timeline, snapshotsOf } from "../format/names.ts";
@@ -85,7 +85,7 @@ async function compare(client: Client, revision: number, rows: Map<string, strin
   const differs = (key: Uint8Array): Check =>
     failed(`the backup and the cluster differ in the key ${goQuoteBytes(key)} at revision ${revision}`);
   const count = rows.size;
-  for await (const kv of readKeys(client, allKeys, revision, work.signal)) {
+  for await (const kv of readKeys(client, allKeys, revision, { signal: work.signal })) {
     const key = textOfBytes(kv.key);
     if (rows.get(key) !== digestOf(encodeKeyValue(kv))) return differs(kv.key);
     rows.delete(key);

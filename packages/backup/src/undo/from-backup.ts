@@ -1,7 +1,7 @@
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/api";
 import { compareBytes, copyBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { type RequestRange, readHead } from "../cluster.ts";
+import { type RequestRange, readHead, type Selection } from "@quorate/keys";
 import { BackupError } from "../errors.ts";
 import { liveKeys, rowsAfter, withDatabase } from "../format/database.ts";
 import { isBehindCluster, waitForAgent, type Waiting } from "../restore/catching-up.ts";
@@ -12,7 +12,6 @@ import { digestOf, type Timeline } from "../format/names.ts";
 import { rebuild, type Rebuilt } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
-import type { Selection } from "./plan.ts";
 
 export interface BackupKeys extends Rebuilt, Pick<Selection, "isInBackup"> {
   readonly keys: readonly KeyValue[];

@@ -10,6 +10,7 @@ import {
   type LongTask,
 } from "@quorate/backup";
 import { CorruptError, errorText, escapeControls } from "@quorate/base";
+import { KeysError, type ReadOptions } from "@quorate/keys";
 import { decodeText } from "@quorate/platform";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
@@ -25,6 +26,7 @@ export const badArgs = (message: string, advice?: string): CommandError =>
 
 export function throwExplained(error: unknown): never {
   if (error instanceof CorruptError) throw new CommandError(Exit.error, error.message);
+  if (error instanceof KeysError) throw new CommandError(Exit.error, escapeControls(error.message), error.advice);
   if (!(error instanceof BackupError)) throw error;
   const lines = error.advice === undefined ? undefined : [...error.details, error.advice];
   throw new CommandError(Exit.error, escapeControls(error.message), lines?.map(escapeControls).join("\n"));
@@ -98,13 +100,19 @@ export async function withWork<Result>(
   try {
     return await use({ signal: interrupt.signal, onProgress }, () => shown?.progress.end());
   } catch (error) {
-    if (!interrupt.signal.aborted || error instanceof BackupError) throw error;
+    if (!interrupt.signal.aborted || error instanceof BackupError || error instanceof KeysError) throw error;
     throw new CommandError(Exit.interrupted, "interrupted");
   } finally {
     shown?.progress.end();
     release();
   }
 }
+
+/** Returns the options for one step of the work that counts items. */
+export const stepOf = ({ signal, onProgress }: LongTask, step: string): ReadOptions => ({
+  signal,
+  onProgress: (done, all) => onProgress(step, done, all, "items"),
+});
 
 /** Like `withWork`, with a target that is open for reading. */
 export function withTarget<Result>(

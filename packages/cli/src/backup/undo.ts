@@ -1,20 +1,20 @@
 /** undo */
+import { keysInBackup } from "@quorate/backup";
+import type { Client } from "@quorate/client";
 import {
   allKeys,
-  applyUndo,
+  applyPlan,
   isCompactedError,
   type RequestRange,
   keysDeletedAfter,
-  keysInBackup,
   lastDeletions,
+  type Plan,
   planLines,
   planSummary,
   planUndo,
   rangesOfPrefixes,
   skipLine,
-  type UndoPlan,
-} from "@quorate/backup";
-import type { Client } from "@quorate/client";
+} from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
 import type { Context } from "../ctl/context.ts";
@@ -26,6 +26,7 @@ import {
   givenRevision,
   givenText,
   printRebuilt,
+  stepOf,
   restoreRequestOf,
   withTarget,
   withWork,
@@ -69,7 +70,7 @@ async function withoutRevision(c: Context, client: Client, message: string): Pro
   return badArgs(message, lines.join("\n"));
 }
 
-async function planOf(c: Context, client: Client): Promise<UndoPlan> {
+async function planOf(c: Context, client: Client): Promise<Plan> {
   const ranges = rangesOf(c);
   const request = restoreRequestOf(c);
   const from = givenText(c, "from");
@@ -144,7 +145,9 @@ export async function undo(c: Context): Promise<number> {
   } else {
     c.io.out(`\n${planSummary(plan)}\n`);
     await confirm(c);
-    const skipped = await withWork(c.io, (work) => applyUndo(client, plan, work));
+    const { skipped } = await withWork(c.io, (work) =>
+      applyPlan(client, plan, "undo", stepOf(work, "Writing transactions:")),
+    );
     for (const one of skipped) c.io.out(`${skipLine(one)}\n`);
     left += skipped.length;
     c.io.out(

@@ -1,5 +1,5 @@
-/** Reads of a running cluster, with etcd's API only. */
-import { decodeKeyValue, type KeyValue, KvError } from "@quorate/api";
+/** Ranges of keys, and how to read them from a running cluster. */
+import { decodeKeyValue, type KeyValue, KvError, type RangeResponse } from "@quorate/api";
 import { compareBytes, concatBytes, equalBytes, hexId } from "@quorate/base";
 import { type Client, ClientError, prefixEnd, Status } from "@quorate/client";
 
@@ -17,9 +17,18 @@ export function isInRequestRange({ key: start, rangeEnd }: RequestRange, key: Ui
   return compareBytes(start, key) <= 0 && (equalBytes(rangeEnd, zero) || compareBytes(key, rangeEnd) < 0);
 }
 
+/** Returns the keys that begin with a prefix. The empty prefix has all keys. */
+export const rangeOfPrefix = (prefix: Uint8Array): Required<RequestRange> => ({
+  key: prefix.length === 0 ? zero : prefix,
+  rangeEnd: prefixEnd(prefix),
+});
+
+/** Returns the lowest key that is greater than `key`. */
+export const keyAfter = (key: Uint8Array): Uint8Array => concatBytes([key, zero]);
+
 /** Returns the ranges of prefixes in order, without those inside another one. */
 export function rangesOfPrefixes(prefixes: readonly Uint8Array[]): RequestRange[] {
-  const ranges = prefixes.toSorted(compareBytes).map((key) => ({ key, rangeEnd: prefixEnd(key) }));
+  const ranges = prefixes.toSorted(compareBytes).map(rangeOfPrefix);
   return ranges.filter(({ key }, at) => !ranges.slice(0, at).some((range) => isInRequestRange(range, key)));
 }
 
@@ -36,6 +45,19 @@ export async function readHead(client: Client, signal?: AbortSignal, key: Uint8A
 }
 
 export const isCompactedError = (error: unknown): boolean => error instanceof KvError && error.code === "compacted";
+
+const attemptsMax = 3;
+
+/** Repeats a read of the newest revision if a compaction removes that revision meanwhile. */
+export async function againAfterCompaction<Result>(read: () => Promise<Result>): Promise<Result> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await read();
+    } catch (error) {
+      if (!isCompactedError(error) || attempt === attemptsMax) throw error;
+    }
+  }
+}
 
 /** Tells whether the cluster has compacted at a higher revision. @param key one that the user may read. */
 export async function isCompacted(
@@ -58,21 +80,32 @@ export async function isCompacted(
 const pageBytes = 4 * 1024 * 1024;
 const pageKeysMax = 4096;
 
+export interface ReadOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Receives the number of finished items, and of all items. */
+  readonly onProgress?: ((done: number, all: number) => void) | undefined;
+}
+
 /** Yields the keys of a range at one revision, in order. The pages adapt to the size of the values. */
 export async function* readKeys(
   client: Client,
   range: RequestRange,
   revision: number,
-  signal?: AbortSignal,
+  { signal, onProgress }: ReadOptions = {},
 ): AsyncGenerator<KeyValue, void> {
-  for (let { key } = range, limit = 32; ; ) {
-    const { kvs, more } = await client.range({ ...range, key, revision, limit }, { signal });
+  let [limit, done] = [32, 0];
+  const ask = (key: Uint8Array): Promise<RangeResponse> => client.range({ ...range, key, revision, limit }, { signal });
+  for (let next: Promise<RangeResponse> | undefined = ask(range.key); next !== undefined; ) {
+    const { kvs, more, count }: RangeResponse = await next;
     const page = kvs.map((row) => decodeKeyValue(row));
-    yield* page;
     const last = page.at(-1);
-    if (!more || last === undefined) return;
-    key = concatBytes([last.key, zero]);
     const bytes = kvs.reduce((sum, row) => sum + row.length, 0);
     limit = Math.min(4 * limit, pageKeysMax, Math.ceil((limit * pageBytes) / bytes));
+    // The member reads the next page while the caller works on this one. The caller gets its error with the next key.
+    next = more && last !== undefined ? ask(keyAfter(last.key)) : undefined;
+    next?.catch(() => undefined);
+    onProgress?.(done + page.length, done + count);
+    done += page.length;
+    yield* page;
   }
 }

@@ -1,6 +1,6 @@
 import { encodeKeyValue } from "@quorate/api";
 import { expect, test } from "vitest";
-import { allKeys, isInRequestRange, rangesOfPrefixes, readKeys } from "./cluster.ts";
+import { allKeys, isInRequestRange, rangesOfPrefixes, readKeys } from "./ranges.ts";
 
 test.each([
   [["b"], "b b1"],

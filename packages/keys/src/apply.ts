@@ -1,0 +1,130 @@
+/** Writes a plan in transactions. Each key is guarded by a compare, so no change since the plan is overwritten. */
+import {
+  CompareTarget,
+  decodeKeyValue,
+  KvError,
+  newCompare,
+  newDeleteRangeRequest,
+  newPutRequest,
+  newRangeRequest,
+  newRequestOp,
+  type RequestOp,
+} from "@quorate/api";
+import { errorText, invariant, mapAhead, toLeaseId } from "@quorate/base";
+import { type Client, ClientError, isOutcomeUnknown, Status } from "@quorate/client";
+import { KeysError } from "./errors.ts";
+import { type Difference, isSame, type Plan, type Skipped } from "./plan.ts";
+import { shortKeyText } from "./preview.ts";
+import type { ReadOptions } from "./ranges.ts";
+
+export interface Applied {
+  /** The keys that were left out, in addition to those of the plan. */
+  readonly skipped: Skipped[];
+  /** The revision just before the first write. Undefined if nothing was written. */
+  revisionBefore: number | undefined;
+}
+
+/** A plan was applied only in part, or not at all. */
+export class StoppedError extends KeysError {
+  /** As in `Applied`, but also set if the outcome of the first write is unknown. */
+  readonly revisionBefore: number | undefined;
+
+  constructor(message: string, advice: string, revisionBefore: number | undefined) {
+    super(message, advice);
+    this.revisionBefore = revisionBefore;
+  }
+}
+
+const leaseCallsMax = 64;
+
+/** Returns the keys that can still get their lease, and adds the others to `skipped`. */
+export async function withLiveLeases(
+  client: Client,
+  keys: readonly Difference[],
+  skipped: Skipped[],
+): Promise<Difference[]> {
+  const leases = new Set(keys.flatMap((one) => one.wanted?.lease || []));
+  const ended = new Set<bigint | undefined>();
+  const ask = async (id: bigint) => ({ id, ttl: (await client.leaseTimeToLive(toLeaseId(id))).ttl });
+  for await (const { id, ttl } of mapAhead(leases, leaseCallsMax, ask)) if (ttl < 0) ended.add(id);
+  for (const one of keys) if (ended.has(one.wanted?.lease)) skipped.push({ ...one, why: "leaseEnded" });
+  return keys.filter((one) => !ended.has(one.wanted?.lease));
+}
+
+const toOp = ({ key, wanted }: Difference): RequestOp =>
+  wanted === undefined
+    ? { ...newRequestOp(), requestDeleteRange: { ...newDeleteRangeRequest(), key } }
+    : { ...newRequestOp(), requestPut: { ...newPutRequest(), key, value: wanted.value, lease: wanted.lease } };
+
+/** Writes all keys or none, and updates `applied`. @returns the keys for another attempt, which are fewer. */
+async function attempt(client: Client, keys: readonly Difference[], applied: Applied): Promise<Difference[]> {
+  const { skipped } = applied;
+  const unchanged = { ...newCompare(), target: CompareTarget.MOD };
+  const compare = keys.map(({ key, now }) => ({ ...unchanged, key, modRevision: now?.modRevision ?? 0 }));
+  const failure = keys.map(({ key }) => ({ ...newRequestOp(), requestRange: { ...newRangeRequest(), key } }));
+  try {
+    const { succeeded, responses, header } = await client.txn({ compare, success: keys.map(toOp), failure });
+    if (succeeded) {
+      applied.revisionBefore ??= header && header.revision - 1;
+      return [];
+    }
+    const left: Difference[] = [];
+    for (const [at, one] of keys.entries()) {
+      const row = responses[at]?.responseRange?.kvs[0];
+      const now = row && decodeKeyValue(row);
+      if (now?.modRevision === one.now?.modRevision) left.push(one);
+      else if (!isSame(one.wanted, now)) skipped.push({ ...one, why: "changed" });
+    }
+    invariant(left.length < keys.length, "a failed comparison shows a changed key");
+    return left;
+  } catch (error) {
+    if (!(error instanceof KvError && error.code === "leaseNotFound")) throw error;
+    const left = await withLiveLeases(client, keys, skipped);
+    if (left.length === keys.length) throw error;
+    return left;
+  }
+}
+
+const isTooLarge = (error: unknown): boolean =>
+  error instanceof KvError
+    ? error.code === "tooManyOps" || error.code === "requestTooLarge"
+    : error instanceof ClientError && error.status === Status.resourceExhausted;
+
+/** Returns what to do after a transaction has failed. Undefined if the error does not tell. */
+function adviceFor(error: unknown, command: string, [first, second]: readonly Difference[]): string | undefined {
+  if (first === undefined || !isTooLarge(error))
+    return error instanceof KvError || error instanceof ClientError ? error.explanation : undefined;
+  if (second !== undefined) return `Run the ${command} again with a lower --max-txn-ops.`;
+  const size = `The value of ${shortKeyText(first.key)} has ${first.wanted?.value.length ?? 0} bytes.`;
+  return `${size} Shorten it, or raise --max-request-bytes of the members and of this command.`;
+}
+
+/**
+ * @param command names the work in errors.
+ * @param options the signal stops the work between two transactions.
+ * @throws StoppedError
+ */
+export async function applyPlan(
+  client: Client,
+  { basis, transactions }: Plan,
+  command: "undo" | "import",
+  { signal, onProgress }: ReadOptions = {},
+): Promise<Applied> {
+  const applied: Applied = { skipped: [], revisionBefore: undefined };
+  const again = `Run the ${command} again. It shows what is left to do.`;
+  for (const [done, keys] of transactions.entries()) {
+    const stopped = `the ${command} has stopped after ${done} of ${transactions.length} transactions`;
+    if (signal?.aborted === true)
+      throw new StoppedError(`${stopped}: it was interrupted`, again, applied.revisionBefore);
+    try {
+      for (let left = keys; left.length > 0; ) left = await attempt(client, left, applied);
+    } catch (error) {
+      const isUnknown = isOutcomeUnknown(error) && !isTooLarge(error);
+      const advice = [adviceFor(error, command, keys), isUnknown ? again : undefined].filter(Boolean).join("\n");
+      const revisionBefore = applied.revisionBefore ?? (isUnknown ? basis : undefined);
+      throw new StoppedError(`${stopped}: ${errorText(error)}`, advice || again, revisionBefore);
+    }
+    onProgress?.(done + 1, transactions.length);
+  }
+  return applied;
+}

@@ -1,0 +1,94 @@
+/** The difference between two states of a range, as transactions. */
+import type { KeyValue } from "@quorate/api";
+import { compareBytes, equalBytes } from "@quorate/base";
+
+/** At least one of the two states exists. */
+export interface Difference {
+  readonly key: Uint8Array;
+  readonly wanted: KeyValue | undefined;
+  readonly now: KeyValue | undefined;
+}
+
+export interface Skipped extends Difference {
+  /**
+   * - `leaseEnded`: without its lease, the key would stay for ever.
+   * - `createdAgain`: it was deleted, but exists by now.
+   * - `changed`: a client has written it since the preview, or since the loss.
+   * - `mayBeDeleted`: the search for deletions since the loss has not ended, or the cluster has compacted these revisions.
+   * - `hasLease`: it belongs to a running program, so an import leaves it alone.
+   */
+  readonly why: "leaseEnded" | "createdAgain" | "changed" | "mayBeDeleted" | "hasLease";
+}
+
+export interface Plan {
+  /** The revision of `now` in the differences. */
+  readonly basis: number;
+  readonly transactions: readonly (readonly Difference[])[];
+  readonly skipped: readonly Skipped[];
+}
+
+/** etcd's default. */
+export const txnOpsDefault = 128;
+/** Just below etcd's default limit of a request. */
+const requestBytesMax = 1532 * 1024;
+/** The size of each transaction if one is not enough. */
+export const batchBytesMax: number = 1024 * 1024;
+
+/** An upper bound of what a key adds to a transaction, which names it in a compare, a write and a read. */
+export const txnBytesOf = ({ key, wanted }: Difference): number => 3 * key.length + (wanted?.value.length ?? 0) + 64;
+
+export type SortedKeys = AsyncIterator<KeyValue, unknown> | Iterator<KeyValue, unknown>;
+
+/** Compares values and leases, and not revisions. So a second run finds only what the first one has left. */
+export const isSame = (wanted: KeyValue | undefined, now: KeyValue | undefined): boolean =>
+  wanted === undefined || now === undefined
+    ? wanted === now
+    : wanted.lease === now.lease && equalBytes(wanted.value, now.value);
+
+export async function differencesOf(wantedKeys: SortedKeys, nowKeys: SortedKeys): Promise<Difference[]> {
+  const take = async (keys: SortedKeys): Promise<KeyValue | undefined> => {
+    const next = await keys.next();
+    return next.done === true ? undefined : next.value;
+  };
+  const differences: Difference[] = [];
+  let wanted = await take(wantedKeys);
+  let now = await take(nowKeys);
+  for (;;) {
+    if (wanted !== undefined && (now === undefined || compareBytes(wanted.key, now.key) < 0)) {
+      differences.push({ key: wanted.key, wanted, now: undefined });
+      wanted = await take(wantedKeys);
+    } else if (now === undefined) {
+      return differences;
+    } else if (wanted === undefined || !equalBytes(wanted.key, now.key)) {
+      differences.push({ key: now.key, wanted: undefined, now });
+      now = await take(nowKeys);
+    } else {
+      if (!isSame(wanted, now)) differences.push({ key: now.key, wanted, now });
+      wanted = await take(wantedKeys);
+      now = await take(nowKeys);
+    }
+  }
+}
+
+/**
+ * The keys return in the order of their creation, and deletions come last. So an owner exists before its dependents,
+ * which a garbage collector such as that of Kubernetes would otherwise delete again.
+ */
+export function toTransactions(differences: readonly Difference[], opsMax: number): Difference[][] {
+  const transactions: Difference[][] = [];
+  const allBytes = differences.reduce((sum, one) => sum + txnBytesOf(one), 0);
+  const bytesMax = allBytes <= requestBytesMax ? requestBytesMax : batchBytesMax;
+  let bytes = 0;
+  const rank = ({ wanted }: Difference): number => wanted?.createRevision ?? Number.MAX_SAFE_INTEGER;
+  for (const difference of differences.toSorted((a, b) => rank(a) - rank(b))) {
+    const size = txnBytesOf(difference);
+    const open = transactions.at(-1);
+    bytes += size;
+    if (open !== undefined && open.length < opsMax && bytes <= bytesMax) open.push(difference);
+    else {
+      transactions.push([difference]);
+      bytes = size;
+    }
+  }
+  return transactions;
+}
