@@ -54,7 +54,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has met another side of its cluster. Choose one: see docs/operations/two-sides.md"
+          summary: "{{ $labels.instance }} has detected a split brain. Choose a branch: see docs/operations/two-sides.md"
       - alert: QuorateMachineWaiting
         expr: quorate_machine_waiting == 1
         for: 5m
@@ -133,7 +133,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "A certificate of {{ $labels.instance }} ends within 14 days. Replace its file"
+          summary: "A certificate of {{ $labels.instance }} expires within 14 days. Replace its file"
       - alert: QuorateRevocationsDiffer
         expr: max by (job) (quorate_cluster_key_revocations_checksum) != min by (job) (quorate_cluster_key_revocations_checksum)
         for: 5m

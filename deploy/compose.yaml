@@ -1,5 +1,5 @@
 # Three members on one machine, without TLS. Clients connect to 127.0.0.1:23791, 23792 and 23793.
-#   docker compose -f deploy/compose.yaml run --rm init    starts the members, and founds their cluster once
+#   docker compose -f deploy/compose.yaml run --rm init    starts the members, and bootstraps their cluster once
 #   docker compose -f deploy/compose.yaml up --wait        starts them later
 name: quorate
 
@@ -45,7 +45,7 @@ services:
     <<: *quorate
     command: [init, --timeout=1m]
     depends_on: [m1, m2, m3]
-    # `up` leaves it out, and so never founds an empty cluster in place of a lost one.
+    # `up` leaves it out, and so never bootstraps an empty cluster in place of a lost one.
     profiles: [init]
 
 volumes:

@@ -99,4 +99,4 @@ const documents = files.filter((file) => file.endsWith(".md"));
 const problems = documents.flatMap((file) => [...problemsIn(file)].map((problem) => `${file} ${problem}`));
 if (documents.length === 0) fail("found no documents");
 if (problems.length > 0) fail(problems.join("\n"));
-console.log(`${documents.length} documents are in order`);
+console.log(`${documents.length} documents are fine`);

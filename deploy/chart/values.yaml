@@ -48,9 +48,9 @@ service:
   annotations: {}
 
 init:
-  # false: the chart founds a cluster only in place of the one in `replaces`.
+  # false: the chart bootstraps a cluster only in place of the one in `replaces`.
   enabled: true
-  # The ID of a lost cluster, in quotes. Only then does the chart found another one.
+  # The ID of a lost cluster, in quotes. Only then does the chart bootstrap another one.
   replaces: ""
   # The backup from which a new cluster continues: s3://bucket/prefix, or a folder or snapshot below /backup.
   from: ""
@@ -67,9 +67,9 @@ backup:
   claim: ""
   # For a role of AWS in place of keys.
   serviceAccount:
-    # Runs the agent with an account of its own, which has the name of its Deployment.
+    # Runs the agent with a service account of its own, which has the name of its Deployment.
     create: false
-    # Such as eks.amazonaws.com/role-arn. With init.from, the account of that job gets them too.
+    # Such as eks.amazonaws.com/role-arn. With init.from, the service account of that job gets them too.
     annotations: {}
   # More flags of `quoratectl backup run`.
   extraArgs: []

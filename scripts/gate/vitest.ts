@@ -50,7 +50,7 @@ export async function runVitest(
     ...process.env,
     ...own,
     ...(node !== process.execPath && { PATH: [dirname(node), process.env["PATH"]].join(delimiter) }),
-    // Extra authorities add 0.1 s to each start of Node. So only the tests that download something pass them on.
+    // Extra CAs add 0.1 s to each start of Node. So only the tests that download something pass them on.
     NODE_EXTRA_CA_CERTS: undefined,
     TEST_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"],
   };

@@ -190,7 +190,7 @@ export async function bundleForCache(entry, outfile) {
 }
 
 /**
- * Bundles the start lines of a member into one CommonJS file for `loadCached`.
+ * Bundles the start modes of a member into one CommonJS file for `loadCached`.
  *
  * @param {string} entry
  * @param {string} outfile

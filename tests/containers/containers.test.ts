@@ -350,7 +350,7 @@ function story(): void {
       await host.run(
         `${jobs} | kubectl apply --server-side -f -; kubectl wait --for=condition=complete job/quorate-prepare --timeout=3m`,
       );
-      host.env["LOST_ID"] = /init.replaces=(\w+)/.exec(await logged("init", "No cluster was founded. If"))?.[1] ?? "";
+      host.env["LOST_ID"] = /init.replaces=(\w+)/.exec(await logged("init", "No cluster was bootstrapped. If"))?.[1] ?? "";
       expect(await secrets()).toBe(before);
       expect(await readiness()).toEqual(["False", "False", "False"]);
       await host.run("kubectl delete jobs,serviceaccounts,roles,rolebindings -l app.kubernetes.io/instance=quorate");

@@ -80,7 +80,7 @@ test("quoratectl trusts the certificate authorities of the operating system, lik
 
 test.each([
   ["an expired", { ca: "middle-ca", days: -1 }, /this client's certificate expired at 20/],
-  ["a foreign", { ca: "ca" }, /does not trust the authority of this client's certificate \(CN=ca\)/],
+  ["a foreign", { ca: "ca" }, /does not trust the CA of this client's certificate \(CN=ca\)/],
 ])("a client with %s certificate learns why it is refused", async (_, options, own) => {
   certificates.certificate("refused", options);
   const flags = [trust(), ...identity("refused"), "--command-timeout=3s"];

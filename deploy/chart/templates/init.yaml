@@ -1,5 +1,5 @@
 {{- /*
-Founds the cluster once. This Job starts together with the members. With --wait, Helm would start a post-install hook
+Bootstraps the cluster once. This Job starts together with the members. With --wait, Helm would start a post-install hook
 only when the members are ready, and they wait for this Job.
 */}}
 {{- define "quorate.init.rules" -}}

@@ -37,7 +37,7 @@ const journalEntriesMax = 1_000_000;
 /**
  * etcd's database: one file in bbolt's format, with one open batch of writes and any number of readers.
  *
- * Commits are pipelined: while one commit is written and synced, the next batch grows in memory. Only one commit runs
+ * Commits are pipelined: while one commit is written and fsynced, the next batch grows in memory. Only one commit runs
  * at a time. After a failed commit the content of the file is unknown, so the backend refuses all further work.
  */
 export class Backend {
@@ -45,7 +45,7 @@ export class Backend {
   onBeforeCommit: ((tx: BatchTx) => void) | undefined;
   /** While this returns true, the owner is in the middle of a change, and commits wait. */
   isBusy: (() => boolean) | undefined;
-  /** Called after each durable commit, with the duration of writing and syncing. */
+  /** Called after each durable commit, with the duration of writing and fsyncing. */
   onCommitted: ((ms: number) => void) | undefined;
   /** Called when `isOverfull` may have become false because a defragmentation has caught up. */
   onWritable: (() => void) | undefined;
@@ -99,7 +99,7 @@ export class Backend {
         : await openLocked(disk, path, options);
     const step = new LongStep(options.clock, options.logger, "opening the database", "pages");
     try {
-      // A killed process may have written or renamed the file without a sync. Make that durable before using it.
+      // A killed process may have written or renamed the file without an fsync. Make that durable before using it.
       if (!readOnly && !isNew && options.noSync !== true) {
         await Promise.all([file.sync(), disk.syncDirectory(parentOf(path))]);
       }
@@ -258,7 +258,7 @@ export class Backend {
       await builder.copy(view);
       view.close();
       await builder.replay(journal);
-      // Commits wait during the last sync. This sync makes it short.
+      // Commits wait during the last fsync. This fsync makes it short.
       await builder.sync();
       await builder.replay(journal);
       // From here on, nothing may become durable only in the old file.
@@ -370,7 +370,7 @@ export class Backend {
   }
 
   #checkOpen(): void {
-    // After a failed sync, the file may differ from what was written.
+    // After a failed fsync, the file may differ from what was written.
     if (this.#commits.failure !== undefined) throw this.#commits.failure.error;
     invariant(this.#closed === undefined, "the backend is closed");
   }

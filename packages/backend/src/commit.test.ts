@@ -127,7 +127,7 @@ describe("commits", () => {
     }
     await Promise.all([first, second, third]);
     expect(done).toEqual(["first", "second", "third"]);
-    // Two batches. Each syncs its pages and then its meta page.
+    // Two batches. Each fsyncs its pages and then its meta page.
     expect(syncs).toBe(4);
     gated = false;
     await backend.close();

@@ -23,7 +23,7 @@ async function filled(disk: Awaited<ReturnType<typeof newDisk>>, rows: number): 
   return backend;
 }
 
-/** Returns a disk that calls `late.write` when a defragmentation renames its new file, after the last sync. */
+/** Returns a disk that calls `late.write` when a defragmentation renames its new file, after the last fsync. */
 async function diskWithLateWrites() {
   const late: { write: () => void } = { write: () => undefined };
   const disk = await newDisk(undefined, {
@@ -200,7 +200,7 @@ describe("defragmentation", () => {
     await again.close();
   });
 
-  test("after the last sync of a defragmentation, only 1,000 changes are left, which are applied in one turn", async () => {
+  test("after the last fsync of a defragmentation, only 1,000 changes are left, which are applied in one turn", async () => {
     const { disk, late } = await diskWithLateWrites();
     const backend = await filled(disk, 300);
     let written = 0;

@@ -127,7 +127,7 @@ describe("crashes", () => {
     await backend.close();
   });
 
-  test("a database is complete after its process was killed between writing a meta page and its sync", async () => {
+  test("a database is complete after its process was killed between writing a meta page and its fsync", async () => {
     await fc.assert(
       fc.asyncProperty(fc.integer(), async (seed) => {
         const random = new SeededRandom(seed);
@@ -153,7 +153,7 @@ describe("crashes", () => {
         killed.batch.createBucket(name);
         for (let value = 0; value < 4; value++) {
           overwrite(killed, value);
-          // The last commit stops at its second sync.
+          // The last commit stops at its second fsync.
           if (value === 3) stuckAt = 1;
           const committed = killed.commit();
           if (value < 3) await committed;

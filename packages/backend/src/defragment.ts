@@ -15,7 +15,7 @@ const bytesPerTurn = 1024 * 1024;
 /** Limits for one transaction of the new file. */
 const rowsPerCommit = 10_000;
 const bytesPerCommit = 8 * 1024 * 1024;
-/** The new file is synced in portions of this size. A larger sync would delay the syncs of the write-ahead log. */
+/** The new file is fsynced in portions of this size. A larger fsync would delay the fsyncs of the write-ahead log. */
 const bytesPerSync = 8 * 1024 * 1024;
 
 /** Pages of the new file are filled to 90 %, so it may be larger than the used part of the old one. */
@@ -117,7 +117,7 @@ export class FileBuilder {
     await this.sync();
   }
 
-  /** Writes the pending changes. Syncs only after a certain amount of data. */
+  /** Writes the pending changes. Fsyncs only after a certain amount of data. */
   async commit(): Promise<void> {
     if (this.#batch.pending === 0) return;
     this.#unsyncedBytes += this.#batch.pendingBytes;

@@ -11,7 +11,7 @@ export interface JournalEntry {
 
 /** At this limit, or at the one for bytes, writers should wait until the copy has caught up. */
 const entriesMax = 500_000;
-/** Limit for the changes after the last sync of the new file. They are applied in one turn. */
+/** Limit for the changes after the last fsync of the new file. They are applied in one turn. */
 const lastEntriesMax = 1000;
 /** Estimated memory of an entry in addition to its key and value. */
 const entryCost = 100;
@@ -24,7 +24,7 @@ export class Journal {
   readonly memory: MemoryBudget;
   /**
    * `open`: writers continue. `ending`: no change begins until the new file has all earlier ones. `last`: the new file gets
-   * its last sync, and few changes may follow.
+   * its last fsync, and few changes may follow.
    */
   phase: "open" | "ending" | "last" = "open";
 

@@ -44,7 +44,7 @@ const isSameTree = (a: Meta, b: Meta): boolean =>
  * Makes both meta pages refer to the newest tree. After opening, pages of the previous tree count as free, so that tree
  * must not be used again if the newest meta page is damaged.
  *
- * Writes the newest meta page again too: if its sync failed in an earlier process, only the page cache has it.
+ * Writes the newest meta page again too: if its fsync failed in an earlier process, only the page cache has it.
  */
 export async function updateBothMetas(file: DiskFile, meta: Meta, sync: boolean): Promise<void> {
   const first = new Uint8Array(metaSize);

@@ -42,7 +42,7 @@ describe("opening a database", () => {
     await backend.close();
   });
 
-  test("a file name that a killed process did not sync is made durable before the database changes (D09)", async () => {
+  test("a file name that a killed process did not fsync is made durable before the database changes (D09)", async () => {
     let killed = false;
     const disk = await newDisk(undefined, {
       before: ({ operation, path: name }) => {

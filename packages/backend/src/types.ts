@@ -19,7 +19,7 @@ export interface BackendOptions {
   readonly initialPageSize?: number;
   /** The file grows in steps of this size. Default: 16 MiB, as in etcd. */
   readonly growBytes?: number;
-  /** Skips all syncs. Only for files that may be lost after a crash. */
+  /** Skips all fsyncs. Only for files that may be lost after a crash. */
   readonly noSync?: boolean;
   /**
    * Opens an existing file without a search for free pages, and without a lock unless `lockWaitMs` is given. Every write

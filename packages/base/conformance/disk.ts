@@ -120,7 +120,7 @@ export function describeDisk(name: string, make: () => DiskUnderTest): void {
         file.close();
       });
 
-      test("two syncs of a file can run at the same time", async () => {
+      test("two fsyncs of a file can run at the same time", async () => {
         const file = disk.open(at("f"), "create");
         file.writeAt(bytes(1), 0);
         const first = file.sync();
@@ -195,7 +195,7 @@ export function describeDisk(name: string, make: () => DiskUnderTest): void {
         expect(disk.info(at("f/g"))).toBeUndefined();
       });
 
-      test("a directory can be synced, and a missing one fails", async () => {
+      test("a directory can be fsynced, and a missing one fails", async () => {
         writeFile(at("f"), bytes(1));
         await disk.syncDirectory(under.directory);
         await expect(disk.syncDirectory(at("none"))).rejects.toThrow("ENOENT");

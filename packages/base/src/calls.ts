@@ -9,7 +9,7 @@ export interface FailDetails {
   readonly statusDetails?: Uint8Array;
 }
 
-/** The client of a connection. All its calls have the same object, so queues and accounts use it as a key. */
+/** The client of a connection. All its calls have the same object, so queues and budgets use it as a key. */
 export interface CallPeer {
   readonly address: string;
   readonly port?: number | undefined;

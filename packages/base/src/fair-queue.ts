@@ -1,6 +1,6 @@
 import { Fifo } from "./fifo.ts";
 
-/** A queue whose owners take turns (round robin). The items of one owner keep their order, and so do those without one. */
+/** Fair queuing: serves its owners round robin. The items of one owner keep their order, and so do those without one. */
 export class FairQueue<T> {
   readonly #queues: Map<object | undefined, Fifo<T>> = new Map();
   /** The owners that have items, the next one first. */

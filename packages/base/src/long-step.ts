@@ -4,7 +4,7 @@ import type { Clock, Logger, Timer } from "./ports.ts";
 const linesEveryMs = 1000;
 
 /**
- * Logs the progress of a step that may take long, such as reading the log at a start. It writes a line every second.
+ * Logs the progress of a step that may take long, such as reading the WAL at a start. It writes a line every second.
  *
  * A timer writes the line while the step waits for the disk. `progress` writes it while the step blocks the event loop.
  */

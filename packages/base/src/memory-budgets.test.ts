@@ -1,32 +1,32 @@
 import { expect, test } from "vitest";
 import { EvictingMemoryBudget, MemoryBudget } from "./memory-budgets.ts";
 
-test("an account refuses what exceeds its limit unless it is empty, and has room again after a release", () => {
-  const account = new MemoryBudget(100);
-  expect([60, 41, 40, 1].map((bytes) => account.tryAdd(bytes))).toEqual([true, false, true, false]);
-  account.add(-100);
-  expect([500, 1].map((bytes) => account.tryAdd(bytes))).toEqual([true, false]);
-  expect(account.bytes).toBe(500);
+test("a memory budget refuses what exceeds its limit unless it is empty, and has room again after a release", () => {
+  const budget = new MemoryBudget(100);
+  expect([60, 41, 40, 1].map((bytes) => budget.tryAdd(bytes))).toEqual([true, false, true, false]);
+  budget.add(-100);
+  expect([500, 1].map((bytes) => budget.tryAdd(bytes))).toEqual([true, false]);
+  expect(budget.bytes).toBe(500);
 });
 
 test.each([
   ["oldest", ["a"], ["b", "c", "d"], 0],
   ["older", ["a"], ["b", "c"], 200],
   ["largest", ["b"], ["d"], 60],
-] as const)("an account that evicts the %s holder stays within its limit", (order, first, second, left) => {
+] as const)("a memory budget that evicts the %s holder stays within its limit", (order, first, second, left) => {
   const evicted: string[] = [];
-  const account: EvictingMemoryBudget<string> = new EvictingMemoryBudget(100, order, (holder) => {
+  const budget: EvictingMemoryBudget<string> = new EvictingMemoryBudget(100, order, (holder) => {
     evicted.push(holder);
     // Holders also release their memory themselves.
-    account.release(holder);
+    budget.release(holder);
   });
-  account.add("a", 10);
-  account.add("b", 60);
-  account.add("a", 20);
-  account.set("c", 10);
-  expect([evicted, account.bytes]).toEqual([[], 100]);
-  account.set("c", 30);
+  budget.add("a", 10);
+  budget.add("b", 60);
+  budget.add("a", 20);
+  budget.set("c", 10);
+  expect([evicted, budget.bytes]).toEqual([[], 100]);
+  budget.set("c", 30);
   expect(evicted.splice(0)).toEqual(first);
-  account.add("d", 200);
-  expect([evicted, account.bytes]).toEqual([second, left]);
+  budget.add("d", 200);
+  expect([evicted, budget.bytes]).toEqual([second, left]);
 });

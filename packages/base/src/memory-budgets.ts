@@ -13,7 +13,7 @@ export class MemoryBudget {
     return this.#bytes;
   }
 
-  /** An empty account has room for anything, so that a small limit cannot stop all work. */
+  /** An empty budget has room for anything, so that a small limit cannot stop all work. */
   hasRoom(bytes: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= this.bytesMax;
   }
@@ -32,8 +32,8 @@ export class MemoryBudget {
 }
 
 /**
- * Tells whether a connection that has `held` of an account may take more (dynamic thresholds, as in the buffers of
- * switches). Up to seven eighths of the account, each may. Then the threshold falls with the square of the free part. So
+ * Tells whether a connection that has `held` of a memory budget may take more (dynamic thresholds, as in the buffers of
+ * switches). Up to seven eighths of the budget, each may. Then the threshold falls with the square of the free part. So
  * the largest holder is refused first, and many leaks, one after the other, still leave room for small holders.
  */
 export function isWithinShare(held: number, used: number, max: number): boolean {
@@ -45,7 +45,7 @@ export interface ConnectionMemory {
   readonly bytes: number;
 }
 
-/** An account that clients share. Memory without a `peer` is the server's own, and has only the limit of the account. */
+/** A memory budget that clients share. Memory without a `peer` is the server's own, and has only the limit of the budget. */
 export class SharedMemoryBudget extends MemoryBudget {
   /** Called whenever a client is refused, or must wait. */
   onFull: (() => void) | undefined;

@@ -30,7 +30,7 @@ describe("a crash of MemoryDisk", () => {
     expect(contentOf(disk, "/f")).toEqual([1, 1]);
   });
 
-  test("a crash loses a synced file if its directory was not synced", async () => {
+  test("a crash loses a fsynced file if its directory was not fsynced", async () => {
     const disk = new MemoryDisk();
     const file = disk.open("/f", "create");
     file.writeAt(bytes(1), 0);
@@ -79,7 +79,7 @@ describe("a crash of MemoryDisk", () => {
     expect(await disk.lock(disk.open("/f", "write"))).toBeDefined();
   });
 
-  test("a sync fails and makes nothing durable if the disk crashes meanwhile", async () => {
+  test("an fsync fails and makes nothing durable if the disk crashes meanwhile", async () => {
     let finish = (): void => undefined;
     const disk = new MemoryDisk({
       syncDelay: () =>
@@ -96,7 +96,7 @@ describe("a crash of MemoryDisk", () => {
     expect(contentOf(disk, "/f")).toEqual([]);
   });
 
-  test("a sync makes only writes durable that came before it", async () => {
+  test("an fsync makes only writes durable that came before it", async () => {
     let finish = (): void => undefined;
     const disk = new MemoryDisk({
       syncDelay: () =>

@@ -53,9 +53,9 @@ export type Unsynced =
   | { readonly kind: "resize"; readonly path: string; readonly size: number };
 
 export interface MemoryDiskOptions {
-  /** Is called before each operation that changes or syncs the disk. If it throws, the operation fails with this error. */
+  /** Is called before each operation that changes or fsyncs the disk. If it throws, the operation fails with this error. */
   readonly before?: (step: DiskStep) => void;
-  /** Resolves when a sync may end. By default, a sync ends at once. */
+  /** Resolves when an fsync may end. By default, an fsync ends at once. */
   readonly syncDelay?: () => Promise<void>;
   readonly wallMs?: () => number;
 }
@@ -189,7 +189,7 @@ export class MemoryDisk implements Disk {
     return takeLock(this.#directory(path, "lock"));
   }
 
-  /** Waits as long as a sync takes. */
+  /** Waits as long as an fsync takes. */
   delay(): Promise<void> {
     return this.#options.syncDelay?.() ?? Promise.resolve();
   }

@@ -33,7 +33,7 @@ export class MemoryInode {
     this.unsynced.push(operation);
   }
 
-  /** Returns a mark for `endSync`: a sync that starts now covers all operations up to it. */
+  /** Returns a mark for `endSync`: an fsync that starts now covers all operations up to it. */
   startSync(): number {
     return this.#syncedCount + this.unsynced.length;
   }

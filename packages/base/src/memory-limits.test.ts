@@ -9,9 +9,9 @@ import {
 
 const mib = 1024 * 1024;
 
-test.each([192, 384, 1024, 4096, 65_536])("with %i MiB, all accounts together leave 128 MiB for Node", (totalMib) => {
+test.each([192, 384, 1024, 4096, 65_536])("with %i MiB, all budgets together leave 128 MiB for Node", (totalMib) => {
   const sum = Object.values(memoryLimits(totalMib * mib)).reduce((a, b) => a + b);
-  // The account for posted messages gets 4 MiB even if its share is smaller.
+  // The budget for posted messages gets 4 MiB even if its share is smaller.
   expect(sum).toBeLessThanOrEqual((totalMib - 128 + 4) * mib);
 });
 

@@ -8,10 +8,10 @@ const reservedBytes = 128 * mib;
 /** The lowest total. */
 export const memoryBytesMin: number = 192 * mib;
 
-/** The percentage of the remaining memory that an account gets, and the size in MiB from which more does not help. */
+/** The percentage of the remaining memory that a memory budget gets, and the size in MiB from which more does not help. */
 type Share = readonly [percent: number, mostMib: number];
 
-/** The accounts of each process that serves clients. */
+/** The budgets of each process that serves clients. */
 const servingShares = {
   /** Requests that have not arrived completely. */
   incompleteRequests: [7, 512],
@@ -24,7 +24,7 @@ const servingShares = {
   watches: [8, 1024],
 } as const;
 
-/** The further accounts of a member. */
+/** The further budgets of a member. */
 const memberShares = {
   /** Events that are collected for watchers, and not delivered yet. */
   watchEvents: [3, 384],
@@ -51,7 +51,7 @@ const memberShares = {
   authors: [2, 64],
 } as const;
 
-/** The further accounts of a proxy. */
+/** The further budgets of a proxy. */
 const proxyShares = {
   /** Answers for serializable reads. */
   rangeCache: [25, 64],
@@ -60,11 +60,11 @@ const proxyShares = {
 } as const;
 
 export type MemoryBudgetName = keyof typeof servingShares | keyof typeof memberShares;
-/** A number of bytes for each account of a member. */
+/** A number of bytes for each budget of a member. */
 export type MemorySizes = Readonly<Record<MemoryBudgetName, number>>;
 /** The same for a proxy. */
 export type ProxyMemorySizes = Readonly<Record<keyof typeof servingShares | keyof typeof proxyShares, number>>;
-/** The accounts that members and proxies have in common. */
+/** The budgets that members and proxies have in common. */
 export type ServingMemorySizes = Readonly<Record<keyof typeof servingShares, number>>;
 
 /** Members post up to 4 MiB of proposals in one message, and one request more. */
@@ -92,16 +92,16 @@ function divide<Name extends string>(
 }
 
 /**
- * Divides the memory of a member among its accounts.
+ * Divides the memory of a member among its budgets.
  *
  * @param totalBytes at least `memoryBytesMin`.
- * @param requestBytesMax the size of the largest request. The accounts that evict always have room for one.
+ * @param requestBytesMax the size of the largest request. The budgets that evict always have room for one.
  */
 export function memoryLimits(totalBytes: number, requestBytesMax = 0): MemorySizes {
   return divide({ ...servingShares, ...memberShares }, totalBytes, requestBytesMax);
 }
 
-/** Divides the memory of a proxy among its accounts. The parameters are those of `memoryLimits`. */
+/** Divides the memory of a proxy among its budgets. The parameters are those of `memoryLimits`. */
 export function proxyMemoryLimits(totalBytes: number, requestBytesMax = 0): ProxyMemorySizes {
   return divide({ ...servingShares, ...proxyShares }, totalBytes, requestBytesMax);
 }
@@ -109,22 +109,22 @@ export function proxyMemoryLimits(totalBytes: number, requestBytesMax = 0): Prox
 /**
  * Returns the memory above which the response of a transaction is an error.
  *
- * One response may exceed the account `txnResponses`, as one range may exceed `responses`. Further large transactions
- * wait meanwhile. So only a response that is larger than all accounts together is refused. The largest pair always fits.
+ * One response may exceed the budget `txnResponses`, as one range may exceed `responses`. Further large transactions
+ * wait meanwhile. So only a response that is larger than all budgets together is refused. The largest pair always fits.
  */
 export function txnResponseBytesMax(totalBytes: number, requestBytesMax = 0): number {
   return Math.min(Math.max(remainingBytes(totalBytes), 2 * requestBytesMax), 1024 * mib);
 }
 
 /**
- * Returns the unread responses up to which a member drops none. Those of writes cannot wait for the account `responses`.
+ * Returns the unread responses up to which a member drops none. Those of writes cannot wait for the budget `responses`.
  * They exceed it only briefly, because clients that do not read are then disconnected.
  */
 export const responseBurstBytes = (totalBytes: number): number =>
   Math.min(Math.floor(remainingBytes(totalBytes) / 3), 512 * mib);
 
 /**
- * Returns the memory budget of the key index, which has all keys and revisions. The accounts are rarely full together, so
+ * Returns the memory budget of the key index, which has all keys and revisions. The others are rarely full together, so
  * it overlaps with them. No write is refused at this size, but `compact-near-quota` keeps the index below it.
  */
 export const indexBytesMax = (totalBytes: number): number => Math.floor(remainingBytes(totalBytes) / 2);

@@ -77,7 +77,7 @@ export interface DiskFile {
   writeAllAt(parts: readonly Uint8Array[], position: number): Promise<void>;
   /**
    * Makes all earlier writes and the size of the file durable (`fdatasync`). Never retry it after a failure: the kernel
-   * may have dropped the data, and the next sync would succeed without it.
+   * may have dropped the data, and the next fsync would succeed without it.
    */
   sync(): Promise<void>;
   /** Cuts or extends the file to `size` bytes. New bytes are zero. */
@@ -98,7 +98,7 @@ export type OpenMode =
   /** For reading and writing. The file must not exist. */
   | "createNew";
 
-/** A write or a sync that runs in the background. */
+/** A write or an fsync that runs in the background. */
 export interface DiskOperation {
   readonly name: "write" | "sync";
   readonly path: string;

@@ -14,7 +14,7 @@ export const unfinished: unique symbol = Symbol("unfinished");
 
 /**
  * Work that shares one budget in each turn, first in, first out. If each piece had a budget of its own, a thousand of them
- * would make one turn very long. Work can have an `owner`, such as its connection. Then the owners take turns.
+ * would make one turn very long. Work can have an `owner`, such as its connection. Owners get fair queuing.
  */
 export class Lane {
   readonly #clock: Clock;

@@ -1,4 +1,4 @@
-/** The queues and accounts that connections share. */
+/** The queues and budgets that connections share. */
 import { expect, test } from "vitest";
 import { EvictingMemoryBudget, isWithinShare, SharedMemoryBudget } from "./memory-budgets.ts";
 import { newScheduler } from "./scheduler.ts";
@@ -15,31 +15,31 @@ test.each([
   [5, 990, true],
   [10, 990, false],
   [1, 2000, false],
-])("a connection with %i of an account that has used %i of 1,000 may take more: %s", (held, used, may) => {
+])("a connection with %i of a memory budget that has used %i of 1,000 may take more: %s", (held, used, may) => {
   expect(isWithinShare(held, used, 1000)).toBe(may);
 });
 
-test("after thirty leaks in a row, a shared account has room for a new connection, and names the first leak", () => {
-  const account = new SharedMemoryBudget(78_000);
+test("after thirty leaks in a row, a shared budget has room for a new connection, and names the first leak", () => {
+  const budget = new SharedMemoryBudget(78_000);
   const leaks = Array.from({ length: 30 }, (_, at) => ({ address: String(at) }));
-  for (const peer of leaks) while (account.tryAdd(1, peer));
-  expect([account.hasRoom(1, quiet), account.largest()?.peer]).toEqual([true, leaks[0]]);
-  for (const peer of leaks) account.add(-account.heldBy(peer), peer);
-  expect([account.bytes, account.largest()]).toEqual([0, undefined]);
+  for (const peer of leaks) while (budget.tryAdd(1, peer));
+  expect([budget.hasRoom(1, quiet), budget.largest()?.peer]).toEqual([true, leaks[0]]);
+  for (const peer of leaks) budget.add(-budget.heldBy(peer), peer);
+  expect([budget.bytes, budget.largest()]).toEqual([0, undefined]);
 });
 
 test.each([
   ["the connection that has most of it", () => greedy, ["a"]],
   ["the oldest holder if no connection has most of it", () => ({ address: "" }), ["old"]],
-])("an evicting account takes memory from %s", (_, peerOf, expected) => {
+])("an evicting budget takes memory from %s", (_, peerOf, expected) => {
   const evicted: string[] = [];
-  const account = new EvictingMemoryBudget<string>(100, "oldest", (holder) => evicted.push(holder));
-  account.set("old", 30, quiet);
-  for (const holder of ["a", "b", "c"]) account.set(holder, 30, peerOf());
-  expect([evicted, account.bytes]).toEqual([expected, 90]);
+  const budget = new EvictingMemoryBudget<string>(100, "oldest", (holder) => evicted.push(holder));
+  budget.set("old", 30, quiet);
+  for (const holder of ["a", "b", "c"]) budget.set(holder, 30, peerOf());
+  expect([evicted, budget.bytes]).toEqual([expected, 90]);
 });
 
-test("the owners of the work in a lane take turns, and each keeps its order", () => {
+test("a lane serves the owners of its work round robin, and keeps the order of each", () => {
   const clock = new VirtualClock();
   const lane = newScheduler(clock).clients;
   let order = "";

@@ -1,7 +1,7 @@
 /** A disk writes a sector completely or not at all. */
 export const sectorBytes = 512;
 
-/** Pages without data need no memory. So preallocated log segments stay small. */
+/** Pages without data need no memory. So preallocated WAL segments stay small. */
 const pageBytes = 4096;
 
 /**

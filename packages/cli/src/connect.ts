@@ -1,15 +1,15 @@
 import { type Connect, grpcConnect, type TlsOptions } from "@quorate/client";
 import { readSystemAuthorities } from "@quorate/platform";
 
-function withAuthorities(tls: TlsOptions): TlsOptions {
+function withSystemCas(tls: TlsOptions): TlsOptions {
   return tls.ca !== undefined || tls.insecureSkipVerify === true ? tls : { ...tls, ca: readSystemAuthorities() };
 }
 
 /**
- * Like `grpcConnect`. But if no authorities are given, it trusts those of the operating system, as `etcdctl` does, and not
+ * Like `grpcConnect`. But if no CAs are given, it trusts those of the operating system, as `etcdctl` does, and not
  * those of Node.
  */
 export const systemConnect: Connect = (endpoint, tls, limits, onLost) => {
-  const own = tls && { ...tls, renewed: () => withAuthorities({ ...tls, ...tls.renewed?.() }) };
+  const own = tls && { ...tls, renewed: () => withSystemCas({ ...tls, ...tls.renewed?.() }) };
   return grpcConnect(endpoint, own, limits, onLost);
 };

@@ -11,9 +11,9 @@ files.certificate("server");
 const pems = (...names) => names.map((name) => files.read(`${name}.pem`)).join("");
 
 test.each([
-  ["loses the authority of the server", pems("next"), true],
-  ["loses another authority", pems("ca"), false],
-  ["gains an authority", pems("ca", "next", "third"), false],
+  ["loses the CA of the server", pems("next"), true],
+  ["loses another CA", pems("ca"), false],
+  ["gains a CA", pems("ca", "next", "third"), false],
   ["is being written", "", false],
 ])("a client's open stream, when its ca %s", async (_, changed, ends) => {
   const server = new GrpcServer();

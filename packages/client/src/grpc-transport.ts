@@ -82,7 +82,7 @@ export function toNodeTls(tls: TlsOptions): NodeTlsOptions {
     ...(key === undefined ? {} : { key }),
     ...(tls.serverName === undefined ? {} : nameOptions(tls.serverName)),
     rejectUnauthorized: tls.insecureSkipVerify !== true,
-    // As in Go, an authority need not be self-signed.
+    // As in Go, a CA need not be self-signed.
     allowPartialTrustChain: true,
   };
 }

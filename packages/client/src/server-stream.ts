@@ -44,7 +44,7 @@ export async function* receiveStream<Response>(
     waiting = [];
     // Messages were dropped, so the reader must get an error, even if the stream has ended well.
     if (end?.error === undefined) end = undefined;
-    finish(caller.isClosed ? closedError() : new AbortError("the call was given up", { cause: signal?.reason }));
+    finish(caller.isClosed ? closedError() : new AbortError("the call was aborted", { cause: signal?.reason }));
   };
   abandoned.signal.addEventListener("abort", abort, { once: true });
   try {

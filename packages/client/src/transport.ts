@@ -102,7 +102,7 @@ export interface TlsOptions {
   readonly serverName?: string | undefined;
   /**
    * Called for each new connection. The result replaces `ca`, `cert` and `key`, so that renewed certificates take effect
-   * without a restart. It is also called every 5 s for an open connection, which ends if `ca` has lost its authority.
+   * without a restart. It is also called every 5 s for an open connection, which ends if `ca` has lost its CA.
    */
   readonly renewed?: (() => Pick<TlsOptions, "ca" | "cert" | "key">) | undefined;
 }

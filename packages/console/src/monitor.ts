@@ -76,9 +76,12 @@ export class Monitor {
 
   async #examine(): Promise<Health> {
     const compares = this.look !== undefined && performance.now() >= this.#compareAtMs;
-    const { look, report, isSettled, suspected } = await this.#diagnosis.next(
-      compares ? this.#hashTimeoutMs : undefined,
-    );
+    const {
+      observation: look,
+      report,
+      isSettled,
+      suspected,
+    } = await this.#diagnosis.next(compares ? this.#hashTimeoutMs : undefined);
     const isDifference = ({ code }: Finding): boolean => code === "data-differs";
     if (compares) {
       this.#differences = report.findings.filter(isDifference);

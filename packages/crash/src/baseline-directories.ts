@@ -11,7 +11,7 @@ import { fourth, fourthUrl, runMemberOptions, portsOf, self, type RunSetting } f
 const put = (key: string, value: string): LogCommand => ({ kind: "put", key, value });
 
 /**
- * A small directory with files of all kinds: two log segments, a raft snapshot, and a database with all kinds of pages.
+ * A small directory with files of all kinds: two WAL segments, a raft snapshot, and a database with all kinds of pages.
  */
 const stopped: CrashRun = {
   name: "at-rest",
@@ -38,11 +38,11 @@ const stopped: CrashRun = {
   },
 };
 
-/** A log whose last 10 KiB contain entries that the database does not have yet. The process was killed. */
+/** A WAL whose last 10 KiB contain entries that the database does not have yet. The process was killed. */
 const longTail: CrashRun = {
   name: "long-tail",
   scenarios: "D01",
-  about: "a member that was killed with a long tail of its log",
+  about: "a member that was killed with a long tail of its WAL",
   setting: { walSegmentBytes: 32 * 1024, backendBatchMs: 1_000_000_000 },
   prepare: async (harness) => {
     await harness.boot();
@@ -58,7 +58,7 @@ const longTail: CrashRun = {
 };
 
 /**
- * A log whose last batch contains two changes of members, and the commit index of the second one, in separate sectors.
+ * A WAL whose last batch contains two changes of members, and the commit index of the second one, in separate sectors.
  */
 export const lastBatch: CrashRun = {
   name: "last-batch",

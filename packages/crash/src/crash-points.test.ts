@@ -21,7 +21,7 @@ function sectors(points: CrashPoints, kept: Kept): number[] | undefined {
 }
 
 describe("the disk images after a crash", () => {
-  test("contain synced data, and a name only if its directory was synced", async () => {
+  test("contain fsynced data, and a name only if its directory was fsynced", async () => {
     const disk = new RecordingDisk(CrashImage.empty());
     const file = disk.open("/f", "create");
     file.writeAt(bytes(512, 1), 0);
@@ -34,7 +34,7 @@ describe("the disk images after a crash", () => {
     expect(sectors(afterAll(disk), keptBy("all"))).toEqual([1, 2]);
   });
 
-  test("contain any combination of the sectors that were not synced", async () => {
+  test("contain any combination of the sectors that were not fsynced", async () => {
     const disk = new RecordingDisk(CrashImage.empty());
     const file = disk.open("/f", "create");
     await disk.syncDirectory("/");
@@ -57,7 +57,7 @@ describe("the disk images after a crash", () => {
     expect([...(content ?? [])]).toEqual([...bytes(100, 1), ...bytes(100, 2)]);
   });
 
-  test("can lose writes from during a sync", async () => {
+  test("can lose writes from during an fsync", async () => {
     let finish = (): void => undefined;
     const disk = new RecordingDisk(CrashImage.empty(), {
       syncDelay: () =>
@@ -116,7 +116,7 @@ describe("the disk images after a crash", () => {
     expect(() => keptBy("lose:x")).toThrow("is not a loss pattern");
   });
 
-  test("can lose writes that a killed process did not sync", async () => {
+  test("can lose writes that a killed process did not fsync", async () => {
     const first = new RecordingDisk(CrashImage.empty());
     const file = first.open("/f", "create");
     file.writeAt(bytes(512, 1), 0);

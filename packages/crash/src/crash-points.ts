@@ -32,7 +32,7 @@ interface Named {
  * any combination of the pending ones.
  *
  * Operations on a file become durable in order. A change of names becomes durable when one of its directories is
- * synced.
+ * fsynced.
  */
 export class CrashPoints {
   readonly #journal: readonly JournalOperation[];

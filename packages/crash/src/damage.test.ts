@@ -45,7 +45,7 @@ function overwrite(image: CrashImage, path: string, at: number, bytes: Uint8Arra
 const zeros = (length: number): Uint8Array => new Uint8Array(length);
 const named = (image: CrashImage, end: string): string => image.files().find((path) => path.endsWith(end)) ?? "none";
 
-describe("the tail of the log", () => {
+describe("the tail of the WAL", () => {
   let baseline: Baseline;
   let places: Place[];
   beforeAll(async () => {
@@ -53,13 +53,13 @@ describe("the tail of the log", () => {
     places = recordsOf(baseline.image);
   });
 
-  test("D15 a member whose database is older than its log applies the missing entries from the log", async () => {
+  test("D15 a member whose database is older than its WAL applies the missing entries from the WAL", async () => {
     const facts = await inspect(baseline.image.fork(), baseline.reference, baseline.setting, true);
     expect(facts.fault ?? facts.refused).toBeUndefined();
     expect(facts.applied).toBeLessThan(facts.log.index);
   });
 
-  test("D04 a member refuses a log tail with a flipped bit and names file and offset, or loses nothing", async () => {
+  test("D04 a member refuses a WAL tail with a flipped bit and names file and offset, or loses nothing", async () => {
     const last = places.at(-1)?.offset ?? 0;
     for (const bit of bitsOf(baseline.image, 37, 2)) {
       if (!bit.path.endsWith(".wal")) continue;
@@ -70,7 +70,7 @@ describe("the tail of the log", () => {
     }
   });
 
-  test("D01 a member whose log is cut off or zero from any byte of its last 8 KiB on starts with all entries before that byte", async () => {
+  test("D01 a member whose WAL is cut off or zero from any byte of its last 8 KiB on starts with all entries before that byte", async () => {
     const tail = lastSegmentOf(baseline.image);
     let repaired = 0;
     for (const cut of tailCuts(baseline.image, 9)) {
@@ -114,7 +114,7 @@ describe("the last batch", () => {
     }
   });
 
-  test("D03 M05 a member that lost its commit index infers it from two changes of members in its log", async () => {
+  test("D03 M05 a member that lost its commit index infers it from two changes of members in its WAL", async () => {
     const points = pointsAt(recording, at);
     const last = points.sectors(batch) - 1;
     const disk = new RecordingDisk(
@@ -148,7 +148,7 @@ describe("the directory of a stopped member", () => {
     return verdict === "refused" ? about : `${verdict}: ${about}`;
   };
 
-  test("D04 a member refuses a log with a flipped bit and names file and offset, or loses nothing", async () => {
+  test("D04 a member refuses a WAL with a flipped bit and names file and offset, or loses nothing", async () => {
     let refused = 0;
     let bits = 0;
     for (const bit of bitsOf(baseline.image, 13, 4)) {
@@ -188,7 +188,7 @@ describe("the directory of a stopped member", () => {
     }
   });
 
-  test("D06 a member refuses a log with a gap in its indexes and names file and offset", async () => {
+  test("D06 a member refuses a WAL with a gap in its indexes and names file and offset", async () => {
     for (const index of [13_038_096_702_221_461_993n, 2n ** 53n, 10_000n, 0n]) {
       const image = baseline.image.fork();
       const disk = new RecordingDisk(image, { record: false });
@@ -201,7 +201,7 @@ describe("the directory of a stopped member", () => {
     }
   });
 
-  test("D13 a member with one torn meta page uses the other one and its log, and refuses a database with two torn ones", async () => {
+  test("D13 a member with one torn meta page uses the other one and its WAL, and refuses a database with two torn ones", async () => {
     const meta = (page: number): CrashImage => overwrite(baseline.image, databasePath, page * 4096, zeros(512));
     for (const page of [0, 1]) {
       const facts = await inspect(meta(page), baseline.reference, baseline.setting, true);
@@ -213,7 +213,7 @@ describe("the directory of a stopped member", () => {
     expect(await refusal(both)).toContain(`${databasePath}: both meta pages are damaged`);
   });
 
-  test("D13 a member whose meta page was torn by a crash uses the older tree and applies the rest from its log", async () => {
+  test("D13 a member whose meta page was torn by a crash uses the older tree and applies the rest from its WAL", async () => {
     const recording = await record(runNamed("db-commit"));
     let torn = 0;
     for (let at = 0; at <= recording.journal.length; at++) {
@@ -231,14 +231,14 @@ describe("the directory of a stopped member", () => {
     expect(torn).toBeGreaterThan(10);
   });
 
-  test("D15 a member refuses a database that is ahead of its log and names both indexes", async () => {
+  test("D15 a member refuses a database that is ahead of its WAL and names both indexes", async () => {
     const entries = places.filter(({ index }) => index > 0);
     const last = entries.at(-2) as Place;
     const about = await refusal(withCut(baseline.image, { how: "cut", at: last.offset }));
     expect(about).toContain(`has index ${baseline.lastIndex}, but the log ends at ${last.index - 1}`);
   });
 
-  test("D10 a member renames a truncated raft snapshot and reads its log from the start", async () => {
+  test("D10 a member renames a truncated raft snapshot and reads its WAL from the start", async () => {
     const path = named(baseline.image, ".snap");
     const size = baseline.image.fileAt(path)?.size ?? 0;
     expect(size).toBeGreaterThan(1000);
@@ -268,7 +268,7 @@ describe("a directory without its oldest segments", () => {
   };
   const nameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 
-  test("D07 a member refuses a log with a missing, duplicate or renumbered segment and names the number", async () => {
+  test("D07 a member refuses a WAL with a missing, duplicate or renumbered segment and names the number", async () => {
     const disk = (): RecordingDisk => new RecordingDisk(baseline.image.fork(), { record: false });
     const all = [...segments];
     const last = all.at(-1) as string;
@@ -284,7 +284,7 @@ describe("a directory without its oldest segments", () => {
     expect((await refused(twice.image)).about).toContain(`two segments have the sequence number ${hex(sequence)}`);
   });
 
-  test("D10 a member without a readable raft snapshot starts from the record in its log, and loses nothing", async () => {
+  test("D10 a member without a readable raft snapshot starts from the record in its WAL, and loses nothing", async () => {
     const snapshots = baseline.image.files().filter((path) => path.startsWith(snapDir) && path.endsWith(".snap"));
     expect(snapshots.length).toBeGreaterThan(0);
     for (const at of [0, 1, 7, 100]) {

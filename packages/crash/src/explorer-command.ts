@@ -20,9 +20,9 @@ interface Choice {
 
 /** Explorations that use no recorded run. */
 const damages: Readonly<Record<string, string>> = {
-  tail: "the log cut off, or zero, from each byte of its last 8 KiB on",
+  tail: "the WAL cut off, or zero, from each byte of its last 8 KiB on",
   flips: "each flipped bit in the directory of a stopped member",
-  "log-flips": "each flipped bit in a log with entries that the database does not have yet",
+  "log-flips": "each flipped bit in a WAL with entries that the database does not have yet",
 };
 
 /** Without --full, the approximate number of images per run, and of restarts that are explored for this many images. */

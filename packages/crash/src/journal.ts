@@ -2,7 +2,7 @@
  * The disk operations of a recorded run, in order. Files and directories are nodes with numbers, independent of their
  * names.
  *
- * A sync is recorded when it ends. It makes all operations on the file durable that came before its start. A write is
+ * An fsync is recorded when it ends. It makes all operations on the file durable that came before its start. A write is
  * recorded with the whole sectors as the page cache had them afterwards, because the disk writes whole sectors,
  * including earlier writes to them.
  */

@@ -3,7 +3,7 @@ import type { Judgement, Baseline } from "./damage.ts";
 import type { CrashImage } from "./disk-image.ts";
 import { walDir } from "./setting.ts";
 
-/** Damage to the end of a log: everything from `at` on is cut off or zero. */
+/** Damage to the end of a WAL: everything from `at` on is cut off or zero. */
 export interface TailCut {
   readonly how: "cut" | "zero";
   /** Offset in the last segment. */

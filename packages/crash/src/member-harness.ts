@@ -8,7 +8,7 @@ import type { RecordingDisk } from "./recording-disk.ts";
 import type { Reference, SentSnapshot } from "./reference.ts";
 import { leader, linkTo, runMemberOptions, portsOf, self, type RunSetting } from "./setting.ts";
 
-/** Duration of a sync on a recorded disk. */
+/** Duration of an fsync on a recorded disk. */
 export const syncMs = 1;
 
 /**
@@ -171,7 +171,7 @@ export class MemberHarness {
     this.#sent = Math.max(this.#sent, index);
   }
 
-  /** Stops the member in order. */
+  /** Shuts the member down gracefully. */
   async stop(): Promise<void> {
     const { member } = this;
     await this.clock.finish(member.stop());

@@ -15,7 +15,7 @@ export interface CrashRun {
   /** A description in one line. */
   readonly about: string;
   readonly setting: RunSetting;
-  /** Runs before the recording, on a disk that syncs at once. Everything that it writes is durable. */
+  /** Runs before the recording, on a disk that fsyncs at once. Everything that it writes is durable. */
   prepare?(harness: MemberHarness): Promise<void>;
   act(harness: MemberHarness): Promise<void>;
 }

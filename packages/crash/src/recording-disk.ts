@@ -12,7 +12,7 @@ import { type CrashImage, pathParts, rootNode } from "./disk-image.ts";
 import type { JournalNode, LosableOperation, JournalNameChange, JournalOperation } from "./journal.ts";
 
 export interface RecordingOptions {
-  /** Waits for the duration of a sync; by default syncs end at once. */
+  /** Waits for the duration of an fsync; by default fsyncs end at once. */
   readonly syncDelay?: () => Promise<void>;
   /** Whether operations are recorded; by default they are. */
   readonly record?: boolean;
@@ -44,7 +44,7 @@ export class RecordingDisk implements Disk {
 
   /**
    * Returns the disk after a process did `journal` and was killed. The next process sees everything, but a power cut
-   * can still lose what was not synced.
+   * can still lose what was not fsynced.
    *
    * @param image the disk before the journal.
    */

@@ -90,7 +90,7 @@ const complete = `${hexId(self.id)} of ${hexId(cluster.clusterId)} with a,b at 1
 
 describe("a restore of a backup", () => {
   test.each([undefined, "/new/wal"])(
-    "D12 a power cut at any disk operation leaves a complete member, or one that refuses to start (log in %s)",
+    "D12 a power cut at any disk operation leaves a complete member, or one that refuses to start (WAL in %s)",
     async (walDir) => {
       const clock = new VirtualClock();
       const base = CrashImage.empty();
@@ -124,7 +124,7 @@ describe("a restore of a backup", () => {
   );
 
   test.each([undefined, "/new/wal"])(
-    "D12 a failed disk operation leaves nothing behind (log in %s)",
+    "D12 a failed disk operation leaves nothing behind (WAL in %s)",
     async (walDir) => {
       const clock = new VirtualClock();
       let count = 0;

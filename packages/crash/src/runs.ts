@@ -13,7 +13,7 @@ const firstStart: CrashRun = {
   name: "first-start",
   scenarios: "D09 D25",
   about:
-    "a member of a new cluster of three creates its directory, log and database, votes, and receives its first entries",
+    "a member of a new cluster of three creates its directory, WAL and database, votes, and receives its first entries",
   setting: {},
   act: async (harness) => {
     await start(harness);
@@ -24,7 +24,7 @@ const firstStart: CrashRun = {
 const walBatch: CrashRun = {
   name: "wal-batch",
   scenarios: "D02 D25",
-  about: "batches of all sizes, also during a sync; votes, terms, and entries that a new leader replaces",
+  about: "batches of all sizes, also during an fsync; votes, terms, and entries that a new leader replaces",
   setting: { backendBatchMs: 1_000_000 },
   prepare: prepared,
   act: async (harness) => {
@@ -53,7 +53,7 @@ const walBatch: CrashRun = {
 const segmentCut: CrashRun = {
   name: "segment-cut",
   scenarios: "D08 D09 D25",
-  about: "the log continues in new segments, one of them during a sync",
+  about: "the WAL continues in new segments, one of them during an fsync",
   setting: { walSegmentBytes: 4096, walThreadBytesMin: 500, backendBatchMs: 1_000_000 },
   prepare: prepared,
   act: async (harness) => {
@@ -65,7 +65,7 @@ const segmentCut: CrashRun = {
     }
     await harness.elect(3);
     await harness.replicate(put("large", fillerText(5000)), put("behind it"));
-    // The member fills more than two segments during one sync.
+    // The member fills more than two segments during one fsync.
     for (let i = 0; i < 8; i++) {
       harness.add(put(`burst${i}`, fillerText(2300, i)));
       await harness.send(harness.reference.leaderLogs.lastIndex);

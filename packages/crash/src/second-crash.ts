@@ -3,7 +3,7 @@
  * fails.
  *
  * The first process can end in two ways. After a power cut, everything on the disk is durable. After a kill, the next
- * process sees all writes, but a power cut can still lose those that were not synced. A member must therefore sync them
+ * process sees all writes, but a power cut can still lose those that were not fsynced. A member must therefore fsync them
  * before it relies on them.
  *
  * The name of an image contains both crashes, like `12:killed/40:lose:1` or `12:none/33:all`. `12:none/lived` is the

@@ -66,7 +66,7 @@ test.each([
       },
     ],
   ],
-  ["one process at two addresses is in order", { given: urlsOf("m1", "m9"), m1: { at: urlsOf("m1", "m9") } }, []],
+  ["one process at two addresses is fine", { given: urlsOf("m1", "m9"), m1: { at: urlsOf("m1", "m9") } }, []],
   [
     "members that read under different leaders are a split cluster",
     { m3: { leader: 0xa3n } },
@@ -172,7 +172,7 @@ test.each([
   ],
   ["another revision at the same entry is different data", { m3: { revision: 51 } }, ["critical data-differs m3"]],
   [
-    "another revision at another entry is in order",
+    "another revision at another entry is fine",
     [0, 1, 2].map((n) => ({ all: { committed: 100 + n }, m3: { revision: 49, applied: 99 + n } })),
     [],
   ],
@@ -230,7 +230,7 @@ test.each([
       },
     ],
   ],
-  ["a peer port behind a firewall is in order", { m2: { peerPort: "silent" } }, []],
+  ["a peer port behind a firewall is fine", { m2: { peerPort: "silent" } }, []],
   [
     "a closed peer port does not count for a member that this machine cannot reach",
     { all: quorate, m2: { ...down, health: { state: "healthy" } } },

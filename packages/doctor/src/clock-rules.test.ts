@@ -7,7 +7,7 @@ const ahead = (clockAheadMs: number) => ({ view: { clockAheadMs } });
 const off = (name: string, text: string) => [{ name: `warning clock-differs ${name}`, evidence: [`it is ${text}`] }];
 
 test.each([
-  ["30 seconds are in order", { m2: ahead(30_000) }, []],
+  ["30 seconds are fine", { m2: ahead(30_000) }, []],
   ["31 seconds are too many", { m2: ahead(-31_000) }, off("m2", "31 seconds behind this machine")],
   [
     "one member differs",

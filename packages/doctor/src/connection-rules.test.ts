@@ -124,10 +124,10 @@ test.each([
   ],
   ["a timeout is no refusal", secure(dialing({ m3: "i/o timeout" })), []],
   [
-    "etcd does not trust a new authority",
+    "etcd does not trust a new CA",
     secure({}, { issuer: "new" }),
     [{ name: refused, evidence: ["from m3 to m1: m1 does not trust…", "from m3 to m2…"] }],
   ],
-  ["etcd trusts both authorities", secure({ trusts: ["old", "new"] }, { issuer: "new" }), []],
+  ["etcd trusts both CAs", secure({ trusts: ["old", "new"] }, { issuer: "new" }), []],
   ["etcd asks for no certificate", secure({ trusts: [] }, { issuer: "new" }), []],
 ])("peer certificates: %s", check);

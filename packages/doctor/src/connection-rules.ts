@@ -33,7 +33,7 @@ function distrusted({ label: from, trust }: ObservedMember, to: ObservedMember):
   const { authorities = [] } = to.trust ?? {};
   if (trust === undefined || authorities.length === 0 || authorities.some((name) => trust.chain.includes(name)))
     return [];
-  return [{ kind: "certificate", from, to, error: `${to.label} does not trust the authority of their certificate` }];
+  return [{ kind: "certificate", from, to, error: `${to.label} does not trust the CA of their certificate` }];
 }
 
 function unresolvedHere({ members, status, own }: Observation): ConnectionFault[] {
@@ -46,13 +46,13 @@ function unresolvedHere({ members, status, own }: Observation): ConnectionFault[
   return unresolved.map((to) => ({ kind: "name", from: "this machine", to, error: to.peers[0]?.error ?? "" }));
 }
 
-export function connectionFaultsIn(look: Observation): ConnectionFault[] {
-  const between = look.members.flatMap((to) =>
-    look.members
+export function connectionFaultsIn(observation: Observation): ConnectionFault[] {
+  const between = observation.members.flatMap((to) =>
+    observation.members
       .filter((from) => from !== to)
       .flatMap((from) => (checksConnections(from.view) ? triedByMember(from, to) : distrusted(from, to))),
   );
-  return [...between, ...unresolvedHere(look)];
+  return [...between, ...unresolvedHere(observation)];
 }
 
 export const repairNames: Step = {
@@ -70,8 +70,8 @@ const kinds = {
         onlyIf: "they were replaced, and are still valid",
       },
       {
-        text: "Put the old and the new authority into --peer-trusted-ca-file of all members. etcd reads it only at its start, so restart its members one by one. Replace the certificates only after that.",
-        onlyIf: "the authority changes",
+        text: "Put the old and the new CA into --peer-trusted-ca-file of all members. etcd reads it only at its start, so restart its members one by one. Replace the certificates only after that.",
+        onlyIf: "the CA changes",
       },
       {
         text: "Give each member a valid certificate with its host name and address, for use by servers and clients.",

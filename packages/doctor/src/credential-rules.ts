@@ -48,8 +48,10 @@ export function revocationFindings({ observation }: RuleContext, own: readonly s
 }
 
 /** Returns the members that may lack a revocation. */
-export const withUnknownRevocations = (look: Observation, own: readonly string[]): ObservedMember[] =>
-  allRevocations(look, own).length === 0 ? [] : look.members.filter((one) => revocationsAt(one) === undefined);
+export const withUnknownRevocations = (observation: Observation, own: readonly string[]): ObservedMember[] =>
+  allRevocations(observation, own).length === 0
+    ? []
+    : observation.members.filter((one) => revocationsAt(one) === undefined);
 
 /** Returns the users without the role root that have connected. Undefined unless all credentials have all rights. */
 function unlimitedUsers({ members }: Observation): string[] | undefined {
@@ -83,8 +85,8 @@ export function rightsFindings(c: RuleContext): Finding[] {
 }
 
 /** A cluster that only administrators use needs no action, so it gets a note instead of a finding. */
-export function rightsNotes(look: Observation): string[] {
-  if (unlimitedUsers(look)?.length !== 0) return [];
+export function rightsNotes(observation: Observation): string[] {
+  if (unlimitedUsers(observation)?.length !== 0) return [];
   const commands = [...limitingWords("NAME"), ...enablingWords].map((words) => `quoratectl ${words.join(" ")}`);
   return [
     "All credentials have all rights, because authentication is off.",

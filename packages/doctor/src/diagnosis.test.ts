@@ -35,7 +35,7 @@ test.each([
   ["no-tolerance", { m3: down }],
   ["peer-url-unreachable", { m3: { peerPort: "closed" } }],
   ["split-cluster", { m3: { leader: 0xa3n } }],
-])("%s is only suspected until two looks in a row have seen it", async (code, facts) => {
+])("%s is only suspected until two observations in a row have seen it", async (code, facts) => {
   for (const looks of [[facts], [facts, { size: facts.size }, facts]]) {
     const { report, suspected, isSettled } = await examined(looks);
     expect([report.findings, codesOf(suspected), isSettled]).toEqual([[], expect.arrayContaining([code]), false]);
@@ -61,9 +61,9 @@ test.each([
   ["a restart", [dead, { size: 5 }], [1500], []],
   ["a slow restart", [dead, dead, { size: 5 }], [1500, 2500], []],
   ["a dead member", [{ ...dead, m1: wasteful }], [1500, 2500], ["member-dead", "free-space"]],
-  ["a death at the third look", [dead, dead, { size: 5, m4: down }], [1500, 2500, 1500], ["member-dead"]],
+  ["a death at the third observation", [dead, dead, { size: 5, m4: down }], [1500, 2500, 1500], ["member-dead"]],
   [
-    "a new fault at each look",
+    "a new fault at each observation",
     [dead, { size: 5, m4: down }, dead, { size: 5, m4: down }],
     [1500, 2500, 1500],
     ["member-dead"],
@@ -208,7 +208,7 @@ test.each([
     { size: 2, given: urlsOf("m1"), m1: { view: { clusterId: undefined } } },
     [givenM1, "http://m2:2379 0"],
   ],
-])("a look asks %s", async (_, facts, calls) => {
+])("an observation asks %s", async (_, facts, calls) => {
   expect(await callsFor(facts, "view")).toEqual(calls);
 });
 
@@ -219,22 +219,22 @@ test.each([
     ["http://m1:2379 at 49 within 700", "http://m2:2379 at 49 within 700"],
   ],
   ["of no member if only one has a quorum", { m2: leaderless, m3: down }, []],
-])("a look asks for the hashes %s", async (_, facts, calls) => {
+])("an observation asks for the hashes %s", async (_, facts, calls) => {
   expect(await callsFor(facts, "hash", 700)).toEqual(calls);
 });
 
-test("a look without a time for hashes asks for none, and misses none", async () => {
+test("an observation without a time for hashes asks for none, and misses none", async () => {
   const prober = new FakeProber({ m2: { hash: 8 } });
   const { suspected, report } = await diagnosisWith(prober).next();
   expect([suspected, report.unchecked, prober.calls.length]).toEqual([[], [], 3]);
 });
 
-test("a look at etcd gives a status like that of Quorate, with the members in natural order", async () => {
-  const { look } = await examined([
+test("an observation at etcd gives a status like that of Quorate, with the members in natural order", async () => {
+  const { observation } = await examined([
     { m1: { name: "m10", committed: 120 }, m2: { applied: 90, revision: 9 }, m3: down },
   ]);
   const foreign = { role: "voter", isForeign: true, lastContactMs: -1, reason: "" };
-  expect(look.status).toMatchObject({
+  expect(observation.status).toMatchObject({
     header: { revision: 50 },
     leader: 0xa1n,
     commitIndex: 120,
@@ -246,24 +246,24 @@ test("a look at etcd gives a status like that of Quorate, with the members in na
   });
 });
 
-test("without a quorum, a look knows no leader, and an open peer port proves nothing", async () => {
-  const { look } = await examined([{ all: { canRead: false }, m2: leaderless, m3: { at: [] } }]);
-  expect([look.status.leader, look.members.map(({ state }) => state)]).toEqual([
+test("without a quorum, an observation knows no leader, and an open peer port proves nothing", async () => {
+  const { observation } = await examined([{ all: { canRead: false }, m2: leaderless, m3: { at: [] } }]);
+  expect([observation.status.leader, observation.members.map(({ state }) => state)]).toEqual([
     0n,
     ["healthy", "healthy", "unreachable"],
   ]);
 });
 
 test("one open peer port of two shows that a silent member works", async () => {
-  const { look } = await examined([
+  const { observation } = await examined([
     { m3: { at: [], peerUrls: ["http://m3:2380", "http://m2:2380"], peerPort: "closed" } },
   ]);
-  expect(look.members[2].state).toBe("healthy");
+  expect(observation.members[2].state).toBe("healthy");
 });
 
 test("a member that hides its cluster's ID belongs to the examined cluster", async () => {
-  const { look } = await examined([{ m3: { view: { clusterId: undefined } } }]);
-  expect(look.own.map(({ id }) => id)).toEqual([0xa1n, 0xa2n, 0xa3n]);
+  const { observation } = await examined([{ m3: { view: { clusterId: undefined } } }]);
+  expect(observation.own.map(({ id }) => id)).toEqual([0xa1n, 0xa2n, 0xa3n]);
 });
 
 test("the text of a healthy cluster has only the summary and the verdict", () => {

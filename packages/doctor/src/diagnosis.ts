@@ -1,4 +1,4 @@
-/** Turns looks at a running cluster into a report. */
+/** Turns observations at a running cluster into a report. */
 import { X509Certificate } from "node:crypto";
 import { lagText, policyLines } from "@quorate/api";
 import { hexId } from "@quorate/base";
@@ -42,7 +42,7 @@ const passing: ReadonlySet<string> = new Set([
   "split-cluster",
 ]);
 
-/** The pauses between the looks of one examination. */
+/** The pauses between the observations of one examination. */
 const pausesMs = [1500, 2500];
 
 const keyOf = ({ code, subject }: Finding): string => `${code} ${subject}`;
@@ -85,20 +85,20 @@ function summaryOf({ members, status, own }: Observation): string {
   return `Cluster ${hexId(own[0]?.clusterId ?? 0n)} has ${counted(members.length, "member")}; ${state}.`;
 }
 
-function policyIn(look: Observation): Pick<DoctorReport, "policy"> {
-  const { members, status } = look;
+function policyIn(observation: Observation): Pick<DoctorReport, "policy"> {
+  const { members, status } = observation;
   const spares = members
     .filter(({ isSpare }) => isSpare)
     .map(
       ({ label, isStandby, lagMs }) =>
         `${label} is a ${isStandby ? `standby, and lags by ${lagText(lagMs)}` : "spare"}.`,
     );
-  const policy = [...spares.sort(), ...policyLines(status.policy), ...rightsNotes(look)];
+  const policy = [...spares.sort(), ...policyLines(status.policy), ...rightsNotes(observation)];
   return policy.length === 0 ? {} : { policy };
 }
 
-function uncheckedIn(look: Observation, isHashed: boolean, revocations: readonly string[]): string[] {
-  const { members, status } = look;
+function uncheckedIn(observation: Observation, isHashed: boolean, revocations: readonly string[]): string[] {
+  const { members, status } = observation;
   const running = members.filter(({ view }) => view?.status !== undefined);
   const line = (what: string, missing: typeof members, why: string): string[] =>
     missing.length === 0 ? [] : [`${what} of ${missing.map(({ label }) => label).join(", ")}: ${why}`];
@@ -115,12 +115,12 @@ function uncheckedIn(look: Observation, isHashed: boolean, revocations: readonly
       unhashed,
       "no hash arrived; it needs the role root, and for a large database a higher --command-timeout",
     ),
-    ...line("the revocations", withUnknownRevocations(look, revocations), "no status arrived"),
+    ...line("the revocations", withUnknownRevocations(observation, revocations), "no status arrived"),
   ];
 }
 
 export interface Examination {
-  readonly look: Observation;
+  readonly observation: Observation;
   /** Lacks the faults that may pass and that are new. */
   readonly report: DoctorReport;
   /** Also has those. */
@@ -129,12 +129,12 @@ export interface Examination {
   readonly isSettled: boolean;
 }
 
-/** Keeps the last looks, so that it can tell lasting faults from passing ones. */
+/** Keeps the last observations, so that it can tell lasting faults from passing ones. */
 export class Diagnosis {
   readonly #prober: EndpointProber;
   readonly #start: CommandStart;
   readonly #revocations: readonly string[];
-  readonly #looks: Observation[] = [];
+  readonly #observations: Observation[] = [];
   #findings: readonly Finding[] = [];
 
   /** @param revocations those in the cluster key of the user, which all members must have. */
@@ -145,15 +145,15 @@ export class Diagnosis {
   }
 
   /**
-   * Takes one more look.
+   * Takes one more observation.
    *
    * @param hashTimeoutMs undefined compares no data.
    */
   async next(hashTimeoutMs?: number): Promise<Examination> {
-    const look = await observeCluster(this.#prober, hashTimeoutMs);
-    const c = new RuleContext(look, [...this.#looks], this.#start);
+    const observation = await observeCluster(this.#prober, hashTimeoutMs);
+    const c = new RuleContext(observation, [...this.#observations], this.#start);
     const { findings: agreement, isOneCluster } = agreementFindings(c);
-    const all = withSplitBrain(look, [
+    const all = withSplitBrain(observation, [
       // The steps of other findings may restart a member.
       ...deletedFileFindings(c),
       // Causes come before their effects.
@@ -163,44 +163,47 @@ export class Diagnosis {
       ...(isOneCluster
         ? [...revocationFindings(c, this.#revocations), ...rightsFindings(c), ...memoryBudgetFindings(c)]
         : []),
-      ...accessFindings(look, this.#prober, look.wallMs),
+      ...accessFindings(observation, this.#prober, observation.wallMs),
     ]);
     const before = new Set(this.#findings.map(keyOf));
     const findings = bySeverity(all.filter((finding) => !passing.has(finding.code) || before.has(keyOf(finding))));
     const mayLag =
-      this.#looks.length === 0 &&
-      look.members.some(
-        ({ view }) => (view?.status?.raftAppliedIndex ?? Number.POSITIVE_INFINITY) < look.status.commitIndex,
+      this.#observations.length === 0 &&
+      observation.members.some(
+        ({ view }) => (view?.status?.raftAppliedIndex ?? Number.POSITIVE_INFINITY) < observation.status.commitIndex,
       );
     // A port that has accepted the connection may answer within the next, longer deadline.
-    const isSlow = [...look.views, ...look.members.flatMap(({ peers }) => peers)].some(({ late }) => late?.isOpen);
+    const isSlow = [...observation.views, ...observation.members.flatMap(({ peers }) => peers)].some(
+      ({ late }) => late?.isOpen,
+    );
     this.#findings = all;
-    if (this.#looks.push(look) > pausesMs.length + 1) this.#looks.shift();
+    if (this.#observations.push(observation) > pausesMs.length + 1) this.#observations.shift();
     const report = {
-      summary: summaryOf(look),
-      ...policyIn(look),
+      summary: summaryOf(observation),
+      ...policyIn(observation),
       findings,
-      unchecked: uncheckedIn(look, hashTimeoutMs !== undefined, this.#revocations),
+      unchecked: uncheckedIn(observation, hashTimeoutMs !== undefined, this.#revocations),
     };
     return {
-      look,
+      observation,
       report,
       suspected: all,
       isSettled: !mayLag && !isSlow && !all.some(({ code }) => passing.has(code)),
     };
   }
 
-  /** Looks once at a healthy cluster, and up to three times at another one. */
+  /** Observes a healthy cluster once, and another one up to three times. */
   async examine(hashTimeoutMs: number, sleep: (ms: number) => Promise<void>): Promise<DoctorReport> {
     let last = await this.next(hashTimeoutMs);
-    // A fault that has only just appeared needs one more look.
+    // A fault that has only just appeared needs one more observation.
     for (const pauseMs of [...pausesMs, pausesMs[0] ?? 0]) {
-      const isConfirmed = this.#looks.length > pausesMs.length && last.report.findings.length === last.suspected.length;
+      const isConfirmed =
+        this.#observations.length > pausesMs.length && last.report.findings.length === last.suspected.length;
       if (last.isSettled || isConfirmed) break;
       await sleep(pauseMs);
       last = await this.next(hashTimeoutMs);
     }
-    // A fault in the last look counts also if each look has seen another one.
+    // A fault in the last observation counts also if each observation has seen another one.
     const isUnconfirmed = !last.report.findings.some(needsAction);
     return isUnconfirmed ? { ...last.report, findings: bySeverity([...last.suspected]) } : last.report;
   }

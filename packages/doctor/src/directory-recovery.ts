@@ -19,7 +19,7 @@ import { counted, type DoctorReport, type Step } from "./finding.ts";
 
 export interface ExaminedDirectory extends DirectoryInspection {
   readonly path: string;
-  /** Of the data directory, and of a separate directory of the log. */
+  /** Of the data directory, and of a separate directory of the WAL. */
   readonly freeSpace?: readonly FreeSpace[];
   /** The folders with the files of former members. */
   readonly aside?: readonly string[];
@@ -36,7 +36,7 @@ const recordIn = (one: StoppedMember, id: MemberId | undefined): MemberRecord | 
 export const stoppedMemberName = (one: StoppedMember): string =>
   recordIn(one, one.id)?.name || (one.id === undefined ? one.directory.path : hexId(one.id));
 
-/** Returns the start line of a member as this directory knows it. Only `quorate start` publishes a reserve. */
+/** Returns the start mode of a member as this directory knows it. Only `quorate start` publishes a reserve. */
 function lineIn(directory: DirectoryInspection, id: MemberId | undefined): StartLine {
   const profile = id && partsOf(directory).database?.own?.profiles.get(id);
   if (profile) return profile.reserve === undefined ? "flags" : "start";
@@ -157,7 +157,7 @@ export function restoreSteps(backup: string, machines: readonly Machine[]): Step
   ];
 }
 
-/** Returns the step for the newest log that no database reaches, if it ends after `index`. */
+/** Returns the step for the newest WAL that no database reaches, if it ends after `index`. */
 function strandedSteps(all: readonly StoppedMember[], index: number): Step[] {
   const endOf = ({ directory }: StoppedMember): number => partsOf(directory).log?.last.index ?? 0;
   const stranded = all.filter((one) => endOf(one) > Math.max(index, one.last.index));
@@ -165,7 +165,7 @@ function strandedSteps(all: readonly StoppedMember[], index: number): Step[] {
     .sort((a, b) => endOf(b) - endOf(a))
     .slice(0, 1)
     .map((one) => ({
-      text: `The log in ${one.directory.path} reaches entry ${endOf(one)}, but no database here leads up to it. Apply it to the newest backup. If no entry is missing, restore the cluster from ${salvaged} instead.`,
+      text: `The WAL in ${one.directory.path} reaches entry ${endOf(one)}, but no database here leads up to it. Apply it to the newest backup. If no entry is missing, restore the cluster from ${salvaged} instead.`,
       command: salvageCommand("BACKUP", one.directory.walDir),
       onlyIf: "you have a backup",
     }));
@@ -181,7 +181,7 @@ function replaySteps(one: StoppedMember): Step[] | undefined {
   const kept = shellWord(`${one.directory.path}/db`);
   const move = {
     clause: "move only its database away and keep it",
-    note: "The log has all entries, so the next start builds the database again.",
+    note: "The WAL has all entries, so the next start builds the database again.",
     local: `[ ! -e ${file} ] || mv ${file} ${kept}.old-$(date +%s)`,
   };
   return actionSteps(machineOf(one), ["stop", move, "start"]);
@@ -255,7 +255,7 @@ function rankText(one: StoppedMember, at: number): string {
   return `rank ${at + 1}: ${stoppedMemberName(one)}${role}${conditionText[condition]} in ${directory.path}: last entry ${last.index} of term ${last.term}, committed ${commit}, revision ${revision} or later`;
 }
 
-/** Undefined while the operator must choose a history. */
+/** Undefined while the operator must choose a timeline. */
 export function recoveryAdvice(remedy: Remedy<StoppedMember>, all: readonly StoppedMember[]): DoctorReport["recovery"] {
   if (remedy.kind === "choose") return undefined;
   const written = all.find(({ hasWrites, condition }) => hasWrites && condition !== "empty");
@@ -263,15 +263,15 @@ export function recoveryAdvice(remedy: Remedy<StoppedMember>, all: readonly Stop
   return { evidence: compared.map(rankText), steps: stepsOf(remedy, all) };
 }
 
-/** Returns one step for each history, with the writes that its choice sets aside. */
+/** Returns one step for each timeline, with the writes that its choice quarantines. */
 export function choiceSteps(histories: readonly History<StoppedMember>[]): Step[] {
   const pathsOf = ({ holders }: History<StoppedMember>): string[] => holders.map(({ directory }) => directory.path);
   const writesOf = (history: History<StoppedMember>): string => {
     const revisions = history.holders.map(({ directory }) => partsOf(directory).database?.revision ?? 1);
-    return `${pathsOf(history).join(", ")} since the histories parted, up to revision ${Math.max(...revisions)} or later`;
+    return `${pathsOf(history).join(", ")} since the timelines diverged, up to revision ${Math.max(...revisions)} or later`;
   };
   return histories.map((history) => ({
-    text: `Ask for the steps with this history. They set aside the writes in ${histories
+    text: `Ask for the steps with this timeline. They quarantine the writes in ${histories
       .filter((other) => other !== history)
       .map(writesOf)
       .join(", and in ")}.`,

@@ -201,34 +201,34 @@ test.each([
     { name: "warning directory-in-use /d1", evidence: ["database: in-use"], steps: ["$ quoratectl doctor"] },
   ],
   [
-    "a log without access",
+    "a WAL without access",
     { ...database("damaged"), ...log("no-access") },
     { name: "warning no-access /d1", evidence: ["database: damaged", "log: no-access"], steps: ["Run doctor as…"] },
   ],
   [
-    "neither a log nor a database",
+    "neither a WAL nor a database",
     { ...database("missing"), ...log("missing") },
     { name: "critical directory-empty /d1", steps: [mount, "if the others have a quorum: Do not start a member…"] },
   ],
   [
-    "no log",
+    "no WAL",
     log("missing"),
-    { name: "critical log-missing /d1", title: "the log in /d1 is missing", steps: [mount, ...keep] },
+    { name: "critical log-missing /d1", title: "the WAL in /d1 is missing", steps: [mount, ...keep] },
   ],
-  ["a damaged log", log("damaged"), { name: "critical log-damaged /d1", evidence: ["log: damaged"], steps: keep }],
+  ["a damaged WAL", log("damaged"), { name: "critical log-damaged /d1", evidence: ["log: damaged"], steps: keep }],
   ["no database", database("missing"), { name: "critical database-missing /d1", steps: [mount, ...keep] }],
   ["a damaged database", database("damaged"), { name: "critical database-damaged /d1", steps: keep }],
   [
-    "a damaged database and no log",
+    "a damaged database and no WAL",
     { ...database("damaged"), ...log("missing") },
     { name: "critical database-damaged /d1", steps: [mount, ...keep] },
   ],
   [
-    "a database that is one entry ahead of the log",
+    "a database that is one entry ahead of the WAL",
     { db: { index: 101 } },
     {
       name: "critical log-truncated /d1",
-      evidence: ["the database has entry 101, but the log ends at 100"],
+      evidence: ["the database has entry 101, but the WAL ends at 100"],
       steps: keep,
     },
   ],
@@ -243,10 +243,10 @@ const alone = { members: records(1) };
 const entriesFrom = (first) => Object.fromEntries(Array.from({ length: 101 - first }, (_, at) => [first + at, [2, 0]]));
 
 test.each([
-  ["a damaged log", { ...log("damaged"), db: alone }, "--database /d1/member/snap/db"],
-  ["a truncated log", { db: { ...alone, index: 101 } }, "--database /d1/member/snap/db"],
+  ["a damaged WAL", { ...log("damaged"), db: alone }, "--database /d1/member/snap/db"],
+  ["a truncated WAL", { db: { ...alone, index: 101 } }, "--database /d1/member/snap/db"],
   [
-    "a whole log and a damaged database",
+    "a whole WAL and a damaged database",
     { ...database("damaged"), db: alone, entries: entriesFrom(1) },
     "--wal-dir /d1/member/wal",
   ],
@@ -277,7 +277,7 @@ test.each([
   ["a lost quorum", (db) => [dir(1, { db })], "quorate recover"],
   ["a fenced survivor", (db) => [dir(1, { db, isFenced: true })], "quorate init --from"],
   ["a damaged survivor", (db) => [dir(1, { db: { ...db, index: 101 } })], "quorate init --from"],
-])("the steps for %s fit the start line that the directories tell", (_, directories, way) => {
+])("the steps for %s fit the start mode that the directories tell", (_, directories, way) => {
   const [start, flags] = ["spare", undefined].map((reserve) =>
     JSON.stringify(reportOf(directories(published(reserve)))),
   );
@@ -289,7 +289,7 @@ test.each([
 test.each([
   ["the database of another member", [dir(2, { index: 90 })], "/d2/member/snap/db"],
   ["a backup", [], "BACKUP"],
-])("a log without its beginning and its database is applied to %s", (_, others, base) => {
+])("a WAL without its beginning and its database is applied to %s", (_, others, base) => {
   const { steps } = reportOf([dir(1, { ...database("damaged"), entries: entriesFrom(81) }), ...others]).recovery;
   expect(steps[0].command).toBe(`quorateutl salvage salvaged.db --database ${base} --wal-dir /d1/member/wal`);
 });
@@ -302,7 +302,7 @@ const alarms = (...types) => ({ db: { alarms: types.map((alarm, at) => ({ member
 const sized = (bytes, usedBytes) => ({ db: { bytes, usedBytes } });
 
 test.each([
-  ["a database at the end of its log is in order", [dir(1, { db: { index: 100 } })], []],
+  ["a database at the end of its WAL is fine", [dir(1, { db: { index: 100 } })], []],
   [
     "a member that another directory records as removed must not start",
     [dir(1, { db: { removed: [0xa2n] } }), dir(2), dir(3)],
@@ -345,7 +345,7 @@ test.each([
       },
     ],
   ],
-  ["a database that is less than half free is in order", [dir(1, sized(16 * mib, 8 * mib + 1))], []],
+  ["a database that is less than half free is fine", [dir(1, sized(16 * mib, 8 * mib + 1))], []],
   [
     "of two copies of a member, only the newer one may start",
     [dir(1, { path: "/old", index: 99 }), dir(1), dir(2)],
@@ -358,7 +358,7 @@ test.each([
       },
     ],
   ],
-  ["equal entries are one history", [1, 2].map((n) => dir(n, { entries: { 5: [2, 11] } })), []],
+  ["equal entries are one timeline", [1, 2].map((n) => dir(n, { entries: { 5: [2, 11] } })), []],
   ["an entry that only one log has is no fork", [dir(1, { entries: { 5: [2, 11] } }), dir(2)], []],
   ["the entries of the first term may differ", [1, 2].map((n) => dir(n, { entries: { 2: [1, n] } })), []],
   [
@@ -366,7 +366,7 @@ test.each([
     [dir(1, { commit: 95, entries: { 91: [3, 11] } }), dir(2, { entries: { 91: [2, 12] } })],
     [],
   ],
-  ["equal hashes are in order", [dir(1, { hash: 7 }), dir(2, { hash: 7 }), dir(3)], []],
+  ["equal hashes are fine", [dir(1, { hash: 7 }), dir(2, { hash: 7 }), dir(3)], []],
   [
     "hashes after different compactions are not compared",
     [dir(1, { hash: 7 }), dir(2, { hash: 8, compactRevision: 9 })],

@@ -81,7 +81,7 @@ function damageOf(one: ExaminedDirectory, machine: Machine, remedy: Remedy<Stopp
       steps: [{ text: "Run doctor as the user of the member, or as root." }],
     });
   const mount = {
-    text: "Check the path, and that its volumes are mounted. Pass a separate directory of the log with --wal-dir.",
+    text: "Check the path, and that its volumes are mounted. Pass a separate directory of the WAL with --wal-dir.",
   };
   if (parts.length === 2 && parts.every(({ problem }) => problem === "missing")) {
     const steps = [mount, returnStep(machine, ["rejoin"], "Do not start a member here with its old ID. Let it")];
@@ -90,8 +90,8 @@ function damageOf(one: ExaminedDirectory, machine: Machine, remedy: Remedy<Stopp
   const copy = actionSteps(machine, ["keep-copy"]).map(({ text, command = "" }) => ({ text, command }));
   const steps = [...(has("missing") ? [mount] : []), ...copy, ...wayBackIn(remedy, machine)];
   if (!isUnreadable(log) && !isUnreadable(database)) {
-    const ahead = [`the database has entry ${database.index}, but the log ends at ${log.last.index}`];
-    return critical("log-truncated", path, { title: `the log in ${path} has lost its end`, evidence: ahead, steps });
+    const ahead = [`the database has entry ${database.index}, but the WAL ends at ${log.last.index}`];
+    return critical("log-truncated", path, { title: `the WAL in ${path} has lost its end`, evidence: ahead, steps });
   }
   const part = isUnreadable(database) ? "database" : "log";
   const problem = parts[0]?.problem === "missing" ? "missing" : "damaged";
@@ -150,7 +150,7 @@ const choose: Step = {
   text: "Keep all directories. Decide which data is meant, and never start the others with the same peer URLs.",
 };
 
-function historyFindings(holders: readonly StoppedMember[], remedy: Remedy<StoppedMember>): Finding[] {
+function timelineFindings(holders: readonly StoppedMember[], remedy: Remedy<StoppedMember>): Finding[] {
   const all = holders.filter(({ condition }) => condition !== "empty").map(({ directory }) => directory);
   const written = all.filter(({ hasWrites }) => hasWrites);
   const which = written.length === 0 ? "None of them has a write" : `All writes are in ${pathsOf(written)}`;
@@ -182,7 +182,7 @@ function historyFindings(holders: readonly StoppedMember[], remedy: Remedy<Stopp
       return index === undefined ? [] : `${a.path} and ${b.path} have different entries at index ${index}`;
     }),
   );
-  const title = "the directories have the same cluster ID, but different histories";
+  const title = "the directories have the same cluster ID, but different timelines";
   return evidence.length === 0 ? [] : [critical("split-cluster", "", { title, evidence, steps })];
 }
 
@@ -231,7 +231,7 @@ function refusalFindings({ path, identity }: ExaminedDirectory, machine: Machine
 function wayBackIn({ kind }: Remedy<StoppedMember>, machine: Machine): Step[] {
   const rejoin = returnStep(machine);
   if (kind === "start") return [rejoin];
-  if (kind === "choose") return [{ text: "Choose a history first." }];
+  if (kind === "choose") return [{ text: "Choose a timeline first." }];
   const recover = { text: "Take the steps at the end of this report." };
   const mayHaveOthers = kind === "bring-back" || kind === "restore-backup";
   return mayHaveOthers ? [rejoin, { ...recover, onlyIf: "no other members have a quorum" }] : [recover];
@@ -251,9 +251,9 @@ export function directoryReport(directories: readonly ExaminedDirectory[], hashe
     const held = holders.find(({ directory, id }) => directory === one && id !== undefined);
     return held === undefined ? { ...some, dataDir: one.path } : machineOf(held, guide);
   };
-  const histories = historyFindings(holders, remedy);
-  const data = histories.length === 0 ? dataFindings(whole, hashes, some) : [];
-  const comparisons = [...histories, ...data];
+  const timelines = timelineFindings(holders, remedy);
+  const data = timelines.length === 0 ? dataFindings(whole, hashes, some) : [];
+  const comparisons = [...timelines, ...data];
   const findings = [
     // The other steps need space.
     ...directories.flatMap((one) =>

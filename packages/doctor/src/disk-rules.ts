@@ -1,4 +1,4 @@
-/** Finds disks that are full or slow, and files that lie aside or were deleted. */
+/** Finds disks that are full or slow, and files that are quarantined or were deleted. */
 import { fullDiskAdvice, shellWord } from "@quorate/api";
 import type { FreeSpace } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
@@ -7,9 +7,9 @@ import { counted, critical, type Finding, sizeText, type Step, warning } from ".
 import type { ObservedMember } from "./observation.ts";
 import { type Buckets, countOf, quantileOf } from "./metrics.ts";
 
-/** The size of one file of the log. */
+/** The size of one segment of the WAL. */
 const fullBelowBytes = 64_000_000;
-/** The room for the log to grow. A defragmentation or a received snapshot also needs room for a second database. */
+/** The room for the WAL to grow. A defragmentation or a received snapshot also needs room for a second database. */
 const reserveBytes = 512 * 1024 * 1024;
 
 /**
@@ -51,7 +51,7 @@ export function blockedFindings({ observation }: RuleContext): Finding[] {
     .filter(([name]) => !observation.members.some((one) => one.name === name && one.state === "healthy"))
     .map(([name, reason]) =>
       warning("machine-blocked", name, {
-        title: `${name} cannot set its old files aside, and so cannot join again`,
+        title: `${name} cannot quarantine its old files, and so cannot join again`,
         evidence: [reason],
         steps: [{ text, on: name }],
       }),
@@ -65,13 +65,13 @@ export function quarantineFindings(subject: string, paths: readonly string[], on
     paths.length > 1
       ? `${mayHoldWrites} Move one of them out of the data directory now. Until then, the member cannot replace itself again.`
       : `${mayHoldWrites} When the cluster is healthy, move them out of the data directory. With two of them, the member cannot replace itself again.`;
-  const title = `${subject} has set aside the files of ${counted(paths.length, "former member")}`;
+  const title = `${subject} has quarantined the files of ${counted(paths.length, "former member")}`;
   return [
     warning("files-aside", subject, { title, evidence: paths, steps: [{ text, ...(on !== undefined && { on }) }] }),
   ];
 }
 
-/** Each is the part of all syncs that may take longer than the seconds, once there are enough of them. */
+/** Each is the part of all fsyncs that may take longer than the seconds, once there are enough of them. */
 const syncLimits = [
   { quantile: 0.5, seconds: 0.032, countMin: 10 },
   { quantile: 0.99, seconds: 0.512, countMin: 200 },
@@ -81,7 +81,7 @@ function slowSyncs(buckets: Buckets): string | undefined {
   for (const { quantile, seconds, countMin } of syncLimits) {
     const above = quantileOf(buckets, quantile)?.above ?? 0;
     if (countOf(buckets) >= countMin && above >= seconds) {
-      return `${Math.round(100 - 100 * quantile)} % of ${counted(countOf(buckets), "sync")} of its log took more than ${above * 1000} ms`;
+      return `${Math.round(100 - 100 * quantile)} % of ${counted(countOf(buckets), "fsync")} of its WAL took more than ${above * 1000} ms`;
     }
   }
   return undefined;
@@ -94,7 +94,7 @@ function slowDiskFindings(c: RuleContext, member: ObservedMember): Finding[] {
   const evidence = slowSyncs(countOf(recent) >= syncLimits[0].countMin ? recent : (view?.metrics?.buckets(name) ?? []));
   if (evidence === undefined) return [];
   const steps = [
-    { text: "Give its log a disk of its own with --wal-dir, best an SSD, or stop what else writes there.", on: label },
+    { text: "Give its WAL a disk of its own with --wal-dir, best an SSD, or stop what else writes there.", on: label },
   ];
   return [
     warning("slow-disk", label, {

@@ -79,7 +79,7 @@ function lastResortSteps(c: RuleContext, remedy: Remedy<Survivor>, holders: read
 }
 
 function survivorText({ row, last, condition }: Survivor, at: number): string {
-  const what = condition === "intact" ? "" : condition === "copy" ? ", a copy" : ", another history";
+  const what = condition === "intact" ? "" : condition === "copy" ? ", a copy" : ", another timeline";
   const entry = last.term === 0 ? last.index : `${last.index} of term ${last.term}`;
   return `survivor ${at + 1}: ${row.label} (${row.role}${what}) holds entry ${entry}, revision ${row.view?.status?.header?.revision ?? row.revision}`;
 }

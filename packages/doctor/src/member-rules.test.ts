@@ -30,10 +30,10 @@ const dead = (service, replacement) => [
 const withDataDir = (...args) => [{ m1: { args: ["--data-dir=/m1"] }, m3: { args } }, { m3: down }, { m3: down }];
 
 test.each([
-  ["three members of etcd are in order", {}, []],
-  ["three members of Quorate are in order", { all: quorate }, []],
+  ["three members of etcd are fine", {}, []],
+  ["three members of Quorate are fine", { all: quorate }, []],
   [
-    "a choice between two sides replaces the steps that would give one up",
+    "a split brain replaces the steps that would drop one branch",
     { all: quorate, m3: { ...told("fenced", "it belongs to another history"), choice: "Run --keep." } },
     [{ name: "critical choice-waits", steps: ["Run --keep."] }, noTolerance],
   ],
@@ -72,7 +72,7 @@ test.each([
     dead("etcd", addAgain("etcd")),
   ],
   [
-    "a data directory is known from an earlier look",
+    "a data directory is known from an earlier observation",
     withDataDir("--data-dir", "/var/my etcd/"),
     dead("etcd", addAgain("etcd", "'/var/my etcd'")),
   ],
@@ -186,13 +186,13 @@ test.each([
     [flapping("5 starts")],
   ],
   [
-    "a crash loop still counts three looks later",
+    "a crash loop still counts three observations later",
     [looping("4 starts"), ...Array(3).fill({ all: quorate })],
     [flapping("4 starts")],
   ],
-  ["a crash loop is forgotten four looks later", [looping("4 starts"), ...Array(4).fill({ all: quorate })], []],
+  ["a crash loop is forgotten four observations later", [looping("4 starts"), ...Array(4).fill({ all: quorate })], []],
   [
-    "two restarts between looks count, and the removal goes to other members",
+    "two restarts between observations count, and the removal goes to other members",
     started(300, 200, 100),
     [
       {
@@ -201,7 +201,7 @@ test.each([
       },
     ],
   ],
-  ["one restart between looks does not count", started(300, 100, 100), []],
+  ["one restart between observations does not count", started(300, 100, 100), []],
   ["start times that differ by 7 ms are one process", started(300, 100, 100.007), []],
   ["start times that differ by 9 ms are two processes", started(300, 100, 100.009), ["warning member-flapping m3"]],
   [
@@ -234,9 +234,9 @@ const progress = (behind, more = {}) =>
   }));
 
 test.each([
-  ["a member that has all that was committed at the look before keeps up", progress(2000), []],
+  ["a member that has all that was committed at the observation before keeps up", progress(2000), []],
   [
-    "a member that lacks one entry of the look before lags",
+    "a member that lacks one entry of the observation before lags",
     progress(2001),
     [{ ...lagging("2,001"), steps: ["on m3: $ journalctl -u etcd -n 100", "on m3: Wait while the lag shrinks…"] }],
   ],
@@ -264,7 +264,7 @@ const grow = "$ quorate join http://m1:2379 --name NAME";
 const zones = (...names) => Object.fromEntries(names.map((zone, at) => [`m${at + 1}`, { health: { zone } }]));
 
 test.each([
-  ["one voter is in order", { size: 1 }, []],
+  ["one voter is fine", { size: 1 }, []],
   [
     "two voters need a third one",
     { size: 2 },
@@ -274,7 +274,7 @@ test.each([
     ],
   ],
   ["four voters are an even number", { size: 4 }, ["warning even-voters"]],
-  ["four voters are in order during a change", { size: 4, all: quorate, operation: "replace" }, []],
+  ["four voters are fine during a change", { size: 4, all: quorate, operation: "replace" }, []],
   ["five voters tolerate a second failure", { size: 5, m5: down }, ["warning member-dead m5"]],
   [
     "the ill voters are repaired first, but not the learner",
@@ -295,7 +295,7 @@ test.each([
       },
     ],
   ],
-  ["three zones are in order", { all: quorate, ...zones("a", "b", "c") }, []],
+  ["three zones are fine", { all: quorate, ...zones("a", "b", "c") }, []],
 ])("tolerance: %s", check);
 
 const force = (name, dir?) => [`on ${name}: ${keepCopy(dir)}`, `on ${name}: Start it once with --force-new-cluster…`];

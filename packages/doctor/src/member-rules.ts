@@ -72,7 +72,7 @@ function flappingEvidence(c: RuleContext, member: ObservedMember): string | unde
   return recent && `${recent.label} has lost its connection to it ${recent.losses} times within ${recent.seconds} s`;
 }
 
-/** A member lags if it is too far behind for a read, or lacks what was committed at the look before. */
+/** A member lags if it is too far behind for a read, or lacks what was committed at the observation before. */
 function lagOf(c: RuleContext, member: ObservedMember): number {
   const applied = member.view?.status?.raftAppliedIndex;
   const committed = c.earlier.at(-1)?.status.commitIndex;
@@ -95,7 +95,7 @@ function stallOf(c: RuleContext, member: ObservedMember): string | undefined {
 function stalled(c: RuleContext, member: ObservedMember, evidence: string): Finding {
   const { label, isForeign } = member;
   const stop = actionSteps(c.machine(member), ["stop"], "the disk does not return soon");
-  // A slow member of etcd moves between some looks and not between others, and its finding must keep one code.
+  // A slow member of etcd moves between some observations and not between others, and its finding must keep one code.
   return warning(isForeign ? "member-lagging" : "member-stalled", label, {
     title: `${label} runs, but applies no entries`,
     evidence: [evidence],

@@ -7,7 +7,7 @@ export function memoryBudgetFindings(c: RuleContext): Finding[] {
     const holders = view?.metrics?.samples("quorate_memory_account_largest_holder_ratio") ?? [];
     if (holders.length === 0) return [];
     return warning("account-nearly-full", label, {
-      title: `clients have nearly filled a memory account of ${label}, so the largest holder waits or is refused`,
+      title: `clients have nearly filled a memory budget of ${label}, so the largest holder waits or is refused`,
       evidence: holders.map(
         ({ labels, value }) =>
           `${labels["account"]}: the connection from ${labels["remote"]} holds ${Math.round(100 * value)} %`,

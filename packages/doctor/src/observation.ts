@@ -1,4 +1,4 @@
-/** One look at a cluster: what each address tells, put together by member. */
+/** One observation at a cluster: what each address tells, put together by member. */
 import {
   type ClusterStatusResponse,
   countVoters,

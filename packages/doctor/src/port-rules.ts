@@ -11,8 +11,8 @@ const weaknesses = {
     step: "Use a cluster key, or https:// peer URLs with --peer-trusted-ca-file. Until then, let a firewall keep all other machines from the peer port.",
   },
   shared: {
-    evidence: "the peer port trusts an authority of the clients, so each user with a certificate can pose as a member",
-    step: "List the common names of all members in --peer-cert-allowed-cn, and restart one member at a time. Or give the members an authority of their own.",
+    evidence: "the peer port trusts a CA of the clients, so each user with a certificate can pose as a member",
+    step: "List the common names of all members in --peer-cert-allowed-cn, and restart one member at a time. Or give the members a CA of their own.",
   },
 } as const;
 

@@ -183,7 +183,7 @@ describe("the prober", () => {
     ["an invalid token leads to one more login", invalidToken, 2],
     ["an old token leads to one more login", oldToken, 2],
     ["a lack of rights leads to no more logins", denied, 1],
-  ])("at the next looks, %s", async (_, status, logins) => {
+  ])("at the next observations, %s", async (_, status, logins) => {
     const withToken = { status };
     const { prober, view, count } = setUp({ anonymous: locked(), withToken });
     expect(await view()).toMatchObject({ isDenied: true, error: status.message });
@@ -284,7 +284,7 @@ describe("the prober", () => {
     expect(decodeHashKVRequest(calls.at(-1).message).revision).toBe(42);
   });
 
-  test("looks share one connection, and closing cancels their calls without waiting for it", async () => {
+  test("observations share one connection, and closing cancels their calls without waiting for it", async () => {
     const { prober, view, calls, transports } = setUp();
     await Promise.all([view(), view()]);
     await prober.close();
@@ -367,7 +367,7 @@ describe("the HTTP probe", () => {
   });
 
   test.each([
-    ["the given authority", "localhost", { ca: identity.cert }, "/page localhost http/1.1 ü"],
+    ["the given CA", "localhost", { ca: identity.cert }, "/page localhost http/1.1 ü"],
     ["no verification", "127.0.0.1", { insecureSkipVerify: true }, "/page false http/1.1 ü"],
   ])("with TLS and %s, the probe returns the page and the certificate", async (_, host, tls, body) => {
     const answer = await probe(`https://${host}:${await listen(createTlsServer(identity, echo))}`, tls);
@@ -377,7 +377,7 @@ describe("the HTTP probe", () => {
   test.each([
     [identity.cert, { isAlive: true, error: "" }],
     [selfSigned(Date.UTC(2200, 0, 1)).cert, { ...silent, error: expect.stringContaining("self-signed") }],
-  ])("without an authority, the probe trusts only those of the system (%#)", async (authority, answer) => {
+  ])("without a CA, the probe trusts only those of the system (%#)", async (authority, answer) => {
     const path = join(folder(), "system.pem");
     writeFileSync(path, authority);
     vi.stubEnv("SSL_CERT_FILE", path);

@@ -1,5 +1,5 @@
 /**
- * Asks single addresses what they know. Each question has one attempt in a look, and a longer deadline in the next look if
+ * Asks single addresses what they know. Each question has one attempt in an observation, and a longer deadline in the next observation if
  * it was late. It needs no quorum unless it says so.
  */
 import type { X509Certificate } from "node:crypto";
@@ -163,7 +163,7 @@ export class EndpointProber {
     );
     await this.#login;
     const outcome = await this.#send(to, path, message, true, timeoutMs);
-    // The next look gets a new token.
+    // The next observation gets a new token.
     if (
       !outcome.ok &&
       ["invalidAuthToken", "authOldRevision", "userEmpty"].includes(codeOfMessage(outcome.message) ?? "")
@@ -279,7 +279,7 @@ export class EndpointProber {
     return this.#paced(endpoint.text, (ms) => getText(endpoint, "/version", unverified, ms));
   }
 
-  /** Tells which authorities a peer port with TLS trusts. Ask only a port that has answered. */
+  /** Tells which CAs a peer port with TLS trusts. Ask only a port that has answered. */
   trust(endpoint: Endpoint): Promise<PortTrust | undefined> {
     return readTrust(endpoint, this.#asker.deadlines.lastMs);
   }

@@ -25,7 +25,7 @@ export function flagOf({ args }: Pick<EndpointView, "args">, name: string): stri
 
 export class RuleContext {
   readonly observation: Observation;
-  /** The looks before, oldest first. */
+  /** The observations before, oldest first. */
   readonly earlier: readonly Observation[];
   readonly #start: CommandStart;
 
@@ -35,7 +35,7 @@ export class RuleContext {
     this.#start = start;
   }
 
-  /** Returns the member as the look before has seen it. */
+  /** Returns the member as the observation before has seen it. */
   before({ id }: ObservedMember): ObservedMember | undefined {
     return this.earlier.at(-1)?.members.find((member) => member.id === id);
   }

@@ -26,7 +26,7 @@ const inDays = (days, moreMs = 0) => nowMs + days * dayMs + moreMs;
 const replace = "Replace the files of the certificate and its key…";
 const expiring = (time) => ({
   name: "warning certificate-expiring m2",
-  title: `a certificate of m2 ends within ${time}`,
+  title: `a certificate of m2 expires within ${time}`,
 });
 const ending = selfSigned(inDays(5));
 const lasting = selfSigned(inDays(300));
@@ -85,7 +85,7 @@ test.each([
     ],
   ],
   ["the client's renewed certificate counts", { tls: { ...ending, renewed: () => lasting } }, []],
-  ["a client without a certificate is in order", { tls: { ca: ending.cert } }, []],
+  ["a client without a certificate is fine", { tls: { ca: ending.cert } }, []],
 ])("certificates: %s", check);
 
 const secure = "--listen-client-urls=https://m1:2379";
@@ -108,7 +108,7 @@ const all = (flags, why) => flags.map((flag) => `${flag.split("=")[0]}: ${why}`)
 test.each([
   ["the advertised client URL has no TLS", clientFlags, all(clientFlags, "http://m1:2379 has no TLS")],
   ["the advertised peer URL has no TLS", peerFlags, all(peerFlags, "http://m1:2380 has no TLS")],
-  ["both sides listen with TLS", [secure, securePeer, ...clientFlags, ...peerFlags], []],
+  ["both ports listen with TLS", [secure, securePeer, ...clientFlags, ...peerFlags], []],
   ["the flags are off or empty", ["--client-cert-auth=false", "--trusted-ca-file="], []],
   [
     "clients get an automatic certificate",
@@ -121,13 +121,13 @@ test.each([
     all(peerFlags, "--peer-auto-tls accepts everyone"),
   ],
   ["a file replaces the automatic certificate", [secure, "--auto-tls", "--cert-file=f", ...clientFlags], []],
-  ["the automatic certificate is for the other side", [secure, "--peer-auto-tls", ...clientFlags], []],
+  ["the automatic certificate is for the other port", [secure, "--peer-auto-tls", ...clientFlags], []],
   [
     "the member asks for no certificate",
     [secure, "--client-crl-file=f"],
     ["--client-crl-file: the member asks for no certificate"],
   ],
-  ["an authority alone asks for a certificate", [secure, "--client-crl-file=f", "--trusted-ca-file=f"], []],
+  ["a CA alone asks for a certificate", [secure, "--client-crl-file=f", "--trusted-ca-file=f"], []],
   [
     "a second port has no TLS",
     [`${secure},http://10.0.0.1:1,http://localhost.example:1`, ...clientFlags],
@@ -193,4 +193,4 @@ test.each([
     ],
   ],
   ["a burst is no finding", [{}, {}, filled], []],
-])("accounts: %s", check);
+])("memory budgets: %s", check);

@@ -46,7 +46,7 @@ export function certificateFinding(
   const evidence = ending.map(([what, endMs]) => `${what}: valid until ${new Date(endMs).toISOString()}`);
   const steps = [
     {
-      text: "Replace the files of the certificate and its key. New connections use them without a restart; etcd needs one for an authority.",
+      text: "Replace the files of the certificate and its key. New connections use them without a restart; etcd needs one for a CA.",
       ...(on !== undefined && { on }),
     },
   ];
@@ -56,7 +56,7 @@ export function certificateFinding(
     ];
   return [
     warning("certificate-expiring", subject, {
-      title: `a certificate of ${subject} ends within ${counted(Math.ceil(leftMs / dayMs), "day")}`,
+      title: `a certificate of ${subject} expires within ${counted(Math.ceil(leftMs / dayMs), "day")}`,
       evidence,
       steps,
     }),
@@ -125,7 +125,7 @@ function enforcementFindings({ label, view, clientUrls, peerUrls }: ObservedMemb
   if (evidence.length === 0) return [];
   const steps = [
     {
-      text: "Use only https:// URLs on that side, with a certificate and a trusted authority, and restart it.",
+      text: "Use only https:// URLs on that port, with a certificate and a trusted CA, and restart it.",
       on: label,
     },
   ];
@@ -144,7 +144,7 @@ function refusedFilesFindings({ label, view }: ObservedMember): Finding[] {
     warning("tls-files-refused", label, {
       title: `${label} cannot use its changed TLS files, so its next start will fail`,
       evidence: [
-        "it keeps its previous certificates and authorities",
+        "it keeps its previous certificates and CAs",
         "if the file is a revocation list, that port refuses new connections with a certificate",
       ],
       steps: [{ text: "Correct the file that its log names. It needs no restart.", on: label }],

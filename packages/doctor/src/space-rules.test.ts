@@ -23,7 +23,7 @@ const nearlyFull = "warning quota-nearly-full";
 const full = { ...quota, ...sized(80 * mib) };
 
 test.each([
-  ["one byte below 80 % is in order", { m2: { ...quota, ...sized(80 * mib - 1) } }, []],
+  ["one byte below 80 % is fine", { m2: { ...quota, ...sized(80 * mib - 1) } }, []],
   [
     "at 80 % of one member, a backup comes first, and the leader is defragmented last",
     { m2: { ...quota, ...sized(80 * mib, 70 * mib) }, m3: sized(1024) },
@@ -44,7 +44,7 @@ test.each([
     { size: 1, m1: { ...sized(2 ** 30), metrics: { etcd_server_quota_backend_bytes: 2 ** 30 } } },
     [{ name: nearlyFull, evidence: ["m1: 1.0 GiB of 1.0 GiB, 1.0 GiB in use"] }],
   ],
-  ["a large database without a known quota is in order", { all: sized(2 ** 40) }, []],
+  ["a large database without a known quota is fine", { all: sized(2 ** 40) }, []],
   [
     "a history that is already dropped needs no compaction",
     { all: { ...full, leader: 0xa2n, metrics: { etcd_debugging_mvcc_compact_revision: 50 } } },
@@ -110,9 +110,9 @@ test.each([
       },
     ],
   ],
-  ["one byte less than 8 MiB is in order", { m1: sized(9 * mib, mib + 1) }, []],
-  ["one byte less than half is in order", { m1: sized(100 * mib, 50 * mib + 1) }, []],
-  ["a member that does not tell the size in use is in order", { m1: sized(100 * mib, 0) }, []],
+  ["one byte less than 8 MiB is fine", { m1: sized(9 * mib, mib + 1) }, []],
+  ["one byte less than half is fine", { m1: sized(100 * mib, 50 * mib + 1) }, []],
+  ["a member that does not tell the size in use is fine", { m1: sized(100 * mib, 0) }, []],
 ])("free space: %s", check);
 
 const history = (revision, keys, more = {}, compacted = 0) => ({
@@ -150,9 +150,9 @@ test.each([
     history(100_000, 1, nearQuota(0)),
     [{ name: noCompaction, steps: ["$ ctl(m1,m2,m3) cluster set compact-near-quota=on"] }],
   ],
-  ["99,999 revisions are in order", history(99_999, 1), []],
+  ["99,999 revisions are fine", history(99_999, 1), []],
   ["a quarter of the quota needs a compaction", history(30, 10, { ...quota, ...sized(25 * mib) }), [noCompaction]],
-  ["one byte less than a quarter is in order", history(30, 10, { ...quota, ...sized(30 * mib, 25 * mib - 1) }), []],
+  ["one byte less than a quarter is fine", history(30, 10, { ...quota, ...sized(30 * mib, 25 * mib - 1) }), []],
   ["fewer than three revisions for each key are no history", history(119_999, 40_000), []],
   ["one past compaction is enough", history(100_000, 1, {}, 1), []],
   ["a planned compaction is enough", history(100_000, 1, retention("1h")), []],
@@ -193,7 +193,7 @@ test.each([
   ],
 ])("history: %s", check);
 
-/** The syncs of m2 that took up to 16 ms, up to 32 ms, up to 64 ms, up to 512 ms, and longer. */
+/** The fsyncs of m2 that took up to 16 ms, up to 32 ms, up to 64 ms, up to 512 ms, and longer. */
 function syncs(...counts) {
   const samples = ["0.016", "0.032", "0.064", "0.512", "+Inf"].map((bound, at) => [
     `etcd_disk_wal_fsync_duration_seconds_bucket{le="${bound}"}`,
@@ -202,29 +202,37 @@ function syncs(...counts) {
   return { m2: { metrics: Object.fromEntries(samples) } };
 }
 const slow = (evidence) => [
-  { name: "warning slow-disk m2", evidence: [evidence], steps: ["on m2: Give its log a disk…"] },
+  { name: "warning slow-disk m2", evidence: [evidence], steps: ["on m2: Give its WAL a disk…"] },
 ];
 
 test.each([
-  ["most of ten syncs took more than 32 ms", syncs(4, 0, 6), slow("50 % of 10 syncs of its log took more than 32 ms")],
-  ["nine slow syncs are too few", syncs(0, 0, 9), []],
-  ["half of the syncs were fast", syncs(5, 0, 5), []],
-  ["all syncs took up to 32 ms", syncs(0, 50), []],
   [
-    "three of 200 syncs took more than 512 ms",
-    syncs(197, 0, 0, 0, 3),
-    slow("1 % of 200 syncs of its log took more than 512 ms"),
+    "most of ten fsyncs took more than 32 ms",
+    syncs(4, 0, 6),
+    slow("50 % of 10 fsyncs of its WAL took more than 32 ms"),
   ],
-  ["two of 200 very slow syncs are in order", syncs(198, 0, 0, 0, 2), []],
-  ["199 syncs are too few for the slowest ones", syncs(190, 0, 0, 0, 9), []],
-  ["the slowest syncs took up to 512 ms", syncs(190, 0, 0, 10), []],
-  ["ten slow syncs since the last look count alone", [syncs(1000), syncs(1000, 0, 10)], slow("50 % of 10 syncs…")],
-  ["only the last look is subtracted", [syncs(0), syncs(1000), syncs(1000, 0, 10)], slow("50 % of 10 syncs…")],
-  ["ten fast syncs since the last look end the finding", [syncs(0, 0, 100), syncs(10, 0, 100)], []],
+  ["nine slow fsyncs are too few", syncs(0, 0, 9), []],
+  ["half of the fsyncs were fast", syncs(5, 0, 5), []],
+  ["all fsyncs took up to 32 ms", syncs(0, 50), []],
   [
-    "nine fast syncs since the last look do not end it",
+    "three of 200 fsyncs took more than 512 ms",
+    syncs(197, 0, 0, 0, 3),
+    slow("1 % of 200 fsyncs of its WAL took more than 512 ms"),
+  ],
+  ["two of 200 very slow fsyncs are fine", syncs(198, 0, 0, 0, 2), []],
+  ["199 fsyncs are too few for the slowest ones", syncs(190, 0, 0, 0, 9), []],
+  ["the slowest fsyncs took up to 512 ms", syncs(190, 0, 0, 10), []],
+  [
+    "ten slow fsyncs since the last observation count alone",
+    [syncs(1000), syncs(1000, 0, 10)],
+    slow("50 % of 10 fsyncs…"),
+  ],
+  ["only the last observation is subtracted", [syncs(0), syncs(1000), syncs(1000, 0, 10)], slow("50 % of 10 fsyncs…")],
+  ["ten fast fsyncs since the last observation end the finding", [syncs(0, 0, 100), syncs(10, 0, 100)], []],
+  [
+    "nine fast fsyncs since the last observation do not end it",
     [syncs(0, 0, 100), syncs(9, 0, 100)],
-    slow("50 % of 109 syncs…"),
+    slow("50 % of 109 fsyncs…"),
   ],
 ])("the disk: %s", check);
 
@@ -240,7 +248,7 @@ const withFree = (bytes) => ({ m2: { metrics: { 'quorate_disk_free_bytes{path="/
 test.each([
   ["room for the database and 512 MiB is enough", withFree(513 * 2 ** 20), []],
   ["one byte less is a warning", withFree(513 * 2 ** 20 - 1), ["warning disk-nearly-full m2"]],
-  ["room for one file of the log is a warning", withFree(64e6), ["warning disk-nearly-full m2"]],
+  ["room for one segment of the WAL is a warning", withFree(64e6), ["warning disk-nearly-full m2"]],
   [
     "less is critical",
     withFree(64e6 - 1),
@@ -299,18 +307,18 @@ const memoryFull = "warning memory-nearly-full";
 const moreMemory = "if the finding stays or returns: Delete keys…";
 
 test.each([
-  ["a file below 95 % is in order", { m1: compacting(1), m2: { ...quota, ...sized(95 * mib - 1) } }, []],
+  ["a file below 95 % is fine", { m1: compacting(1), m2: { ...quota, ...sized(95 * mib - 1) } }, []],
   ["a file of 95 % is nearly full", { m1: compacting(1), m2: { ...quota, ...sized(95 * mib) } }, [nearlyFull]],
   ["a file of 80 % is nearly full if it cannot help", { m1: compacting(0), m2: full }, [nearlyFull]],
-  ["its free pages are in order", { m1: compacting(1), m2: { ...quota, ...sized(40 * mib, mib) } }, []],
+  ["its free pages are fine", { m1: compacting(1), m2: { ...quota, ...sized(40 * mib, mib) } }, []],
   [
     "a smaller file is wasteful",
     { m1: compacting(1), m2: { ...quota, ...sized(39 * mib, mib) } },
     ["warning free-space"],
   ],
-  ["an index below 95 % is in order", { m1: compacting(1), m2: index(95 * mib - 1) }, []],
+  ["an index below 95 % is fine", { m1: compacting(1), m2: index(95 * mib - 1) }, []],
   ["an index of 95 % is nearly full", { m1: compacting(1), m2: index(95 * mib) }, [memoryFull]],
-  ["without it, an index below 80 % is in order", { m2: index(80 * mib - 1) }, []],
+  ["without it, an index below 80 % is fine", { m2: index(80 * mib - 1) }, []],
   [
     "without it, an index of 80 % needs a compaction",
     { m2: index(80 * mib) },

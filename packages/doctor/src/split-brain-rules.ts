@@ -1,8 +1,8 @@
-/** Finds a choice between two sides that waits for the operator. */
+/** Finds a split brain that waits for the operator's choice of a branch. */
 import { critical, type Finding } from "./finding.ts";
 import type { Observation } from "./observation.ts";
 
-/** The steps of these findings would give up the writes of one side unseen. */
+/** The steps of these findings would drop the writes of one branch unseen. */
 const replaced: ReadonlySet<Finding["code"]> = new Set([
   "data-differs",
   "different-clusters",
@@ -21,7 +21,7 @@ export function withSplitBrain({ views }: Observation, findings: readonly Findin
   const text = telling[0]?.health?.choice;
   if (text === undefined) return [...findings];
   const choice = critical("choice-waits", "", {
-    title: "the cluster has two sides, and waits for your choice",
+    title: "the cluster has a split brain, and waits for your choice of a branch",
     evidence: telling.map(
       ({ endpoint, health }) => `${endpoint.text} ${health?.hasQuorum === true ? "has a" : "has no"} quorum`,
     ),

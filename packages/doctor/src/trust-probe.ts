@@ -1,5 +1,5 @@
 /**
- * Finds out which authorities a peer port trusts, for members that cannot try new connections themselves. A server names
+ * Finds out which CAs a peer port trusts, for members that cannot try new connections themselves. A server names
  * them when it asks for a certificate. Node does not show that message, but in TLS 1.2 it is not encrypted.
  *
  * Source: RFC 5246 §6.2.1, §7.4.2 and §7.4.4.
@@ -13,7 +13,7 @@ import { hostLookups } from "@quorate/platform";
 export interface PortTrust {
   /** The certificates that the port shows, in DER. They contain the names of their issuers. */
   readonly chain: Buffer;
-  /** The names of the authorities that it trusts, in DER. Empty if it names none. */
+  /** The names of the CAs that it trusts, in DER. Empty if it names none. */
   readonly authorities: readonly Buffer[];
 }
 

@@ -313,20 +313,20 @@ test("reading the queue takes several turns if very many clients wait in it", as
 });
 
 /** A queue whose host notes its checks and its listeners for the end of the server. */
-async function openContest() {
+async function openLockQueue() {
   const served = await start();
   const quota = { check: vi.fn(), checkLease: vi.fn() };
   const listeners = new Set<() => void>();
   const onClose = (listener: () => void) => (listeners.add(listener), () => void listeners.delete(listener));
-  const contest = new LockQueue(served.member, { quota, streams: { onClose } });
+  const lockQueue = new LockQueue(served.member, { quota, streams: { onClose } });
   const enter = (lease: bigint, value = "") =>
-    served.clock.finish(contest.enter(anonymous, name, toLeaseId(lease), utf8Encode(value)));
+    served.clock.finish(lockQueue.enter(anonymous, name, toLeaseId(lease), utf8Encode(value)));
   const exists = (key: Uint8Array): boolean => served.member.machine.store.state(key) !== undefined;
-  return { served, contest, quota, listeners, enter, exists };
+  return { served, lockQueue, quota, listeners, enter, exists };
 }
 
 test("a client that enters a queue again finds its key with the first revision and value", async () => {
-  const { enter } = await openContest();
+  const { enter } = await openLockQueue();
   const first = { key: utf8Encode("name/1"), lease: 1n, isAnonymous: false, revision: 2 };
   expect(await enter(1n, "a")).toEqual({ ...first, enteredAt: 2, value: undefined, isAlone: true });
   expect(await enter(1n, "b")).toEqual({ ...first, enteredAt: 2, value: utf8Encode("a"), isAlone: true });
@@ -335,7 +335,7 @@ test("a client that enters a queue again finds its key with the first revision a
 });
 
 test("a client without a lease gets one of 60 seconds, if the member has room for a lease and for the key", async () => {
-  const { served, quota, enter, exists } = await openContest();
+  const { served, quota, enter, exists } = await openLockQueue();
   for (const check of [quota.checkLease, quota.check]) {
     check.mockImplementationOnce(() => {
       throw new Error("no room");
@@ -348,9 +348,9 @@ test("a client without a lease gets one of 60 seconds, if the member has room fo
 });
 
 test("a transaction of a queue needs no room in the database to delete, and is checked like that of a client", async () => {
-  const { served, contest, quota } = await openContest();
+  const { served, lockQueue, quota } = await openLockQueue();
   const run = (...success: ReturnType<typeof op>[]) =>
-    served.clock.finish(contest.txn(anonymous, { compare: [], success, failure: [] }));
+    served.clock.finish(lockQueue.txn(anonymous, { compare: [], success, failure: [] }));
   await run(op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: name } }));
   expect(quota.check).not.toHaveBeenCalled();
   await expect(run(putKeyOp(emptyBytes, name, toLeaseId(1n)))).rejects.toThrow("key is not provided");
@@ -364,22 +364,22 @@ test.each([
 ])(
   "a client %s (%s) that gave up before it waits, behind another: %s, keeps its key: %s",
   async (_, lease, isSecond, keeps) => {
-    const { served, contest, listeners, enter, exists } = await openContest();
+    const { served, lockQueue, listeners, enter, exists } = await openLockQueue();
     if (isSecond) await enter(2n);
     const entry = await enter(lease);
     const outcome = await served.clock
-      .finish(contest.whenFirst(name, entry, AbortSignal.abort()))
+      .finish(lockQueue.whenFirst(name, entry, AbortSignal.abort()))
       .catch((error: unknown) => (error as Error).name);
     expect([outcome, exists(entry.key), listeners.size]).toEqual([keeps ? 2 : "AbortError", keeps, 0]);
   },
 );
 
 test("a waiting client wakes only for the deletion of the key before its own, and leaves no listener behind", async () => {
-  const { served, contest, listeners, enter } = await openContest();
+  const { served, lockQueue, listeners, enter } = await openLockQueue();
   const first = await enter(1n);
   const second = await enter(2n);
   const { signal } = new AbortController();
-  const won = contest.whenFirst(name, second, signal);
+  const won = lockQueue.whenFirst(name, second, signal);
   await served.clock.advance(10);
   const readings = vi.spyOn(served.member.machine.store, "stateWalk");
   await served.call(KVMethods.put, encodePutRequest({ key: first.key }));
@@ -390,11 +390,11 @@ test("a waiting client wakes only for the deletion of the key before its own, an
 });
 
 test("a client does not read the queue again for the deletion that its last reading has seen", async () => {
-  const { served, contest, enter } = await openContest();
+  const { served, lockQueue, enter } = await openLockQueue();
   await enter(1n);
   const second = await enter(2n);
-  const watch = vi.spyOn(contest, "watch");
-  const won = contest.whenFirst(name, second, new AbortController().signal);
+  const watch = vi.spyOn(lockQueue, "watch");
+  const won = lockQueue.whenFirst(name, second, new AbortController().signal);
   await served.clock.advance(10);
   await revoke(served, 2n);
   expect(await served.clock.finish(won)).toBeUndefined();
@@ -408,30 +408,30 @@ test.each([
 ])(
   "if the key before a leaving client is deleted at the same time, and %s, its key stays or goes",
   async (_, lease, before, stays) => {
-    const { served, contest, enter, exists } = await openContest();
+    const { served, lockQueue, enter, exists } = await openLockQueue();
     for (const older of before) await enter(older);
     const entry = await enter(lease);
-    const txn = contest.txn.bind(contest);
-    vi.spyOn(contest, "txn").mockImplementationOnce((who, request) => {
+    const txn = lockQueue.txn.bind(lockQueue);
+    vi.spyOn(lockQueue, "txn").mockImplementationOnce((who, request) => {
       served.begin(KVMethods.deleteRange, encodeDeleteRangeRequest({ key: utf8Encode("name/2") }));
       return txn(who, request);
     });
-    await expect(served.clock.finish(contest.whenFirst(name, entry, AbortSignal.abort()))).rejects.toThrow("gave up");
+    await expect(served.clock.finish(lockQueue.whenFirst(name, entry, AbortSignal.abort()))).rejects.toThrow("gave up");
     expect(exists(entry.key)).toBe(stays);
   },
 );
 
 test("a client that gives up gets its answer even if its key cannot be deleted", async () => {
-  const { served, contest, enter } = await openContest();
+  const { served, lockQueue, enter } = await openLockQueue();
   await enter(1n);
   const entry = await enter(2n);
-  vi.spyOn(contest, "txn").mockRejectedValue(new Error("no leader"));
-  await expect(served.clock.finish(contest.whenFirst(name, entry, AbortSignal.abort()))).rejects.toThrow("gave up");
+  vi.spyOn(lockQueue, "txn").mockRejectedValue(new Error("no leader"));
+  await expect(served.clock.finish(lockQueue.whenFirst(name, entry, AbortSignal.abort()))).rejects.toThrow("gave up");
 });
 
 test("the oldest key of a name is found by its create revision, among the keys of this name only", async () => {
-  const { served, contest } = await openContest();
-  const oldest = () => served.clock.finish(contest.oldest(name));
+  const { served, lockQueue } = await openLockQueue();
+  const oldest = () => served.clock.finish(lockQueue.oldest(name));
   for (const key of ["name", "name0", "name1/a"])
     await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode(key) }));
   expect(await oldest()).toEqual({ row: undefined, revision: 4 });

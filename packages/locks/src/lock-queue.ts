@@ -62,7 +62,7 @@ export interface OldestKey {
   readonly revision: number;
 }
 
-/** A client's place in the queue for a name. */
+/** A client's position in the queue for a name. */
 export interface QueueEntry {
   readonly key: Uint8Array;
   readonly lease: LeaseId;
@@ -85,13 +85,13 @@ export interface QueueEntry {
 export class LockQueue {
   readonly #member: Member;
   readonly #host: LockQueueHost;
-  readonly #places: QueuePositions;
+  readonly #positions: QueuePositions;
   readonly #oldest: SharedReadings<undefined, OldestKey>;
 
   constructor(member: Member, host: LockQueueHost) {
     this.#member = member;
     this.#host = host;
-    this.#places = newQueuePositions(member);
+    this.#positions = newQueuePositions(member);
     this.#oldest = new SharedReadings(member, (prefix) => this.#readOldest(prefix));
   }
 
@@ -234,7 +234,7 @@ export class LockQueue {
     const { root } = this.#member.machine.auth;
     const success = [op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: entry.key } })];
     if (entry.isAnonymous) return (await this.txn(root, { compare: [], success, failure: [] })).response.succeeded;
-    const { older } = await this.#places.ask(this.prefixOf(name), entry.revision);
+    const { older } = await this.#positions.ask(this.prefixOf(name), entry.revision);
     if (older === undefined) return true;
     const compare = [createdAt(older.key, older.createRevision)];
     return (await this.txn(root, { compare, success, failure: [] })).response.succeeded;
@@ -242,7 +242,7 @@ export class LockQueue {
 
   async #wait(name: Uint8Array, entry: QueueEntry, signal: AbortSignal): Promise<number | undefined> {
     for (;;) {
-      const { revision, exists, older } = await this.#places.ask(this.prefixOf(name), entry.revision);
+      const { revision, exists, older } = await this.#positions.ask(this.prefixOf(name), entry.revision);
       if (!exists) return undefined;
       if (older === undefined) return revision;
       await this.#whenDeleted([older.key, entry.key], revision, signal);

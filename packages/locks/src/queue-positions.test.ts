@@ -25,10 +25,10 @@ test("each key of a queue has the newest of all older keys before it, after rand
   const revisions = Array.from({ length: store.revision + 1 }, (_, i) => i + 1);
   const found = Promise.all(revisions.map((revision) => queuePlaces.ask(utf8Encode("q/"), revision)));
   await served.clock.advance(1000);
-  const places = await found;
+  const positions = await found;
   for (const [i, revision] of revisions.entries()) {
     const older = queue.findLast(({ createRevision }) => createRevision < revision);
-    const place = places[i];
+    const place = positions[i];
     expect(place?.exists).toBe(queue.some(({ createRevision }) => createRevision === revision));
     expect(place?.older?.createRevision).toBe(older?.createRevision);
     expect(place?.older && utf8Decode(place.older.key)).toBe(older && utf8Decode(older.key));
@@ -54,9 +54,9 @@ test("a long queue is read in steps at one revision, although keys change betwee
       for (let i = 0; i < 200; i++) put(`q/0-${store.revision}`);
     }
   });
-  const places = newQueuePositions(served.member);
+  const positions = newQueuePositions(served.member);
   const revisions = Array.from({ length: 2500 }, (_, i) => i + 2);
-  const found = await served.clock.finish(Promise.all(revisions.map((one) => places.ask(utf8Encode("q/"), one))));
+  const found = await served.clock.finish(Promise.all(revisions.map((one) => positions.ask(utf8Encode("q/"), one))));
   expect(found.map(({ exists, older }) => exists && (older?.createRevision ?? 1))).toEqual(
     revisions.map((one) => one - 1),
   );

@@ -6,7 +6,7 @@ import { SharedReadings } from "./shared-readings.ts";
 /** The time budget is checked after this number of keys. */
 const keysPerStep = 1000;
 
-/** The place of a client in its queue, at one revision. */
+/** The position of a client in its queue, at one revision. */
 export interface QueuePosition {
   readonly revision: number;
   /** Whether the client's own key exists. */
@@ -27,23 +27,23 @@ export function queueRangeEnd(prefix: Uint8Array): Uint8Array {
   return end;
 }
 
-/** Finds the places of clients that wait for a lock or in an election, by the create revisions of their keys. */
+/** Finds the positions of clients that wait for a lock or in an election, by the create revisions of their keys. */
 export type QueuePositions = SharedReadings<number, QueuePosition>;
 
 export function newQueuePositions(member: Member): QueuePositions {
   return new SharedReadings(member, function* (prefix, createRevisions) {
-    const places = yield* placesOf(member.machine.store, prefix, createRevisions);
-    return (createRevision) => places.get(createRevision) as QueuePosition;
+    const positions = yield* positionsOf(member.machine.store, prefix, createRevisions);
+    return (createRevision) => positions.get(createRevision) as QueuePosition;
   });
 }
 
 /**
- * Reads a queue once, at the newest revision. Returns the places by the create revisions of their keys.
+ * Reads a queue once, at the newest revision. Returns the positions by the create revisions of their keys.
  *
- * Each key is the older one for the first place after it, unless a newer key lies between them. Places without such a key
- * have the same older key as the place before them.
+ * Each key is the older one for the first position after it, unless a newer key lies between them. Positions without such a key
+ * have the same older key as the position before them.
  */
-function* placesOf(
+function* positionsOf(
   store: MvccStore,
   prefix: Uint8Array,
   createRevisions: readonly number[],
@@ -72,14 +72,14 @@ function* placesOf(
   } finally {
     release();
   }
-  const places: Map<number, QueuePosition> = new Map();
+  const positions: Map<number, QueuePosition> = new Map();
   let older: OlderKey | undefined;
   for (const [at, createRevision] of sorted.entries()) {
     older = between[at] ?? older;
-    places.set(createRevision, { revision, exists: existing.has(createRevision), older });
+    positions.set(createRevision, { revision, exists: existing.has(createRevision), older });
     if (meter.add()) yield;
   }
-  return places;
+  return positions;
 }
 
 /** Returns the index of the first number above `value`. */

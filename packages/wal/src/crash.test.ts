@@ -1,4 +1,4 @@
-/** Power cuts at every disk operation of a log. Synced data must be there afterwards, and the log must be usable. */
+/** Power cuts at every disk operation of a WAL. Synced data must be there afterwards, and the WAL must be usable. */
 import { DiskError, type LogIndex, SeededRandom } from "@quorate/base";
 import { type DiskStep, MemoryDisk, type Unsynced, WatchedDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
@@ -6,7 +6,7 @@ import { hasWal, type LogPosition, logStart, validSnapshots, Wal, type WalOption
 import { bare, confState, directory, entryAt, metadata, namesIn, stateAt } from "./testing/log.ts";
 
 const options: WalOptions = { segmentBytes: 4096 };
-/** Ways to write the log. A batch has about 500 to 1,500 bytes. */
+/** Ways to write the WAL. A batch has about 500 to 1,500 bytes. */
 const writers: Record<string, WalOptions> = {
   "synchronous writes": options,
   "writes in a thread": { ...options, threadBytesMin: 0 },
@@ -14,7 +14,7 @@ const writers: Record<string, WalOptions> = {
 };
 const batches = 36;
 
-/** What the log has acknowledged. */
+/** What the WAL has acknowledged. */
 interface Acknowledged {
   created: boolean;
   index: LogIndex;
@@ -25,7 +25,7 @@ interface Acknowledged {
 class PowerCut extends Error {}
 
 /**
- * Writes and syncs batches of three entries. Sometimes saves a snapshot, and releases and purges segments. Records what
+ * Writes and fsyncs batches of three entries. Sometimes saves a snapshot, and releases and purges segments. Records what
  * was acknowledged.
  */
 async function writeLog(disk: MemoryDisk, acknowledged: Acknowledged, how: WalOptions = options): Promise<void> {
@@ -55,7 +55,7 @@ async function writeLog(disk: MemoryDisk, acknowledged: Acknowledged, how: WalOp
   await wal.close();
 }
 
-/** Opens the log like a member, checks that everything acknowledged is there, and writes more entries. */
+/** Opens the WAL like a member, checks that everything acknowledged is there, and writes more entries. */
 async function recover(disk: MemoryDisk, acknowledged: Acknowledged, about: string): Promise<void> {
   if (!hasWal(disk, directory)) {
     expect(acknowledged.created, about).toBe(false);
@@ -132,7 +132,7 @@ async function cutAt(step: number, survival: string, how: WalOptions): Promise<b
   return finished;
 }
 
-/** Cuts the power while the log is written, and again while it is opened. */
+/** Cuts the power while the WAL is written, and again while it is opened. */
 async function cutTwice(step: number, second: number): Promise<{ finished: boolean; started: boolean }> {
   const disk = new WatchedDisk();
   const acknowledged = nothingYet();
@@ -156,7 +156,7 @@ async function cutTwice(step: number, second: number): Promise<{ finished: boole
 describe("power cuts at each step (D08, D09)", () => {
   for (const [writer, how] of Object.entries(writers)) {
     for (const survival of Object.keys(survivals)) {
-      test(`after a power cut at any step, a log with ${writer} has all acknowledged entries if ${survival}`, async () => {
+      test(`after a power cut at any step, a WAL with ${writer} has all acknowledged entries if ${survival}`, async () => {
         let step = 0;
         while (!(await cutAt(step, survival, how))) step += 1;
         expect(step).toBeGreaterThan(100);
@@ -164,7 +164,7 @@ describe("power cuts at each step (D08, D09)", () => {
     }
   }
 
-  test("after a second power cut at any step of the next start, a log has all acknowledged entries", async () => {
+  test("after a second power cut at any step of the next start, a WAL has all acknowledged entries", async () => {
     let seconds = 0;
     for (let step = 0; ; step += 3) {
       let second = 0;
@@ -177,19 +177,19 @@ describe("power cuts at each step (D08, D09)", () => {
   });
 });
 
-test("no entry is lost if the log changes to new segments during a slow sync (D08, D23)", async () => {
+test("no entry is lost if the WAL changes to new segments during a slow fsync (D08, D23)", async () => {
   for (const how of Object.values(writers)) await changeSegmentsDuringSync(how, 60);
 });
 
-test("no entry is lost if the disk is full for a moment while the log changes to new segments during a slow sync (D08, D18, D23)", async () => {
+test("no entry is lost if the disk is full for a moment while the WAL changes to new segments during a slow fsync (D08, D18, D23)", async () => {
   let failures = 0;
   const before = ({ operation, path }: DiskStep): void => {
-    // The log already continues in 0.tmp, which has no final name before the sync ends.
+    // The WAL already continues in 0.tmp, which has no final name before the fsync ends.
     if (operation !== "allocate" || !path.endsWith("/1.tmp") || failures > 0) return;
     failures += 1;
     throw new DiskError(operation, path, "ENOSPC");
   };
-  // In the first run, the sync ends when the second attempt has prepared its file. In the second run, it ends later.
+  // In the first run, the fsync ends when the second attempt has prepared its file. In the second run, it ends later.
   await changeSegmentsDuringSync(options, 110, before);
   expect(failures).toBe(1);
   failures = 0;
@@ -226,7 +226,7 @@ async function changeSegmentsDuringSync(
   expect(entries.map(bare)).toEqual(Array.from({ length: count }, (_, i) => bare(entryAt(i + 1, 1, 700))));
 }
 
-test("a sync that is requested at the end of another one does not run at the same time as a waiting one (D08)", async () => {
+test("an fsync that is requested at the end of another one does not run at the same time as a waiting one (D08)", async () => {
   let running = 0;
   let runningMax = 0;
   const disk = new MemoryDisk({
@@ -248,7 +248,7 @@ test("a sync that is requested at the end of another one does not run at the sam
   };
   const waiting: Promise<void>[] = [];
   for (let round = 0; round < 40; round++) {
-    // The callback of the first sync requests another one while the second is about to start.
+    // The callback of the first fsync requests another one while the second is about to start.
     waiting.push(write().then(write), write());
     for (let i = 0; i < 3; i++) await Promise.resolve();
   }
@@ -258,8 +258,8 @@ test("a sync that is requested at the end of another one does not run at the sam
   await wal.close();
 });
 
-test("a log opens if the last segment has lost its beginning", async () => {
-  // The segment has its name, but its content was lost by a disk that only pretended to sync.
+test("a WAL opens if the last segment has lost its beginning", async () => {
+  // The segment has its name, but its content was lost by a disk that only pretended to fsync.
   const disk = new MemoryDisk();
   disk.makeDirectory("/member");
   const wal = await Wal.create(disk, directory, metadata, options);
@@ -285,8 +285,8 @@ test("a log opens if the last segment has lost its beginning", async () => {
   }
 });
 
-test("file names that a killed process did not sync are made durable before the log is used (D09)", async () => {
-  // The process is killed between a rename and the sync of the directory, for the log itself or for a segment.
+test("file names that a killed process did not fsync are made durable before the WAL is used (D09)", async () => {
+  // The process is killed between a rename and the fsync of the directory, for the WAL itself or for a segment.
   for (const killAt of [1, 2, 3]) {
     let renames = 0;
     let killed = false;
@@ -313,7 +313,7 @@ test("file names that a killed process did not sync are made durable before the 
       await write(first, 1);
     };
     await expect(run()).rejects.toThrow("EIO");
-    // Release the locks. After a failure, `close` syncs nothing.
+    // Release the locks. After a failure, `close` fsyncs nothing.
     await first?.close();
     const { wal, entries } = await Wal.open(disk, directory, logStart, options);
     await write(wal, entries.length + 1);

@@ -1,4 +1,4 @@
-/** Creates the directory of a new log atomically. */
+/** Creates the directory of a new WAL atomically. */
 import type { Disk, DiskFile, FileLock } from "@quorate/base";
 import { WalError } from "./errors.ts";
 import { prepareSegment } from "./next-segment.ts";
@@ -6,11 +6,11 @@ import { hasWal } from "./segment-name.ts";
 import { markInUse } from "./usage-marker.ts";
 
 /**
- * Creates `directory` with one segment that begins with `content`. Builds and syncs it as `<directory>.tmp`, and then
- * renames it and syncs the name.
+ * Creates `directory` with one segment that begins with `content`. Builds and fsyncs it as `<directory>.tmp`, and then
+ * renames it and fsyncs the name.
  *
  * @returns the open segment and the lock of the directory.
- * @throws WalError if there is already a log. DiskError.
+ * @throws WalError if there is already a WAL. DiskError.
  */
 export async function createWalDirectory(
   disk: Disk,
@@ -50,20 +50,20 @@ export async function createWalDirectory(
   }
 }
 
-/** Locks the directory of a log against other Quorate processes. */
+/** Locks the directory of a WAL against other Quorate processes. */
 export async function lockWal(disk: Disk, directory: string): Promise<FileLock> {
   const lock = await disk.lockDirectory(directory);
   if (lock === undefined) throw new WalError("locked", `${directory}: another process has locked the directory`);
   return lock;
 }
 
-/** Checks that `directory` can be replaced: it must not contain a log or unknown files. */
+/** Checks that `directory` can be replaced: it must not contain a WAL or unknown files. */
 function checkReplaceable(disk: Disk, directory: string): void {
   if (disk.info(directory) === undefined) return;
-  if (hasWal(disk, directory)) throw new WalError("exists", `${directory}: there is already a log`);
+  if (hasWal(disk, directory)) throw new WalError("exists", `${directory}: there is already a WAL`);
   const foreign = disk.list(directory).find((name) => !/^[01]\.tmp$/.test(name));
   if (foreign !== undefined) {
-    throw new WalError("exists", `${directory}: cannot create a log, because the directory contains ${foreign}`);
+    throw new WalError("exists", `${directory}: cannot create a WAL, because the directory contains ${foreign}`);
   }
 }
 

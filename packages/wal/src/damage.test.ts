@@ -1,4 +1,4 @@
-/** Logs after crashes and with damage. docs/internals/testing.md explains the IDs in the titles. */
+/** WALs after crashes and with damage. docs/internals/testing.md explains the IDs in the titles. */
 import { DiskError } from "@quorate/base";
 import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -20,7 +20,7 @@ import { bare, confState, directory, emptyDisk, entryAt, metadata, namesIn, stat
 const segmentBytes = 16 * 1024;
 const path = `${directory}/${segmentName(0, 0).name}`;
 
-/** A log with one segment that has small, large and empty entries. */
+/** A WAL with one segment that has small, large and empty entries. */
 interface Sample {
   /** The whole segment, including the unused zeros at its end. */
   readonly image: Uint8Array;
@@ -87,12 +87,12 @@ describe("incomplete writes", () => {
 
   beforeAll(async () => {
     sample = await makeSample([20, 0, 300, 1500, 0, 700, 90, 2000, 5, 400, 600, 33]);
-    // The first three records were written when the log was created, so they are complete.
+    // The first three records were written when the WAL was created, so they are complete.
     from = sample.records[3]?.offset as number;
     expect(sample.end - from).toBeGreaterThan(5000);
   });
 
-  test("a log that is truncated at any byte loses only the truncated records (D01)", () => {
+  test("a WAL that is truncated at any byte loses only the truncated records (D01)", () => {
     for (let cut = from; cut <= sample.end; cut++) {
       const image = sample.image.subarray(0, cut);
       const content = readWal(diskWith(image), directory, logStart);
@@ -103,7 +103,7 @@ describe("incomplete writes", () => {
     }
   });
 
-  test("a log that is zero from any byte on loses only the changed records (D01)", () => {
+  test("a WAL that is zero from any byte on loses only the changed records (D01)", () => {
     for (let cut = from; cut <= sample.end; cut++) {
       const image = sample.image.slice().fill(0, cut);
       const content = readWal(diskWith(image), directory, logStart);
@@ -111,7 +111,7 @@ describe("incomplete writes", () => {
     }
   });
 
-  test("a log with an incomplete record can be opened on a full disk", async () => {
+  test("a WAL with an incomplete record can be opened on a full disk", async () => {
     const disk = diskWith(sample.image.slice(0, sample.end - 1), ({ operation, path: at }) => {
       if (operation === "write" && at.endsWith(".broken")) throw new DiskError(operation, at, "ENOSPC");
     });
@@ -146,8 +146,8 @@ describe("incomplete writes", () => {
     }
   });
 
-  test("a log with any zero sectors in the last batch ends before the first changed record (D02)", async () => {
-    // One batch covers ten sectors. Earlier data was synced.
+  test("a WAL with any zero sectors in the last batch ends before the first changed record (D02)", async () => {
+    // One batch covers ten sectors. Earlier data was fsynced.
     const disk = emptyDisk();
     const wal = await Wal.create(disk, directory, metadata, { segmentBytes });
     wal.append(
@@ -191,8 +191,8 @@ function readRecordEnd(disk: MemoryDisk): number {
   return Math.ceil(end / 8) * 8;
 }
 
-describe("damaged logs", () => {
-  test("a log with any flipped bit before its last record is refused with file and offset (D04)", async () => {
+describe("damaged WALs", () => {
+  test("a WAL with any flipped bit before its last record is refused with file and offset (D04)", async () => {
     const sample = await makeSample([20, 0, 300, 0, 0, 90, 200, 5, 0, 40]);
     const last = sample.records.at(-1)?.offset as number;
     const image = sample.image.slice();
@@ -224,7 +224,7 @@ describe("damaged logs", () => {
     }
   });
 
-  test("a log with a flipped bit in the header of a record is refused for any position of the record (D04)", async () => {
+  test("a WAL with a flipped bit in the header of a record is refused for any position of the record (D04)", async () => {
     // One case looks like a lost sector: a length of 16 in the last eight bytes of a sector that became 0.
     let undetected = 0;
     for (let shift = 0; shift < 512; shift += 8) {
@@ -255,7 +255,7 @@ describe("damaged logs", () => {
     expect(undetected).toBeLessThanOrEqual(1);
   });
 
-  test("opening a damaged log fails and changes no file", async () => {
+  test("opening a damaged WAL fails and changes no file", async () => {
     const sample = await makeSample([20, 300, 40]);
     const image = sample.image.slice();
     image[(sample.records[4]?.offset as number) + 30] = 0xee;
@@ -267,7 +267,7 @@ describe("damaged logs", () => {
     expect(await disk.lock(disk.open(path, "write"))).toBeDefined();
   });
 
-  test("a log is refused if a length field is larger than the file (D05)", async () => {
+  test("a WAL is refused if a length field is larger than the file (D05)", async () => {
     const sample = await makeSample([20, 300, 40]);
     const { offset } = sample.records.at(-1) as WalRecord;
     for (const [low, high] of [
@@ -284,7 +284,7 @@ describe("damaged logs", () => {
     }
   });
 
-  test("a log with a gap between two entries is refused (D06)", () => {
+  test("a WAL with a gap between two entries is refused (D06)", () => {
     const frames = new FrameBuffer();
     frames.addCrc();
     frames.addData(RecordType.metadata, metadata);
@@ -326,7 +326,7 @@ describe("damaged logs", () => {
     }
   });
 
-  test("a log without metadata is refused", async () => {
+  test("a WAL without metadata is refused", async () => {
     const sample = await makeSample([20]);
     const empty = diskWith(new Uint8Array(segmentBytes));
     expect(() => readWal(empty, directory, logStart)).toThrow("there is no metadata");

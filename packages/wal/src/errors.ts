@@ -1,21 +1,21 @@
 import { CorruptError } from "@quorate/base";
 
-/** Why a log cannot be used although it is not damaged. */
+/** Why a WAL cannot be used although it is not damaged. */
 export type WalErrorCode =
   /** `create` found segments or unknown files. */
   | "exists"
-  /** Another process uses the log. */
+  /** Another process uses the WAL. */
   | "locked"
   /** The segments with the entries after the requested snapshot are missing. */
   | "missing"
   /** A segment is missing, or two have the same number. */
   | "gap"
-  /** The log has no record of the requested snapshot, or one with another term. */
+  /** The WAL has no record of the requested snapshot, or one with another term. */
   | "snapshot"
-  /** The log was closed. */
+  /** The WAL was closed. */
   | "closed";
 
-/** The log cannot be created, opened or written. */
+/** The WAL cannot be created, opened or written. */
 export class WalError extends Error {
   override readonly name = "WalError";
   readonly code: WalErrorCode;

@@ -15,7 +15,7 @@ import {
 import { fixtureFile, putFile } from "./testing/golden.ts";
 import { directory } from "./testing/log.ts";
 
-describe("beginnings of logs of real etcd", () => {
+describe("beginnings of WALs of real etcd", () => {
   for (const version of ["3.4", "3.5", "3.6", "3.7"]) {
     test(`records of etcd ${version} are decoded, and encoded to the same bytes`, () => {
       const image = fixtureFile(`etcd-${version}.wal`);

@@ -12,7 +12,7 @@
  * over the data of all records since the first segment. The crc record contains the checksum at the end of the previous
  * segment. A segment ends at a length field of 0 or at the end of the file.
  *
- * Worked example, the first two records of a log:
+ * Worked example, the first two records of a WAL:
  *
  * ```
  * 04 00 00 00 00 00 00 84  08 04 10 00  00 00 00 00                            crc 0
@@ -128,7 +128,7 @@ export class FrameBuffer {
     const size = to - from;
     const crc = crc32cUpdate(this.crc, data, from, to);
     const recordSize = 3 + uvarintSize(crc) + (size === 0 ? 0 : 1 + uvarintSize(size) + size);
-    invariant(recordSize < recordBytesMax, "a record is too large for the log", () => ({ type, size }));
+    invariant(recordSize < recordBytesMax, "a record is too large for the WAL", () => ({ type, size }));
     const padding = (8 - (recordSize & 7)) & 7;
     const referenced = size >= referencedBytesMin;
     this.#reserve(frameOverheadMax + (referenced ? 0 : size));

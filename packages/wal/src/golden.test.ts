@@ -70,13 +70,13 @@ function expectKnown(records: readonly WalRecord[], known: readonly Record<strin
   });
 }
 
-test("a complete log of etcd 3.4 has the records that another program has read", () => {
+test("a complete WAL of etcd 3.4 has the records that another program has read", () => {
   const known = goldenJson("etcd-3.4/single.wal.json") as Record<string, unknown>[];
   expectKnown(recordsOf(goldenDisk("etcd-3.4/single.data.tar.gz")), known);
 });
 
-describe.each(goldenArchives())("logs of real etcd: %s", (name) => {
-  test("all records of the log are decoded, and encoded to the same bytes", () => {
+describe.each(goldenArchives())("WALs of real etcd: %s", (name) => {
+  test("all records of the WAL are decoded, and encoded to the same bytes", () => {
     const disk = goldenDisk(name);
     const is37 = name.startsWith("etcd-3.7");
     const frames = new FrameBuffer();
@@ -100,7 +100,7 @@ describe.each(goldenArchives())("logs of real etcd: %s", (name) => {
     }
   });
 
-  test("the log opens without a repair, and accepts new entries", async () => {
+  test("the WAL opens without a repair, and accepts new entries", async () => {
     const disk = goldenDisk(name);
     const start = validSnapshots(disk, wal).at(-1) ?? logStart;
     const before = readWal(disk, wal, start);
@@ -121,7 +121,7 @@ describe.each(goldenArchives())("logs of real etcd: %s", (name) => {
   });
 });
 
-test("a log of etcd 3.6 has the hard state and the snapshot records that etcd's tools show", () => {
+test("a WAL of etcd 3.6 has the hard state and the snapshot records that etcd's tools show", () => {
   const disk = goldenDisk("etcd-3.6/single.data.tar.gz");
   expect(readWal(disk, wal, logStart).hardState).toEqual({ term: 2, vote: 2837582100984061513n, commit: 422 });
   expect(validSnapshots(disk, wal).map((s) => [s.index, s.term, s.confState === undefined])).toEqual([
@@ -131,7 +131,7 @@ test("a log of etcd 3.6 has the hard state and the snapshot records that etcd's 
 });
 
 describe.each(["3.4", "3.5", "3.6", "3.7"])("manifests of etcd %s", (version) => {
-  test(`a log of etcd ${version} has the hard state and the snapshot records of its manifest`, () => {
+  test(`a WAL of etcd ${version} has the hard state and the snapshot records of its manifest`, () => {
     const manifest = goldenJson(`etcd-${version}/single.manifest.json`) as { data_dir: DataDir };
     const disk = goldenDisk(`etcd-${version}/single.data.tar.gz`);
     const { hardState } = readWal(disk, wal, logStart);

@@ -1,4 +1,4 @@
-/** Real tools of etcd read logs of Quorate. */
+/** Real tools of etcd read WALs of Quorate. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,7 +18,7 @@ function putRequest(id: number, key: string, value: string): Uint8Array {
   return Uint8Array.from([0x22, put.length, ...put, 0xa2, 0x06, 2, 0x08, id]);
 }
 
-test.skipIf(dumpLogs === undefined)("etcd-dump-logs reads a log of Quorate with several segments", async () => {
+test.skipIf(dumpLogs === undefined)("etcd-dump-logs reads a WAL of Quorate with several segments", async () => {
   const disk = emptyDisk();
   const metadata = Uint8Array.from([0x08, 0x05, 0x10, 0x07]);
   const wal = await Wal.create(disk, directory, metadata, { segmentBytes: 4096 });

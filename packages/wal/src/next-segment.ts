@@ -1,4 +1,4 @@
-/** Prepares the next segment in the background, so that the log can change to it without waiting. */
+/** Prepares the next segment in the background, so that the WAL can change to it without waiting. */
 import { type Disk, DiskError, type DiskFile } from "@quorate/base";
 
 /** An empty file with allocated space and a temporary name. */
@@ -24,7 +24,7 @@ export class NextSegment {
   readonly #onFailure: (error: unknown) => void;
   #isFailing = false;
   #callsToSkip = 0;
-  /** An error that is not the disk's. The next write of the log throws it, which stops the member. */
+  /** An error that is not the disk's. The next write of the WAL throws it, which stops the member. */
   #bug: { readonly error: unknown } | undefined;
 
   /** @param onFailure called for the first failure after a success. */
@@ -46,7 +46,7 @@ export class NextSegment {
     const path = `${this.#directory}/${this.#turn % 2}.tmp`;
     this.#running = prepareSegment(this.#disk, path, this.#bytes).then(
       (file) => {
-        // Not after a failure: the log may still write to the file with the other name.
+        // Not after a failure: the WAL may still write to the file with the other name.
         this.#turn += 1;
         this.#ready = { path, file };
         this.#isFailing = false;
@@ -79,7 +79,7 @@ export class NextSegment {
     try {
       this.#disk.remove(ready.path);
     } catch (error) {
-      // The log must still release its locks. The next start replaces the file.
+      // The WAL must still release its locks. The next start replaces the file.
       if (!(error instanceof DiskError)) throw error;
     }
   }
@@ -93,7 +93,7 @@ export async function prepareSegment(disk: Disk, path: string, bytes: number): P
     await file.allocate(bytes);
   } catch (error) {
     file.close();
-    // On a full disk, even a part of the file takes space that the log needs.
+    // On a full disk, even a part of the file takes space that the WAL needs.
     disk.remove(path);
     throw error;
   }

@@ -1,4 +1,4 @@
-/** Opens the segments of a log for writing: locks, reads and repairs them, and clears the unused space. */
+/** Opens the segments of a WAL for writing: locks, reads and repairs them, and clears the unused space. */
 import { type Disk, DiskError, type DiskFile, type FileLock, invariant, type LogIndex } from "@quorate/base";
 import type { Entry, HardState } from "@quorate/raft";
 import { lockWal, parentOf } from "./create.ts";
@@ -20,7 +20,7 @@ import { markInUse, writeAgain } from "./usage-marker.ts";
 
 const copyChunkBytes = 1024 * 1024;
 
-/** What `Wal` needs to continue a log. */
+/** What `Wal` needs to continue a WAL. */
 export interface WalStart {
   /** Lock of the directory. */
   readonly lock: FileLock;
@@ -57,26 +57,26 @@ export async function openSegments(
       segments.push({ ...name, path, file: disk.open(path, "write") });
     }
     await lockTail(disk, segments[segments.length - 1] as OpenSegment);
-    // A killed process may have renamed the files without a sync. If a name is lost, all new entries in that segment
+    // A killed process may have renamed the files without an fsync. If a name is lost, all new entries in that segment
     // are lost too.
     await Promise.all([disk.syncDirectory(directory), disk.syncDirectory(parentOf(directory))]);
     const replay = new Replay(from);
     const walked = walk(segments, (reader) => replay.visit(reader), onRead);
     if (!replay.foundStart) {
-      const message = `${directory}: the log has no record of a snapshot at index ${from.index}, term ${from.term}`;
+      const message = `${directory}: the WAL has no record of a snapshot at index ${from.index}, term ${from.term}`;
       throw new WalError("snapshot", message);
     }
     const tail = segments[segments.length - 1] as OpenSegment;
     if (walked.torn !== undefined || hasDataAfter(tail.file, walked.end)) await keepBroken(disk, directory, tail);
     if (!wasClosed) {
-      // A failed sync covers two segments if the log had just changed to the next one.
+      // A failed fsync covers two segments if the WAL had just changed to the next one.
       const previous = segments.at(-2);
       if (previous !== undefined) await writeAgain(previous.file, previous.file.size());
       await writeAgain(tail.file, walked.end);
     }
     const { position, crc } = await startTail(tail.file, walked, replay, segmentBytes);
     const { metadata, hardState, lastIndex } = replay;
-    invariant(metadata !== undefined, "the log has no metadata");
+    invariant(metadata !== undefined, "the WAL has no metadata");
     const start = { lock, segments, position, crc, metadata, hardState, lastIndex };
     return { start, entries: replay.entries, repaired: walked.torn };
   } catch (error) {
@@ -92,7 +92,7 @@ async function lockTail(disk: Disk, { path, file }: OpenSegment): Promise<void> 
   throw new WalError("locked", `${path}: another process has locked the file`);
 }
 
-/** Zeros look like the end of the log. If a damaged disk has put them there, more records follow. */
+/** Zeros look like the end of the WAL. If a damaged disk has put them there, more records follow. */
 function hasDataAfter(file: DiskFile, end: number): boolean {
   const chunk = new Uint8Array(Math.max(0, Math.min(copyChunkBytes, file.size() - end)));
   return !isZero(chunk, 0, file.readAt(chunk, end));

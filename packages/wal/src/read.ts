@@ -1,4 +1,4 @@
-/** Reads a log without changing it, for tools. */
+/** Reads a WAL without changing it, for tools. */
 import type { Disk, LogIndex } from "@quorate/base";
 import type { Entry, HardState } from "@quorate/raft";
 import { WalError } from "./errors.ts";
@@ -8,13 +8,13 @@ import { checkSequence, listSegments, segmentsFrom } from "./segment-name.ts";
 import { SegmentReader } from "./segment-reader.ts";
 import type { LogPosition } from "./snapshot-record.ts";
 
-/** The content of a log after a position. */
+/** The content of a WAL after a position. */
 export interface WalContent {
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
   readonly entries: Entry[];
   readonly lastIndex: LogIndex;
-  /** Whether the log has a snapshot record for the requested position. */
+  /** Whether the WAL has a snapshot record for the requested position. */
   readonly foundStart: boolean;
   /** An incomplete record at the end, which `Wal.open` would remove. */
   readonly torn: TornRecord | undefined;

@@ -14,7 +14,7 @@ export interface TornRecord {
   readonly problem: string;
 }
 
-/** The hard state of a new log. */
+/** The hard state of a new WAL. */
 export const emptyHardState: HardState = { term: 0, vote: noMember, commit: 0 };
 
 /** An open segment. */
@@ -34,7 +34,7 @@ export interface WalkResult {
   readonly hasHeader: boolean;
 }
 
-/** Receives the progress of reading a log in bytes, about once per megabyte. */
+/** Receives the progress of reading a WAL in bytes, about once per megabyte. */
 export type ReadObserver = (doneBytes: number, allBytes: number) => void;
 
 const progressBytes = 1024 * 1024;
@@ -104,7 +104,7 @@ export class Replay {
   readonly entries: Entry[] = [];
   /** Index of the last entry or snapshot. */
   lastIndex: LogIndex;
-  /** Whether the log has a snapshot record for the start. */
+  /** Whether the WAL has a snapshot record for the start. */
   foundStart = false;
   /** Term of the log at the start, according to the records so far. −1 if they do not reach the start. */
   #termAtStart = -1;
@@ -191,7 +191,7 @@ export class Replay {
     }
     if (slot !== -1) return;
     if (record.term !== this.#from.term) {
-      const message = `the snapshot at index ${record.index} has term ${record.term} in the log, not ${this.#from.term}`;
+      const message = `the snapshot at index ${record.index} has term ${record.term} in the WAL, not ${this.#from.term}`;
       throw new WalError("snapshot", message);
     }
     if (this.#termAtStart !== record.term) this.entries.length = 0;
@@ -229,7 +229,7 @@ export function closeAll(segments: readonly OpenSegment[]): void {
 }
 
 /**
- * Returns the snapshots with which Raft can start, sorted by index. They have a record in the log, and their index is
+ * Returns the snapshots with which Raft can start, sorted by index. They have a record in the WAL, and their index is
  * at most the commit index. Reads all segments without locks.
  *
  * @throws WalCorruptError, WalError

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Wal } from "./index.ts";
 import { confState, directory, entryAt, fill, metadata, namesIn, settle, small, stateAt } from "./testing/log.ts";
 
-test("a log has no more files after 20 rounds of entries, snapshots and purges than after three rounds", async () => {
+test("a WAL has no more files after 20 rounds of entries, snapshots and purges than after three rounds", async () => {
   const disk = new WatchedDisk();
   disk.makeDirectory("/member");
   const wal = await Wal.create(disk, directory, metadata, small);
@@ -24,7 +24,7 @@ test("a log has no more files after 20 rounds of entries, snapshots and purges t
   expect(disk.openFiles.size).toBe(0);
 });
 
-test("a log opens with a received snapshot after a purge, for any position of the snapshot record in its segment", async () => {
+test("a WAL opens with a received snapshot after a purge, for any position of the snapshot record in its segment", async () => {
   const received = { index: 1000, term: 1, confState };
   // The snapshot record is shorter than 40 bytes, so for one of these sizes the first segment ends directly after it.
   for (let bytes = 2900; bytes < 3500; bytes += 20) {

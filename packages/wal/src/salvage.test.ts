@@ -25,23 +25,23 @@ const five = [ofTerm(2, 1, 2, 3, 4, 5)];
 test.each([
   ["a changed value costs one entry", 100, new Uint8Array([9]), [1, 3, 4, 5]],
   ["a changed length also costs the next entry, which cannot be verified", 0, new Uint8Array([9]), [1, 4, 5]],
-  ["zeros do not end the log", 0, new Uint8Array(1024), [1, 4, 5]],
-])("in the remains of a log, %s", async (_, offset, bytes, indexes) => {
+  ["zeros do not end the WAL", 0, new Uint8Array(1024), [1, 4, 5]],
+])("in a salvaged WAL, %s", async (_, offset, bytes, indexes) => {
   expect(indexesIn(await damaged(five, 2, offset, bytes))).toEqual(indexes);
 });
 
-test("the remains of a log lack an entry that a damaged record of a new leader has replaced", async () => {
+test("a salvaged WAL lacks an entry that a damaged record of a new leader has replaced", async () => {
   expect(indexesIn(await damaged([ofTerm(2, 1, 2), ofTerm(3, 2, 3)], 3, 100, new Uint8Array([9])))).toEqual([1, 3]);
 });
 
-test("the remains of a log include what a start has cut off as a torn write", async () => {
+test("a salvaged WAL includes what a start has cut off as a torn write", async () => {
   const disk = await damaged(five, 2, 100, new Uint8Array(1100));
   const { wal, entries } = await Wal.open(disk, "/wal", logStart);
   await wal.close();
   expect([entries.length, indexesIn(disk)]).toEqual([1, [1, 3, 4, 5]]);
 });
 
-test("the remains of a log include the records after zeros that a start has taken for its end", async () => {
+test("a salvaged WAL includes the records after zeros that a start has taken for its end", async () => {
   const disk = await damaged(five, 2, 0, new Uint8Array(1024));
   const { wal, entries } = await Wal.open(disk, "/wal", logStart);
   await wal.close();

@@ -1,4 +1,4 @@
-/** Reads what is left of a log that may be damaged. It changes nothing, and goes on after records that it cannot read. */
+/** Reads what is left of a WAL that may be damaged. It changes nothing, and goes on after records that it cannot read. */
 import { CorruptError, type Disk, type LogIndex } from "@quorate/base";
 import { decodeEntry, decodeHardState, type Entry } from "@quorate/raft";
 import { RecordType } from "./frame.ts";
@@ -6,7 +6,7 @@ import { listSegments } from "./segment-name.ts";
 import { SegmentReader } from "./segment-reader.ts";
 import { decodeSnapshotRecord, type LogPosition } from "./snapshot-record.ts";
 
-/** The records of a log. Unlike `Replay`, this accepts gaps between the entries. */
+/** The records of a WAL. Unlike `Replay`, this accepts gaps between the entries. */
 export class WalSalvage {
   metadata: Uint8Array | undefined;
   commit: LogIndex = 0;
@@ -105,7 +105,7 @@ function readFiles(disk: Disk, paths: readonly string[]): WalSalvage {
 export function salvageWal(disk: Disk, directory: string): WalSalvage {
   const paths = listSegments(disk, directory).map(({ name }) => `${directory}/${name}`);
   const remains = readFiles(disk, paths);
-  // A start takes a zeroed sector for a torn write. It cuts the log there, and keeps the file under this name.
+  // A start takes a zeroed sector for a torn write. It cuts the WAL there, and keeps the file under this name.
   const uncut = `${paths.at(-1)}.broken`;
   if (paths.length === 0 || disk.info(uncut) === undefined) return remains;
   const before = readFiles(disk, [...paths.slice(0, -1), uncut]);

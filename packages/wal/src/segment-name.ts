@@ -38,7 +38,7 @@ export function listSegments(disk: Disk, directory: string): SegmentName[] {
     .filter((segment) => segment !== undefined);
 }
 
-/** Tells whether a directory contains a log, which has at least one segment. */
+/** Tells whether a directory contains a WAL, which has at least one segment. */
 export function hasWal(disk: Disk, directory: string): boolean {
   return listSegments(disk, directory).length > 0;
 }

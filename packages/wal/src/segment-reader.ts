@@ -1,8 +1,8 @@
 /**
  * Reads the records of one segment, and decides whether damage can be repaired.
  *
- * A *torn* record was not completely written before a crash. It was never acknowledged, so the log can be truncated
- * there. A *corrupt* record was durable and has changed. The member must not start, because truncating the log could
+ * A *torn* record was not completely written before a crash. It was never acknowledged, so the WAL can be truncated
+ * there. A *corrupt* record was durable and has changed. The member must not start, because truncating the WAL could
  * lose acknowledged entries. To distinguish the two, the reader uses that a disk writes complete sectors in any order,
  * and that the unused space is zero:
  *

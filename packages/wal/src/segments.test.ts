@@ -66,7 +66,7 @@ describe("segments", () => {
     expect(readWal(disk, directory, logStart).entries.length).toBe(41);
   });
 
-  test("a new segment gets its final name at the next sync", async () => {
+  test("a new segment gets its final name at the next fsync", async () => {
     const wal = await Wal.create(disk, directory, metadata, small);
     wal.append(stateAt(1, 0), [entryAt(1, 1, 3000)]);
     await settle();
@@ -78,18 +78,18 @@ describe("segments", () => {
     await wal.close();
   });
 
-  test("closing a log removes the temporary file, and later writes fail", async () => {
+  test("closing a WAL removes the temporary file, and later writes fail", async () => {
     const wal = await Wal.create(disk, directory, metadata, small);
     await fill(wal, 1, 7);
     expect(namesIn(disk)).toContain("0.tmp");
     await wal.close();
     await wal.close();
     expect(namesIn(disk)).toEqual([segmentName(0, 0).name]);
-    expect(() => wal.append(stateAt(1, 1), [])).toThrow("the log is closed");
+    expect(() => wal.append(stateAt(1, 1), [])).toThrow("the WAL is closed");
     await expect(wal.sync()).rejects.toMatchObject({ code: "closed" });
   });
 
-  test("if the next segment cannot be created, the current one grows, and the log tries again later", async () => {
+  test("if the next segment cannot be created, the current one grows, and the WAL tries again later", async () => {
     let isFailing = true;
     let attempts = 0;
     const busy = new MemoryDisk({
@@ -174,7 +174,7 @@ describe("missing and wrong segments", () => {
     return namesIn(disk);
   }
 
-  test("a log with a missing segment is refused with the number of the segment", async () => {
+  test("a WAL with a missing segment is refused with the number of the segment", async () => {
     for (const at of [1, 2]) {
       disk = emptyDisk();
       const names = await build();
@@ -185,7 +185,7 @@ describe("missing and wrong segments", () => {
     }
   });
 
-  test("a log with two segments of the same number is refused with this number", async () => {
+  test("a WAL with two segments of the same number is refused with this number", async () => {
     await build();
     putFile(disk, `${directory}/${segmentName(2, 1).name}`, Uint8Array.of(0));
     const attempt = Wal.open(disk, directory, logStart, small);
@@ -193,7 +193,7 @@ describe("missing and wrong segments", () => {
     await expect(attempt).rejects.toThrow("two segments have the sequence number 0000000000000002");
   });
 
-  test("a log with a segment of another log is refused", async () => {
+  test("a WAL with a segment of another WAL is refused", async () => {
     const names = await build();
     const other = emptyDisk();
     const wal = await Wal.create(other, directory, Uint8Array.of(9), small);

@@ -1,6 +1,6 @@
 /**
  * `walpb.Snapshot`: index = 1, term = 2 (always written), conf_state = 3 (missing before 3.5, and in the record `{0,
- * 0}` at the beginning of each log).
+ * 0}` at the beginning of each WAL).
  */
 import type { LogIndex, Term } from "@quorate/base";
 import {
@@ -20,12 +20,12 @@ export interface LogPosition {
   readonly term: Term;
 }
 
-/** A record of the log that a snapshot is on disk. */
+/** A record of the WAL that a snapshot is on disk. */
 export interface SnapshotRecord extends LogPosition {
   readonly confState: ConfState | undefined;
 }
 
-/** The beginning of each log. */
+/** The beginning of each WAL. */
 export const logStart: SnapshotRecord = { index: 0, term: 0, confState: undefined };
 
 export function encodeSnapshotRecord(record: SnapshotRecord): Uint8Array {

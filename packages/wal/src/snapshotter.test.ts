@@ -32,7 +32,7 @@ beforeEach(async () => {
 });
 
 describe("saved snapshots", () => {
-  test("load returns the newest snapshot that also has a record in the log", async () => {
+  test("load returns the newest snapshot that also has a record in the WAL", async () => {
     await snapshotter.save(snapshotAt(2, 10, "a"));
     await snapshotter.save(snapshotAt(3, 5, "b"));
     await snapshotter.save(snapshotAt(3, 7, "c"));
@@ -167,7 +167,7 @@ describe("received databases", () => {
     await written; // A write to a closed file would fail.
   });
 
-  test("a database that never ends does not take the space that the log needs (S14, D18)", async () => {
+  test("a database that never ends does not take the space that the WAL needs (S14, D18)", async () => {
     let freeBytes = 100_000_000;
     Object.assign(disk, { freeBytes: () => freeBytes });
     const receiver = snapshotter.receiveDb(401);
@@ -201,7 +201,7 @@ describe("received databases", () => {
     expect(warnings.length).toBe(3);
   });
 
-  test("the observer receives the sync times of databases and snapshots", async () => {
+  test("the observer receives the fsync times of databases and snapshots", async () => {
     let nowMs = 0;
     const reports: unknown[] = [];
     const observer = { nowMs: () => nowMs++, onSync: (...all: unknown[]) => void reports.push(all) };
@@ -248,7 +248,7 @@ test("after a start, newer snapshots and databases are removed", async () => {
   ]);
 });
 
-test("the newest snapshot that the log names stays, although there is a newer file", async () => {
+test("the newest snapshot that the WAL names stays, although there is a newer file", async () => {
   for (let index = 1; index <= 3; index++) await snapshotter.save(snapshotAt(2, index));
   expect(await snapshotter.purge(1, 1, 2)).toEqual([snapshotFileName({ term: 2, index: 1 })]);
   expect(await snapshotter.purge(1, 1, 3)).toEqual([snapshotFileName({ term: 2, index: 2 })]);

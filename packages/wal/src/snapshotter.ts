@@ -2,14 +2,14 @@
  * The snapshot directory. It contains Raft snapshots and received databases:
  *
  * ```
- * snap/%016x-%016x.snap    term, index: a Raft snapshot, valid only if the log has a record of it
+ * snap/%016x-%016x.snap    term, index: a Raft snapshot, valid only if the WAL has a record of it
  * snap/%016x.snap.db       index: a database that was received from a leader
  * snap/tmp*                a file that is being written
  * snap/<name>.snap.broken  a damaged snapshot
  * ```
  *
- * etcd writes `.snap` files directly under their final names, and does not sync the directory. Quorate renames each
- * file after it is complete and durable, and then syncs the name.
+ * etcd writes `.snap` files directly under their final names, and does not fsync the directory. Quorate renames each
+ * file after it is complete and durable, and then fsyncs the name.
  */
 import {
   type DatabaseSink,
@@ -38,7 +38,7 @@ export function parseSnapshotDbName(name: string): LogIndex | undefined {
   return Number.isSafeInteger(index) ? index : undefined;
 }
 
-/** Receives the duration of each sync of a snapshot or received database. */
+/** Receives the duration of each fsync of a snapshot or received database. */
 export interface SnapshotObserver {
   nowMs(): number;
   onSync(what: "snapshot" | "database", ms: number): void;
@@ -71,7 +71,7 @@ export class Snapshotter {
   }
 
   /**
-   * Writes a snapshot file and makes it durable. Commit the database before, and write the record in the log
+   * Writes a snapshot file and makes it durable. Commit the database before, and write the record in the WAL
    * afterwards.
    *
    * @throws DiskError. The directory is then unchanged.
@@ -98,7 +98,7 @@ export class Snapshotter {
   }
 
   /**
-   * Returns the newest readable snapshot with a record in the log, or undefined if there is none. Adds `.broken` to the
+   * Returns the newest readable snapshot with a record in the WAL, or undefined if there is none. Adds `.broken` to the
    * names of damaged files.
    *
    * @param valid the result of `validSnapshots`.
@@ -126,7 +126,7 @@ export class Snapshotter {
     }
   }
 
-  /** Returns the newest readable snapshot, whether the log names it or not. It renames no damaged file. */
+  /** Returns the newest readable snapshot, whether the WAL names it or not. It renames no damaged file. */
   newestWhole(): Snapshot | undefined {
     const file = this.#snapshotFiles().findLast(({ at }) => this.hasWhole(at));
     return file && this.#read(file.name);
@@ -237,7 +237,7 @@ export class Snapshotter {
   /**
    * Removes the oldest `.snap` files and received databases, so that the given numbers remain. 0 keeps all.
    *
-   * @param named index of the last snapshot that the log names. A newer file does not count, because a start ignores it.
+   * @param named index of the last snapshot that the WAL names. A newer file does not count, because a start ignores it.
    * @returns the names removed.
    */
   purge(keepSnapshots: number, keepDbs: number, named: LogIndex): Promise<string[]> {
@@ -256,7 +256,7 @@ export class Snapshotter {
   }
 }
 
-/** A received database leaves this space for the next segment of the log. */
+/** A received database leaves this space for the next segment of the WAL. */
 const freeBytesMin = 64 * 1024 * 1024;
 /** The disk stores a received database in portions of this size while the rest arrives. */
 const bytesPerSync = 32 * 1024 * 1024;
@@ -281,7 +281,7 @@ export class DbReceiver implements DatabaseSink {
   #open = true;
   /** The last write. It may run in a thread. */
   #writing: Promise<void> = Promise.resolve();
-  /** The last sync, which runs next to writes and to the check. After a failed one, all later ones fail too. */
+  /** The last fsync, which runs next to writes and to the check. After a failed one, all later ones fail too. */
   #syncing: Promise<void> = Promise.resolve();
   #unsyncedBytes = 0;
 
@@ -324,7 +324,7 @@ export class DbReceiver implements DatabaseSink {
     this.#syncing.catch(() => undefined); // `commit` reports it.
   }
 
-  /** The sender may never stop. Without free space for the log, the member would stop. */
+  /** The sender may never stop. Without free space for the WAL, the member would stop. */
   #checkSpace(bytes: number): void {
     const { disk, directory, path } = this.#parts;
     const freeBytes = disk.freeBytes?.(directory);
@@ -364,7 +364,7 @@ export class DbReceiver implements DatabaseSink {
     if (!this.#open) return;
     this.#open = false;
     this.#parts.disk.remove(this.path);
-    // While a thread writes or syncs, the descriptor must stay open. Otherwise, another file could get its number.
+    // While a thread writes or fsyncs, the descriptor must stay open. Otherwise, another file could get its number.
     const close = (): void => this.#file.close();
     Promise.allSettled([this.#writing, this.#syncing]).then(close, close);
   }

@@ -5,7 +5,7 @@ import { logStart, readWal, Wal } from "./index.ts";
 import { bare, directory, entryAt, metadata, settle, small, stateAt } from "./testing/log.ts";
 
 describe("sync", () => {
-  /** Returns a disk whose syncs wait until the test calls `end`. */
+  /** Returns a disk whose fsyncs wait until the test calls `end`. */
   function slowDisk(): { slow: MemoryDisk; syncs: (() => void)[]; end: () => Promise<void> } {
     const syncs: (() => void)[] = [];
     let waiting = false;
@@ -22,7 +22,7 @@ describe("sync", () => {
     return { slow, syncs, end };
   }
 
-  test("one sync covers everything that was appended before, and calls during a sync share the next one", async () => {
+  test("one fsync covers everything that was appended before, and calls during an fsync share the next one", async () => {
     const { slow, syncs, end } = slowDisk();
     const wal = await Wal.create(slow, directory, metadata, small);
     await end();
@@ -47,7 +47,7 @@ describe("sync", () => {
   });
 
   test.each(["close", "kill"])(
-    "after a failed sync and a %s, the next start writes the log again, because the disk may lack pages that the cache has",
+    "after a failed fsync and a %s, the next start writes the WAL again, because the disk may lack pages that the cache has",
     async (end) => {
       const steps: string[] = [];
       let isFailing = false;
@@ -78,7 +78,7 @@ describe("sync", () => {
     },
   );
 
-  test("a log that was closed is not written again", async () => {
+  test("a WAL that was closed is not written again", async () => {
     const writes: string[] = [];
     const disk = new MemoryDisk({
       before: ({ operation, path }) => {
@@ -95,7 +95,7 @@ describe("sync", () => {
     await next.close();
   });
 
-  test("with noSync, the disk is never synced, and new segments still get their final names", async () => {
+  test("with noSync, the disk is never fsynced, and new segments still get their final names", async () => {
     let syncs = 0;
     const counting = new MemoryDisk({
       before: ({ operation }) => {
@@ -116,7 +116,7 @@ describe("sync", () => {
     expect(readWal(counting, directory, logStart).entries.length).toBe(40);
   });
 
-  test("a sync without new data does nothing", async () => {
+  test("an fsync without new data does nothing", async () => {
     let syncs = 0;
     const counting = new MemoryDisk({
       before: ({ operation }) => {
@@ -135,7 +135,7 @@ describe("sync", () => {
     await wal.close();
   });
 
-  test("after a failed sync, all later calls fail with the same error", async () => {
+  test("after a failed fsync, all later calls fail with the same error", async () => {
     let broken = false;
     let syncs = 0;
     const failing = new MemoryDisk({
@@ -184,7 +184,7 @@ describe("large writes in a thread", () => {
 
   interface PausableDisk {
     readonly disk: MemoryDisk;
-    /** All writes and syncs, in order. */
+    /** All writes and fsyncs, in order. */
     readonly writes: string[];
     readonly pause: () => void;
     readonly resume: () => void;
@@ -214,7 +214,7 @@ describe("large writes in a thread", () => {
     return { disk, writes, pause, resume: () => resume() };
   }
 
-  test("writes after a large write wait for it, and a sync waits for both", async () => {
+  test("writes after a large write wait for it, and an fsync waits for both", async () => {
     const { disk, writes, pause, resume } = pausableDisk();
     const wal = await Wal.create(disk, directory, metadata, large);
     writes.length = 0;
@@ -237,7 +237,7 @@ describe("large writes in a thread", () => {
     expect(readWal(disk, directory, logStart).entries.map((entry) => entry.index)).toEqual([1, 2, 3]);
   });
 
-  test("a sync covers a large write also if the log changes to the next segment meanwhile", async () => {
+  test("an fsync covers a large write also if the WAL changes to the next segment meanwhile", async () => {
     const { disk, pause, resume } = pausableDisk();
     await disk.syncDirectory("/");
     const wal = await Wal.create(disk, directory, metadata, { ...large, segmentBytes: 40_000 });

@@ -1,12 +1,12 @@
 /**
- * Protects the log against syncs that failed in an earlier process.
+ * Protects the WAL against fsyncs that failed in an earlier process.
  *
- * After a failed sync, the operating system may treat pages as written that never reached the disk. The next process
- * reads them from the page cache, its own syncs succeed, and a power cut still removes them. A process can end before it
- * can note the failure. So the file `in-use.tmp` exists from the opening of the log until it is closed without an error,
+ * After a failed fsync, the operating system may treat pages as written that never reached the disk. The next process
+ * reads them from the page cache, its own fsyncs succeed, and a power cut still removes them. A process can end before it
+ * can note the failure. So the file `in-use.tmp` exists from the opening of the WAL until it is closed without an error,
  * and a start that finds it writes the newest segments again.
  *
- * A power cut may remove or restore the file, because its name is not synced. It also clears the page cache. etcd ignores
+ * A power cut may remove or restore the file, because its name is not fsynced. It also clears the page cache. etcd ignores
  * files whose names end in `.tmp`.
  */
 import type { Disk, DiskFile } from "@quorate/base";
@@ -14,7 +14,7 @@ import type { Disk, DiskFile } from "@quorate/base";
 const markerName = "in-use.tmp";
 const chunkBytes = 1024 * 1024;
 
-/** Marks the log as being in use. @returns whether the last process closed it. */
+/** Marks the WAL as being in use. @returns whether the last process closed it. */
 export function markInUse(disk: Disk, directory: string): boolean {
   const path = `${directory}/${markerName}`;
   if (disk.info(path) !== undefined) return false;
@@ -22,7 +22,7 @@ export function markInUse(disk: Disk, directory: string): boolean {
   return true;
 }
 
-/** Call this when everything in the log is durable and the log is closed. */
+/** Call this when everything in the WAL is durable and the WAL is closed. */
 export function markClosed(disk: Disk, directory: string): void {
   try {
     disk.remove(`${directory}/${markerName}`);

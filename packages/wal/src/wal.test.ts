@@ -28,8 +28,8 @@ beforeEach(() => {
 
 const firstSegment = `${directory}/${segmentName(0, 0).name}`;
 
-describe("new logs", () => {
-  test("a new log has the same records, name and size as in etcd", async () => {
+describe("new WALs", () => {
+  test("a new WAL has the same records, name and size as in etcd", async () => {
     const wal = await Wal.create(disk, directory, metadata);
     expect(namesIn(disk)).toEqual(["0000000000000000-0000000000000000.wal"]);
     expect(disk.info(firstSegment)).toMatchObject({ size: 64_000_000, mode: 0o600 });
@@ -44,7 +44,7 @@ describe("new logs", () => {
     ]);
   });
 
-  test("creating a log replaces an incomplete one, but not an existing one", async () => {
+  test("creating a WAL replaces an incomplete one, but not an existing one", async () => {
     disk.makeDirectory(`${directory}.tmp`);
     putFile(disk, `${directory}.tmp/junk`, Uint8Array.of(1));
     putFile(disk, `${directory}/0.tmp`, Uint8Array.of(1));
@@ -56,13 +56,13 @@ describe("new logs", () => {
     await expect(Wal.create(disk, directory, metadata, small)).rejects.toMatchObject({ code: "exists" });
   });
 
-  test("creating a log does not replace a directory with unknown files", async () => {
+  test("creating a WAL does not replace a directory with unknown files", async () => {
     putFile(disk, `${directory}/photos.zip`, Uint8Array.of(1));
     await expect(Wal.create(disk, directory, metadata, small)).rejects.toThrow("the directory contains photos.zip");
     expect(namesIn(disk)).toEqual(["photos.zip"]);
   });
 
-  test("a new log and all its parent directories are durable", async () => {
+  test("a new WAL and all its parent directories are durable", async () => {
     const bareDisk = new MemoryDisk();
     await Wal.create(bareDisk, "/a/b/c/wal", metadata, small);
     bareDisk.crash();
@@ -71,8 +71,8 @@ describe("new logs", () => {
   });
 });
 
-describe("opened logs", () => {
-  test("an opened log returns all entries and the hard state, and accepts new entries", async () => {
+describe("opened WALs", () => {
+  test("an opened WAL returns all entries and the hard state, and accepts new entries", async () => {
     const wal = await Wal.create(disk, directory, metadata, small);
     wal.append(stateAt(1, 0), [entryAt(1, 1, 10), entryAt(2, 1, 0)]);
     wal.append(undefined, [entryAt(3, 1, 2000)]);
@@ -122,7 +122,7 @@ describe("opened logs", () => {
     expect(again.lastIndex).toBe(2);
   });
 
-  test("a log cannot be opened by another process until it is closed", async () => {
+  test("a WAL cannot be opened by another process until it is closed", async () => {
     const wal = await Wal.create(disk, directory, metadata, small);
     await expect(Wal.open(disk, directory, logStart, small)).rejects.toMatchObject({ code: "locked" });
     expect(readWal(disk, directory, logStart).foundStart).toBe(true);
@@ -131,7 +131,7 @@ describe("opened logs", () => {
     await opened.wal.close();
   });
 
-  test("a log stays locked after it has changed to a new segment and purged the old ones", async () => {
+  test("a WAL stays locked after it has changed to a new segment and purged the old ones", async () => {
     const wal = await Wal.create(disk, directory, metadata, small);
     for (let index = 1; index <= 40; index++) {
       wal.append(stateAt(1, index - 1), [entryAt(index, 1, 100)]);
@@ -145,7 +145,7 @@ describe("opened logs", () => {
     await wal.close();
   });
 
-  test("a log cannot be opened while a real etcd has locked a segment", async () => {
+  test("a WAL cannot be opened while a real etcd has locked a segment", async () => {
     const wal = await Wal.create(disk, directory, metadata, small);
     await wal.close();
     const etcd = disk.open(firstSegment, "write");
@@ -156,7 +156,7 @@ describe("opened logs", () => {
     await opened.wal.close();
   });
 
-  test("opening a log clears the space after the last record", async () => {
+  test("opening a WAL clears the space after the last record", async () => {
     const wal = await Wal.create(disk, directory, metadata, small);
     await wal.close();
     const file = disk.open(firstSegment, "write");
@@ -171,7 +171,7 @@ describe("opened logs", () => {
     expect(disk.info(firstSegment)?.size).toBe(4096);
   });
 
-  test("opening a log without segments fails", async () => {
+  test("opening a WAL without segments fails", async () => {
     await expect(Wal.open(disk, directory, logStart)).rejects.toThrow("there are no segments");
   });
 });
@@ -214,7 +214,7 @@ describe("snapshot records", () => {
     await wal.close();
   });
 
-  test("reading a log starts after the given snapshot, which must have a record", async () => {
+  test("reading a WAL starts after the given snapshot, which must have a record", async () => {
     const wal = await Wal.create(disk, directory, metadata);
     await fill(wal, 1, 9);
     await wal.saveSnapshot({ index: 7, term: 1, confState });
@@ -224,7 +224,7 @@ describe("snapshot records", () => {
     expect(opened.wal.lastIndex).toBe(9);
     await opened.wal.close();
     const openAt = (index: number, term: number): Promise<unknown> => Wal.open(disk, directory, { index, term });
-    await expect(openAt(7, 2)).rejects.toThrow("the snapshot at index 7 has term 1 in the log, not 2");
+    await expect(openAt(7, 2)).rejects.toThrow("the snapshot at index 7 has term 1 in the WAL, not 2");
     await expect(openAt(6, 1)).rejects.toThrow("no record of a snapshot at index 6, term 1");
   });
 
@@ -361,7 +361,7 @@ describe("append", () => {
 });
 
 describe("real disk", () => {
-  test("a log with several segments on a real disk is written, locked and read again", async () => {
+  test("a WAL with several segments on a real disk is written, locked and read again", async () => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-wal-"));
     try {
       const real = new NodeDisk();

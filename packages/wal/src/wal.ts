@@ -8,11 +8,11 @@
  * ```
  *
  * A segment is prepared under a temporary name. When the current segment is full, `append` continues in the new one.
- * The next sync makes the old segment durable, then the new one, and then renames the new one to its final name. Before
- * this sync has ended, nothing in the new segment is acknowledged, so a crash may lose it. Later, segments are released
+ * The next fsync makes the old segment durable, then the new one, and then renames the new one to its final name. Before
+ * this fsync has ended, nothing in the new segment is acknowledged, so a crash may lose it. Later, segments are released
  * and purged.
  *
- * The directory is locked while the log is open. The last segment at the opening is locked too, because a real etcd
+ * The directory is locked while the WAL is open. The last segment at the opening is locked too, because a real etcd
  * locks only segments. Newer segments need no lock: a real etcd first locks the database, and fails there.
  */
 import {
@@ -40,19 +40,19 @@ import { markClosed } from "./usage-marker.ts";
 export const segmentBytesDefault = 64_000_000;
 
 export interface WalOptions {
-  /** The log changes to a new segment after this size. etcd can read any size. */
+  /** The WAL changes to a new segment after this size. etcd can read any size. */
   readonly segmentBytes?: number;
-  /** Skips all syncs. Unsafe: a power cut can lose acknowledged entries. */
+  /** Skips all fsyncs. Unsafe: a power cut can lose acknowledged entries. */
   readonly noSync?: boolean;
   /** Writes of at least this size run in a thread. */
   readonly threadBytesMin?: number;
   readonly writeObserver?: WriteObserver;
-  /** Receives the progress of opening a log. */
+  /** Receives the progress of opening a WAL. */
   readonly onRead?: ReadObserver;
   readonly logger?: Logger;
 }
 
-/** An opened log and its content. */
+/** An opened WAL and its content. */
 export interface OpenedWal {
   readonly wal: Wal;
   /** `etcdserverpb.Metadata`, which contains the IDs of the member and the cluster. */
@@ -67,7 +67,7 @@ export interface OpenedWal {
 /** A segment in use. */
 interface Segment extends SegmentName {
   readonly file: DiskFile;
-  /** The path before the next sync renames the segment. */
+  /** The path before the next fsync renames the segment. */
   readonly temporaryPath: string | undefined;
 }
 
@@ -93,7 +93,7 @@ export class Wal {
   /** Index of the last snapshot that was recorded with `saveSnapshot`. */
   #snapshotIndex: LogIndex = 0;
 
-  /** Number of writes, and the number of those that are synced. */
+  /** Number of writes, and the number of those that are fsynced. */
   #written = 0;
   #synced = 0;
   #syncing: { readonly covers: number; readonly done: Promise<void> } | undefined;
@@ -119,16 +119,16 @@ export class Wal {
     this.#lock = start.lock;
     this.#segments = start.segments.map((segment) => ({ ...segment, temporaryPath: undefined }));
     const tail = this.#segments.at(-1);
-    invariant(tail !== undefined, "the log has no segment");
+    invariant(tail !== undefined, "the WAL has no segment");
     this.#tail = tail;
     this.#position = start.position;
   }
 
   /**
-   * Creates a new log in `directory` atomically, and makes it durable.
+   * Creates a new WAL in `directory` atomically, and makes it durable.
    *
    * @param metadata must not change afterwards.
-   * @throws WalError if there is already a log. DiskError.
+   * @throws WalError if there is already a WAL. DiskError.
    */
   static async create(disk: Disk, directory: string, metadata: Uint8Array, options: WalOptions = {}): Promise<Wal> {
     const frames = new FrameBuffer();
@@ -151,10 +151,10 @@ export class Wal {
   }
 
   /**
-   * Opens a log for writing, and reads all entries after `from`. This is the position of the snapshot with which Raft
+   * Opens a WAL for writing, and reads all entries after `from`. This is the position of the snapshot with which Raft
    * starts, or index 0 and term 0 without a snapshot. Removes an incomplete record at the end.
    *
-   * @throws WalCorruptError with file and offset if the log is damaged. WalError. DiskError.
+   * @throws WalCorruptError with file and offset if the WAL is damaged. WalError. DiskError.
    */
   static async open(disk: Disk, directory: string, from: LogPosition, options: WalOptions = {}): Promise<OpenedWal> {
     const bytes = options.segmentBytes ?? segmentBytesDefault;
@@ -180,13 +180,13 @@ export class Wal {
    * still run when this method returns. The hard state that commits a snapshot is written before the entries.
    *
    * @param entries may replace earlier ones, but must not leave a gap. Encodes them if necessary.
-   * @throws DiskError. The log can then only be closed.
+   * @throws DiskError. The WAL can then only be closed.
    */
   append(hardState: HardState | undefined, entries: readonly Entry[]): void {
     this.#check();
     const frames = this.#frames;
     const state = hardState !== undefined && !isEmptyState(hardState) ? hardState : undefined;
-    // After a torn write, the log must not have entries that follow an uncommitted snapshot.
+    // After a torn write, the WAL must not have entries that follow an uncommitted snapshot.
     const isFirst = state !== undefined && this.#snapshotIndex > this.#hardState.commit;
     if (state !== undefined && isFirst) this.#addState(state);
     for (let i = 0; i < entries.length; i++) frames.addEntry(entries[i] as Entry);
@@ -202,10 +202,10 @@ export class Wal {
   }
 
   /**
-   * Records that a snapshot is on disk, and syncs. Call this before appending the hard state and the entries that
+   * Records that a snapshot is on disk, and fsyncs. Call this before appending the hard state and the entries that
    * follow it.
    *
-   * @throws DiskError. The log can then only be closed.
+   * @throws DiskError. The WAL can then only be closed.
    */
   saveSnapshot(record: SnapshotRecord): Promise<void> {
     this.#check();
@@ -218,12 +218,12 @@ export class Wal {
   }
 
   /**
-   * Makes everything durable that was appended before this call. Calls during a sync share the next one. After a
+   * Makes everything durable that was appended before this call. Calls during an fsync share the next one. After a
    * failure, this call and all later ones reject with the same error.
    */
   sync(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    // The next sync has not started, so it covers this call. Two syncs at the same time would rename the same files.
+    // The next fsync has not started, so it covers this call. Two fsyncs at the same time would rename the same files.
     if (this.#nextSync !== undefined) return this.#nextSync;
     const syncing = this.#syncing;
     if (syncing === undefined) return this.#written === this.#synced ? Promise.resolve() : this.#startSync();
@@ -264,7 +264,7 @@ export class Wal {
       if (open.has(name) || removed.length >= removedMax) break;
       const path = `${this.#directory}/${name}`;
       await this.#disk.removeLarge(path);
-      // Sync each removal, because a power cut that undoes only the first one would leave a gap.
+      // Fsync each removal, because a power cut that undoes only the first one would leave a gap.
       await this.#disk.syncDirectory(this.#directory);
       removed.push(name);
       this.#logger.log("info", "purged", { path });
@@ -277,7 +277,7 @@ export class Wal {
     return this.#segments.flatMap((one) => (this.#unnamed.includes(one) ? [] : `${this.#directory}/${one.name}`));
   }
 
-  /** Syncs and closes all files. The log cannot be used afterwards. Idempotent. Rejects if the sync fails. */
+  /** Fsyncs and closes all files. The WAL cannot be used afterwards. Idempotent. Rejects if the fsync fails. */
   close(): Promise<void> {
     if (this.#closing === undefined) this.#closing = this.#close();
     return this.#closing;
@@ -291,7 +291,7 @@ export class Wal {
         isDurable = true;
       }
     } finally {
-      this.#fail(new WalError("closed", `${this.#directory}: the log is closed`));
+      this.#fail(new WalError("closed", `${this.#directory}: the WAL is closed`));
       // Wait for threads. Otherwise they could write to a file descriptor that another file uses meanwhile.
       await this.#writes.running?.catch(() => undefined);
       await this.#next.close();
@@ -369,7 +369,7 @@ export class Wal {
   }
 
   async #syncFiles(): Promise<void> {
-    // Later writes and segments belong to the next sync.
+    // Later writes and segments belong to the next fsync.
     const renaming = this.#unnamed.slice();
     const tail = this.#tail.file;
     const { running } = this.#writes;

@@ -28,7 +28,7 @@ const leaseBucket = utf8Encode("lease");
 const metaBucket = utf8Encode("meta");
 const ownBucket = utf8Encode("quorate");
 
-/** Replaces the content of a file, without a sync. */
+/** Replaces the content of a file, without an fsync. */
 export async function writeDatabase(path: string, chunks: Chunks): Promise<void> {
   const file = new NodeDisk().open(path, "create", 0o600);
   try {

@@ -30,7 +30,7 @@ async function readProfile(variables: Variables): Promise<AwsProfile> {
   return {
     endpoint: ignoresEndpoint?.toLowerCase() === "true" ? undefined : endpoint,
     region: profile["region"],
-    authoritiesFile: profile["ca_bundle"],
+    caFile: profile["ca_bundle"],
   };
 }
 

@@ -10,7 +10,7 @@ import type { Chunks, ObjectStore } from "./store.ts";
 const pageNames = 1000;
 const refusals: readonly string[] = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR", "ENAMETOOLONG"];
 
-/** Some file systems cannot sync a directory. The file itself is durable then. */
+/** Some file systems cannot fsync a directory. The file itself is durable then. */
 async function syncParent(path: string): Promise<void> {
   try {
     await new NodeDisk().syncDirectory(dirname(path));

@@ -6,7 +6,7 @@ import { type Proxies, readProxies } from "./proxies.ts";
 export type Variables = Readonly<Record<string, string | undefined>>;
 
 /** From AWS's files. The variables outrank each of these. */
-export type AwsProfile = Partial<Readonly<Record<"endpoint" | "region" | "authoritiesFile", string | undefined>>>;
+export type AwsProfile = Partial<Readonly<Record<"endpoint" | "region" | "caFile", string | undefined>>>;
 
 /** The result returns the first of some variables that is not empty. */
 export const firstVariable =
@@ -31,7 +31,7 @@ export interface S3Location {
   /** Undefined if the variables have none. AWS's chain of providers is asked then. */
   readonly credentials: AwsCredentials | undefined;
   readonly proxies: Proxies;
-  /** Empty for the authorities of the system. */
+  /** Empty for the CAs of the system. */
   readonly caFile: string;
 }
 
@@ -88,7 +88,7 @@ function s3Location(name: string, variables: Variables, profile: AwsProfile): S3
             ...(first("AWS_SESSION_TOKEN") !== "" && { sessionToken: secret("AWS_SESSION_TOKEN") }),
           },
     proxies: readProxies(first),
-    caFile: first("AWS_CA_BUNDLE") || (profile.authoritiesFile ?? ""),
+    caFile: first("AWS_CA_BUNDLE") || (profile.caFile ?? ""),
   };
 }
 

@@ -16,7 +16,7 @@ type Agents = Readonly<Record<"httpAgent" | "httpsAgent", Agent>>;
 /** The agents choose for each request, because the providers of credentials call other hosts than S3. */
 async function agentsFor(proxies: Proxies, ca: CaBundle): Promise<Agents> {
   const { BaseAgent, HttpProxyAgent, HttpsProxyAgent } = await import("../backup-libraries.ts");
-  // As in Go, a trusted authority need not be self-signed.
+  // As in Go, a trusted CA need not be self-signed.
   const trust = { ca, allowPartialTrustChain: true };
   class ChoosingAgent extends BaseAgent {
     #proxied: Agent | undefined;

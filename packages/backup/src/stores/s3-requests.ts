@@ -1,5 +1,5 @@
 /**
- * Signed requests to S3, and their repetition. They use `node:http`, because `fetch` cannot be given authorities or a
+ * Signed requests to S3, and their repetition. They use `node:http`, because `fetch` cannot be given CAs or a
  * limit for silence.
  */
 import { createHash } from "node:crypto";

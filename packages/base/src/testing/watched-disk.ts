@@ -3,9 +3,9 @@ import type { Clock, DiskFile, OpenMode } from "../ports.ts";
 
 /** A disk in memory that a test can observe, slow down, fill and break while it is in use. */
 export class WatchedDisk extends MemoryDisk {
-  /** Is called before each operation that changes or syncs the disk. If it throws, the operation fails. */
+  /** Is called before each operation that changes or fsyncs the disk. If it throws, the operation fails. */
   onStep: (step: DiskStep) => void = () => undefined;
-  /** The duration of a sync or of a write in the background. More than 0 needs a clock. */
+  /** The duration of an fsync or of a write in the background. More than 0 needs a clock. */
   syncMs = 0;
   /** Only this path is slow. Undefined means all paths. */
   slowPath: string | undefined;
@@ -30,7 +30,7 @@ export class WatchedDisk extends MemoryDisk {
   override delay(): Promise<void> {
     if (this.syncMs === 0 || (this.slowPath ?? this.#lastPath) !== this.#lastPath) return Promise.resolve();
     const clock = this.#clock;
-    if (clock === undefined) throw new Error("a disk with slow syncs needs a clock");
+    if (clock === undefined) throw new Error("a disk with slow fsyncs needs a clock");
     return new Promise((resolve) => clock.startTimer(this.syncMs, resolve));
   }
 

@@ -1,4 +1,4 @@
-/** The start lines of a member. They have a bundle of their own, which `quorate.ts` loads with a code cache. */
+/** The start modes of a member. They have a bundle of their own, which `quorate.ts` loads with a code cache. */
 import { delayV8Settings } from "@quorate/platform";
 import { runServer } from "@quorate/server";
 import { runJoin } from "../join.ts";

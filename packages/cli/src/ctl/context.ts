@@ -74,17 +74,21 @@ export class Context {
     return printer;
   }
 
-  async #callerOptions(endpoints: readonly string[], followMembers: boolean, side: FlagPrefix): Promise<CallerOptions> {
+  async #callerOptions(
+    endpoints: readonly string[],
+    followMembers: boolean,
+    flagPrefix: FlagPrefix,
+  ): Promise<CallerOptions> {
     if (endpoints.length === 0) throw new CommandError(Exit.badConnection, "etcdclient: no available endpoints");
     const { io, timeoutMs } = this;
-    const token = side === "" ? this.options.string("auth-jwt-token") : "";
+    const token = flagPrefix === "" ? this.options.string("auth-jwt-token") : "";
     const requestBytesMax = this.options.number("max-request-bytes");
     const responseBytesMax = this.options.number("max-recv-bytes");
     return {
       endpoints,
       followMembers,
       connect: io.connect,
-      tls: await (this.#tls[side] ??= openTls(io, this.options, side)),
+      tls: await (this.#tls[flagPrefix] ??= openTls(io, this.options, flagPrefix)),
       timeoutMs,
       ...(this.options.given("dial-timeout") && { dialTimeoutMs: this.options.number("dial-timeout") }),
       keepaliveTimeMs: this.options.number("keepalive-time"),
@@ -92,7 +96,7 @@ export class Context {
       ...(requestBytesMax > 0 ? { requestBytesMax } : {}),
       ...(responseBytesMax > 0 ? { responseBytesMax } : {}),
       ...(token === ""
-        ? { user: await (this.#users[side] ??= readUser(io, this.options, side)) }
+        ? { user: await (this.#users[flagPrefix] ??= readUser(io, this.options, flagPrefix)) }
         : { metadata: [["token", token]] }),
       nowMs: () => io.nowMs(),
       pause: (ms, signal) => io.sleep(ms, signal),
@@ -116,8 +120,8 @@ export class Context {
   }
 
   /** Opens a client for a command that may run for days. It also uses members that are added meanwhile. */
-  async lastingClient(endpoints: readonly string[] = this.endpoints, side: FlagPrefix = ""): Promise<Client> {
-    return await this.#loggedIn(await this.#callerOptions(endpoints, true, side));
+  async lastingClient(endpoints: readonly string[] = this.endpoints, flagPrefix: FlagPrefix = ""): Promise<Client> {
+    return await this.#loggedIn(await this.#callerOptions(endpoints, true, flagPrefix));
   }
 
   /** Opens a client that logs in only when a member requires it. A login needs a quorum. */

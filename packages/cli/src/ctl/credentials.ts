@@ -1,4 +1,4 @@
-/** Reads the options for TLS and for the user. `side` is the start of their names: empty, or `dest-` for a mirror. */
+/** Reads the options for TLS and for the user. `flagPrefix` is the start of their names: empty, or `dest-` for a mirror. */
 import { errorText } from "@quorate/base";
 import type { TlsOptions, User } from "@quorate/client";
 import { keyPairProblem, parseCertificates, pemText } from "@quorate/platform";
@@ -29,7 +29,7 @@ function readPem(io: Io, options: Options, flagPrefix: FlagPrefix, name: string)
 function readTls(io: Io, options: Options, flagPrefix: FlagPrefix): TlsOptions | undefined {
   const [cert, key, ca] = ["cert", "key", "cacert"].map((name) => readPem(io, options, flagPrefix, name));
   try {
-    // Without a certificate in the file, Node would trust its own list of authorities.
+    // Without a certificate in the file, Node would trust its own list of CAs.
     if (ca !== undefined) parseCertificates(ca);
   } catch (error) {
     throw new CommandError(

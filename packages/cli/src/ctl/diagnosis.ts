@@ -3,7 +3,7 @@ import { type CommandStart, Diagnosis, EndpointProber, type DoctorReport, withLa
 import { type Context, toCommandError } from "./context.ts";
 import { readUsage } from "./usage-read.ts";
 
-/** The first deadline of a question, unless --dial-timeout is higher. It reaches --command-timeout in the third look. */
+/** The first deadline of a question, unless --dial-timeout is higher. The third observation uses --command-timeout. */
 const firstMsMin = 2000;
 /** The time to find the largest prefix, unless --command-timeout is given. */
 const usageMs = 120_000;

@@ -5,7 +5,7 @@ import type { CtlCommand } from "./command.ts";
 export const doctor: CtlCommand = {
   path: ["doctor"],
   usage: "",
-  help: "Examines every member, and prints what is wrong and how to mend it; works without a quorum, and with etcd",
+  help: "Examines every member, and prints what is wrong and how to fix it; works without a quorum, and with etcd",
   options: [],
   async run(c) {
     if (c.args.length > 0) {

@@ -86,7 +86,7 @@ const optionsWithVariables: readonly Option[] = [
   duration("keepalive-timeout", "6s", "Timeout of the answer to a ping"),
   string("cert", "File with the client certificate"),
   string("key", "File with the key of the client certificate"),
-  string("cacert", "File with the certificate authorities that sign the servers' certificates"),
+  string("cacert", "File with the CAs that sign the servers' certificates"),
   string("credentials", "Folder from quorateutl cluster-key issue, in place of --cacert, --cert and --key"),
   string("cluster-key", "The cluster key of the members, to act as the user root; also QUORATE_CLUSTER_KEY"),
   bool("insecure-transport", "true", "Connect without TLS, unless a certificate or an https endpoint is given"),

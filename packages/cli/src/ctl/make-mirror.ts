@@ -136,7 +136,7 @@ export const makeMirror: CtlCommand = {
     string("dest-cert", "File with the client certificate for the destination"),
     string("dest-key", "File with the key of this certificate"),
     string("dest-credentials", "Folder from quorateutl cluster-key issue for the destination"),
-    string("dest-cacert", "File with the certificate authorities of the destination"),
+    string("dest-cacert", "File with the CAs of the destination"),
     bool("dest-insecure-transport", "true", "Connect without TLS, unless a certificate or an https endpoint is given"),
     exact("dest-user", "User name at the destination, or name:password"),
     exact("dest-password", "Password, if --dest-user does not contain it"),

@@ -33,7 +33,7 @@ async function refuses(endpoint: string, timeoutMs: number): Promise<boolean> {
   return (await answerOf(connect(port, host), "connect", AbortSignal.timeout(timeoutMs))) === "refused";
 }
 
-/** False if the first endpoint that answers has no TLS or another authority. Without an answer, the command will wait. */
+/** False if the first endpoint that answers has no TLS or another CA. Without an answer, the command will wait. */
 async function fitsKey(path: string, endpoints: readonly string[], timeoutMs: number): Promise<boolean> {
   if (endpoints.some((text) => /^(http|unixs?):/i.test(text))) return false;
   const { clientCredentials, readClusterKey } = await import("@quorate/platform/cluster-key");

@@ -23,8 +23,8 @@ function member(blobs: readonly Uint8Array[]): Connect {
   });
 }
 
-const pieces = [database.subarray(0, 32_768), database.subarray(32_768, 65_536), database.subarray(65_536)];
-const whole = member([...pieces, sha256]);
+const chunks = [database.subarray(0, 32_768), database.subarray(32_768, 65_536), database.subarray(65_536)];
+const whole = member([...chunks, sha256]);
 
 async function save(connect: Connect, before?: (step: DiskStep) => void, ...more: string[]) {
   const disk = new MemoryDisk(before === undefined ? {} : { before });
@@ -74,8 +74,8 @@ describe("snapshot save", () => {
   });
 
   test.each([
-    ["without its hash", member(pieces), "does not match"],
-    ["with a missing piece", member([...pieces.slice(1), sha256]), "does not match"],
+    ["without its hash", member(chunks), "does not match"],
+    ["with a missing chunk", member([...chunks.slice(1), sha256]), "does not match"],
     ["that is empty", member([]), "does not match"],
     ["from a member that fails", fakeConnect({ stream: () => failed(14, "etcdserver: no leader") }), "no leader"],
   ])("refuses a snapshot %s, and leaves no file", async (_what, connect, message) => {

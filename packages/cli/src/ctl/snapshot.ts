@@ -32,7 +32,7 @@ const parentOf = (path: string): string => {
   return slash < 0 ? "." : path.slice(0, slash) || "/";
 };
 
-/** Some file systems cannot sync a directory. The file itself is durable then. */
+/** Some file systems cannot fsync a directory. The file itself is durable then. */
 async function syncParent(disk: Disk, path: string): Promise<void> {
   try {
     await disk.syncDirectory(parentOf(path));

@@ -4,7 +4,7 @@ import { Certificates } from "@quorate/platform/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { openKubernetes } from "./api.ts";
 
-test("a job trusts the intermediate authority in ca.crt, and no sibling of it", async () => {
+test("a job trusts the intermediate CA in ca.crt, and no sibling of it", async () => {
   const files = new Certificates();
   onTestFinished(() => files.remove());
   files.authority("ca");

@@ -63,7 +63,7 @@ export function openKubernetes(io: Io): KubernetesApi {
   const account = (name: string): string => utf8Decode(io.readFile(`${accountFolder}/${name}`)).trim();
   const call = async <Answer>(method: string, kind: Kind, rest: string, body?: object): Promise<Answer | undefined> => {
     try {
-      // The authority of a cluster may be an intermediate one.
+      // The CA of a cluster may be an intermediate one.
       const trust = { ca: account("ca.crt"), allowPartialTrustChain: true };
       const sent = request({
         host,

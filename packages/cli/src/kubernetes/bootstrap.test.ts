@@ -13,7 +13,7 @@ import { requestText } from "./verdicts.ts";
 const scope = new Scope();
 afterEach(() => scope.close());
 const patient = { timeout: 120_000 };
-const wish = { replaces: "", source: "" };
+const request = { replaces: "", source: "" };
 
 async function newJob(meanwhile) {
   const [member] = (await ServerCluster.create(scope, { program: "quorate", members: 1 })).members;
@@ -33,14 +33,14 @@ async function newJob(meanwhile) {
     },
     replace: async (_, { data }) => Object.assign(stored, { data }),
   };
-  return { c, stored, run: () => bootstrapOnce({ name: "q", marks: {}, io, api }, c, wish) };
+  return { c, stored, run: () => bootstrapOnce({ name: "q", marks: {}, io, api }, c, request) };
 }
 
-test("chart: a job that is withdrawn during its init founds nothing, and a later one can", patient, async () => {
-  const { c, stored, run } = await newJob(() => ({ wanted: requestText({ ...wish, source: "s3://b" }) }));
+test("chart: a job that is withdrawn during its init bootstraps nothing, and a later one can", patient, async () => {
+  const { c, stored, run } = await newJob(() => ({ wanted: requestText({ ...request, source: "s3://b" }) }));
   await expect(run()).rejects.toThrow("a later upgrade has changed the values");
   expect(await findCluster(c.ports, 60_000)).toBeUndefined();
-  stored.data = { wanted: requestText(wish) };
+  stored.data = { wanted: requestText(request) };
   await run();
   expect(stored.data.clusterId).toBe((await findCluster(c.ports, 60_000)).toString(16));
 });

@@ -18,14 +18,14 @@ import {
 const clusterExists = (): CommandError =>
   refused(
     "init.from or init.replaces asks for a new cluster, but the pods have one",
-    "Nothing was founded or restored. That needs empty volumes in all pods. To keep this cluster, upgrade with --set init.from=,init.replaces= and remove both from your files of values.",
+    "Nothing was bootstrapped or restored. That needs empty volumes in all pods. To keep this cluster, upgrade with --set init.from=,init.replaces= and remove both from your files of values.",
   );
 
 function notAllowed({ clusterId }: BootstrapRecord, { replaces, source }: InitRequest): CommandError {
   if (clusterId === undefined) {
     return refused(
       `init.replaces names the cluster ${replaces}, but this release has no record of a cluster`,
-      "No cluster was founded, because the values may be left from an earlier restore. Check init.from, and add --set init.replaces=,init.enabled=true.",
+      "No cluster was bootstrapped, because the values may be left from an earlier restore. Check init.from, and add --set init.replaces=,init.enabled=true.",
     );
   }
   const backup = source
@@ -33,11 +33,11 @@ function notAllowed({ clusterId }: BootstrapRecord, { replaces, source }: InitRe
     : "Also set init.from to a backup, or the new cluster is empty.";
   return refused(
     `this release has had the cluster ${clusterId}, but no pod runs a member`,
-    `No cluster was founded. If its volumes are lost for good, upgrade with --set-string init.replaces=${clusterId}. ${backup}`,
+    `No cluster was bootstrapped. If its volumes are lost for good, upgrade with --set-string init.replaces=${clusterId}. ${backup}`,
   );
 }
 
-/** Refuses a restore that `foundOnce` would refuse, before Helm changes anything or keeps the values. */
+/** Refuses a restore that `bootstrapOnce` would refuse, before Helm changes anything or keeps the values. */
 export async function checkInitRequest(
   release: Release,
   request: InitRequest,
@@ -49,12 +49,15 @@ export async function checkInitRequest(
   if (!mayBootstrap(record, request)) throw notAllowed(record, request);
 }
 
-/** Returns the present record, if it lets this job found a cluster. */
+/** Returns the present record, if it lets this job bootstrap a cluster. */
 async function allowingRecord(release: Release, c: LifecycleContext, request: InitRequest): Promise<BootstrapRecord> {
   const record = (await bootstrapRecordOf(release)) ?? {};
   // The hook of the first chart records nothing.
   if (c.options.given("source") && isWithdrawn(record, request))
-    throw refused("a later upgrade has changed the values under init", "This job has founded and restored nothing.");
+    throw refused(
+      "a later upgrade has changed the values under init",
+      "This job has bootstrapped and restored nothing.",
+    );
   if (!mayBootstrap(record, request)) throw notAllowed(record, request);
   return record;
 }
@@ -65,7 +68,7 @@ export async function bootstrapOnce(release: Release, c: LifecycleContext, reque
     const record = (await bootstrapRecordOf(release)) ?? {};
     const next = recordFor(clusterId, record, request);
     if (next === undefined) throw clusterExists();
-    c.io.out(`Cluster ${clusterId} exists already. Nothing was founded or restored.\n`);
+    c.io.out(`Cluster ${clusterId} exists already. Nothing was bootstrapped or restored.\n`);
     await recordBootstrap(release, { ...next, replicas: record.replicas ?? replicas });
   };
   const existing = await findCluster(c.ports, c.options.number("timeout"));

@@ -1,4 +1,4 @@
-/** The Job that founds the cluster, as the hooks see it. */
+/** The Job that bootstraps the cluster, as the hooks see it. */
 import { hasCondition } from "./api.ts";
 import { refused, type Release } from "./release.ts";
 

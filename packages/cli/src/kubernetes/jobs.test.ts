@@ -69,7 +69,7 @@ function prepare(change: Partial<ReleaseChange>, ...stored: KubernetesObject[]):
     template: "t1",
     job: "q-init",
   };
-  const empty = { forceRestart: "", secrets: { keySecret: "", users: [] }, wish: { replaces: "", source: "" } };
+  const empty = { forceRestart: "", secrets: { keySecret: "", users: [] }, request: { replaces: "", source: "" } };
   return prepareChange(newRelease(...stored), { ...values, ...empty, ...change });
 }
 
@@ -86,7 +86,7 @@ test.each([
   ["a change without restarts while a pod is down", {}, running],
   ["a restart with the code of its refusal", forced, running],
   ["the start of all pods that kubectl has stopped", { replicas: 5 }, [asleep, ofFive, keySecret]],
-  ["a smaller cluster in the place of a lost one", { wish: { replaces: "a1", source: "" } }, [ofFive, keySecret]],
+  ["a smaller cluster in the place of a lost one", { request: { replaces: "a1", source: "" } }, [ofFive, keySecret]],
   ["an installation whose key comes later", ownKey, []],
   ["an installation next to another program of the release", {}, [setOf("db", 1, "postgres")]],
   ["an installation next to another alias of the chart", { chart: "second" }, [setOf("first")]],
@@ -103,8 +103,13 @@ test.each([
   ["a smaller installation on the volumes of five members", {}, [ofFive, keySecret], "cannot shrink from 5 to 3"],
   ["a new name", {}, [setOf("first")], "would lose their volumes"],
   ["a blind scale-down of pods without their StatefulSet", { replicas: 1 }, pods, "cannot shrink from 3 to 1"],
-  ["a restore while one member runs", { wish: { replaces: "", source: "s3://b" } }, pods.slice(1), "the pods have one"],
-  ["an old restore in a new namespace", { wish: { replaces: "a1", source: "s3://b" } }, [], "no record"],
+  [
+    "a restore while one member runs",
+    { request: { replaces: "", source: "s3://b" } },
+    pods.slice(1),
+    "the pods have one",
+  ],
+  ["an old restore in a new namespace", { request: { replaces: "a1", source: "s3://b" } }, [], "no record"],
 ])("chart: the hook refuses %s", async (_, change, stored, text) => {
   await expect(prepare(change, ...stored)).rejects.toMatchObject({
     exitCode: 3,
@@ -117,8 +122,8 @@ test.each(["a1", ""])("chart: the hook withdraws an earlier restore with init.re
   const restore = { replaces, source: "s3://b" };
   const none = { replaces: "", source: "" };
   const values = { replicas: 5, template: "t1", job: "", isInsecure: true, secrets: { keySecret: "", users: [] } };
-  for (const wish of [restore, none]) {
-    await prepareChange(release, { ...values, wish });
-    expect(isWithdrawn(await bootstrapRecordOf(release), restore)).toBe(wish === none);
+  for (const request of [restore, none]) {
+    await prepareChange(release, { ...values, request });
+    expect(isWithdrawn(await bootstrapRecordOf(release), restore)).toBe(request === none);
   }
 });

@@ -27,7 +27,7 @@ const valueOptions: readonly Option[] = [
   bool("login", "false", "Clients with a password get a Secret too"),
   string("key-secret", "An existing Secret with the cluster key"),
   string("replaces", "The ID of a lost cluster that a new one may replace"),
-  exact("source", "Names the backup and its state, for the record of the founding"),
+  exact("source", "Names the backup and its state, for the record of the bootstrap"),
 ];
 const jobOption = string("job", "The name of the Job that runs quorate kubernetes init");
 
@@ -65,7 +65,7 @@ const prepare: Command<Context> = {
       forceRestart: options.string("force-restart"),
       job: options.string("job"),
       secrets: secretsIn(options),
-      wish: initRequestIn(options),
+      request: initRequestIn(options),
     }),
 };
 
@@ -84,10 +84,10 @@ const initOnce: Command<Context> = {
     const { io, options } = c;
     // A parent chart creates this Secret only after the hook.
     if (options.string("key-secret") !== "") await ensureSecrets(c, secretsIn(options));
-    const wish = initRequestIn(options);
+    const request = initRequestIn(options);
     // The first chart has no --source.
-    const source = wish.source || options.string("from");
-    if (!options.bool("only-secrets")) await bootstrapOnce(c, await contextOf(io, options), { ...wish, source });
+    const source = request.source || options.string("from");
+    if (!options.bool("only-secrets")) await bootstrapOnce(c, await contextOf(io, options), { ...request, source });
     return Exit.success;
   },
 };

@@ -20,7 +20,7 @@ export interface ReleaseChange {
   readonly forceRestart: string;
   readonly job: string;
   readonly secrets: WantedSecrets;
-  readonly wish: InitRequest;
+  readonly request: InitRequest;
 }
 
 interface Present {
@@ -32,7 +32,7 @@ interface Present {
 
 const podNames = ({ name }: Release, length: number): string[] => Array.from({ length }, (_, at) => `${name}-${at}`);
 
-/** Under another name, Helm would delete the members, and found an empty cluster on new volumes. */
+/** Under another name, Helm would delete the members, and bootstrap an empty cluster on new volumes. */
 async function checkName(release: Release, chart: string): Promise<void> {
   const earlier = (await release.api.list("statefulsets", selectorOf(release, "instance"))).find(
     ({ metadata, spec }) =>
@@ -47,7 +47,7 @@ async function checkName(release: Release, chart: string): Promise<void> {
   );
 }
 
-async function look(release: Release, { template, chart, replicas, wish }: ReleaseChange): Promise<Present> {
+async function look(release: Release, { template, chart, replicas, request }: ReleaseChange): Promise<Present> {
   const set = await release.api.get("statefulsets", release.name);
   if (template === "") return { set, pods: [], replicasNow: set?.spec?.replicas };
   if (set === undefined) await checkName(release, chart);
@@ -58,15 +58,15 @@ async function look(release: Release, { template, chart, replicas, wish }: Relea
   );
   const running = set?.spec?.replicas ?? (counts.length === 0 ? undefined : Math.max(...counts));
   const record = await bootstrapRecordOf(release);
-  const recorded = record?.clusterId === wish.replaces ? 0 : Number(record?.replicas ?? 0);
+  const recorded = record?.clusterId === request.replaces ? 0 : Number(record?.replicas ?? 0);
   return { set, pods, replicasNow: recorded > Math.max(replicas, running ?? 0) ? recorded : running };
 }
 
-async function recordChange(release: Release, { replicas, wish }: ReleaseChange): Promise<void> {
+async function recordChange(release: Release, { replicas, request }: ReleaseChange): Promise<void> {
   const record = await bootstrapRecordOf(release);
-  if (record === undefined && wish.source === "") return;
+  if (record === undefined && request.source === "") return;
   const size = record?.clusterId === undefined ? {} : { replicas: String(replicas) };
-  await recordBootstrap(release, { ...record, ...size, wanted: requestText(wish) });
+  await recordBootstrap(release, { ...record, ...size, wanted: requestText(request) });
 }
 
 async function checkRestart(
@@ -127,7 +127,7 @@ export async function prepareChange(release: Release, change: ReleaseChange): Pr
   const { api, io } = release;
   const { secrets, job } = change;
   const present = await look(release, change);
-  await checkInitRequest(release, change.wish, () => showsMember(io, present.pods));
+  await checkInitRequest(release, change.request, () => showsMember(io, present.pods));
   // The Job waits for the key of a parent chart. Pods that run must not be restarted for a key that may never come.
   const mayComeLater = secrets.keySecret !== "" && job !== "" && !present.pods.some(isPodRunning);
   const comesLater = mayComeLater && (await api.get("secrets", secrets.keySecret)) === undefined;

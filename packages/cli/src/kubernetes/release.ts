@@ -38,7 +38,7 @@ export const keptObject = (
   data,
 });
 
-/** Undefined if this release has never begun to found or restore a cluster. */
+/** Undefined if this release has never begun to bootstrap or restore a cluster. */
 export const bootstrapRecordOf = async ({ api, name }: Release): Promise<BootstrapRecord | undefined> =>
   (await api.get("configmaps", `${name}-founded`))?.data;
 

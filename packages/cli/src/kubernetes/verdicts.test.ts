@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { decideShrink, mayBootstrap, type ReleaseMember, recordFor, restartRisks, requestText } from "./verdicts.ts";
 
 test.each([
-  ["a new release founds a cluster", {}, "", true],
+  ["a new release bootstraps a cluster", {}, "", true],
   ["a lost cluster is not replaced by itself", { clusterId: "a1" }, "", false],
   ["a lost cluster is replaced if the user names it", { clusterId: "a1" }, "a1", true],
   ["the permission for an earlier loss does not count", { clusterId: "b2" }, "a1", false],
@@ -14,25 +14,25 @@ test.each([
 
 const none = { replaces: "", source: "" };
 const restore = { replaces: "a1", source: "s3://b" };
-const founded = { clusterId: "b2", ...none };
+const bootstrapped = { clusterId: "b2", ...none };
 const restored = { clusterId: "b2", ...restore };
 const begun = requestText(restore);
 
 test.each([
-  ["is recorded if it was founded without the chart", {}, none, founded],
+  ["is recorded if it was bootstrapped without the chart", {}, none, bootstrapped],
   ["accepts the values that have restored it", restored, restore, restored],
   ["accepts that init.from is cleared", restored, { ...restore, source: "" }, restored],
   ["accepts the values with which the first chart has restored it", { clusterId: "b2" }, restore, restored],
   ["is the result of a restore whose job was interrupted", { clusterId: "a1", ...none, begun }, restore, restored],
-  ["is not the result of a restore that began after it", { ...founded, begun }, restore, undefined],
-  ["refuses its replacement", founded, { ...restore, replaces: "b2" }, undefined],
+  ["is not the result of a restore that began after it", { ...bootstrapped, begun }, restore, undefined],
+  ["refuses its replacement", bootstrapped, { ...restore, replaces: "b2" }, undefined],
   ["refuses a permission that the first chart has left", { clusterId: "b2" }, { ...none, replaces: "b2" }, undefined],
-  ["refuses init.from alone", founded, { ...restore, replaces: "" }, undefined],
+  ["refuses init.from alone", bootstrapped, { ...restore, replaces: "" }, undefined],
   ["refuses init.from without a record", {}, { ...restore, replaces: "" }, undefined],
   ["refuses another state of its backup", restored, { ...restore, source: "s3://b --history=2" }, undefined],
   ["refuses a restore with a mistyped ID", restored, { ...restore, replaces: "b3" }, undefined],
-])("chart: a running cluster %s", (_, record, wish, expected) => {
-  expect(recordFor("b2", record, wish)).toEqual(expected);
+])("chart: a running cluster %s", (_, record, request, expected) => {
+  expect(recordFor("b2", record, request)).toEqual(expected);
 });
 
 /** One letter for each pod: voter, spare, dead spare, standby (b), learner, or a voter in another namespace (x). */

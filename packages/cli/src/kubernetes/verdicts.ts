@@ -3,7 +3,7 @@ import { cutLinksIn, halvesOf, type MemberHealth, nameOrId, toleranceOf } from "
 
 /** The values under `init`. They stay in a release, so they count only for the cluster that they name. */
 export interface InitRequest {
-  /** The cluster that the user gives up, or empty. */
+  /** The lost cluster that the new one replaces, or empty. */
   readonly replaces: string;
   /** The backup with the flags that choose a state in it, or empty. */
   readonly source: string;
@@ -12,17 +12,17 @@ export interface InitRequest {
 /** The record of a release. `replaces` and `source` have led to `clusterId`. The first chart did not record them. */
 export interface BootstrapRecord extends Partial<InitRequest> {
   readonly clusterId?: string;
-  /** The `wishText` of a founding that a job has begun since. The job may have ended before it could record the result. */
+  /** The `requestText` of a bootstrap that a job has begun since. The job may have ended before it could record the result. */
   readonly begun?: string;
   /** After the last change by Helm. The members outlive `kubectl scale` and an uninstallation. */
   readonly replicas?: string;
-  /** The `wishText` of that change. Helm leaves the job of a failed upgrade running. */
+  /** The `requestText` of that change. Helm leaves the job of a failed upgrade running. */
   readonly wanted?: string;
 }
 
 export const requestText = ({ replaces, source }: InitRequest): string => JSON.stringify([replaces, source]);
 
-/** Decides whether pods that are all empty may found a cluster. */
+/** Decides whether pods that are all empty may bootstrap a cluster. */
 export const mayBootstrap = ({ clusterId = "" }: BootstrapRecord, { replaces }: InitRequest): boolean =>
   replaces === clusterId;
 

@@ -126,7 +126,7 @@ export function statusText(
             `Operation ${escapeControls(status.operation)} is running. \`quoratectl member history\` shows it, and \`quoratectl member cancel\` ends it.`,
           ],
         ]),
-    // The steps for missing and fenced members would give up one side unseen.
+    // The steps for missing and fenced members would drop the writes of one branch unseen.
     ...(choice === "" ? adviceOn({ ...status, members: sorted }, invocation) : [[escapeControls(choice)]]),
     ...(missingGuarantees.length === 0
       ? []

@@ -32,7 +32,7 @@ const options: readonly Option[] = [
     name: "trusted-ca-file",
     kind: "string",
     fallback: "",
-    help: "Certificate authority of the members, to check SRV records and to read the member list",
+    help: "CA of the members, to check SRV records and to read the member list",
   },
   {
     name: "retry-delay",

@@ -41,8 +41,8 @@ function readPem({ io, options }: ProxyCommandContext, name: string): string | u
   }
 }
 
-/** Reads certificate authorities. Node would ignore a file without any, and trust nobody. */
-function readAuthorities(c: ProxyCommandContext, name: string): string | undefined {
+/** Reads CAs. Node would ignore a file without any, and trust nobody. */
+function readCas(c: ProxyCommandContext, name: string): string | undefined {
   const text = readPem(c, name);
   try {
     if (text !== undefined) parseCertificates(text);
@@ -54,7 +54,7 @@ function readAuthorities(c: ProxyCommandContext, name: string): string | undefin
 
 /** @throws CommandError for a common name in `--cert`, as etcd does. */
 function clusterTls(c: ProxyCommandContext): TlsOptions | undefined {
-  const ca = readAuthorities(c, "cacert");
+  const ca = readCas(c, "cacert");
   const cert = readPem(c, "cert");
   const key = readPem(c, "key");
   const insecureSkipVerify = c.options.bool("insecure-skip-tls-verify");

@@ -23,7 +23,7 @@ test.each([
   expect(io.errors).toBe(`Error: ${message}\n`);
 });
 
-test("grpc-proxy start refuses a file of authorities without a certificate", async () => {
+test("grpc-proxy start refuses a file of CAs without a certificate", async () => {
   const io = new FakeIo();
   io.readFile = () => Buffer.from("root:x:0:0\n");
   expect(await runGrpcProxy(["start", "--cacert=passwd"], io)).toBe(1);

@@ -41,7 +41,7 @@ const rows: readonly (readonly [name: string, kind: OptionKind, fallback: string
   ["namespace", "string", "", "Prefix that is put in front of all keys"],
   ["cert", "string", "", "Certificate for the connections to the members. It must have no common name"],
   ["key", "string", "", "Key of --cert"],
-  ["cacert", "string", "", "Certificate authorities of the members"],
+  ["cacert", "string", "", "CAs of the members"],
   [
     "credentials",
     "string",
@@ -51,7 +51,7 @@ const rows: readonly (readonly [name: string, kind: OptionKind, fallback: string
   ["insecure-skip-tls-verify", "bool", "false", "Do not verify the certificates of the members. Only for tests"],
   ["cert-file", "string", "", "Certificate of this proxy for its clients"],
   ["key-file", "string", "", "Key of --cert-file"],
-  ["trusted-ca-file", "string", "", "Accept only clients with a certificate of these authorities"],
+  ["trusted-ca-file", "string", "", "Accept only clients with a certificate of these CAs"],
   ["client-crl-file", "string", "", "Revocation list for the certificates of clients"],
   ["auto-tls", "bool", "false", "Create a certificate for the clients in --data-dir"],
   ["self-signed-cert-validity", "uint", "1", "Validity of the certificate of --auto-tls in years"],

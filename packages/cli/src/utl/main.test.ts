@@ -61,7 +61,7 @@ describe("snapshots of real etcd", () => {
     expect(err).toContain("Error: snapshot file integrity check failed. 1 errors found.\n");
   });
 
-  test("wal dump prints all records and does not change the log", async () => {
+  test("wal dump prints all records and does not change the WAL", async () => {
     const folder = scratch.dataDir("etcd-3.6/crash.data.tar.gz");
     const { code, out } = await quorateutl("wal", "dump", folder);
     expect(code).toBe(0);

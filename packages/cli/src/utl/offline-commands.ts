@@ -18,13 +18,13 @@ export const offlineCommands: readonly UtlCommand[] = [
     path: ["doctor"],
     usage: "<data-dir>...",
     help: "Checks and compares the directories of stopped members, and tells which one holds the most; changes nothing",
-    options: [{ name: "wal-dir", kind: "string", fallback: "", help: "Separate directory of the log" }],
+    options: [{ name: "wal-dir", kind: "string", fallback: "", help: "Separate directory of the WAL" }],
     run: async (c) => await (await import("./doctor.ts")).runDoctor(c),
   },
   withPipedFlag("database", {
     path: ["salvage"],
     usage: "<new-backup>",
-    help: "Makes a backup from the database and the log of a member that cannot start; changes neither",
+    help: "Makes a backup from the database and the WAL of a member that cannot start; changes neither",
     options: [
       {
         name: "database",
@@ -36,7 +36,7 @@ export const offlineCommands: readonly UtlCommand[] = [
         name: "wal-dir",
         kind: "string",
         fallback: "",
-        help: "Directory of a log that continues it; the log may be damaged",
+        help: "Directory of a WAL that continues it; the WAL may be damaged",
       },
     ],
     run: async (c) => await (await import("./offline.ts")).runSalvage(c),

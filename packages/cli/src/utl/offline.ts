@@ -61,10 +61,10 @@ export async function runSalvage(c: UtlContext): Promise<number> {
   const found = await salvageBackup({ databasePath, walDir, backupPath }, ports).catch((error: unknown) => {
     throw toCommandError(error);
   });
-  c.io.out(`Saved revision ${found.revision} to ${backupPath}. Entries taken from the log: ${found.replayed}.\n`);
+  c.io.out(`Saved revision ${found.revision} to ${backupPath}. Entries taken from the WAL: ${found.replayed}.\n`);
   if (found.stranded > 0) {
     c.io.err(
-      `Warning: entry ${found.index + 1} is missing, so ${found.stranded} later entries of the log were not applied. ` +
+      `Warning: entry ${found.index + 1} is missing, so ${found.stranded} later entries of the WAL were not applied. ` +
         "A newer backup or the database of another member may close the gap; pass it as --database.\n",
     );
   }

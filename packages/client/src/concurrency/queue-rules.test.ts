@@ -4,14 +4,14 @@ import { blockersOf, type LockMode, lockModeOf, holderCount, kindOf, queueKeyOf,
 import { ReleasedKeys } from "./released-keys.ts";
 
 const lease = toLeaseId(26n);
-const claims: Record<string, LockMode> = { w: { mode: "write" }, r: { mode: "read" } };
+const lockModes: Record<string, LockMode> = { w: { mode: "write" }, r: { mode: "read" } };
 
 /** One letter for each request: a writer, a reader, or a number of permits. */
 const queueOf = (letters: string) =>
   Array.from(letters, (letter, at) => ({
     at,
     lease,
-    key: utf8Encode(queueKeyOf("l", lease, claims[letter] ?? { mode: "permit", permits: Number(letter) }, at)),
+    key: utf8Encode(queueKeyOf("l", lease, lockModes[letter] ?? { mode: "permit", permits: Number(letter) }, at)),
   }));
 
 function blockersOfLast(letters: string): number[] {

@@ -20,10 +20,10 @@ export const exclusive: LockMode = { mode: "write" };
 
 type Queued = Pick<KeyValue, "key" | "lease">;
 
-export function queueKeyOf(name: string, lease: LeaseId, claim: LockMode, serial: number): string {
+export function queueKeyOf(name: string, lease: LeaseId, lockMode: LockMode, serial: number): string {
   const key = `${name}/${lease.toString(16)}`;
-  if (claim.mode === "write") return key;
-  return `${key}.${claim.mode === "permit" ? `of${claim.permits}` : "read"}.${serial}`;
+  if (lockMode.mode === "write") return key;
+  return `${key}.${lockMode.mode === "permit" ? `of${lockMode.permits}` : "read"}.${serial}`;
 }
 
 /** A key of an unknown form excludes all others. */
@@ -33,38 +33,38 @@ export function lockModeOf({ key, lease }: Queued): LockMode {
   return permits === undefined ? { mode: "read" } : { mode: "permit", permits: Number(permits) };
 }
 
-/** Returns how many holders a claim accepts, including itself. */
-export function holdersMaxOf(claim: LockMode): number {
-  if (claim.mode === "permit") return claim.permits;
-  return claim.mode === "read" ? Number.POSITIVE_INFINITY : 1;
+/** Returns how many holders a lock mode accepts, including itself. */
+export function holdersMaxOf(lockMode: LockMode): number {
+  if (lockMode.mode === "permit") return lockMode.permits;
+  return lockMode.mode === "read" ? Number.POSITIVE_INFINITY : 1;
 }
 
 /**
  * Returns keys of which at least one must go before a request holds the lock. Empty if it holds it. If permits disagree
  * about their number, the lowest one counts, so that no holder has more company than it has accepted.
  *
- * @param older the older keys, newest first. The first `roomOf(claim)` are enough.
+ * @param older the older keys, newest first. The first `holdersMaxOf(lockMode)` are enough.
  */
-export function blockersOf<Key extends Queued>(claim: LockMode, older: readonly Key[]): readonly Key[] {
-  let room = holdersMaxOf(claim);
+export function blockersOf<Key extends Queued>(lockMode: LockMode, older: readonly Key[]): readonly Key[] {
+  let holdersMax = holdersMaxOf(lockMode);
   for (const [at, kv] of older.entries()) {
     const other = lockModeOf(kv);
-    if (other.mode !== claim.mode) return [kv];
-    room = Math.min(room, holdersMaxOf(other));
-    if (at + 1 >= room) return older.slice(0, at + 1);
+    if (other.mode !== lockMode.mode) return [kv];
+    holdersMax = Math.min(holdersMax, holdersMaxOf(other));
+    if (at + 1 >= holdersMax) return older.slice(0, at + 1);
   }
   return [];
 }
 
 /** Returns how many keys at the start of a queue hold the lock. */
 export function holderCount(queue: readonly Queued[]): number {
-  const claims = queue.map(lockModeOf);
-  let room = Number.POSITIVE_INFINITY;
-  for (const [at, claim] of claims.entries()) {
-    room = Math.min(room, holdersMaxOf(claim));
-    if (claim.mode !== claims[0]?.mode || at >= room) return at;
+  const lockModes = queue.map(lockModeOf);
+  let holdersMax = Number.POSITIVE_INFINITY;
+  for (const [at, lockMode] of lockModes.entries()) {
+    holdersMax = Math.min(holdersMax, holdersMaxOf(lockMode));
+    if (lockMode.mode !== lockModes[0]?.mode || at >= holdersMax) return at;
   }
-  return claims.length;
+  return lockModes.length;
 }
 
 /**

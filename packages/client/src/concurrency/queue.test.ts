@@ -78,7 +78,7 @@ const held = fine(encodeRangeResponse({ header, kvs: [holder], count: 1 }));
 const nobody = fine(encodeRangeResponse({ header }));
 const timeout = failed(Status.unavailable, "etcdserver: request timed out");
 
-test("a client that waits for a lock keeps its place in the queue when reads fail for a while", async () => {
+test("a client that waits for a lock keeps its position in the queue when reads fail for a while", async () => {
   const { client, calls } = contended(held, timeout, timeout, nobody, timeout, held);
   const session = await Session.open(client);
   const locked = new Mutex(session, "l").lock();

@@ -1,10 +1,10 @@
 /**
- * One place in the queue for a lock or a leadership. `queue-rules.ts` has the keys and their order.
+ * One position in the queue for a lock or a leadership. `queue-rules.ts` has the keys and their order.
  *
  * Any request that has failed may still arrive, at any later time. Two rules make that harmless for the next holder:
  *
  * - Each deletion names the create revision of its key.
- * - A session never takes over a key that it has given up before. It deletes that key, and creates a new one.
+ * - A session never takes over a key that it has released before. It deletes that key, and creates a new one.
  */
 import {
   type Compare,
@@ -57,8 +57,8 @@ export interface QueueKeyOptions {
   /** The options of each call. */
   readonly request?: RequestOptions;
   /** Default: exclusive. */
-  readonly claim?: LockMode;
-  /** Tells apart the shared claims of one session. */
+  readonly lockMode?: LockMode;
+  /** Tells apart the shared requests of one session. */
   readonly serial?: number;
   /** Called with each key that the request finds in its way. If it throws, the request fails. */
   readonly onBlocked?: (kv: KeyValue) => void;
@@ -72,7 +72,7 @@ export class QueueKey {
   readonly #session: Session;
   readonly #name: string;
   readonly #keyBytes: Uint8Array;
-  readonly #claim: LockMode;
+  readonly #lockMode: LockMode;
   readonly #options: QueueKeyOptions;
   /** Create revision of the key. */
   #revision = noRevision;
@@ -88,8 +88,8 @@ export class QueueKey {
     this.#options = options;
     this.#session = session;
     this.#name = name;
-    this.#claim = options.claim ?? exclusive;
-    this.key = queueKeyOf(name, session.leaseId, this.#claim, options.serial ?? 0);
+    this.#lockMode = options.lockMode ?? exclusive;
+    this.key = queueKeyOf(name, session.leaseId, this.#lockMode, options.serial ?? 0);
     this.#keyBytes = utf8Encode(this.key);
   }
 
@@ -161,7 +161,7 @@ export class QueueKey {
     for (;;) {
       const entered = await this.#create(value, signal);
       if (entered.before === undefined) return entered;
-      if (this.#claim.mode === "write" && !releasedKeysOf(this.#session).mayHave(this.key)) return entered;
+      if (this.#lockMode.mode === "write" && !releasedKeysOf(this.#session).mayHave(this.key)) return entered;
       await this.#delete(entered.before.createRevision);
     }
   }
@@ -173,20 +173,20 @@ export class QueueKey {
   /** @returns false if an older key is in the way, and `waits` is false. */
   async #untilAdmitted(revision: number, oldest: KeyValue, waits: boolean, signal: AbortSignal): Promise<boolean> {
     const { onBlocked } = this.#options;
-    if (blockersOf(this.#claim, [oldest]).length > 0) {
+    if (blockersOf(this.#lockMode, [oldest]).length > 0) {
       onBlocked?.(oldest);
       if (!waits) return false;
     }
-    const room = holdersMaxOf(this.#claim);
+    const holdersMax = holdersMaxOf(this.#lockMode);
     const older = {
       ...oldestOrNewest(this.#name, SortOrder.DESCEND),
-      limit: Number.isFinite(room) ? room : 0,
+      limit: Number.isFinite(holdersMax) ? holdersMax : 0,
       maxCreateRevision: revision - 1,
     };
     for (;;) {
       const { header, kvs } = await this.#read(older, signal);
       const blockers = blockersOf(
-        this.#claim,
+        this.#lockMode,
         kvs.map((kv) => decodeKeyValue(kv)),
       );
       if (blockers.length === 0) return true;
@@ -228,7 +228,7 @@ export class QueueKey {
         await this.release();
         return undefined;
       }
-      // A key that was deleted and created again has lost its place.
+      // A key that was deleted and created again has lost its position.
       const own = await this.#read(
         { key: this.#keyBytes, minCreateRevision: revision, maxCreateRevision: revision },
         signal,
@@ -262,7 +262,7 @@ export class QueueKey {
     }
     try {
       if (this.#mayExist && !session.signal.aborted) {
-        if (this.#claim.mode === "write") releasedKeysOf(session).add(this.key);
+        if (this.#lockMode.mode === "write") releasedKeysOf(session).add(this.key);
         const revision = this.#revision === noRevision ? await this.#storedRevision() : this.#revision;
         if (revision !== undefined) await this.#delete(revision);
       }

@@ -1,4 +1,4 @@
-/** The keys that a session has given up. A late request or a restored backup can bring such a key back. */
+/** The keys that a session has released. A late request or a restored backup can bring such a key back. */
 import type { Session } from "./session.ts";
 
 /** A session that takes a lock for each order or user must not grow without end. */

@@ -9,7 +9,7 @@ import type { WatchEvent, WatchRequest } from "../watch/watcher.ts";
 /** Pause after a failed read. */
 const retryMs = 100;
 
-/** Repeats a read until it succeeds or fails for good. So a client keeps its place in the queue during an outage. */
+/** Repeats a read until it succeeds or fails for good. So a client keeps its position in the queue during an outage. */
 export async function retryRead<T>(read: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   for (;;) {
     try {

@@ -167,9 +167,9 @@ export class TestMembers {
   }
 
   /**
-   * Replaces the only member by a new one with another history, as the restore of a backup does.
+   * Replaces the only member by a new one with another timeline, as the restore of a backup does.
    *
-   * @param write writes that history, before other clients can connect.
+   * @param write writes that timeline, before other clients can connect.
    * @param options another `initialClusterToken` gives the cluster another ID.
    */
   async restore(write: (etcd: Etcd) => Promise<unknown>, options: Partial<MemberOptions> = {}): Promise<void> {

@@ -165,7 +165,7 @@ describe("watch", () => {
   );
 
   test(
-    "a watch that is closed while it checks the history ends without an error",
+    "a watch that is closed while it checks the timeline ends without an error",
     withMember(async ({ etcd, net }) => {
       net.on("KV/Range", hang);
       const watches = [1, 2].map(() => etcd.keyspace("k/").watch({ from: 9 }));
@@ -230,7 +230,7 @@ describe("watch", () => {
     }),
   );
 
-  // The watch begins after the first revision of the old history.
+  // The watch begins after the first revision of the old timeline.
   test.each([
     ["x=0 k/a=1", "x=0 k/a=1", "continues"],
     ["k/old=1", "k/old=1", "continues"],
@@ -249,7 +249,7 @@ describe("watch", () => {
     ["x=0 x=1 progress", "x=0 k/a=1", "throws"],
     ["x=0 k/a=1", "x=0 k/a=1 elsewhere", "throws"],
   ])(
-    "after the history %j is replaced by %j, a watch %s",
+    "after the timeline %j is replaced by %j, a watch %s",
     withMember(async (members, old, restored, verdict) => {
       const { etcd, net } = members;
       const [first = "", ...rest] = old.replace(" progress", "").split(" ");
@@ -342,7 +342,7 @@ describe("follow", () => {
     ["x=1", "k/a=1", "2:a=1"],
     ["k/c=1 k/a=1,k/b=1", "k/c=1 k/a=1,k/b=1", undefined],
   ])(
-    "after the history %j is replaced by %j, a follower yields %s",
+    "after the timeline %j is replaced by %j, a follower yields %s",
     withMember(async (members, old, restored, step) => {
       await write(members.etcd, old);
       const loop = collect(members.etcd.keyspace("k/").follow());

@@ -1,4 +1,4 @@
-/** A watch of a range that notices if the cluster has lost the history that it continues. */
+/** A watch of a range that notices if the cluster has left the timeline that it follows. */
 import {
   decodeKeyValue,
   type KeyValue,

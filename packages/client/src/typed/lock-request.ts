@@ -30,7 +30,7 @@ const conflicts = {
   unknown: "no request for this name",
 } as const;
 
-function claimFor({ mode, permits }: LockOptions): LockMode {
+function lockModeFor({ mode, permits }: LockOptions): LockMode {
   demand(mode === undefined || mode === "read" || mode === "write", "mode", '"read" or "write"', mode);
   checkInteger("permits", permits, 1);
   if (permits === undefined) return { mode: mode ?? "write" };
@@ -40,7 +40,7 @@ function claimFor({ mode, permits }: LockOptions): LockMode {
 
 export class LockRequest {
   readonly name: string;
-  readonly claim: LockMode;
+  readonly lockMode: LockMode;
   readonly label: string;
   readonly onError: OnError | undefined;
   /** Who was last seen in the way. */
@@ -55,7 +55,7 @@ export class LockRequest {
     checkText("label", label);
     checkFunction("onError", onError);
     this.name = name;
-    this.claim = claimFor(options);
+    this.lockMode = lockModeFor(options);
     this.label = label;
     this.onError = onError;
     this.#limits = options;

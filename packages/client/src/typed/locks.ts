@@ -64,7 +64,7 @@ export class SessionLocks {
     const end = firstOf(lost, signal);
     const key: QueueKey = new QueueKey(this.#session, request.name, {
       request: this.#calls.request(undefined),
-      claim: request.claim,
+      lockMode: request.lockMode,
       serial: ++this.#serial,
       onBlocked: (kv) => request.onBlocked(kv),
       onDoubt: () => this.#strays.suspect(key.key),

@@ -232,7 +232,7 @@ describe("locks", () => {
   );
 
   test(
-    "tasks of one session exclude each other in order, and a task that gives up leaves the line",
+    "tasks of one session exclude each other in order, and a task that gives up leaves the queue",
     withMember(async ({ etcd, net }) => {
       const session = await etcd.session();
       const listeners = listenersOf(session.signal);

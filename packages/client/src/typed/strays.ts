@@ -1,5 +1,5 @@
 /**
- * Deletes the keys of locks and registrations that a session has given up, but that exist. A late request or a restored
+ * Deletes the keys of locks and registrations that a session has released, but that exist. A late request or a restored
  * backup brings such a key back, or a refusal leaves it. The session would keep it alive, and block its lock for ever.
  *
  * A key that is likely to return is watched for a while. A sweep over the keys of the lease finds all others. It runs
@@ -44,7 +44,7 @@ export class Strays {
     this.#session = session;
   }
 
-  /** Protects a key. Call the result once, when the key is given up. */
+  /** Protects a key. Call the result once, when the key is released. */
   use(key: string, owns: Owns): () => void {
     this.#inUse.set(key, [...(this.#inUse.get(key) ?? []), owns]);
     return () => {

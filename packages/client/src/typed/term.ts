@@ -93,7 +93,7 @@ export async function runTerm<Result>(
     beginInSession(calls, options, end, async (opened, strays) => {
       const lock = (await new SessionLocks(calls, opened, strays).take(request, true, end)) as Lock;
       // Another call for this name may have lost the lock, and not stopped its work yet.
-      return { lock, endTurn: request.claim.mode === "write" ? await turns.take(name, end) : undefined };
+      return { lock, endTurn: request.lockMode.mode === "write" ? await turns.take(name, end) : undefined };
     }),
   );
   try {

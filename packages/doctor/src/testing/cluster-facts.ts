@@ -35,7 +35,7 @@ const healthyMember = (key: Name) => ({
   peerPort: "open" as "open" | "closed" | "silent" | "unresolved",
   /** The errors of its new connections, by the names or URLs of the others. Undefined if it tries none. */
   dials: undefined as Record<string, string> | undefined,
-  /** The authority of its peer certificate, and those that it trusts. */
+  /** The CA of its peer certificate, and those that it trusts. */
   issuer: "old",
   trusts: ["old"],
   /** The members that it lists. Undefined means all. */
@@ -104,7 +104,7 @@ export const certificateUntil = (endMs: number | undefined): X509Certificate | u
 
 const refused = "connect ECONNREFUSED";
 
-/** Answers from `facts`, which a test may replace between two looks. */
+/** Answers from `facts`, which a test may replace between two observations. */
 export class FakeProber {
   facts: Facts;
   /** The calls since `begin`. */
@@ -248,7 +248,7 @@ export function diagnosisWith(prober: FakeProber): Diagnosis {
   return new Diagnosis(prober as unknown as EndpointProber, start);
 }
 
-/** Takes one look for each of the facts, or three looks at facts that last. Returns the last examination. */
+/** Takes one observation for each of the facts, or three observations at facts that last. Returns the last examination. */
 export async function examined(facts: Facts | readonly Facts[]): Promise<Examination> {
   const [first = {}, ...later] = "length" in facts ? facts : [facts, facts, facts];
   const prober = new FakeProber(first);

@@ -12,17 +12,17 @@ const keysIn = (ca: string): X509Certificate["publicKey"][] =>
     (pem) => new X509Certificate(pem).publicKey,
   );
 
-/** True if an authority is gone, and none of the rest has signed the certificate itself. A new handshake then decides. */
+/** True if a CA is gone, and none of the rest has signed the certificate itself. A new handshake then decides. */
 function isInDoubt(socket: TLSSocket, before: string, now: string): boolean {
   const keys = keysIn(now);
-  // A file without any authority is being written.
+  // A file without any CA is being written.
   if (keys.length === 0 || keysIn(before).every((old) => keys.some((key) => key.equals(old)))) return false;
   const certificate = new X509Certificate(socket.getPeerCertificate().raw);
   return !keys.some((key) => certificate.verify(key));
 }
 
 /**
- * Reads the authorities again while a connection is open. If the server is in doubt, calls `drain`, and then cuts it.
+ * Reads the CAs again while a connection is open. If the server is in doubt, calls `drain`, and then cuts it.
  *
  * @param used the options of the handshake.
  */

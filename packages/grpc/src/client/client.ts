@@ -265,7 +265,7 @@ export class GrpcClient implements SessionOwner {
     const used = this.#tlsOptions;
     const read = this.#options.tls;
     if (socket instanceof TLSSocket && used !== undefined && typeof read === "function")
-      watchTrustedCas(this.clock, socket, { used, read }, () => session.drain("the trusted authorities have changed"));
+      watchTrustedCas(this.clock, socket, { used, read }, () => session.drain("the trusted CAs have changed"));
   }
 
   onReady(session: ClientSession): void {

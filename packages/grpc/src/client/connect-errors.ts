@@ -26,8 +26,8 @@ export function certificateHint(
   if (wallMs < from.getTime()) return `this client's certificate is valid only from ${from.toISOString()}`;
   if (!isAlert) return undefined;
   if (reason.includes("expired"))
-    return "this client's certificate is valid now, so check the dates of its authority and the server's clock";
+    return "this client's certificate is valid now, so check the dates of its CA and the server's clock";
   if (reason.includes("unknown ca"))
-    return `the server does not trust the authority of this client's certificate (${own.issuer?.replaceAll("\n", ", ")})`;
+    return `the server does not trust the CA of this client's certificate (${own.issuer?.replaceAll("\n", ", ")})`;
   return "the server refuses this client's certificate, and its log says why";
 }

@@ -9,7 +9,7 @@ export interface Flushable {
 }
 
 /**
- * Connections with the response to a unary call have their own queue, and the two queues take turns. So a writer does
+ * Connections with the response to a unary call have their own queue, and the two queues alternate. So a writer does
  * not wait until thousands of watchers have its event, and those then get several events in one write.
  */
 export class TurnFlusher {

@@ -289,7 +289,7 @@ describe("floods", () => {
     for (let i = 0; i < 200; i++) greedy.send(greedy.request(1 + 2 * i, "/test.Echo/Stream", large));
     const refused = greedy.receive().filter((one) => one.type === FrameType.rstStream);
     expect(refused.map((one) => one.streamId)[0]).toBeLessThan(201);
-    // The largest holder is refused first. So it takes further connections to fill the account.
+    // The largest holder is refused first. So it takes further connections to fill the budget.
     const resets = Array.from({ length: 15 }, () => {
       const peer = setup.open();
       peer.send(peer.request(1, "/test.Echo/Stream", large));

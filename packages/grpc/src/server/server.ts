@@ -145,14 +145,14 @@ export class GrpcServer implements PrefaceOutcome {
     return { received, sent };
   }
 
-  /** Returns the bytes that the accounts of the server use. */
+  /** Returns the bytes that the budgets of the server use. */
   memoryUsed(): Partial<MemorySizes> {
     const { incoming, requests, openCalls, answers } = this;
     const responses = answers.unreadBytes + answers.madeBytes;
     return { incompleteRequests: incoming.bytes, requests: requests.bytes, openCalls: openCalls.bytes, responses };
   }
 
-  /** The same accounts by connection, with their names in the metrics. */
+  /** The same budgets by connection, with their names in the metrics. */
   get sharedAccounts(): Readonly<Record<string, SharedMemoryBudget>> {
     const { incoming, requests, openCalls, answers } = this;
     return { incomplete_requests: incoming.shares, requests, open_calls: openCalls, responses: answers.shares };

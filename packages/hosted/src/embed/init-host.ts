@@ -1,4 +1,4 @@
-/** Founds a cluster from this thread. */
+/** Bootstraps a cluster from this thread. */
 import { createHash } from "node:crypto";
 import { silentLogger } from "@quorate/base";
 import { InputError } from "@quorate/client";

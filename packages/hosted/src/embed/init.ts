@@ -30,7 +30,7 @@ export interface FoundedCluster {
 }
 
 /**
- * Founds one cluster of the members that wait at `peers`. Calls that overlap or repeat never found two.
+ * Bootstraps one cluster of the members that wait at `peers`. Calls that overlap or repeat never bootstrap two.
  *
  * @throws InputError for a wrong option, and Error if a member does not answer or refuses.
  */
@@ -39,7 +39,7 @@ export async function init(settings: InitSettings): Promise<FoundedCluster> {
   const { peerTls, from, timeoutMs = 10_000 } = settings;
   const noFiles = { certFile: "", keyFile: "", trustedCaFile: "" };
   if (peerTls !== undefined) checkNames("peerTls", peerTls, Object.keys(noFiles));
-  // An unset variable must not found an empty cluster.
+  // An unset variable must not bootstrap an empty cluster.
   if ("from" in settings) checkName("from", from);
   demand(Number.isFinite(timeoutMs) && timeoutMs >= 0, "timeoutMs", "a number of milliseconds", timeoutMs);
   const access = { ...accessOf(settings.peers, settings), ...noFiles, ...peerTls, isAutoTls: false };

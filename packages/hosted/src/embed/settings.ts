@@ -34,7 +34,7 @@ export interface MemberSettings extends ClusterAccess {
   /** Client URLs of a running cluster to join, in place of `cluster`. With data, the start is an ordinary one. */
   readonly join?: UrlsSetting | undefined;
   /**
-   * Hosts, `host:port` or peer URLs of members, as for `quorate start`. The member then never founds a cluster: `init`
+   * Hosts, `host:port` or peer URLs of members, as for `quorate start`. The member then never bootstraps a cluster: `init`
    * does. With `join`, it is another name for `peerUrl`.
    */
   readonly peers?: UrlsSetting | undefined;

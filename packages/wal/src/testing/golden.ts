@@ -28,7 +28,7 @@ export function goldenDisk(archive: string): MemoryDisk {
 const fixtures = join(dirname(fileURLToPath(import.meta.url)), "../../fixtures");
 
 /**
- * Reads a file that real etcd has written: `etcd-X.wal` has the first 60 records of the log of the set `single`, and
+ * Reads a file that real etcd has written: `etcd-X.wal` has the first 60 records of the WAL of the set `single`, and
  * `etcd-X.snap` is its Raft snapshot at term 2 and index 401.
  */
 export function fixtureFile(name: string): Buffer {

@@ -1,4 +1,4 @@
-/** Small logs for tests. */
+/** Small WALs for tests. */
 import type { Disk, MemberId } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import { type ConfState, type Entry, EntryType, type HardState, newEntry } from "@quorate/raft";
@@ -43,10 +43,10 @@ export function emptyDisk(): MemoryDisk {
   return disk;
 }
 
-/** Lists the files of the log, except the marker that it is in use. */
+/** Lists the files of the WAL, except the marker that it is in use. */
 export const namesIn = (disk: Disk): string[] => disk.list(directory).filter((name) => name !== "in-use.tmp");
 
-/** Options of a log with small segments. */
+/** Options of a WAL with small segments. */
 export const small = { segmentBytes: 4096 } as const;
 
 /** Waits until the background work of the memory disk has ended. It needs only microtasks. */
@@ -54,7 +54,7 @@ export async function settle(): Promise<void> {
   for (let i = 0; i < 50; i++) await Promise.resolve();
 }
 
-/** Appends and syncs the entries `from` to `to` one by one, with 300 bytes each. Lets new segments be prepared. */
+/** Appends and fsyncs the entries `from` to `to` one by one, with 300 bytes each. Lets new segments be prepared. */
 export async function fill(wal: Wal, from: number, to: number, term = 1): Promise<void> {
   for (let index = from; index <= to; index++) {
     wal.append(stateAt(term, index - 1), [entryAt(index, term, 300)]);
