@@ -43,7 +43,8 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
   lifecycle: [
     "packages/member/src/lifecycle/",
     "packages/member/src/asking/",
-    "packages/member/src/running/contacts/",
+    "packages/member/src/running/seed-peers/",
+    "packages/member/src/running/membership/recovery-orders.ts",
     "packages/member/src/data-dir/removing.ts",
     "packages/server/src/start/",
     "packages/server/src/join/",
@@ -53,6 +54,9 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/cli/src/lifecycle/",
   ],
   identity: [
+    "packages/member/src/running/handshake/",
+    "packages/member/src/running/fencing/",
+    "packages/member/src/running/split-brain/",
     "packages/member/src/running/identity/",
     "packages/member/src/data-dir/identity-file.ts",
     "packages/member/src/running/membership/replacement.ts",
@@ -63,11 +67,9 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/platform/src/file-identity.ts",
   ],
   sides: [
-    "packages/member/src/running/identity/side",
-    "packages/member/src/running/identity/stake.ts",
-    "packages/member/src/running/identity/pause.ts",
-    "packages/member/src/running/identity/giving-way.ts",
-    "packages/member/src/running/contacts/",
+    "packages/member/src/running/split-brain/",
+    "packages/member/src/running/seed-peers/",
+    "packages/member/src/running/membership/recovery-orders.ts",
     "packages/member/src/asking/left-urls.ts",
     "packages/member/src/lifecycle/belonging.ts",
     "packages/member/src/lifecycle/init-verdict.ts",
@@ -102,7 +104,10 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
 export const distantTests: Readonly<Record<string, readonly string[]>> = {
   "packages/member/src/lifecycle/": ["packages/sim/src/stories/stories.test.ts"],
   "packages/member/src/asking/": ["packages/sim/src/stories/stories.test.ts"],
-  "packages/member/src/running/contacts/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/running/seed-peers/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/running/handshake/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/running/fencing/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/running/split-brain/": ["packages/sim/src/stories/stories.test.ts"],
   "packages/member/src/running/identity/": ["packages/sim/src/stories/stories.test.ts"],
   "packages/member/src/data-dir/": [
     "packages/member/src/first-start.test.ts",

@@ -74,16 +74,19 @@ export interface Handshake {
 }
 
 /** Tells whether the log has no entry of a leader. The first entries of a cluster have the term 1. */
-export const isBlank = (handshake: Handshake): boolean => handshake.lastTerm <= 1;
+export const isBlank = (handshake: Pick<Handshake, "lastTerm">): boolean => handshake.lastTerm <= 1;
 
 /** Tells whether the directory is blank, and not a restored backup either. */
-export const isEmpty = (handshake: Handshake): boolean => isBlank(handshake) && !handshake.hasWrites;
+export const isEmpty = (handshake: Pick<Handshake, "lastTerm" | "hasWrites">): boolean =>
+  isBlank(handshake) && !handshake.hasWrites;
 
 /** Tells whether the sender is the only voter. */
-export const isAlone = ({ voters, id }: Handshake): boolean => voters.length === 1 && voters[0] === id;
+export const isAlone = ({ voters, id }: Pick<Handshake, "id" | "voters">): boolean =>
+  voters.length === 1 && voters[0] === id;
 
 /** A learner never forgets its leader, so only the card of a voter shows a quorum. */
-export const showsQuorum = ({ id, lead, voters }: Handshake): boolean => lead !== noMember && voters.includes(id);
+export const showsQuorum = ({ id, lead, voters }: Pick<Handshake, "id" | "lead" | "voters">): boolean =>
+  lead !== noMember && voters.includes(id);
 
 /** Sorts the newest log first. */
 export const byNewestLog = (a: Handshake, b: Handshake): number => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;

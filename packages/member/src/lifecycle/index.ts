@@ -10,4 +10,4 @@ export { openMember } from "./start-opening.ts";
 export { DirectoryChanged } from "./waiting-machine.ts";
 export { type Choice, joinsByItself, keepBranch } from "./keep.ts";
 export type { Leaver } from "./keep-verdict.ts";
-export { keysText, writesText } from "../running/identity/stake.ts";
+export { keysText, writesText } from "../running/split-brain/divergent-writes.ts";

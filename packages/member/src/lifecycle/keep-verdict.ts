@@ -5,7 +5,13 @@ import { byNewestLog, type Handshake, isEmpty } from "../asking/handshake.ts";
 import { type At, ofKind, type DivergedMember } from "../asking/reports.ts";
 import { type Branch, stoppedReason } from "../asking/branch.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
-import { areOpposed, covers, isForTable, listsMember, shareMachine } from "../running/identity/sides-verdict.ts";
+import {
+  haveDiverged,
+  covers,
+  isRecoverySplit,
+  listsMember,
+  shareMachine,
+} from "../running/split-brain/recovery-rules.ts";
 import { hiddenMember, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
 
 /** A member of a side that is dropped. Without `url`, it has not answered, and the kept side remembers it. */
@@ -90,8 +96,8 @@ function recoveryOfBranch(
 
 /** A cluster with another ID is dropped only if it has met the kept one as a side, or has taken one of its machines. */
 const isOtherBranch = (kept: Handshake, other: Handshake): boolean =>
-  areOpposed(kept, other) &&
-  (kept.clusterId === other.clusterId || shareMachine(kept, other) || isForTable(kept, other));
+  haveDiverged(kept, other) &&
+  (kept.clusterId === other.clusterId || shareMachine(kept, other) || isRecoverySplit(kept, other));
 
 /** @param wanted the name, the ID or a peer URL of a member. */
 export function decideKeep(wanted: string, reports: readonly At[]): KeepVerdict {
@@ -101,16 +107,16 @@ export function decideKeep(wanted: string, reports: readonly At[]): KeepVerdict 
   );
   const [chosen] = named;
   if (chosen === undefined) return { kind: "unknown-member", members };
-  if (named.some(({ handshake }) => areOpposed(handshake, chosen.handshake)))
+  if (named.some(({ handshake }) => haveDiverged(handshake, chosen.handshake)))
     return { kind: "ambiguous", members: named };
   // A disk that has taken the place of a lost one goes on only if its side has no other.
   const best =
-    members.find(({ handshake }) => !areOpposed(handshake, chosen.handshake) && isUsable(handshake)) ?? chosen;
+    members.find(({ handshake }) => !haveDiverged(handshake, chosen.handshake) && isUsable(handshake)) ?? chosen;
   if (isEmpty(chosen.handshake) || !listsMember(best.handshake, best.handshake))
     return { kind: "no-data", members: named };
   const stays = ({ handshake }: Survivor): boolean =>
     handshake.id !== best.handshake.id &&
-    !areOpposed(handshake, best.handshake) &&
+    !haveDiverged(handshake, best.handshake) &&
     isUsable(handshake) &&
     listsMember(best.handshake, handshake);
   const kept = [best, ...members.filter(stays)] as const;

@@ -17,7 +17,7 @@ import { type At, ofKind } from "../asking/reports.ts";
 import type { DivergentWrites } from "../asking/branch.ts";
 import { askReport, survey } from "../asking/survey.ts";
 import type { RemoteMember } from "../options.ts";
-import { areOpposed, covers, runsStart } from "../running/identity/sides-verdict.ts";
+import { haveDiverged, covers, runsStart } from "../running/split-brain/recovery-rules.ts";
 import { decideKeep, type KeepPlan, type KeepVerdict, type Leaver } from "./keep-verdict.ts";
 import type { Survivor } from "./recover-verdict.ts";
 import { carryOut, checkRights, refusal, refusalOf, servingMs } from "./recover.ts";
@@ -126,7 +126,9 @@ const interrupted = (message: string): LifecycleError =>
 async function stopOthers(tool: Tool, { kept: [{ handshake: kept }], leaving }: KeepPlan): Promise<At[]> {
   const { clock, machines } = tool;
   const mayWrite = (one: At): boolean =>
-    one.kind === "member" ? !one.handshake.branch.isStopped && areOpposed(one.handshake, kept) : one.kind !== "waiting";
+    one.kind === "member"
+      ? !one.handshake.branch.isStopped && haveDiverged(one.handshake, kept)
+      : one.kind !== "waiting";
   const stop = async ({ url }: At): Promise<void> => {
     const reply = await order(tool, url, "stop", { kept });
     if (reply.kind === "refused") throw interrupted(`the member at ${url} cannot stop serving: ${reply.why}`);
@@ -214,7 +216,7 @@ export async function keepBranch(ports: ToolPorts, options: KeepOptions): Promis
   const joining = answering(agreed.leaving.filter((one) => joinsByItself(one, agreed)));
   const joined = await whenAll(tool, joining, serves, servingMs);
   const kept = await confirmKept(tool, agreed);
-  const late = joined.filter((one) => !serves(one) || (one.kind === "member" && areOpposed(one.handshake, kept)));
+  const late = joined.filter((one) => !serves(one) || (one.kind === "member" && haveDiverged(one.handshake, kept)));
   if (late.length === 0) return result;
   throw new LifecycleError(
     `the kept side serves, but these machines have not joined it yet: ${late.map(({ url }) => url).join(", ")}`,

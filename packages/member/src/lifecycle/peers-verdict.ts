@@ -5,7 +5,7 @@ import { clusterOf, type Reservation } from "../asking/init-plan.ts";
 import { isUnlistedLoopback } from "../asking/reach.ts";
 import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
 import type { KeyTrust, RemoteCluster } from "../options.ts";
-import { areOpposed, fateOf, hasStake } from "../running/identity/sides-verdict.ts";
+import { haveDiverged, outcomeOf, hasDivergentWrites } from "../running/split-brain/recovery-rules.ts";
 import { withoutNeighbours } from "./belonging.ts";
 import { findOutdatedKey, type OutdatedKey } from "./outdated-key.ts";
 
@@ -84,11 +84,11 @@ function placeAmongForeign({ peerUrls, condition }: PeersFacts, reports: readonl
 function joinable(facts: PeersFacts): At[] {
   const { leaving } = facts;
   if (leaving !== undefined)
-    return ofKind(facts.reports, "member").filter((one) => isLed(one) && fateOf(leaving, one.handshake) === "joins");
+    return ofKind(facts.reports, "member").filter((one) => isLed(one) && outcomeOf(leaving, one.handshake) === "joins");
   const reports = withoutNeighbours([facts], facts.reports);
   const led = ofKind(reports, "member").filter(isLed);
   const waitsForChoice = ofKind(reports, "member").filter(
-    (one) => !isLed(one) && led.some(({ handshake }) => fateOf(one.handshake, handshake) !== undefined),
+    (one) => !isLed(one) && led.some(({ handshake }) => outcomeOf(one.handshake, handshake) !== undefined),
   );
   return reports.filter((one) => !waitsForChoice.some((other) => other === one));
 }
@@ -126,7 +126,11 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (!isLoopbackUrl(decider.url) && handshake.peerUrls.every((url) => isUnlistedLoopback(url, facts.peers)))
     return awaiting({ kind: "peer-url", url: handshake.peerUrls.join() });
   // The cluster was recovered or rolled back since the removal.
-  if (removed?.clusterId === handshake.clusterId && areOpposed(removed, handshake) && hasStake(removed, handshake))
+  if (
+    removed?.clusterId === handshake.clusterId &&
+    haveDiverged(removed, handshake) &&
+    hasDivergentWrites(removed, handshake)
+  )
     return awaiting({ kind: "salvage" });
   if (condition !== "empty" && asideObstacle !== undefined) return { kind: "stop", why: asideObstacle };
   const outdated = findOutdatedKey(facts.trust ?? [], members);

@@ -6,7 +6,7 @@ import { byNewestLog } from "../asking/handshake.ts";
 import { relationOf } from "../asking/lineage.ts";
 import { type At, type MemberReport, ofKind, type WaitingReport } from "../asking/reports.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
-import { areOpposed, fateOf, isForTable } from "../running/identity/sides-verdict.ts";
+import { haveDiverged, outcomeOf, isRecoverySplit } from "../running/split-brain/recovery-rules.ts";
 
 export type Survivor = At<MemberReport>;
 
@@ -97,17 +97,19 @@ function quorumWithOtherKey({ handshake, members }: Survivor, reports: readonly 
 /** Returns the members by their histories, if a choice between them waits. */
 function waitingChoice(members: readonly Survivor[]): Survivor[][] | undefined {
   const waits = ({ handshake }: Survivor): boolean =>
-    handshake.branch.isStopped || members.some((other) => isForTable(handshake, other.handshake));
+    handshake.branch.isStopped || members.some((other) => isRecoverySplit(handshake, other.handshake));
   const first = members.find(waits);
   if (first === undefined) return undefined;
-  const others = members.filter(({ handshake }) => areOpposed(handshake, first.handshake));
+  const others = members.filter(({ handshake }) => haveDiverged(handshake, first.handshake));
   return [members.filter((one) => !others.includes(one)), others].filter((branch) => branch.length > 0);
 }
 
 export function decideRecovery(reports: readonly At[]): RecoverVerdict {
   const all = ofKind(reports, "member");
   // These join the other side as soon as it has a quorum.
-  const members = all.filter(({ handshake }) => !all.some((other) => fateOf(handshake, other.handshake) === "joins"));
+  const members = all.filter(
+    ({ handshake }) => !all.some((other) => outcomeOf(handshake, other.handshake) === "joins"),
+  );
   const histories = waitingChoice(members);
   if (histories !== undefined) return { kind: "choose", histories };
   const witness = all.find(({ isConfirmed }) => isConfirmed);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { clusterOf } from "../asking/init-plan.ts";
 import { unknownBranch } from "../asking/branch.ts";
-import { decideOnContact } from "../running/contacts/contact-verdict.ts";
+import { decideOnSeedPeer } from "../running/seed-peers/verdict.ts";
 import {
   aheadHandshake,
   oldHandshake,
@@ -308,7 +308,7 @@ test.each([
   ["itself", member(3, {}, serving), {}, "none"],
   ["a second process of it that serves", member(3, { runId: "other" }, serving), {}, "twin"],
 ])("a running member meets %s", (_, contact, more, expected) => {
-  expect(decideOnContact({ own: handshake(3), hasLeader: false, hasRemovedIt: false, contact, ...more })).toBe(
+  expect(decideOnSeedPeer({ own: handshake(3), hasLeader: false, hasRemovedIt: false, contact, ...more })).toBe(
     expected,
   );
 });

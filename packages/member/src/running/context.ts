@@ -15,7 +15,7 @@ import type { Storage } from "../data-dir/index.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 import type { RequestIds } from "../records/ids.ts";
 import type { CoreContext } from "./core-context.ts";
-import { GuardedLink } from "./identity/guarded-link.ts";
+import { GuardedLink } from "./handshake/guarded-link.ts";
 import { Identity, type IdentityListener } from "./identity/identity.ts";
 
 /** What all parts of one member share. */

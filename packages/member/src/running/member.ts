@@ -114,7 +114,7 @@ export class Member {
       onLeaving: async () => await this.onLeaving?.(),
       onDone: (known) => this.#stopItself({ kind: "removed", known }),
       onFatal: (error) => this.#fatal(error),
-      onGivingWay: (reason) => this.#stopItself(reason),
+      onSelfStop: (reason) => this.#stopItself(reason),
     });
     this.#parts = parts;
     this.#incoming = new IncomingMessages(parts, storage, options);

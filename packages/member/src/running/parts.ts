@@ -13,14 +13,14 @@ import type { Storage } from "../data-dir/index.ts";
 import { EarlyElection } from "./elections/early-election.ts";
 import { FirstElection } from "./elections/first-election.ts";
 import { Replacement } from "./membership/replacement.ts";
-import type { GivingWay } from "./identity/conflict-handler.ts";
+import type { SelfStop } from "./split-brain/conflict-handler.ts";
 import { RequestIds } from "../records/ids.ts";
 import { LeaderMonitor } from "./elections/leader-monitor.ts";
 import { Leadership } from "./elections/leadership.ts";
 import { LeaseRequests } from "./leases/lease-requests.ts";
 import { Lessor } from "./leases/lessor.ts";
-import { ContactWatch } from "./contacts/contact-watch.ts";
-import { RecoveryOrders } from "./contacts/recovery-orders.ts";
+import { SeedPeerWatch } from "./seed-peers/seed-peer-watch.ts";
+import { RecoveryOrders } from "./membership/recovery-orders.ts";
 import { LogWriter } from "./applying/log-writer.ts";
 import { Loop, type LoopParts } from "./loop/loop.ts";
 import { Decisions } from "./operations/decisions.ts";
@@ -47,7 +47,7 @@ export interface PartsListener extends SelfRemovalListener {
   onFatal(error: unknown): void;
   /** The member is about to be removed. Resolves when it has no open requests of clients. */
   onLeaving(): Promise<void>;
-  onGivingWay(reason: GivingWay): void;
+  onSelfStop(reason: SelfStop): void;
 }
 
 /** Creates the parts of one member and connects them. Nothing runs until the first turn of the loop. */
@@ -66,7 +66,7 @@ export class MemberParts implements LoopParts {
   readonly settings: ClusterSettings;
   readonly addressChange: AddressChange;
   /** Compares the command line with the cluster. */
-  readonly commandLine: FlagComparison | ContactWatch;
+  readonly commandLine: FlagComparison | SeedPeerWatch;
   readonly recovery: RecoveryOrders;
   readonly replacement: Replacement;
   readonly blocked: BlockedMachines;
@@ -109,7 +109,7 @@ export class MemberParts implements LoopParts {
           this.firstElection.campaignIfOnlyVoter();
           this.loop.schedule();
         },
-        onGivingWay: (reason) => listener.onGivingWay(reason),
+        onSelfStop: (reason) => listener.onSelfStop(reason),
       },
     );
     this.context = context;
@@ -148,11 +148,11 @@ export class MemberParts implements LoopParts {
     this.leases = new LeaseRequests(context, this.lessor, this.requests);
     this.peers = new PeerUpdater(context);
     this.addressChange = new AddressChange(context, this.changeRequests, this.peers);
-    const onStop = (reason: GivingWay): void => listener.onGivingWay(reason);
+    const onStop = (reason: SelfStop): void => listener.onSelfStop(reason);
     this.commandLine =
       ports.peers === undefined
         ? new FlagComparison(context)
-        : new ContactWatch(context, ports.peers, this.addressChange, onStop);
+        : new SeedPeerWatch(context, ports.peers, this.addressChange, onStop);
     this.recovery = new RecoveryOrders(context, this.requests, onStop);
     this.ownState = new OwnStateKeeper(context, this.requests);
     this.publisher = new AttributePublisher(context, this.requests, this.leadership, () => this.ownState.ownChange());

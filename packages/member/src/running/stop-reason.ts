@@ -4,14 +4,14 @@ import { writeEndedMark } from "../data-dir/ended-mark.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { MemberPorts } from "../options.ts";
 import { toJson } from "../records/json.ts";
-import type { GivingWay } from "./identity/conflict-handler.ts";
+import type { SelfStop } from "./split-brain/conflict-handler.ts";
 
 /** Why a member stopped by itself. */
 export type StopReason =
   /** `known`: the remaining members have confirmed that they know about the removal. */
   | { readonly kind: "removed"; readonly known: boolean }
   | { readonly kind: "fatal"; readonly error: unknown }
-  | GivingWay;
+  | SelfStop;
 
 type OnStop = (reason: StopReason) => void;
 

@@ -8,7 +8,7 @@ export function membershipMetrics(
   { blocked, identity }: Member,
   { canLose, hasQuorum, members }: ClusterStatusResponse,
 ): void {
-  w.own("quorate_choice_waiting", flag(identity.sides.choice !== undefined));
+  w.own("quorate_choice_waiting", flag(identity.branches.choice !== undefined));
   w.own("quorate_cluster_can_lose_members", canLose?.members ?? 0);
   w.own("quorate_cluster_can_lose_zones", canLose?.zones ?? 0);
   w.own("quorate_cluster_has_quorum", flag(hasQuorum));

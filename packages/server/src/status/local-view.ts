@@ -178,8 +178,8 @@ export class LocalView {
       leader: isQuorate || leader !== member.id ? leader : noMember,
       ...countVoters(rows, isQuorate),
       quorumDoubt:
-        isQuorate || member.identity.sides.isStopped ? "" : quorumDoubt(rows, answers, { id: member.id, leader }),
-      choice: member.identity.sides.choice ?? "",
+        isQuorate || member.identity.branches.isStopped ? "" : quorumDoubt(rows, answers, { id: member.id, leader }),
+      choice: member.identity.branches.choice ?? "",
       members: rows,
       commitIndex,
       missingGuarantees: missingGuarantees(rows),

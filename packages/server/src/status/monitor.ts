@@ -188,7 +188,9 @@ export class StatusMonitor {
         .map(viewIn)
         .filter(isOfLeader)
         // The quorum of another side is not that of this member.
-        .filter((view) => !this.#member.identity.sides.opposites.some(({ handshake }) => handshake.id === view.leader))
+        .filter(
+          (view) => !this.#member.identity.branches.opposites.some(({ handshake }) => handshake.id === view.leader),
+        )
         .sort((a, b) => termOf(b) - termOf(a))[0];
       if (ofLeader !== undefined) return this.#adopt(ofLeader);
     }

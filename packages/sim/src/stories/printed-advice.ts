@@ -13,7 +13,7 @@ const roundMs = 16_000;
 const retryMs = 2000;
 const roundsMax = 6;
 
-export const choiceOf = ({ member }: Machine): string | undefined => member?.identity.sides.choice;
+export const choiceOf = ({ member }: Machine): string | undefined => member?.identity.branches.choice;
 
 /** Runs a command that a member prints. The seed chooses the side. @returns false if no choice waits. */
 export async function makeChoice(site: Site, judge: Judge): Promise<boolean> {

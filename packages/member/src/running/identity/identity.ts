@@ -4,20 +4,20 @@ import { type Handshake, isEmpty, showsQuorum } from "../../asking/handshake.ts"
 import { stoppedReason } from "../../asking/branch.ts";
 import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
-import { Adoption } from "./adoption.ts";
-import { labelsOf } from "./advice.ts";
-import { ConflictHandler, type GivingWay } from "./conflict-handler.ts";
-import { Gate, type HeldMessage, type Passage } from "./gate.ts";
-import type { GuardedLink } from "./guarded-link.ts";
-import { type Greeting, Handshakes } from "./handshakes.ts";
-import { IdentityRenewal } from "./identity-renewal.ts";
-import { hasPublished, laterMembers, OwnHandshake } from "./own-card.ts";
-import { OwnFence } from "./own-fence.ts";
-import { Pause } from "./pause.ts";
-import type { PeerState } from "./peer-state.ts";
-import { RejoinWatch } from "./rejoin-watch.ts";
-import { SideWatch } from "./side-watch.ts";
-import { areOpposed, hasStake, runsStart } from "./sides-verdict.ts";
+import { Adoption } from "../fencing/adoption.ts";
+import { labelsOf } from "../fencing/advice.ts";
+import { ConflictHandler, type SelfStop } from "../split-brain/conflict-handler.ts";
+import { Gate, type HeldMessage, type Passage } from "../handshake/gate.ts";
+import type { GuardedLink } from "../handshake/guarded-link.ts";
+import { type Greeting, Handshakes } from "../handshake/handshakes.ts";
+import { IdentityRenewal } from "../fencing/identity-renewal.ts";
+import { hasPublished, laterMembers, OwnHandshake } from "../handshake/own-handshake.ts";
+import { OwnFence } from "../fencing/own-fence.ts";
+import { Pause } from "../split-brain/pause.ts";
+import type { PeerState } from "../handshake/peer-state.ts";
+import { RejoinWatch } from "../fencing/rejoin-watch.ts";
+import { BranchWatch } from "../split-brain/branch-watch.ts";
+import { haveDiverged, hasDivergentWrites, runsStart } from "../split-brain/recovery-rules.ts";
 
 /** What this member knows about the disk and the process of another one. */
 export interface PeerFacts {
@@ -36,7 +36,7 @@ export interface PeerFacts {
 export interface IdentityListener {
   /** This member may vote now. */
   onMayVote(): void;
-  onGivingWay(reason: GivingWay): void;
+  onSelfStop(reason: SelfStop): void;
 }
 
 function reasonOf({ handshake, conflict, hasStartedEmpty }: PeerState): string | undefined {
@@ -60,7 +60,7 @@ function reasonOf({ handshake, conflict, hasStartedEmpty }: PeerState): string |
  * Until then, messages are held. A directory that has never run does not wait for answers.
  */
 export class Identity {
-  readonly sides: SideWatch;
+  readonly branches: BranchWatch;
   readonly pause: Pause;
   readonly #context: CoreContext;
   readonly #link: GuardedLink;
@@ -77,7 +77,7 @@ export class Identity {
   readonly #wasBlank: boolean;
   #phase: "applying" | "asking" | "running" | "stopped" = "applying";
   /** Number of former contacts of another cluster that have not answered yet. */
-  #contactsLeft = 0;
+  #witnessesLeft = 0;
   #timer: Timer | undefined;
   #onApplied: () => void = () => undefined;
   readonly #applied: Promise<void> = new Promise((resolve) => {
@@ -94,7 +94,7 @@ export class Identity {
     const own = new OwnHandshake(context, random.u64(), () => this.fence);
     const handshakes = new Handshakes(context, link.transport, own, {
       onHandshake: (peer, handshake, report) => this.#onHandshake(peer, handshake, report),
-      onStrayHandshake: (handshake) => void this.sides.meet(handshake),
+      onStrayHandshake: (handshake) => void this.branches.meet(handshake),
       onProgress: () => this.#onProgress(),
     });
     link.handshakes = handshakes;
@@ -105,11 +105,11 @@ export class Identity {
     this.#conflicts = new ConflictHandler(context, handshakes, own, {
       mayHaveSuccessor: () => this.mayHaveSuccessor,
       onLost: () => this.#fence.onLost(),
-      onStop: (reason) => listener.onGivingWay(reason),
+      onStop: (reason) => listener.onSelfStop(reason),
     });
     this.pause = new Pause(context.clock);
-    this.sides = new SideWatch(context, own, {
-      onStop: (reason) => listener.onGivingWay(reason),
+    this.branches = new BranchWatch(context, own, {
+      onStop: (reason) => listener.onSelfStop(reason),
       onResume: (ally) => {
         // Members that resume together could otherwise elect one of themselves, before they have heard their leader.
         if (ally !== undefined && showsQuorum(ally)) this.pause.begin(ally.term - 1, context.machines.deadlines.lastMs);
@@ -118,7 +118,7 @@ export class Identity {
     });
     this.#renewal = new IdentityRenewal(context);
     this.#adoption = new Adoption(context, handshakes, own, this.#fence);
-    this.#rejoinWatch = new RejoinWatch(context, handshakes, (contact) => this.#conflicts.rejoin(contact));
+    this.#rejoinWatch = new RejoinWatch(context, handshakes, (urls) => this.#conflicts.rejoin(urls));
   }
 
   /** Names this process on each of its Raft connections. */
@@ -128,7 +128,7 @@ export class Identity {
 
   /** Why this member neither votes nor acknowledges now. */
   get fence(): string | undefined {
-    return this.#fence.reason ?? (this.sides.isStopped ? stoppedReason : undefined);
+    return this.#fence.reason ?? (this.branches.isStopped ? stoppedReason : undefined);
   }
 
   /** Number of times that this process was fenced. */
@@ -142,7 +142,7 @@ export class Identity {
   }
 
   get mayVote(): boolean {
-    return this.#phase === "running" && !this.#fence.isUp && this.sides.allowsVotes;
+    return this.#phase === "running" && !this.#fence.isUp && this.branches.allowsVotes;
   }
 
   /** Raft asks this before each vote and pre-vote, also for itself. */
@@ -199,7 +199,7 @@ export class Identity {
   }
 
   /** See `Side.contacts`. */
-  setContacts(urls: readonly string[]): void {
+  setSeedPeers(urls: readonly string[]): void {
     this.#own.seedPeers = urls;
   }
 
@@ -210,8 +210,8 @@ export class Identity {
     const own = this.#own.for();
     const { handshake } = greeting;
     // An older copy lacks this member in its list too.
-    if (this.sides.meet(handshake) || handshake.about?.standing !== "removed") return false;
-    return !(runsStart(own) && areOpposed(own, handshake) && hasStake(own, handshake));
+    if (this.branches.meet(handshake) || handshake.about?.standing !== "removed") return false;
+    return !(runsStart(own) && haveDiverged(own, handshake) && hasDivergentWrites(own, handshake));
   }
 
   /** Returns the own card, also after the stop. */
@@ -238,7 +238,7 @@ export class Identity {
     if (this.#phase === "asking" && !this.#fence.isUp) return "hold";
     const passage = this.#gate.check(message, runId);
     if (passage !== "pass") return passage;
-    if (this.sides.isStopped || !this.pause.lets(message)) return "drop";
+    if (this.branches.isStopped || !this.pause.lets(message)) return "drop";
     if (!this.#fence.isUp) return "pass";
     this.#fence.onMessage(message);
     return "drop";
@@ -254,22 +254,22 @@ export class Identity {
     const { clock, options, storage } = this.#context;
     this.#phase = "asking";
     this.#handshakes.isRunning = true;
-    this.sides.isRunning = true;
+    this.branches.isRunning = true;
     this.#onApplied();
     this.#fence.start();
     for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
-    for (const urls of storage.identity.record.loss?.contacts ?? []) this.#askContact(urls);
+    for (const urls of storage.identity.record.loss?.contacts ?? []) this.#askWitness(urls);
     this.#timer = clock.startTimer(options.electionMs, () => this.#run());
     this.#onProgress();
   }
 
   /** A cluster that has stopped this member before does so again before it serves. */
-  #askContact(urls: readonly string[]): void {
-    this.#contactsLeft += 1;
+  #askWitness(urls: readonly string[]): void {
+    this.#witnessesLeft += 1;
     this.#handshakes
       .greet(urls)
       .then(() => {
-        this.#contactsLeft -= 1;
+        this.#witnessesLeft -= 1;
         this.#onProgress();
       })
       .catch((error: unknown) => this.#context.fail(error));
@@ -279,7 +279,7 @@ export class Identity {
     if (this.#phase === "stopped") return;
     const conflicting = this.#handshakes.all().filter(({ conflict }) => conflict !== undefined);
     this.#link.blocked = new Set(conflicting.map(({ id }) => id));
-    if (this.#phase === "asking" && this.#contactsLeft === 0 && this.#hasAsked()) this.#run();
+    if (this.#phase === "asking" && this.#witnessesLeft === 0 && this.#hasAsked()) this.#run();
     this.#fence.review();
     this.#gate.release();
   }
@@ -313,7 +313,7 @@ export class Identity {
     const { left, options } = this.#context;
     if (peer.conflict !== undefined) return this.#onConflict(peer);
     // The machine of another side may have joined this one.
-    if (!this.sides.isIdle) this.sides.meet(handshake);
+    if (!this.branches.isIdle) this.branches.meet(handshake);
     if (handshake.about?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true)
       left.onVoucher(handshake);
     this.#fence.onKnownDisk(handshake.about?.disk);
@@ -324,7 +324,7 @@ export class Identity {
 
   #onConflict(peer: PeerState): void {
     this.#link.blocked = new Set([...this.#link.blocked, peer.id]);
-    if (peer.handshake === undefined || !this.sides.meet(peer.handshake)) this.#conflicts.review();
+    if (peer.handshake === undefined || !this.branches.meet(peer.handshake)) this.#conflicts.review();
   }
 
   /** Called when a process has refused to start as the member `id`, because its directory is empty. */
@@ -341,7 +341,7 @@ export class Identity {
 
   onLeadChanged(lead: MemberId): void {
     if (lead !== noMember) this.#fence.onLeader();
-    this.sides.hurry();
+    this.branches.hurry();
   }
 
   /** Called when all ports of a member are closed. */
@@ -364,14 +364,14 @@ export class Identity {
     this.#fence.review();
     this.#adoption.review();
     this.#rejoinWatch.onTick();
-    this.sides.onTick();
+    this.branches.onTick();
     this.#conflicts.onTick();
   }
 
   stop(): void {
     this.#phase = "stopped";
     this.#handshakes.isRunning = false;
-    this.sides.isRunning = false;
+    this.branches.isRunning = false;
     this.#timer?.cancel();
     this.#onApplied();
   }

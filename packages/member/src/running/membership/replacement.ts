@@ -13,8 +13,8 @@ import { forcedKey, replacedKey, replacingKey } from "../../records/row-keys.ts"
 import { settingsOf } from "../../records/settings.ts";
 import { isPinned, isSpare, pinRow } from "../../records/spares.ts";
 import type { MemberContext } from "../context.ts";
-import { labelsOf } from "../identity/advice.ts";
-import { hasPublished } from "../identity/own-card.ts";
+import { labelsOf } from "../fencing/advice.ts";
+import { hasPublished } from "../handshake/own-handshake.ts";
 import type { Requests } from "../requests/requests.ts";
 import { allKnowSpares } from "./additions.ts";
 import { announcementAdvice, type ApplicantMatch, termsOf, whyNotAdmitted } from "./admission.ts";

@@ -18,12 +18,12 @@ import { Fields, jsonName, toJson } from "../../records/json.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
 import { readDroppedLog } from "../../records/recoveries.ts";
-import { ContactWatch } from "../contacts/contact-watch.ts";
-import { confirmNewDisk } from "../identity/adoption.ts";
-import { laterMembers } from "../identity/own-card.ts";
-import { passedMax } from "../identity/side-watch.ts";
-import { areOpposed } from "../identity/sides-verdict.ts";
-import { stakeOf } from "../identity/stake.ts";
+import { SeedPeerWatch } from "../seed-peers/seed-peer-watch.ts";
+import { confirmNewDisk } from "../fencing/adoption.ts";
+import { laterMembers } from "../handshake/own-handshake.ts";
+import { passedMax } from "../split-brain/branch-watch.ts";
+import { haveDiverged } from "../split-brain/recovery-rules.ts";
+import { divergentWritesOf } from "../split-brain/divergent-writes.ts";
 import { termsOf, whyDistrusted } from "../membership/admission.ts";
 import { prepareToLeave } from "../operations/leaving.ts";
 import type { MemberParts } from "../parts.ts";
@@ -91,10 +91,10 @@ const calls: { readonly [Kind in Exclude<QuestionKind, InitKind>]: Call<Kind> } 
     const against = request.optional("against", readHandshake);
     const met = request.has("met") ? request.objects("met", readHandshake).slice(0, passedMax) : undefined;
     return async () => {
-      const { sides } = context.identity;
-      if (against !== undefined && met !== undefined) sides.meet(against);
-      for (const other of met ?? []) sides.meet(other, { isPassedOn: true });
-      if (commandLine instanceof ContactWatch) commandLine.onAsked(from);
+      const { branches } = context.identity;
+      if (against !== undefined && met !== undefined) branches.meet(against);
+      for (const other of met ?? []) branches.meet(other, { isPassedOn: true });
+      if (commandLine instanceof SeedPeerWatch) commandLine.onAsked(from);
       const isConfirmed = confirms && (await recovery.isConfirmed());
       const handshake = await context.identity.handshake();
       if (handshake === undefined) return undefined;
@@ -104,7 +104,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, InitKind>]: Call<Kind> } 
       if (applicant !== undefined && finding !== undefined) blocked.onAsked(applicant, finding);
       const refusal = caller.kind === "client" ? whyDistrusted(termsOf(context.storage.machine), caller) : undefined;
       const divergentWrites =
-        against && areOpposed(handshake, against) ? stakeOf(context, handshake, against) : undefined;
+        against && haveDiverged(handshake, against) ? divergentWritesOf(context, handshake, against) : undefined;
       const isForCommand = met === undefined && applicant === undefined && !request.has("from");
       return {
         kind: "member",
@@ -118,7 +118,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, InitKind>]: Call<Kind> } 
         finding,
         refusal,
         divergentWrites: divergentWrites && refusal !== undefined ? { ...divergentWrites, keys: [] } : divergentWrites,
-        opposites: isForCommand && refusal === undefined ? sides.opposites : [],
+        opposites: isForCommand && refusal === undefined ? branches.opposites : [],
         compactRevision: Math.max(0, context.storage.machine.store.compactRevision),
         trust: request.flag("trust") ? context.options.clusterKey?.trust() : undefined,
       };

@@ -14,9 +14,9 @@ import type { PeerLink } from "../../options.ts";
 import { belowFloorText, copyWaitText, labelsOf } from "./advice.ts";
 import { type Handshake, isAlone } from "../../asking/handshake.ts";
 import { CopyWait } from "./copy-wait.ts";
-import { isFromLeader } from "./gate.ts";
-import type { Handshakes } from "./handshakes.ts";
-import { hasPublished, laterMembers, type OwnHandshake } from "./own-card.ts";
+import { isFromLeader } from "../handshake/gate.ts";
+import type { Handshakes } from "../handshake/handshakes.ts";
+import { hasPublished, laterMembers, type OwnHandshake } from "../handshake/own-handshake.ts";
 import { higherFloor, noFloor, VoteFloor } from "./vote-floor.ts";
 
 /** The end of a reported log counts for this number of election timeouts. */

@@ -16,17 +16,17 @@ import { askReport } from "../../asking/survey.ts";
 import { Fields, toJson } from "../../records/json.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { CoreContext } from "../core-context.ts";
-import type { GivingWay } from "./conflict-handler.ts";
-import { choiceText, droppedText } from "./giving-way-text.ts";
-import type { OwnHandshake } from "./own-card.ts";
-import { decideSideStep } from "./side-step.ts";
-import { areOpposed, fateOf, listsMember, ruleOnSides, runsStart, shareMachine } from "./sides-verdict.ts";
+import type { SelfStop } from "./conflict-handler.ts";
+import { choiceText, droppedText } from "./advice.ts";
+import type { OwnHandshake } from "../handshake/own-handshake.ts";
+import { decideSideStep } from "./decide.ts";
+import { haveDiverged, outcomeOf, listsMember, rulingOf, runsStart, shareMachine } from "./recovery-rules.ts";
 
 /** A card decides only for this number of election timeouts. */
 const freshElections = 3;
 /** A member that goes on asks less often. The other side tells it of each change. */
 const calmElections = 5;
-const oppositesMax = 16;
+const divergedMax = 16;
 const sightingsMax = 64;
 /** A question passes on this many cards. */
 export const passedMax = 2;
@@ -47,29 +47,29 @@ export interface Arrival {
   readonly divergentWrites?: DivergentWrites | undefined;
 }
 
-export interface SideListener {
-  onStop(reason: GivingWay): void;
+export interface BranchListener {
+  onStop(reason: SelfStop): void;
   /** This member may vote again. @param ally set if the member was stopped. */
   onResume(ally: Handshake | undefined): void;
 }
 
-const placeOf = ({ peerUrls }: Handshake): string => peerUrls.join();
+const addressOf = ({ peerUrls }: Handshake): string => peerUrls.join();
 
 /** A member that can join this side needs no choice, and asks by itself. */
 function matters(own: Handshake, other: Handshake): boolean {
-  const ruling = ruleOnSides(own, other);
+  const ruling = rulingOf(own, other);
   if (ruling === undefined)
     return own.branch.isStopped && own.clusterId !== other.clusterId && shareMachine(own, other);
-  return ruling.loser === own || ruling.fate !== "joins";
+  return ruling.loser === own || ruling.outcome !== "joins";
 }
 
-export class SideWatch {
+export class BranchWatch {
   isRunning = false;
   readonly #context: CoreContext;
   readonly #own: OwnHandshake;
-  readonly #listener: SideListener;
+  readonly #listener: BranchListener;
   /** By their peer URLs. They are stored, so that the choice stays in view while they are off. */
-  readonly #opposites: Map<string, DivergedMember>;
+  readonly #diverged: Map<string, DivergedMember>;
   readonly #sightings: Map<string, Sighting> = new Map();
   /** For each URL, when it is asked next. Infinity while it is being asked. */
   readonly #dueMs: Map<string, number> = new Map();
@@ -77,14 +77,14 @@ export class SideWatch {
   #isAbstaining = false;
   #warnedMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(context: CoreContext, own: OwnHandshake, listener: SideListener) {
+  constructor(context: CoreContext, own: OwnHandshake, listener: BranchListener) {
     this.#context = context;
     this.#own = own;
     this.#listener = listener;
     const stored = (context.storage.identity.record.opposites ?? []).flatMap(
       (json) => Fields.parse(json, readDivergedMember) ?? [],
     );
-    this.#opposites = new Map(stored.map((one) => [placeOf(one.handshake), one]));
+    this.#diverged = new Map(stored.map((one) => [addressOf(one.handshake), one]));
     for (const { handshake } of stored) own.onMet(handshake);
   }
 
@@ -97,11 +97,11 @@ export class SideWatch {
   }
 
   get opposites(): DivergedMember[] {
-    return [...this.#opposites.values()];
+    return [...this.#diverged.values()];
   }
 
   get isIdle(): boolean {
-    return !this.isRunning || (this.#opposites.size === 0 && !this.isStopped);
+    return !this.isRunning || (this.#diverged.size === 0 && !this.isStopped);
   }
 
   /** The choice that waits for an operator, in whole sentences. */
@@ -109,7 +109,7 @@ export class SideWatch {
     if (this.isIdle) return undefined;
     const own = this.#own.for();
     const shown = this.opposites.filter(({ divergentWrites }) => divergentWrites !== undefined || this.isStopped);
-    const waits = this.isStopped || shown.some(({ handshake }) => ruleOnSides(own, handshake)?.fate !== "joins");
+    const waits = this.isStopped || shown.some(({ handshake }) => rulingOf(own, handshake)?.outcome !== "joins");
     return waits ? choiceText(this.#context, own, shown) : undefined;
   }
 
@@ -118,16 +118,16 @@ export class SideWatch {
     if (!this.isRunning || handshake.runId === this.#own.runId) return false;
     this.#own.onMet(handshake);
     const own = this.#own.for();
-    const ruling = ruleOnSides(own, handshake);
+    const ruling = rulingOf(own, handshake);
     // A card that was passed on may be of an earlier process, so it proves nothing about the own side.
     if (ruling === undefined && (this.isIdle || arrival.isPassedOn === true)) return false;
     if (this.#sight(handshake, arrival)) {
       if (matters(own, handshake))
         this.#remember({
           handshake,
-          divergentWrites: arrival.divergentWrites ?? this.#opposites.get(placeOf(handshake))?.divergentWrites,
+          divergentWrites: arrival.divergentWrites ?? this.#diverged.get(addressOf(handshake))?.divergentWrites,
         });
-      else this.#forget(placeOf(handshake));
+      else this.#forget(addressOf(handshake));
       this.#review(own);
     }
     return ruling !== undefined && ruling.rule !== "apart";
@@ -136,13 +136,13 @@ export class SideWatch {
   /** @returns false if the card is not used, for example because a later one of this machine is known. */
   #sight(handshake: Handshake, { isPassedOn = false, isConfirmed }: Arrival): boolean {
     const atMs = this.#context.clock.nowMs();
-    const before = this.#sightings.get(placeOf(handshake));
+    const before = this.#sightings.get(addressOf(handshake));
     if (before === undefined && (this.#sightings.size >= sightingsMax || !checkedPeerUrls(handshake.peerUrls)))
       return false;
     const isSameProcess = before?.handshake.runId === handshake.runId;
     if (isSameProcess ? before.handshake.serial >= handshake.serial : isPassedOn && this.#isFresh(before?.directMs))
       return false;
-    this.#sightings.set(placeOf(handshake), {
+    this.#sightings.set(addressOf(handshake), {
       handshake,
       atMs,
       isConfirmed: isConfirmed ?? (isSameProcess && before.isConfirmed && handshake.lead !== noMember),
@@ -156,25 +156,25 @@ export class SideWatch {
     return clock.nowMs() - atMs < freshElections * options.electionMs;
   }
 
-  #remember(opposite: DivergedMember): void {
-    const before = this.#opposites.get(placeOf(opposite.handshake));
-    if (before === undefined && this.#opposites.size >= oppositesMax) return;
+  #remember(member: DivergedMember): void {
+    const before = this.#diverged.get(addressOf(member.handshake));
+    if (before === undefined && this.#diverged.size >= divergedMax) return;
     // A stake belongs to the card that has arrived with it.
     const isOutdated =
-      opposite.divergentWrites === before?.divergentWrites &&
-      opposite.handshake.branch.writtenAt !== before?.handshake.branch.writtenAt;
+      member.divergentWrites === before?.divergentWrites &&
+      member.handshake.branch.writtenAt !== before?.handshake.branch.writtenAt;
     if (isOutdated && before?.divergentWrites !== undefined) return;
-    this.#opposites.set(placeOf(opposite.handshake), opposite);
+    this.#diverged.set(addressOf(member.handshake), member);
     if (before === undefined) this.hurry();
     if (
-      before?.handshake.runId !== opposite.handshake.runId ||
-      before.divergentWrites?.count !== opposite.divergentWrites?.count
+      before?.handshake.runId !== member.handshake.runId ||
+      before.divergentWrites?.count !== member.divergentWrites?.count
     )
       this.#save();
   }
 
-  #forget(place: string): void {
-    if (this.#opposites.delete(place)) this.#save();
+  #forget(address: string): void {
+    if (this.#diverged.delete(address)) this.#save();
   }
 
   #save(isStopped: boolean = this.isStopped): void {
@@ -194,10 +194,10 @@ export class SideWatch {
 
   onTick(): void {
     const { clock, logger } = this.#context;
-    for (const [place, { atMs }] of this.#sightings) if (!this.#isFresh(atMs)) this.#sightings.delete(place);
+    for (const [address, { atMs }] of this.#sightings) if (!this.#isFresh(atMs)) this.#sightings.delete(address);
     // An operator cannot choose about a member that has gone before it has told its writes.
-    for (const [place, { divergentWrites }] of this.#opposites)
-      if (divergentWrites === undefined && !this.isStopped && !this.#sightings.has(place)) this.#forget(place);
+    for (const [address, { divergentWrites }] of this.#diverged)
+      if (divergentWrites === undefined && !this.isStopped && !this.#sightings.has(address)) this.#forget(address);
     if (this.isIdle) return this.#asked.clear();
     const urls = new Set([...this.opposites.flatMap(({ handshake }) => handshake.peerUrls), ...this.#allyUrls()]);
     const due = [...urls].filter((url) => clock.nowMs() >= (this.#dueMs.get(url) ?? 0));
@@ -214,10 +214,10 @@ export class SideWatch {
     this.#dueMs.set(url, Number.POSITIVE_INFINITY);
     const own = this.#own.for();
     const heard = [...this.#sightings].filter(
-      ([place, one]) => this.#opposites.has(place) && this.#isFresh(one.directMs),
+      ([address, one]) => this.#diverged.has(address) && this.#isFresh(one.directMs),
     );
     const passed = heard.map(([, { handshake }]) => handshake).toSorted(byNewestLog);
-    const confirm = this.opposites.some(({ handshake }) => fateOf(own, handshake) === "joins");
+    const confirm = this.opposites.some(({ handshake }) => outcomeOf(own, handshake) === "joins");
     const report = await askReport(machines, url, { confirm, against: own, met: passed.slice(0, passedMax) });
     const elections = this.isStopped || confirm || own.lead === noMember ? 1 : calmElections;
     this.#dueMs.set(url, clock.nowMs() + elections * options.electionMs);
@@ -229,16 +229,16 @@ export class SideWatch {
   }
 
   #review(own: Handshake): void {
-    for (const [place, { handshake }] of this.#opposites) if (!matters(own, handshake)) this.#forget(place);
+    for (const [address, { handshake }] of this.#diverged) if (!matters(own, handshake)) this.#forget(address);
     const sightings = [...this.#sightings.values()];
     const step = decideSideStep({
       own,
       allies: sightings
         .map(({ handshake }) => handshake)
-        .filter((handshake) => !areOpposed(own, handshake) && listsMember(handshake, own)),
+        .filter((handshake) => !haveDiverged(own, handshake) && listsMember(handshake, own)),
       met: sightings,
       remembered: this.opposites.map(
-        ({ handshake }) => this.#sightings.get(placeOf(handshake))?.handshake ?? handshake,
+        ({ handshake }) => this.#sightings.get(addressOf(handshake))?.handshake ?? handshake,
       ),
       hasAskedAllies: this.#allyUrls().every((url) => this.#asked.has(url)),
     });
@@ -265,7 +265,7 @@ export class SideWatch {
   /** The new start ends the connections of all clients. */
   stopFor(other: Handshake): void {
     if (this.isStopped) return;
-    if (!this.#opposites.has(placeOf(other))) this.#remember({ handshake: other, divergentWrites: undefined });
+    if (!this.#diverged.has(addressOf(other))) this.#remember({ handshake: other, divergentWrites: undefined });
     this.#save(true);
     this.#context.logger.log("warn", "this member stops serving for another side of its cluster, and keeps its files", {
       "other-side": other.name,

@@ -5,9 +5,9 @@ import { byNewestLog, type Handshake } from "../../asking/handshake.ts";
 import type { DivergedMember } from "../../asking/reports.ts";
 import { adviseSelf } from "../../data-dir/own-machine.ts";
 import type { CoreContext } from "../core-context.ts";
-import { conflictText, namesOf, ownRecover, ownWrites } from "./advice.ts";
-import type { Action, Rival } from "./giving-way.ts";
-import { writesText } from "./stake.ts";
+import { conflictText, rivalNames, ownRecover, ownWrites } from "../fencing/advice.ts";
+import type { Action, Rival } from "./accident-rules.ts";
+import { writesText } from "./divergent-writes.ts";
 
 export function stopText(
   context: CoreContext,
@@ -15,7 +15,7 @@ export function stopText(
   { rule, rivals }: Extract<Action, { kind: "stop" }>,
 ): string {
   const [{ handshake, conflict }] = rivals;
-  const names = namesOf(rivals);
+  const names = rivalNames(rivals);
   if (rule === "outranked" && handshake.about?.claim !== "started") {
     return (
       `${names} runs another cluster, at revision ${handshake.revision}, and both clusters count the same machine as a member. Only one of ` +
@@ -45,7 +45,7 @@ export function replacedText(context: CoreContext, witness: Handshake): string {
 
 export function inTheWayText(context: CoreContext, rival: Rival): string {
   return (
-    `${namesOf([rival])} in --initial-cluster has the data of another cluster, so this empty member founds no second one. To add ` +
+    `${rivalNames([rival])} in --initial-cluster has the data of another cluster, so this empty member founds no second one. To add ` +
     `it to that cluster, stop it, ${adviseSelf(context.options, "move-away", "join")}. For a new, empty cluster, start all members with empty directories.`
   );
 }

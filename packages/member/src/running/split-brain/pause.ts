@@ -1,6 +1,6 @@
 import type { Clock, Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import { isFromLeader } from "./gate.ts";
+import { isFromLeader } from "../handshake/gate.ts";
 
 /**
  * Keeps a member out of Raft until a leader of a later term calls it. `quorate recover --keep` pauses a side while one of

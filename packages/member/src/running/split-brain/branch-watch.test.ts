@@ -3,7 +3,7 @@ import { silentLogger } from "@quorate/base";
 import { expect, test } from "vitest";
 import type { Handshake } from "../../asking/handshake.ts";
 import { aheadHandshake, recoveredHandshake } from "../../testing/handshakes.ts";
-import { SideWatch } from "./side-watch.ts";
+import { BranchWatch } from "./branch-watch.ts";
 
 const divergentWrites = { count: 1, keys: [], hasMoreKeys: false };
 const goingOn = (lead: bigint) => recoveredHandshake(4, { lead, branch: { writtenAt: 15 } });
@@ -24,7 +24,7 @@ function watchOf(own: Handshake) {
     machines: { ask },
     fail: (error: unknown) => expect.unreachable(String(error)),
   };
-  const watch = new SideWatch(context, { runId: own.runId, for: () => own, onMet: () => undefined }, {});
+  const watch = new BranchWatch(context, { runId: own.runId, for: () => own, onMet: () => undefined }, {});
   watch.isRunning = true;
   return { world, watch };
 }

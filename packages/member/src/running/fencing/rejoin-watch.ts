@@ -1,7 +1,7 @@
 import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { memberIdFor } from "../../records/ids.ts";
 import type { CoreContext } from "../core-context.ts";
-import type { Handshakes } from "./handshakes.ts";
+import type { Handshakes } from "../handshake/handshakes.ts";
 
 const pauseMs = 500;
 
@@ -12,24 +12,24 @@ const pauseMs = 500;
 export class RejoinWatch {
   readonly #context: CoreContext;
   readonly #handshakes: Handshakes;
-  readonly #onMisplaced: (contact: readonly string[]) => void;
-  readonly #isFounder: boolean;
+  readonly #onWrongId: (urls: readonly string[]) => void;
+  readonly #isInitialMember: boolean;
   #askAtMs = 0;
   #isAbsent = false;
 
-  constructor(context: CoreContext, handshakes: Handshakes, onMisplaced: (contact: readonly string[]) => void) {
+  constructor(context: CoreContext, handshakes: Handshakes, onWrongId: (urls: readonly string[]) => void) {
     this.#context = context;
     this.#handshakes = handshakes;
-    this.#onMisplaced = onMisplaced;
+    this.#onWrongId = onWrongId;
     const { advertisePeerUrls, initialClusterToken } = context.options;
-    this.#isFounder = context.localId === memberIdFor(advertisePeerUrls, initialClusterToken);
+    this.#isInitialMember = context.localId === memberIdFor(advertisePeerUrls, initialClusterToken);
   }
 
   get #isWatching(): boolean {
     const { node, options, storage } = this.#context;
     const isEmpty = (node.termAt(node.lastIndex) ?? 0) <= 1 && !holdsClientWrite(storage.machine, []);
     // A member that has joined got its ID from the cluster.
-    return options.rejoin === true && isEmpty && this.#isFounder;
+    return options.rejoin === true && isEmpty && this.#isInitialMember;
   }
 
   /** Whether the removal of this member's ID may only mean that a successor has its address. */
@@ -60,7 +60,7 @@ export class RejoinWatch {
       if (finding === undefined || !finding.hasLeader || finding.state === "absent") return false;
       return finding.id !== localId || finding.clusterId !== clusterId;
     });
-    const contact = others[at]?.[1];
-    if (contact !== undefined && this.#isWatching) this.#onMisplaced(contact);
+    const urls = others[at]?.[1];
+    if (urls !== undefined && this.#isWatching) this.#onWrongId(urls);
   }
 }

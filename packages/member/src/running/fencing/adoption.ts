@@ -7,10 +7,10 @@ import { type Handshake, isEmpty } from "../../asking/handshake.ts";
 import type { Floor } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { CopyWait } from "./copy-wait.ts";
-import type { Handshakes } from "./handshakes.ts";
-import { hasPublished, type OwnHandshake } from "./own-card.ts";
+import type { Handshakes } from "../handshake/handshakes.ts";
+import { hasPublished, type OwnHandshake } from "../handshake/own-handshake.ts";
 import type { OwnFence } from "./own-fence.ts";
-import type { PeerState } from "./peer-state.ts";
+import type { PeerState } from "../handshake/peer-state.ts";
 
 /** Answers the request of a new disk. Call this after a linearizable read. Undefined if the member has published. */
 export function confirmNewDisk({ membership, node, storage }: CoreContext, id: MemberId): Floor | undefined {

@@ -3,13 +3,13 @@ import type { Floor, Position } from "../../data-dir/identity-file.ts";
 import type { Handshake } from "../../asking/handshake.ts";
 
 /** Tells whether a log that ends at `a` is less up to date than one that ends at `b` (§5.4.1). */
-export const isBehind = (a: Position, b: Position): boolean =>
+export const endsBefore = (a: Position, b: Position): boolean =>
   a.term < b.term || (a.term === b.term && a.index < b.index);
 
 /** Returns the floor that satisfies both. */
 export const higherFloor = (a: Floor, b: Floor): Floor => ({
   term: Math.max(a.term, b.term),
-  log: isBehind(a.log, b.log) ? b.log : a.log,
+  log: endsBefore(a.log, b.log) ? b.log : a.log,
 });
 
 export const noFloor: Floor = { term: 0, log: { term: 0, index: 0 } };
@@ -55,7 +55,7 @@ export class VoteFloor {
 
   /** Tells whether this member may vote for a log that ends at `log`, as far as logs are concerned. */
   allowsLog(log: Position, nowMs: number): boolean {
-    if (isBehind(log, this.#lasting.log)) return false;
-    return [...this.#logs.values()].every((known) => nowMs >= known.untilMs || !isBehind(log, known.log));
+    if (endsBefore(log, this.#lasting.log)) return false;
+    return [...this.#logs.values()].every((known) => nowMs >= known.untilMs || !endsBefore(log, known.log));
   }
 }

@@ -5,7 +5,7 @@ import { supersedes } from "../../data-dir/identity-file.ts";
 import type { PeerLink } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";
 import { conflictOf } from "./conflict.ts";
-import { knownDisk, type OwnHandshake, peersWith } from "./own-card.ts";
+import { knownDisk, type OwnHandshake, peersWith } from "./own-handshake.ts";
 import { PeerState } from "./peer-state.ts";
 
 /** The result of a call at the peer URLs of a member. */

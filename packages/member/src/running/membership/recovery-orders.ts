@@ -6,8 +6,8 @@ import { confirmMs } from "../../asking/reports.ts";
 import type { DroppedLog, Recovery } from "../../options.ts";
 import { dropsRow } from "../../records/recoveries.ts";
 import type { MemberContext } from "../context.ts";
-import type { GivingWay } from "../identity/conflict-handler.ts";
-import { areOpposed } from "../identity/sides-verdict.ts";
+import type { SelfStop } from "../split-brain/conflict-handler.ts";
+import { haveDiverged } from "../split-brain/recovery-rules.ts";
 import type { Requests } from "../requests/requests.ts";
 
 const overtaken = (why: string): Reply => ({ kind: "overtaken", why });
@@ -15,14 +15,14 @@ const overtaken = (why: string): Reply => ({ kind: "overtaken", why });
 export class RecoveryOrders {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
-  readonly #onStop: (reason: GivingWay) => void;
+  readonly #onStop: (reason: SelfStop) => void;
   #hold: { readonly from: MemberId; readonly commit: LogIndex } | undefined;
   #isRestarting = false;
 
   constructor(
     context: MemberContext,
     requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
-    onStop: (reason: GivingWay) => void,
+    onStop: (reason: SelfStop) => void,
   ) {
     this.#context = context;
     this.#requests = requests;
@@ -85,8 +85,8 @@ export class RecoveryOrders {
   async stopFor(kept: Handshake): Promise<Reply> {
     const { identity } = this.#context;
     const own = await identity.handshake();
-    if (own === undefined || !areOpposed(own, kept)) return overtaken("it has changed since the plan was made");
-    identity.sides.stopFor(kept);
+    if (own === undefined || !haveDiverged(own, kept)) return overtaken("it has changed since the plan was made");
+    identity.branches.stopFor(kept);
     return done;
   }
 

@@ -21,7 +21,7 @@
 import { invariant, type MemberId, noMember } from "@quorate/base";
 import { supersedes } from "../../data-dir/identity-file.ts";
 import { type Handshake, isAlone, isBlank, isEmpty, type Knowledge } from "../../asking/handshake.ts";
-import type { Conflict } from "./conflict.ts";
+import type { Conflict } from "../handshake/conflict.ts";
 
 /** A reachable member with which this one is in conflict. */
 export interface Rival {

@@ -5,16 +5,16 @@ import { type Loss, publishedDisk } from "../../data-dir/identity-file.ts";
 import { adviseSelf } from "../../data-dir/own-machine.ts";
 import type { MemberOptions } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";
-import { conflictText, goingOnText, lostDataText, waitingText } from "./advice.ts";
-import { inTheWayText, movedText, replacedText, stopText } from "./giving-way-text.ts";
-import { type Action, decideGivingWay, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
-import type { Handshakes } from "./handshakes.ts";
-import type { OwnHandshake } from "./own-card.ts";
-import type { PeerState } from "./peer-state.ts";
-import { hasStake, isForTable, runsStart } from "./sides-verdict.ts";
+import { conflictText, goingOnText, lostDataText, noQuorumText } from "../fencing/advice.ts";
+import { inTheWayText, movedText, replacedText, stopText } from "./advice.ts";
+import { type Action, decideGivingWay, isInTheWay, type Rival, type Situation } from "./accident-rules.ts";
+import type { Handshakes } from "../handshake/handshakes.ts";
+import type { OwnHandshake } from "../handshake/own-handshake.ts";
+import type { PeerState } from "../handshake/peer-state.ts";
+import { hasDivergentWrites, isRecoverySplit, runsStart } from "./recovery-rules.ts";
 
 /** Why a member gives way to another disk or history. */
-export type GivingWay =
+export type SelfStop =
   /** `isFinal`: the member was removed, so a supervisor must not start it again. */
   | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean }
   /** The process starts the member again, for example as a new one. `once` applies to that start only. */
@@ -25,7 +25,7 @@ export interface ConflictListener {
   mayHaveSuccessor(): boolean;
   /** The record says from now on that the data of this member is lost. */
   onLost(): void;
-  onStop(reason: GivingWay): void;
+  onStop(reason: SelfStop): void;
 }
 
 /** A warning is repeated after this time. */
@@ -75,7 +75,7 @@ export class ConflictHandler {
     const contacts = this.#context.storage.identity.record.loss?.contacts ?? [];
     return peers.flatMap((peer) => {
       const { handshake, conflict } = peer;
-      if (handshake === undefined || conflict === undefined || isForTable(own, handshake)) return [];
+      if (handshake === undefined || conflict === undefined || isRecoverySplit(own, handshake)) return [];
       const hasWon = contacts.some((urls) => urls.join() === handshake.peerUrls.join());
       return { handshake, conflict, known: this.#own.knowledgeOf(peer), hasWon };
     });
@@ -148,7 +148,7 @@ export class ConflictHandler {
     const known = this.#rivals(own, this.#handshakes.all());
     const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
     const hasLeader = isLed || rivals.some(({ handshake }) => isFenced && handshake.lead !== noMember);
-    const waiting = hasLeader ? "" : ` ${waitingText(this.#context, missing, { own, peers: this.#handshakes.all() })}`;
+    const waiting = hasLeader ? "" : ` ${noQuorumText(this.#context, missing, { own, peers: this.#handshakes.all() })}`;
     for (const opponent of known) {
       const { disk, id } = opponent.handshake;
       const message = opponent.conflict.isOwnDiskLost
@@ -190,7 +190,7 @@ export class ConflictHandler {
     if (isContest) this.#remember(handshake, {});
     const message = stopText(this.#context, own, action);
     // `quorate start` would set the files of a removed member aside when it joins again.
-    const isFinal = action.rule === "removed" && !(runsStart(own) && hasStake(own, handshake));
+    const isFinal = action.rule === "removed" && !(runsStart(own) && hasDivergentWrites(own, handshake));
     const stop = (): void => this.#end(message, isFinal);
     if (!isContest || !hasLeader || own.voters.length < 3) return stop();
     // The other members have a quorum without this one, and the rival may not call them.

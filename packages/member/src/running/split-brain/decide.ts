@@ -1,6 +1,6 @@
 /** Turns the rulings for pairs of cards into the next step of one member. */
 import { byNewestLog, type Handshake, showsQuorum } from "../../asking/handshake.ts";
-import { hasStake, ruleOnSides } from "./sides-verdict.ts";
+import { hasDivergentWrites, rulingOf } from "./recovery-rules.ts";
 
 export interface SideFacts {
   readonly own: Handshake;
@@ -34,20 +34,20 @@ function stepAgainst(
   { handshake: other, isConfirmed }: SideFacts["met"][number],
 ): SideStep {
   const { own, hasAskedAllies } = facts;
-  const ruling = ruleOnSides(own, other);
+  const ruling = rulingOf(own, other);
   if (ruling?.loser !== own) return { kind: "stay" };
-  const ofSpeaker = ruling.rule === "dropped" ? ruling : (ruleOnSides(speaker, other) ?? ruling);
+  const ofSpeaker = ruling.rule === "dropped" ? ruling : (rulingOf(speaker, other) ?? ruling);
   if (ofSpeaker.loser === other) return { kind: "stay" };
-  const fate = ruling.fate === "joins" ? ofSpeaker.fate : ruling.fate;
+  const fate = ruling.outcome === "joins" ? ofSpeaker.outcome : ruling.outcome;
   if (fate !== "joins") return fate === "stops" ? { kind: "stop", other } : { kind: "stay" };
   if (isConfirmed && (hasAskedAllies || ruling.rule === "dropped")) return { kind: "join", other };
   // It cannot join yet. A write here would part the sides for good.
-  if (ruling.rule !== "dropped" && !hasStake(other, own)) return { kind: "stay" };
+  if (ruling.rule !== "dropped" && !hasDivergentWrites(other, own)) return { kind: "stay" };
   return hasAskedAllies || showsQuorum(own) ? { kind: "stop", other } : { kind: "abstain" };
 }
 
 function goesOn(speaker: Handshake, remembered: readonly Handshake[]): boolean {
-  const rulings = remembered.flatMap((other) => ruleOnSides(speaker, other) ?? []);
+  const rulings = remembered.flatMap((other) => rulingOf(speaker, other) ?? []);
   if (speaker.branch.isStopped || rulings.some(({ loser }) => loser === speaker)) return false;
   // The side may need this member for its quorum.
   return showsQuorum(speaker) || (rulings.length > 0 && rulings.every(({ rule }) => rule === "removed"));

@@ -2,7 +2,7 @@ import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import type { Floor } from "../../data-dir/identity-file.ts";
 import { type Handshake, isEmpty } from "../../asking/handshake.ts";
-import { higherFloor, isBehind, noFloor } from "./vote-floor.ts";
+import { higherFloor, endsBefore, noFloor } from "./vote-floor.ts";
 
 /**
  * The wait of a directory that may be an older copy. It may have forgotten votes and acknowledgements, so it takes no part
@@ -54,7 +54,7 @@ export class CopyWait {
     // The copy's own list of voters may be old too.
     const handshakes = [own, ...this.#reports.values()];
     const newest = handshakes.reduce((a, b) => (b.applied > a.applied ? b : a));
-    const longest = handshakes.reduce((a, b) => (isBehind(endOf(a), endOf(b)) ? b : a));
+    const longest = handshakes.reduce((a, b) => (endsBefore(endOf(a), endOf(b)) ? b : a));
     const isJoint = newest.isJoint || longest.isJoint;
     const lists = [newest.voters, longest.laterVoters];
     const unneeded = (voters: readonly MemberId[]): ReadonlySet<MemberId> =>

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { decideGivingWay, isOutranked } from "./giving-way.ts";
+import { decideGivingWay, isOutranked } from "./accident-rules.ts";
 
 const disk = { name: "d", generation: 0 };
 const handshake = (id, more = {}) => ({

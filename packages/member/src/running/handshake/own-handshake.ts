@@ -11,7 +11,7 @@ import { parseConfChange } from "../../records/membership-entries.ts";
 import { ancestorOf, dropsOf, evictedPeersOf, recoveryOf } from "../../records/recoveries.ts";
 import { forcedKey, forcedPrefix, replacedKey } from "../../records/row-keys.ts";
 import type { CoreContext } from "../core-context.ts";
-import { isBehind } from "./vote-floor.ts";
+import { endsBefore } from "../fencing/vote-floor.ts";
 
 /** See `Card.foundedAt`. */
 function bootstrapIndex({ own }: StateMachine): LogIndex {
@@ -25,7 +25,7 @@ export const hasPublished = (machine: StateMachine, id: MemberId): boolean =>
   (machine.membership.get(id)?.clientUrls.length ?? 0) > 0 || publishedDisk(machine, id) !== undefined;
 
 /** What this process remembers about the receiver of a card. */
-export interface Receiver {
+export interface HandshakeReceiver {
   readonly id: MemberId;
   readonly runId: string;
   readonly acknowledged: LogIndex;
@@ -85,7 +85,7 @@ export class OwnHandshake {
     this.runId = `${hexId(context.localId)}.${hexId(nonce)}`;
   }
 
-  for(receiver?: Receiver): Handshake {
+  for(receiver?: HandshakeReceiver): Handshake {
     const { clusterId, localId, node, options, storage } = this.#context;
     const { machine } = storage;
     const { disk, floor } = storage.identity.record;
@@ -120,7 +120,7 @@ export class OwnHandshake {
       revision: machine.store.revision,
       hasWrites: holdsClientWrite(machine, []),
       bootstrapIndex: bootstrapIndex(machine),
-      reach: floor !== undefined && isBehind(last, floor.log) ? floor.log : last,
+      reach: floor !== undefined && endsBefore(last, floor.log) ? floor.log : last,
       spans: lineage.spans,
       voters,
       laterVoters: votersAfter(voters, entries),
@@ -170,7 +170,7 @@ export class OwnHandshake {
     return [voters, votersOutgoing].some((half) => half.length > 0 && half.filter(runs).length < quorumOf(half.length));
   }
 
-  #claimOn({ id, handshake }: Receiver): Knowledge["claim"] {
+  #claimOn({ id, handshake }: HandshakeReceiver): Knowledge["claim"] {
     const { membership, storage } = this.#context;
     // A URL alone may be a typo, and many clusters use the same names.
     const member =
@@ -185,7 +185,7 @@ export class OwnHandshake {
     return member.name === "" ? "none" : "awaited";
   }
 
-  knowledgeOf(receiver: Receiver): Knowledge {
+  knowledgeOf(receiver: HandshakeReceiver): Knowledge {
     const { id, runId, acknowledged } = receiver;
     const { membership, storage } = this.#context;
     return {

@@ -39,8 +39,7 @@ async function parting() {
     commit: at,
     branch,
   };
-  const divergentWrites = async () =>
-    JSON.parse(await leader.answerIdentity(toJson({ report: { against } }))).stake;
+  const divergentWrites = async () => JSON.parse(await leader.answerIdentity(toJson({ report: { against } }))).stake;
   return { cluster, leader, propose, divergentWrites };
 }
 

@@ -10,7 +10,7 @@ import type { DivergentWrites } from "../../asking/branch.ts";
 import { isWriteEntry } from "../../data-dir/client-entries.ts";
 import { readOnlyTablesOf, rowsOf } from "../../data-dir/database.ts";
 import type { CoreContext } from "../core-context.ts";
-import { hasStake, partingOf } from "./sides-verdict.ts";
+import { hasDivergentWrites, partingOf } from "./recovery-rules.ts";
 
 const shown = { keys: 10, keyBytes: 100, rows: 1000 } as const;
 
@@ -93,9 +93,9 @@ function accessSum({ storage }: CoreContext): number {
 }
 
 /** The count is that of the revisions, and of the writes that are only in the log. Leases and users make it at least 1. */
-export function stakeOf(context: CoreContext, own: Handshake, other: Handshake): DivergentWrites {
+export function divergentWritesOf(context: CoreContext, own: Handshake, other: Handshake): DivergentWrites {
   const access = accessSum(context);
-  if (!hasStake(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false, access };
+  if (!hasDivergentWrites(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false, access };
   const { node } = context;
   const at = partingOf(own, other);
   const common = commonRevision(own, other, at);

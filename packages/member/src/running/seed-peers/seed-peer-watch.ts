@@ -8,19 +8,19 @@ import { type At, callersMax } from "../../asking/reports.ts";
 import { askReport } from "../../asking/survey.ts";
 import type { PeersPort } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
-import type { GivingWay } from "../identity/conflict-handler.ts";
-import { fateOf } from "../identity/sides-verdict.ts";
+import type { SelfStop } from "../split-brain/conflict-handler.ts";
+import { outcomeOf } from "../split-brain/recovery-rules.ts";
 import type { AddressChange } from "../membership/address-change.ts";
-import { decideOnContact } from "./contact-verdict.ts";
+import { decideOnSeedPeer } from "./verdict.ts";
 
 /** With a leader, a member asks at this interval, and only the contacts that are no members. */
 const calmMs = 10_000;
 
-export class ContactWatch {
+export class SeedPeerWatch {
   readonly #context: MemberContext;
   readonly #peers: PeersPort;
   readonly #addresses: Pick<AddressChange, "list">;
-  readonly #onStop: (reason: GivingWay) => void;
+  readonly #onStop: (reason: SelfStop) => void;
   readonly #repeats: RepeatFilter;
   /** For each member, the last process whose address was checked. */
   readonly #checked: Map<MemberId, string> = new Map();
@@ -34,14 +34,14 @@ export class ContactWatch {
     context: MemberContext,
     peers: PeersPort,
     addresses: Pick<AddressChange, "list">,
-    onStop: (reason: GivingWay) => void,
+    onStop: (reason: SelfStop) => void,
   ) {
     this.#context = context;
     this.#peers = peers;
     this.#addresses = addresses;
     this.#onStop = onStop;
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
-    context.identity.setContacts([]);
+    context.identity.setSeedPeers([]);
     addresses.list(context.options.name, context.options.advertisePeerUrls);
   }
 
@@ -68,7 +68,7 @@ export class ContactWatch {
     const listed = await this.#peers.seedPeers();
     left.onSeedPeers(listed);
     this.#answering = new Map(listed.map((url) => [url, this.#answering.get(url) ?? []]));
-    this.#publishContacts();
+    this.#publishSeedPeers();
     const seedPeers = [...new Set([...listed, ...this.#callers])];
     this.#callers = [];
     // A question in return asks for no further one.
@@ -85,8 +85,8 @@ export class ContactWatch {
     this.#warnOfLoopback(listed);
   }
 
-  #publishContacts(): void {
-    this.#context.identity.setContacts([...new Set([...this.#answering].flat(2))]);
+  #publishSeedPeers(): void {
+    this.#context.identity.setSeedPeers([...new Set([...this.#answering].flat(2))]);
   }
 
   #warnOfLeftUrls(): void {
@@ -130,16 +130,17 @@ export class ContactWatch {
     const { handshake, url } = contact;
     if (this.#answering.has(url)) {
       this.#answering.set(url, handshake.peerUrls);
-      this.#publishContacts();
+      this.#publishSeedPeers();
       left.onVoucher(handshake);
     }
-    if (identity.sides.meet(handshake, contact)) {
+    if (identity.branches.meet(handshake, contact)) {
       // A side that need only join is not watched. But a firewall may keep it from asking here, and it would serve on.
-      if (fateOf(handshake, own) === "joins") await askReport(this.#context.machines, url, { against: own, met: [] });
+      if (outcomeOf(handshake, own) === "joins")
+        await askReport(this.#context.machines, url, { against: own, met: [] });
       return;
     }
     switch (
-      decideOnContact({ own, hasLeader: this.#isLed, contact, hasRemovedIt: membership.isRemoved(handshake.id) })
+      decideOnSeedPeer({ own, hasLeader: this.#isLed, contact, hasRemovedIt: membership.isRemoved(handshake.id) })
     ) {
       case "none":
         return;

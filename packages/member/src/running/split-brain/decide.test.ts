@@ -10,10 +10,10 @@ import {
   restoredHandshake,
   span,
 } from "../../testing/handshakes.ts";
-import { conflictOf } from "./conflict.ts";
-import { decideGivingWay } from "./giving-way.ts";
-import { decideSideStep } from "./side-step.ts";
-import { ruleOnSides } from "./sides-verdict.ts";
+import { conflictOf } from "../handshake/conflict.ts";
+import { decideGivingWay } from "./accident-rules.ts";
+import { decideSideStep } from "./decide.ts";
+import { rulingOf } from "./recovery-rules.ts";
 
 const quorum = { lead: 2n };
 const stopped = { lead: 0n, branch: { isStopped: true } };
@@ -125,8 +125,8 @@ test.each([
   ],
   ["a restored cluster with etcd's flags", oldHandshake(1), restoredHandshake(2, { branch: flags }), undefined],
 ])("the ruling for %s", (_, a, b, expected) => {
-  for (const ruling of [ruleOnSides(a, b), ruleOnSides(b, a)])
-    expect(ruling && `${ruling.loser.name} ${ruling.fate}: ${ruling.rule}`).toBe(expected);
+  for (const ruling of [rulingOf(a, b), rulingOf(b, a)])
+    expect(ruling && `${ruling.loser.name} ${ruling.outcome}: ${ruling.rule}`).toBe(expected);
 });
 
 test.each([
@@ -214,7 +214,7 @@ test("of two sides after a recovery, exactly one goes on, and no member leaves a
         if (kind === "join") expect(own.branch.writtenAt <= 10 || handshake.branch.drops.length > 0).toBe(true);
         return { givesWay: kind !== "stay", served: own.lead !== 0n && !own.branch.isStopped };
       });
-      expect(ruleOnSides(a, b)).toEqual(ruleOnSides(b, a) ?? "a ruling");
+      expect(rulingOf(a, b)).toEqual(rulingOf(b, a) ?? "a ruling");
       expect(ofA.givesWay && ofB.givesWay).toBe(false);
       if (ofA.served && ofB.served) expect(ofA.givesWay).toBe(!ofB.givesWay);
     },

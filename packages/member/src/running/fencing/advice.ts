@@ -7,9 +7,9 @@ import { lastCommonRevision } from "../../asking/lineage.ts";
 import { adviseOther, adviseSelf } from "../../data-dir/own-machine.ts";
 import type { MemberOptions } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";
-import type { Conflict } from "./conflict.ts";
-import type { PeerState } from "./peer-state.ts";
-import { keysAfter, keysText } from "./stake.ts";
+import type { Conflict } from "../handshake/conflict.ts";
+import type { PeerState } from "../handshake/peer-state.ts";
+import { keysAfter, keysText } from "../split-brain/divergent-writes.ts";
 
 /** A member with which this one is in conflict. */
 export interface Opponent {
@@ -22,7 +22,7 @@ const labelOf = (id: MemberId, name: string): string => (name === "" ? hexId(id)
 export const labelsOf = ({ membership }: CoreContext, ids: readonly MemberId[]): string =>
   ids.map((id) => labelOf(id, membership.get(id)?.name ?? "")).join(", ");
 
-export const namesOf = (opponents: readonly Opponent[]): string =>
+export const rivalNames = (opponents: readonly Opponent[]): string =>
   opponents.map(({ handshake }) => labelOf(handshake.id, handshake.name)).join(", ");
 
 /** Says which writes of this member the history of `other` lacks. */
@@ -79,7 +79,7 @@ export function goingOnText(
   opponents: readonly Opponent[],
 ): string {
   const [{ handshake, conflict }] = opponents as [Opponent];
-  const names = namesOf(opponents);
+  const names = rivalNames(opponents);
   const keep = `It may hold the last copy of writes up to its revision ${handshake.revision}, so keep its data directory.`;
   if (membership.isRemoved(handshake.id))
     return `${names} was removed, and has called from the old cluster. Keep it stopped. ${keep}`;
@@ -103,7 +103,7 @@ export function goingOnText(
 /** Says what is wrong between this member and `opponents`, and what to do. */
 export function conflictText(context: CoreContext, own: Handshake, opponents: readonly Opponent[]): string {
   const [{ handshake, conflict }] = opponents as [Opponent];
-  const names = namesOf(opponents);
+  const names = rivalNames(opponents);
   const { options } = context;
   const writes = (): string => ownWrites(context, own, handshake, conflict.forkedAt);
   if (conflict.isForcedOut) {
@@ -132,13 +132,13 @@ export function conflictText(context: CoreContext, own: Handshake, opponents: re
 }
 
 /** What this member knows about itself and the others. */
-export interface Sight {
+export interface PeerView {
   readonly own: Handshake;
   readonly peers: readonly Pick<PeerState, "handshake" | "conflict" | "isReachable" | "isForeign">[];
 }
 
 /** Says what to do if the members that do not answer are lost. */
-function lastResortIn(context: CoreContext, { own, peers }: Sight): string {
+function lastResortIn(context: CoreContext, { own, peers }: PeerView): string {
   const others = peers.flatMap(({ handshake, conflict, isReachable }) =>
     handshake === undefined || !isReachable ? [] : handshakeHolder(handshake, Number(conflict?.forkedAt !== undefined)),
   );
@@ -151,18 +151,18 @@ function lastResortIn(context: CoreContext, { own, peers }: Sight): string {
 }
 
 /** Says who a cluster without a quorum waits for. */
-export function waitingText(context: CoreContext, missing: readonly MemberId[], sight: Sight): string {
-  const last = lastResortIn(context, sight);
+export function noQuorumText(context: CoreContext, missing: readonly MemberId[], view: PeerView): string {
+  const last = lastResortIn(context, view);
   if (missing.length === 0) return `There is no quorum of intact members. If their data is lost for good, ${last}.`;
   return `There is no quorum; waiting for ${labelsOf(context, missing)}. If they are lost for good, ${last}.`;
 }
 
 /** Says what ends the wait of a copy. */
-export const copyWaitText = (context: CoreContext, sight: Sight): string =>
+export const copyWaitText = (context: CoreContext, view: PeerView): string =>
   "start these members, because they may hold writes that this copy lacks; if you know that the copy is complete, " +
-  `${adviseSelf(context.options, "trust-copy")}; if they are lost for good, ${lastResortIn(context, sight)}`;
+  `${adviseSelf(context.options, "trust-copy")}; if they are lost for good, ${lastResortIn(context, view)}`;
 
 /** Says what to do about a member that votes for nobody, because no voter has the log that it needs. */
-export const belowFloorText = (context: CoreContext, sight: Sight): string =>
-  `start the missing voters; if they are lost for good, ${lastResortIn(context, sight)}; ` +
+export const belowFloorText = (context: CoreContext, view: PeerView): string =>
+  `start the missing voters; if they are lost for good, ${lastResortIn(context, view)}; ` +
   `if you accept the loss of these entries, ${adviseSelf(context.options, "trust-copy")}`;

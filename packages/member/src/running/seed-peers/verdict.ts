@@ -1,9 +1,9 @@
 /** Decides what a running member with `quorate start` learns from a contact that is of no other side. */
 import type { Handshake } from "../../asking/handshake.ts";
 import type { MemberReport } from "../../asking/reports.ts";
-import { conflictOf } from "../identity/conflict.ts";
+import { conflictOf } from "../handshake/conflict.ts";
 
-export interface ContactFacts {
+export interface SeedPeerFacts {
   readonly own: Handshake;
   readonly hasLeader: boolean;
   readonly contact: Pick<MemberReport, "handshake" | "isConfirmed" | "members">;
@@ -18,7 +18,7 @@ export interface ContactFacts {
  *   both lead and this one yields.
  * - `warn`: a second cluster serves, and only an operator can choose.
  */
-export type ContactVerdict = "none" | "greet" | "ended" | "twin" | "warn";
+export type SeedPeerVerdict = "none" | "greet" | "ended" | "twin" | "warn";
 
 const lists = ({ branch }: Handshake, { peerUrls }: Handshake): boolean =>
   peerUrls.some((url) => branch.seedPeers?.includes(url));
@@ -30,7 +30,7 @@ function yieldsTo(own: Handshake, twin: Handshake): boolean {
   return ahead > 0 || (ahead === 0 && (!lists(twin, own) || twin.peerUrls.join() < own.peerUrls.join()));
 }
 
-export function decideOnContact({ own, hasLeader, contact, hasRemovedIt }: ContactFacts): ContactVerdict {
+export function decideOnSeedPeer({ own, hasLeader, contact, hasRemovedIt }: SeedPeerFacts): SeedPeerVerdict {
   const { handshake, isConfirmed, members } = contact;
   if (handshake.clusterId !== own.clusterId) return isConfirmed ? "warn" : "none";
   const isPreferred =

@@ -40,7 +40,7 @@ export interface Ruling {
   readonly rule: SideRule;
   /** One of the two given cards. */
   readonly loser: Handshake;
-  readonly fate: Fate;
+  readonly outcome: Fate;
 }
 
 type Pair = readonly [Handshake, Handshake];
@@ -84,7 +84,7 @@ export function partedByRecovery(a: Handshake, b: Handshake): LogIndex | undefin
 }
 
 /** Tells whether the members can never be in one cluster with their present files. */
-export const areOpposed = (a: Handshake, b: Handshake): boolean =>
+export const haveDiverged = (a: Handshake, b: Handshake): boolean =>
   a.clusterId !== b.clusterId || relationOf(a, b).kind === "forked" || partedByRecovery(a, b) !== undefined;
 
 /** Tells whether both clusters have a member with the same name at the same URL. */
@@ -154,7 +154,7 @@ function lowerInRank(pair: Pair, at: LogIndex): Handshake {
 /** @param continued the only side that was recovered or restored. Undefined if both were. */
 function byTable(pair: Pair, at: LogIndex, continued: Handshake | undefined): Ruling {
   const stops = (rule: SideRule, loser: Handshake | undefined): Ruling | undefined =>
-    loser && { rule, loser, fate: "stops" };
+    loser && { rule, loser, outcome: "stops" };
   const isChosen = (one: Handshake, other: Handshake): boolean => dropsAgainst(one, other, at).length > 0;
   const hasNoSay = (one: Handshake, other: Handshake): boolean => {
     const { recovery } = one.branch;
@@ -169,30 +169,30 @@ function byTable(pair: Pair, at: LogIndex, continued: Handshake | undefined): Ru
   if (removed !== undefined) return removed;
   const old = continued && pair.find((one) => one !== continued);
   if (old !== undefined && old.branch.writtenAt < at && continued?.branch.isStopped === false)
-    return { rule: "contained", loser: old, fate: "joins" };
+    return { rule: "contained", loser: old, outcome: "joins" };
   const stopped = onlyOne(pair, ({ branch }) => branch.isStopped);
   const passedOver = onlyOne(pair, (one, other) => isChosen(other, one));
   const earlier = stops("stopped", stopped) ?? stops("chosen", passedOver);
   if (earlier !== undefined) return earlier;
   if (continued === undefined || old === undefined)
-    return { rule: "rank", loser: lowerInRank(pair, at), fate: "stops" };
-  if (hasNewWrites(continued, at)) return { rule: "written", loser: old, fate: "stops" };
+    return { rule: "rank", loser: lowerInRank(pair, at), outcome: "stops" };
+  if (hasNewWrites(continued, at)) return { rule: "written", loser: old, outcome: "stops" };
   // A follower may not have noticed yet that its leader has left.
   if (showsQuorum(old) && !old.branch.isQuorumDisconnected && old.lead !== continued.branch.recovery?.by)
-    return { rule: "unwritten", loser: continued, fate: "stops" };
-  return { rule: "no-quorum", loser: old, fate: "waits" };
+    return { rule: "unwritten", loser: continued, outcome: "stops" };
+  return { rule: "no-quorum", loser: old, outcome: "waits" };
 }
 
 /** The order of the cards does not matter. @returns undefined unless the members belong to two sides of one cluster. */
-export function ruleOnSides(a: Handshake, b: Handshake): Ruling | undefined {
-  if (!areOpposed(a, b)) return undefined;
+export function rulingOf(a: Handshake, b: Handshake): Ruling | undefined {
+  if (!haveDiverged(a, b)) return undefined;
   const pair = [a, b] as const;
   const at = partingOf(a, b);
   const dropped = onlyOne(
     pair,
     (one, other) => !other.branch.isStopped && dropsAgainst(other, one, at).some((drop) => covers(drop, one)),
   );
-  if (dropped !== undefined) return { rule: "dropped", loser: dropped, fate: "joins" };
+  if (dropped !== undefined) return { rule: "dropped", loser: dropped, outcome: "joins" };
   if (a.clusterId === b.clusterId) {
     const recovered = onlyOne(pair, (one) => isRecovered(one, at));
     return partedByRecovery(a, b) === undefined ? undefined : byTable(pair, at, recovered);
@@ -201,18 +201,18 @@ export function ruleOnSides(a: Handshake, b: Handshake): Ruling | undefined {
   const restored = restoredOf(pair);
   if (restored !== undefined) return byTable(pair, at, restored);
   const leaderless = shareMachine(a, b) ? onlyOne(pair, ({ lead }) => lead === noMember) : undefined;
-  return leaderless && { rule: "apart", loser: leaderless, fate: "waits" };
+  return leaderless && { rule: "apart", loser: leaderless, outcome: "waits" };
 }
 
 /** Returns what becomes of `own`. Undefined if it goes on. */
-export function fateOf(own: Handshake, other: Handshake): Fate | undefined {
-  const ruling = ruleOnSides(own, other);
-  return ruling?.loser === own ? ruling.fate : undefined;
+export function outcomeOf(own: Handshake, other: Handshake): Fate | undefined {
+  const ruling = rulingOf(own, other);
+  return ruling?.loser === own ? ruling.outcome : undefined;
 }
 
 /** Tells whether the table decides between these members, in the place of the rules for accidents. */
-export const isForTable = (a: Handshake, b: Handshake): boolean => (ruleOnSides(a, b)?.rule ?? "apart") !== "apart";
+export const isRecoverySplit = (a: Handshake, b: Handshake): boolean => (rulingOf(a, b)?.rule ?? "apart") !== "apart";
 
 /** Tells whether `handshake` has taken a write of a client since it has parted from `other`. */
-export const hasStake = (handshake: Handshake, other: Handshake): boolean =>
+export const hasDivergentWrites = (handshake: Handshake, other: Handshake): boolean =>
   handshake.branch.writtenAt >= partingOf(handshake, other);
