@@ -73,7 +73,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/e2e/late-boot.test.ts",
     "tests/e2e/membership.test.ts",
     "tests/e2e/metric-values.test.ts",
-    "tests/e2e/one-line.test.ts",
+    "tests/e2e/start-init-recover.test.ts",
     "tests/e2e/service-manager.test.ts",
     "tests/e2e/stopping.test.ts",
     "tests/e2e/tls.test.ts",

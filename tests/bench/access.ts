@@ -96,7 +96,7 @@ async function cpuOf(way: Way, kind: Kind, requests: number): Promise<number> {
 const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 
-/** Both ways take turns. The first round only warms them up. */
+/** The two ways alternate. The first round only warms them up. */
 async function compare(base: Way, other: Way, { rounds, requests }: AccessOptions): Promise<AccessResult[]> {
   const results: AccessResult[] = [];
   for (const kind of ["put", "get"] as const) {

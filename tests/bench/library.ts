@@ -70,7 +70,7 @@ function etcd3Client(endpoints: readonly string[]): KvClient {
   };
 }
 
-/** Both sides take turns. The first round only warms them up. */
+/** The two clients alternate. The first round only warms them up. */
 async function compare(
   what: string,
   bar: number,

@@ -1,6 +1,6 @@
 // `npm run bench -- --standby`: what a distant or frozen standby costs the main site.
 import { connect } from "@quorate/client";
-import { foundCluster, PeerNetwork, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
+import { bootstrapCluster, PeerNetwork, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
 import { newDataDir } from "./bench-data.ts";
 import { runLoad } from "./load.ts";
 import { resetPeak, usageOf } from "./usage.ts";
@@ -23,7 +23,10 @@ async function startSites(scope: Scope) {
   const network = await PeerNetwork.between(scope, cluster);
   const named = (name: string | undefined) => cluster.members.find((one) => one.name === name) as ServerMember;
   const standby = named("m4");
-  await foundCluster(cluster, (one) => [`--memory-limit=${memoryLimitMegabytes}MiB`, `--standby=${one === standby}`]);
+  await bootstrapCluster(cluster, (one) => [
+    `--memory-limit=${memoryLimitMegabytes}MiB`,
+    `--standby=${one === standby}`,
+  ]);
   const etcd = connect({ endpoints: cluster.endpoints.slice(0, 3) });
   scope.defer(() => etcd.close());
   scope.defer(() => standby.process.signal("SIGCONT"));

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { kinds, shared } from "../doctor/support.ts";
 import { scopeOfTest } from "../library/support.ts";
-import { foundCluster, ServerCluster, type ServerMember } from "../support/index.ts";
+import { bootstrapCluster, ServerCluster, type ServerMember } from "../support/index.ts";
 import { apply, card, goTo, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
 
 const long = { timeout: 180_000 };
@@ -148,7 +148,7 @@ test.runIf(hasBrowser)(
   long,
   async () => {
     const cluster = await ServerCluster.create(scopeOfTest(), { program: "quorate", members: 5 });
-    await foundCluster(cluster, ({ name }) => [`--standby=${name === "m5"}`]);
+    await bootstrapCluster(cluster, ({ name }) => [`--standby=${name === "m5"}`]);
     const page = await open((await startConsole(cluster)).url);
     await see(card(page, "Members").getByRole("row", { name: /^m4/ }), "spare");
     await see(card(page, "Members").getByRole("row", { name: /^m5.*standby/ }), /^\d+\.\d s$/);

@@ -67,7 +67,7 @@ describe.skipIf(helm === undefined)("Helm", () => {
     await expect(render(`--set=${values}`)).rejects.toThrow(message);
   });
 
-  test("the agent and the job of a restore get accounts with the role of AWS, and need no Secret", async () => {
+  test("the agent and the job of a restore get service accounts with the role of AWS, and need no Secret", async () => {
     const [, values] = /^```yaml\n(backup:.*?)^```/ms.exec(textOf("docs/kubernetes.md"));
     const { backup } = parse(values);
     const { all, of } = await render(`--set-json=backup=${JSON.stringify(backup)}`, "--set=init.from=s3://b");
@@ -166,7 +166,7 @@ describe.skipIf(helm === undefined)("Helm", () => {
     }
   });
 
-  test("with init.enabled=false, only a restore may found a cluster, and it gets its flags", async () => {
+  test("with init.enabled=false, only a restore may bootstrap a cluster, and it gets its flags", async () => {
     const commandWith = async (values: string) =>
       (await render(`--set=init.enabled=false,tls.keySecret=own,${values}`, withBackup)).of("Job").spec.template.spec
         .containers[0].command;

@@ -144,7 +144,7 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await Promise.all([buildImage(host, image), startKubernetes(host)]);
   }, timeout);
 
-  test("Compose founds three members on Node 24, and keeps their data and that of 0.1.0", inTurn, async () => {
+  test("Compose bootstraps three members on Node 24, and keeps their data and that of 0.1.0", inTurn, async () => {
     const socket = "unix:///run/podman.sock";
     host.spawn("podman", "podman", "system", "service", "--time=0", socket);
     const compose = (words: string) => host.run(`DOCKER_HOST=${socket} docker-compose -f deploy/compose.yaml ${words}`);
@@ -196,7 +196,7 @@ function separateTests(): void {
 }
 
 function story(): void {
-  step("helm install --wait founds three members in three zones", async () => {
+  step("helm install --wait bootstraps three members in three zones", async () => {
     witness = await host.spawnOwn("witness");
     await follow("Install", 1);
     await takeCredentials();
@@ -326,7 +326,7 @@ function story(): void {
   });
 
   step(
-    "after the loss of all volumes, a sync keeps the key and founds nothing, and a restore has the writes",
+    "after the loss of all volumes, a sync keeps the key and bootstraps nothing, and a restore has the writes",
     async () => {
       const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
       const claim = { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "backup" }, spec };
@@ -350,7 +350,8 @@ function story(): void {
       await host.run(
         `${jobs} | kubectl apply --server-side -f -; kubectl wait --for=condition=complete job/quorate-prepare --timeout=3m`,
       );
-      host.env["LOST_ID"] = /init.replaces=(\w+)/.exec(await logged("init", "No cluster was bootstrapped. If"))?.[1] ?? "";
+      host.env["LOST_ID"] =
+        /init.replaces=(\w+)/.exec(await logged("init", "No cluster was bootstrapped. If"))?.[1] ?? "";
       expect(await secrets()).toBe(before);
       expect(await readiness()).toEqual(["False", "False", "False"]);
       await host.run("kubectl delete jobs,serviceaccounts,roles,rolebindings -l app.kubernetes.io/instance=quorate");

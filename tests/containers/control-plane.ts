@@ -19,7 +19,7 @@ export function cacheNames({ dir }: Host, text: string): void {
 }
 
 async function startScheduler(host: Host): Promise<void> {
-  // The stand-in for the kubelet binds no claims.
+  // The stand-in for the kubelet binds no PVCs.
   const disabled = ["VolumeBinding", "VolumeZone", "NodeVolumeLimits"].map((name) => ({ name }));
   const config = {
     apiVersion: "kubescheduler.config.k8s.io/v1",

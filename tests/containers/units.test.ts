@@ -81,12 +81,12 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     ["peers, from Windows", "\uFEFFpeers : 10.0.0.1\r\ninsecure: true\r\ndata-dir: /var/lib/quorate/m1\r", waits],
     ["peers, in JSON", '{"insecure": true, "peers": "10.0.0.1", "data-dir": "/var/lib/quorate/m1"}', waits],
     ["etcd's flags", "# peers: a\ninitial-cluster-token: my-peers:1\ndata-dir: /var/lib/quorate/m1", serves],
-  ])("the member's unit chooses the start line for a configuration file with %s", async (_, text, line) => {
+  ])("the member's unit chooses the start mode for a configuration file with %s", async (_, text, line) => {
     await run(write("/etc/m1.yaml", text), member("ETCD_CONFIG_FILE=/etc/m1.yaml"), restart("quorate", line));
   });
 
   test.each(["export QUORATE_PEERS=10.0.0.1", "QUORATE_PEERS="])(
-    "the member's unit founds no cluster with the mistaken line %s",
+    "the member's unit bootstraps no cluster with the mistaken line %s",
     async (line) => {
       const settings = `${line}\nETCD_DATA_DIR=/var/lib/quorate/m1\nETCD_PEER_AUTO_TLS=true`;
       await run(member(settings), restart("quorate", "failed to verify flags"), "test ! -e /var/lib/quorate/m1/member");

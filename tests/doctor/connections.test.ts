@@ -64,7 +64,7 @@ test("the leader does not say that a member has not started if its URL times out
 });
 
 test.each(kinds)(
-  "doctor finds peer certificates of %s that came before their authority, and a rotation in order works",
+  "doctor finds peer certificates of %s that came before their CA, and a rotation in order works",
   async (program) => {
     const files = new Certificates();
     scopeOfTest().defer(() => files.remove());

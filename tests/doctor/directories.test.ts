@@ -15,7 +15,7 @@ const filesIn = (dir: string): string[] =>
 const walOf = (dir: string): string =>
   join(dir, "member/wal", readdirSync(join(dir, "member/wal")).find((name) => name.endsWith(".wal")) ?? "");
 
-test.each(programs)("the directories of %s are in order after a crash, and stay unchanged", async (program) => {
+test.each(programs)("the directories of %s are fine after a crash, and stay unchanged", async (program) => {
   const { cluster, trio, etcd } = await startCluster({ program, flags: ["--snapshot-count=20"] });
   for (let at = 0; at < 50; at++) await etcd.keyspace("").put("a", String(at));
   expect((await doctor(trio[0].dataDir)).findings).toMatchObject([{ code: "directory-in-use" }]);

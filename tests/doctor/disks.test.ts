@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import { ctl, ctlOk, ownBinary, realBinary, runProgram, type ServerMember, waitFor } from "../support/index.ts";
-import { canTrace, delayReads, delaySyncs } from "./slow-syncs.ts";
+import { canTrace, delayReads, delaySyncs } from "./slow-fsyncs.ts";
 import { doctor, doctorOfDirectories, expectHealthy, kinds, metricOf, shared, startCluster } from "./support.ts";
 
 const long = { timeout: 150_000 };
@@ -83,7 +83,7 @@ describe.skipIf(!canTrace)("a disk that hangs", () => {
     const leader = await cluster.leader();
     const [hung] = trio.filter((member) => member !== leader);
     await delaySyncs(hung, forEverMs);
-    // etcd applies an entry before its sync if the entry arrives as committed. Only the next one has to wait.
+    // etcd applies an entry before its fsync if the entry arrives as committed. Only the next one has to wait.
     await keysAt(leader).put("k", "v");
     await waitFor("the member to fall behind", async () => {
       const { revision } = await keysAt(leader).put("k", "v");

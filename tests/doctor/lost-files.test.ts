@@ -3,7 +3,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync 
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
-import { foundCluster } from "../support/founding.ts";
+import { bootstrapCluster } from "../support/bootstrap.ts";
 import { realBinary, ServerCluster, type ServerMember } from "../support/index.ts";
 import { doctor, doctorOfDirectories, follow, startCluster } from "./support.ts";
 
@@ -28,11 +28,11 @@ test.each([
   ["no snapshot", 10_000, false],
   ["snapshots", 5, true],
 ])(
-  "both doctors lead quorate start from a damaged database and a log with %s to all keys",
+  "both doctors lead quorate start from a damaged database and a WAL with %s to all keys",
   async (_, count, restores) => {
     const cluster = await ServerCluster.create(scopeOfTest(), { program: "quorate", members: 1 });
     const [member] = cluster.members;
-    await foundCluster(cluster, () => [`--snapshot-count=${count}`]);
+    await bootstrapCluster(cluster, () => [`--snapshot-count=${count}`]);
     await writeAndStop(member);
     truncateSync(databaseOf(member), 9000);
     await member.start().waitForOutput(/waits for its cluster/);

@@ -40,7 +40,7 @@ function zeroEndOfLog(dataDir: string): void {
 }
 
 test.each([
-  ["the end of its log", zeroEndOfLog],
+  ["the end of its WAL", zeroEndOfLog],
   ["its database", (dataDir: string) => truncateSync(join(dataDir, "member/snap/db"), 9000)],
 ])("the only member gets all keys back after it has lost %s", long, async (_, damage) => {
   const { cluster, trio, etcd } = await startCluster({ program: "quorate", members: 1 });

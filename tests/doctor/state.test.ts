@@ -30,7 +30,7 @@ import {
   startCluster,
   type Trio,
 } from "./support.ts";
-import { canTrace, delaySyncs } from "./slow-syncs.ts";
+import { canTrace, delaySyncs } from "./slow-fsyncs.ts";
 
 const long = { timeout: 150_000 };
 const large = "v".repeat(200_000);
@@ -261,10 +261,10 @@ describe.each(kinds)("three members of %s", (program) => {
     const { cluster } = started();
     const leader = await cluster.leader();
     const slow = cluster.members.find((member) => member !== leader) as ServerMember;
-    // A sync of three election timeouts would count as a disk that hangs.
+    // An fsync of three election timeouts would count as a disk that hangs.
     await delaySyncs(slow, 2000);
     keepWriting([leader.clientUrl]);
-    // etcd applies up to 1 MiB after each sync. With small writes alone, it would catch up each time, and no lag would last.
+    // etcd applies up to 1 MiB after each fsync. With small writes alone, it would catch up each time, and no lag would last.
     if (program !== "quorate") {
       const keys = clientOfTest({ endpoints: [leader.clientUrl], followMembers: false }).keyspace("backlog/");
       for (let at = 0; at < 24; at++) await keys.put(`${at}`, "v".repeat(600_000));

@@ -73,7 +73,7 @@ export interface Started {
 /** On a busy machine, doctor would rightly find the disk of a member slow. */
 export const noSyncs = "--unsafe-no-fsync";
 
-/** The members sync only with `syncs`. */
+/** The members fsync only with `syncs`. */
 export async function startCluster(
   { syncs = false, ...options }: ClusterOptions & { readonly syncs?: boolean },
   scope: Scope = scopeOfTest(),

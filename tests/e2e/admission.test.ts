@@ -1,4 +1,4 @@
-/** Who gets in, for each start line, kind of TLS and state of users, at both ports of real servers. */
+/** Who gets in, for each start mode, kind of TLS and state of users, at both ports of real servers. */
 import { rmSync } from "node:fs";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
@@ -51,7 +51,7 @@ const kinds = {
     outsider: "--peer-auto-tls",
   },
   "TLS only for clients": { ...mutual, peer: "", outsider: "" },
-  "one authority": { ...mutual, peer: asPeer("node-1"), outsider: asPeer("unknown") },
+  "one CA": { ...mutual, peer: asPeer("node-1"), outsider: asPeer("unknown") },
   "allowed names": {
     ...mutual,
     peer: asPeer("node-1"),
@@ -59,7 +59,7 @@ const kinds = {
     insider: asPeer("node-2"),
     outsider: asPeer("app"),
   },
-  "two authorities": { ...mutual, peer: asPeer("peer", "peer-ca"), outsider: asPeer("root", "peer-ca") },
+  "two CAs": { ...mutual, peer: asPeer("peer", "peer-ca"), outsider: asPeer("root", "peer-ca") },
   "a cluster key": {
     peer: key,
     client: "",
@@ -155,15 +155,15 @@ test.each([
   ["flags", "no TLS", [true, false, "joins"], [false, true, "unannounced"]],
   ["flags", "only encryption", [true, false, "joins"], [false, true, "unannounced"]],
   ["flags", "TLS only for clients", [false, true, "unannounced"], [false, true, "unannounced"]],
-  ["flags", "one authority", [false, false, "unannounced"], [false, true, "unannounced"], "unannounced"],
+  ["flags", "one CA", [false, false, "unannounced"], [false, true, "unannounced"], "unannounced"],
   ["flags", "allowed names", [false, false, "no connection"], [false, false, "no connection"], "unannounced"],
-  ["flags", "two authorities", [false, false, "no connection"], [false, false, "no connection"], "unannounced"],
+  ["flags", "two CAs", [false, false, "no connection"], [false, false, "no connection"], "unannounced"],
   ["start", "no TLS", [true, false, "joins"], [false, true, "joins"]],
   ["start", "only encryption", [true, false, "joins"], [false, true, "joins"]],
   ["start", "TLS only for clients", [false, true, "joins"], [false, true, "joins"]],
-  ["start", "one authority", [false, false, "joins"], [false, true, "distrusted"], "joins"],
+  ["start", "one CA", [false, false, "joins"], [false, true, "distrusted"], "joins"],
   ["start", "allowed names", [false, false, "no connection"], [false, false, "no connection"], "joins"],
-  ["start", "two authorities", [false, false, "no connection"], [false, false, "no connection"], "joins"],
+  ["start", "two CAs", [false, false, "no connection"], [false, false, "no connection"], "joins"],
   ["start", "a cluster key", [false, false, "no connection"], [false, false, "no connection"], "joins"],
 ])(
   "a cluster with the %s line and %s admits on its own terms",
@@ -208,8 +208,8 @@ test("the printed command admits a machine, which then returns from a lost disk,
   await announce(cluster, started);
 });
 
-test("with one authority and users, only root and the members can recover", async () => {
-  const cluster = await found("flags", kinds["one authority"]);
+test("with one CA and users, only root and the members can recover", async () => {
+  const cluster = await found("flags", kinds["one CA"]);
   await enableUsers(cluster);
   await succeed(cluster.ctl("user add app --no-password"));
   const second = (await machine({ peer: asPeer("node-2") })).start(cluster.peerUrl);
@@ -243,9 +243,9 @@ test("with one authority and users, only root and the members can recover", asyn
 test.skipIf(serverCommand("etcd-3.6") === undefined).each([
   ["no TLS", [false, true]],
   ["TLS only for clients", [true, true]],
-  ["one authority", [false, true]],
+  ["one CA", [false, true]],
   ["allowed names", [false, false]],
-  ["two authorities", [false, false]],
+  ["two CAs", [false, false]],
 ])("doctor judges the peer port of etcd with %s, without and with users", async (name, expected) => {
   const cluster = await found("flags", kinds[name], "etcd-3.6");
   const before = await isWeak(cluster);

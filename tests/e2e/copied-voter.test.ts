@@ -2,16 +2,16 @@
 import { cpSync } from "node:fs";
 import { expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
-import { foundCluster, ServerCluster } from "../support/index.ts";
+import { bootstrapCluster, ServerCluster } from "../support/index.ts";
 
 const keysAt = ({ clientUrl }) =>
   clientOfTest({ endpoints: clientUrl, followMembers: false, timeoutMs: 30_000 }).keyspace("");
 
-test("the copy of an only voter that gives way keeps its writes, and serves them only with --trust-copy", {
+test("the copy of an only voter that stops serving keeps its writes, and serves them only with --trust-copy", {
   timeout: 180_000,
 }, async () => {
   const [original, copy] = (await ServerCluster.create(scopeOfTest(), { program: "quorate", members: 2 })).members;
-  await foundCluster({ members: [original] }, () => []);
+  await bootstrapCluster({ members: [original] }, () => []);
   await original.stop();
   cpSync(original.dataDir, copy.dataDir, { recursive: true });
   const own = copy.flags.filter((flag) => !/^--(initial-cluster|name)/.test(flag));

@@ -59,7 +59,7 @@ describe.runIf(canHaveOwnNetwork)("a late boot", { timeout: 180_000 }, () => {
     );
   });
 
-  test("an empty machine waits for its address, and is founded under its final host name", async () => {
+  test("an empty machine waits for its address, and is bootstrapped under its final host name", async () => {
     await sh("c", "ip address flush eth0; hostname booting");
     start("abc");
     await until("c", /waits for its cluster/);
@@ -180,7 +180,7 @@ describe.runIf(canHaveOwnNetwork)("a late boot", { timeout: 180_000 }, () => {
     await until("b", serves);
   });
 
-  test("a new machine joins when DNS learns its contacts, and takes no entry that only begins like its name", async () => {
+  test("a new machine joins when DNS learns its seed peers, and takes no entry that only begins like its name", async () => {
     await run("desk", "hostname", "etcd.dc4");
     const late = machines.desk.spawn(quorate, "start", "--peers=etcd.dc1,etcd.dc2", key);
     await late.waitForOutput(/does not know its address/, 60_000);

@@ -88,7 +88,7 @@ test("a member that is repaired with a backup takes no entry, stops, and names t
 }, 90_000);
 
 test.each(["old", "restored"])(
-  "a restored and an old member wait without a quorum, and the %s side serves when the other one is stopped",
+  "a restored and an old member wait without a quorum, and the %s branch serves when the other one is stopped",
   async (wanted) => {
     const { cluster, m1, m2, m3 } = await startThree(scope);
     const backup = join(scope.dir("backup"), "db");

@@ -14,7 +14,7 @@ afterEach(async () => {
   scope = new Scope();
 });
 
-/** Returns the samples of a gauge of the accounts, by account. */
+/** Returns the samples of a gauge of the memory budgets, by budget. */
 async function accounts(member: ServerMember, kind: "limit" | "used"): Promise<Map<string, number>> {
   const text = await (await fetch(`${member.clientUrl}/metrics`)).text();
   const samples = text.matchAll(
@@ -24,7 +24,7 @@ async function accounts(member: ServerMember, kind: "limit" | "used"): Promise<M
 }
 
 test.skipIf(!existsSync("/proc/self/status"))(
-  "puts of more than 384 MiB succeed within --memory-limit 384MiB, and each account has its gauges",
+  "puts of more than 384 MiB succeed within --memory-limit 384MiB, and each memory budget has its gauges",
   { timeout: 180_000 },
   async () => {
     const cluster = await ServerCluster.start(scope, {
@@ -67,7 +67,7 @@ test("--memory-limit sets the largest response of a member to a transaction, and
   await client.put({ key, value: new Uint8Array(600_000) });
   const read = { ...newRequestOp(), requestRange: { ...newRangeRequest(), key } };
   const readTimes = (length: number) => client.txn({ success: Array.from({ length }, () => read) });
-  // 64 MiB are left after the memory for Node. One response may exceed its account of 2 MB.
+  // 64 MiB are left after the memory for Node. One response may exceed its budget of 2 MB.
   expect((await readTimes(10)).responses).toHaveLength(10);
   await expect(readTimes(112)).rejects.toThrow("trying to send message larger than max");
   expect((await accounts(member, "limit")).get("watch_events")).toBe(Math.floor(0.03 * 64 * 1024 * 1024));

@@ -46,7 +46,7 @@ async function countsAt(url: string): Promise<ReadonlyMap<string, number>> {
   return counts;
 }
 
-/** etcd counts a commit after a sync that may end later than the response. */
+/** etcd counts a commit after an fsync that may end later than the response. */
 const settledCountsAt = (url: string): Promise<ReadonlyMap<string, number>> =>
   waitFor("equal counts of committed and applied proposals", async () => {
     const counts = await countsAt(url);

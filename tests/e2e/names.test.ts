@@ -35,7 +35,7 @@ test.runIf(canHaveOwnDns)(
     const [third] = living;
     await third.kill();
     const endpoints = cluster.members.map(({ name, clientUrl }) => clientUrl.replace("127.0.0.1", name));
-    // This line also has the dead members as its first contacts.
+    // This line also has the dead members as its first seed peers.
     third.startJoining(endpoints);
     await third.ready(promptMs);
 

@@ -57,7 +57,7 @@ test("empty members found no cluster next to a single member with data, and the 
   expect(await memberIds(m1)).toHaveLength(3);
 }, 90_000);
 
-test("a cluster that was founded while the member with the data was down stops when it meets that member", async () => {
+test("a cluster that was bootstrapped while the member with the data was down stops when it meets that member", async () => {
   const { m1, m2, m3 } = await startAlone();
   await m1.stop();
   for (const member of [m2, m3]) member.start();

@@ -30,7 +30,7 @@ async function slowMachine() {
 }
 
 test.runIf(canHaveOwnNetwork && realBinary("iptables") !== undefined)(
-  "a cluster is founded, replaces a lost disk and is recovered over links with slow connections",
+  "a cluster is bootstrapped, replaces a lost disk and is recovered over links with slow connections",
   { timeout: 600_000 },
   async () => {
     const machine = await slowMachine();

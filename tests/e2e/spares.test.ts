@@ -3,7 +3,7 @@ import type { KvError } from "@quorate/client";
 import { expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import {
-  foundCluster,
+  bootstrapCluster,
   ownBinary,
   runProgram,
   ServerCluster,
@@ -19,7 +19,7 @@ const patience = { timeout: 60_000, interval: 200 };
 
 async function found(count: number, flagsOf: (member: ServerMember) => string[]) {
   const cluster = await ServerCluster.create(scopeOfTest(), { program: "quorate", members: count });
-  const founded = await foundCluster(cluster, flagsOf);
+  const founded = await bootstrapCluster(cluster, flagsOf);
   const { members, endpoints } = cluster;
   const etcd = clientOfTest({ endpoints, timeoutMs: 30_000 });
   const attempt = (words: string) =>

@@ -69,11 +69,11 @@ const put = (flags: readonly string[], env = {}): Promise<Outcome> =>
 
 const trust = (): string => `--cacert=${certificates.path("middle-ca.pem")}`;
 
-test("quoratectl and a member trust each other by an authority that is not self-signed", async () => {
+test("quoratectl and a member trust each other by a CA that is not self-signed", async () => {
   expect(await put([trust(), ...identity("client")])).toMatchObject({ code: 0, stdout: "OK\n" });
 });
 
-test("quoratectl trusts the certificate authorities of the operating system, like etcdctl", async () => {
+test("quoratectl trusts the CAs of the operating system, like etcdctl", async () => {
   const env = { SSL_CERT_FILE: certificates.path("middle-ca.pem") };
   expect(await put(identity("client"), env)).toMatchObject({ code: 0, stdout: "OK\n" });
 });

@@ -1,4 +1,4 @@
-/** The life of one cluster on five machines, with host names, the cluster key and users. The start line never changes. */
+/** The life of one cluster on five machines, with host names, the cluster key and users. The command line never changes. */
 import { execFileSync } from "node:child_process";
 import { copyFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -82,7 +82,7 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
     }
   }
 
-  test("only the key founds the cluster", async () => {
+  test("only the key bootstraps the cluster", async () => {
     expect(await doctor()).toMatch(/waits for its cluster.*quorate\s+init/s);
     await expectStrangersRefused("init", "--timeout=0s");
     expect(await succeed(quorate, "init", ...line)).toMatch(/Founded.*https:\/\/a:2380 +https:\/\/a:2379/s);

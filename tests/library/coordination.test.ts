@@ -23,7 +23,7 @@ describe.each(programs)("%s", (program) => {
     waitFor("a waiter", async () => (await etcd.lockStatus(name)).waiters.length === 1);
 
   test.each<LockOptions>([{ mode: "read" }, { permits: 2 }])(
-    "locks with %j share their name, and take turns with the Lock service",
+    "locks with %j share their name, and exclude clients of the Lock service",
     async (options) => {
       const session = await etcd.session();
       const foreign = await etcd.session();

@@ -49,7 +49,7 @@ test("the first member resolves without the others, also if its log rejects", as
   expect([await member.stopped, member.error]).toEqual(["closed", undefined]);
 });
 
-test("an empty member founds no cluster next to a listed member that runs alone", async () => {
+test("an empty member bootstraps no cluster next to a listed member that runs alone", async () => {
   const [first, second] = await settingsOf("a", "b", "c");
   const member = await start({ ...first, cluster: { a: first.cluster.a } });
   await member.client().keyspace("").put("a", "1");

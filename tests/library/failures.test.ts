@@ -49,7 +49,7 @@ test.each(["pause", "partition"] as const)("reads and sessions move on when thei
   expect(session.signal.aborted).toBe(false);
 });
 
-test("the error of a client that lacks the authority of its cluster names the certificate", async () => {
+test("the error of a client that lacks the CA of its cluster names the certificate", async () => {
   const { endpoints } = await clusterOfTest({ tls: true });
   await expect(clientOfTest({ endpoints, timeoutMs: 1500 }).keyspace("").get("a")).rejects.toThrow(/certificate/);
 });
@@ -166,7 +166,7 @@ test("a lock is taken and released although responses are lost, and leaves no ke
   await (await cluster.client().session()).lock("l", { timeoutMs: 10_000 });
 });
 
-test("a lock that is released or given up during an outage is free after it", async () => {
+test("a lock that is released or abandoned during an outage is free after it", async () => {
   const cluster = await clusterOfTest();
   const etcd = cluster.client({ timeoutMs: 300 });
   // The short timeout is only for the calls during the outage.

@@ -11,7 +11,7 @@ export {
 } from "./cluster.ts";
 export { untilClusterVersion } from "./cluster-version.ts";
 export { type CtlOptions, ctl, ctlOk } from "./ctl.ts";
-export { foundCluster } from "./founding.ts";
+export { bootstrapCluster } from "./bootstrap.ts";
 export { type Front, startFront } from "./front.ts";
 export {
   copyGoldenSnapshot,

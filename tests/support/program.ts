@@ -27,7 +27,7 @@ process.on("exit", () => {
 
 /**
  * Returns the environment of this process without variables that would change the programs under test. Extra
- * authorities are also left out, because they add 0.1 s to each start of Node.
+ * CAs are also left out, because they add 0.1 s to each start of Node.
  */
 export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(

@@ -9,7 +9,7 @@ export interface Trial {
   readonly server: string;
   readonly flags: readonly string[];
   readonly nodeOptions: readonly string[];
-  /** Has the authority `ca` and the certificate `member`, which also serves clients. */
+  /** Has the CA `ca` and the certificate `member`, which also serves clients. */
   readonly certificates: Certificates;
   /** A factor for the number of requests and for waits. */
   readonly scale: number;

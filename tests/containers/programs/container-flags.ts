@@ -41,7 +41,7 @@ async function valueOf({ metadata, spec }: Pod, source: ValueSource): Promise<st
   return Reflect.get(metadata, path.replace("metadata.", "")) as string;
 }
 
-/** @throws if a Secret or a claim is missing. */
+/** @throws if a Secret or a PVC is missing. */
 export async function containerFlags(dir: string, pod: Pod): Promise<string[]> {
   const [container] = pod.spec.containers;
   const env: Record<string, string> = { KUBERNETES_SERVICE_HOST: hostAddress, KUBERNETES_SERVICE_PORT: "6443" };

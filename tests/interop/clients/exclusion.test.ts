@@ -29,7 +29,7 @@ const scope = new Scope();
 afterEach(() => scope.close());
 
 const program = process.env["QUORATE_PROGRAM"] ?? "quorate";
-/** The three kinds of faults take turns. */
+/** The three kinds of faults alternate. */
 const faultCount = scaled(3, 5);
 /** Longer than an election, and longer than the leases. */
 const faultMs = 4_000;

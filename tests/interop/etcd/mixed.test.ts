@@ -87,7 +87,7 @@ describe.skipIf(!haveCtl).each(etcds)("a cluster of Quorate and %s", (etcd) => {
         victim.start();
         await victim.ready();
         const back = writers.count;
-        await waitFor("writes beside the returned member", () => writers.count > back + 100);
+        await waitFor("writes next to the returned member", () => writers.count > back + 100);
       }
     } finally {
       await writers.stop();

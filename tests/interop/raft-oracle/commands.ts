@@ -64,7 +64,7 @@ export const Op = {
   append: 10,
   /** member. Applies the oldest batch */
   apply: 11,
-  /** position in the network, fate: 0 arrives, 1 arrives now and again later, 2 is lost */
+  /** position in the network, outcome: 0 arrives, 1 arrives now and again later, 2 is lost */
   deliver: 12,
   /** member, number of entries to keep */
   compact: 13,

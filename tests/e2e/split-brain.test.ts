@@ -74,7 +74,7 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
     await start("s", serves, "--standby");
   }, 180_000);
 
-  test("a drill stops the standby, both sides show the choice, and the printed command keeps production", async () => {
+  test("a drill stops the standby, both branches show the choice, and the printed command keeps production", async () => {
     await ctl("s", "lease grant 5");
     await connectStandby(false);
     await ctl("a", "put k/production 1");
@@ -123,7 +123,7 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
     expect([await ctl("c", "member list"), await keysAt("c")]).toEqual([before, ["k/first", "k/production"]]);
   });
 
-  test("after writes on both sides, the old members wait, and one that is off joins the kept side later", async () => {
+  test("after writes on both branches, the old members wait, and one that is off joins the kept branch later", async () => {
     await connectStandby(false);
     await ctl("a", "put k/old 1");
     await succeed("s", "quorate recover --peers s --yes --timeout 6s");

@@ -3,7 +3,7 @@ import type { ServerCluster, ServerMember } from "./cluster.ts";
 import { runProgram } from "./program.ts";
 
 /** Starts the prepared members with `quorate start` and without TLS, and runs `quorate init`. Returns its output. */
-export async function foundCluster(
+export async function bootstrapCluster(
   { members }: ServerCluster,
   flagsOf: (member: ServerMember) => string[],
 ): Promise<string> {

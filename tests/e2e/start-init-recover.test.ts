@@ -53,7 +53,7 @@ async function waitingMachines(members: number): Promise<ServerCluster> {
 }
 
 test(
-  "machines wait for init, which refuses mistakes, and founds one cluster although it runs twice",
+  "machines wait for init, which refuses mistakes, and bootstraps one cluster although it runs twice",
   long,
   async () => {
     const cluster = await waitingMachines(2);
@@ -145,38 +145,42 @@ test(
   },
 );
 
-test("one line serves a member after damage and a removal, until two folders lie aside", long, async () => {
-  const { members } = await waitingMachines(3);
-  const [m1, , m3] = members;
-  await succeed("init", members);
-  await clientOf(m1).keyspace("").put("k", "kept");
-  const damage = async () => {
-    await m3.stop();
-    writeFileSync(join(m3.dataDir, "member/snap/db"), Buffer.alloc(65_536, 0xa5));
+test(
+  "one command line serves a member after damage and a removal, until two folders are quarantined",
+  long,
+  async () => {
+    const { members } = await waitingMachines(3);
+    const [m1, , m3] = members;
+    await succeed("init", members);
+    await clientOf(m1).keyspace("").put("k", "kept");
+    const damage = async () => {
+      await m3.stop();
+      writeFileSync(join(m3.dataDir, "member/snap/db"), Buffer.alloc(65_536, 0xa5));
+      m3.start();
+    };
+    await damage();
+    await m3.ready(60_000);
+    await ctlAt(m1, "member", "apply", "--remove", "m3", "--allow-lower-tolerance", "--yes");
+    const [, advice] = await m3.process.waitForOutput(/stays out. To add it again, run `quoratectl (.*?)`/);
+    expect(asideOf(m3)).toHaveLength(1);
+    await ctlAt(m1, ...advice.split(" "), "--yes");
+    expect([await valueAt(m3), asideOf(m3).length]).toEqual(["kept", 2]);
+
+    const ids = await idsAt(m1);
+    await damage();
+    expect(await m3.process.waitForExit()).toMatchObject({ code: 1 });
+    expect(m3.process.tail()).toContain("move one of them away");
+    expect(await idsAt(m1)).toEqual(ids);
+
+    const [advised] = (await doctor([m1.clientUrl])).find("machine-blocked").evidence;
+    expect((await doctorOfDirectories(m3.dataDir)).find("files-aside").steps[0].text).toContain("Move one of them");
+    const [, dir, folder] = /^(.*) holds (\S+) and .* move one of them away/.exec(advised);
+    renameSync(join(dir, folder), `${dir}.old`);
     m3.start();
-  };
-  await damage();
-  await m3.ready(60_000);
-  await ctlAt(m1, "member", "apply", "--remove", "m3", "--allow-lower-tolerance", "--yes");
-  const [, advice] = await m3.process.waitForOutput(/stays out. To add it again, run `quoratectl (.*?)`/);
-  expect(asideOf(m3)).toHaveLength(1);
-  await ctlAt(m1, ...advice.split(" "), "--yes");
-  expect([await valueAt(m3), asideOf(m3).length]).toEqual(["kept", 2]);
-
-  const ids = await idsAt(m1);
-  await damage();
-  expect(await m3.process.waitForExit()).toMatchObject({ code: 1 });
-  expect(m3.process.tail()).toContain("move one of them away");
-  expect(await idsAt(m1)).toEqual(ids);
-
-  const [advised] = (await doctor([m1.clientUrl])).find("machine-blocked").evidence;
-  expect((await doctorOfDirectories(m3.dataDir)).find("files-aside").steps[0].text).toContain("Move one of them");
-  const [, dir, folder] = /^(.*) holds (\S+) and .* move one of them away/.exec(advised);
-  renameSync(join(dir, folder), `${dir}.old`);
-  m3.start();
-  expect(await valueAt(m3)).toBe("kept");
-  expect(await (await fetch(`${m1.clientUrl}/metrics`)).text()).not.toContain("quorate_machine_blocked_info{");
-});
+    expect(await valueAt(m3)).toBe("kept");
+    expect(await (await fetch(`${m1.clientUrl}/metrics`)).text()).not.toContain("quorate_machine_blocked_info{");
+  },
+);
 
 test(
   "recover asks first, keeps both survivors of five with etcd's flags, and makes watchers read again",
@@ -225,34 +229,38 @@ test("recover trusts a copy if that is enough, and the missing member returns un
 });
 
 describe.skipIf(serverCommand(etcd) === undefined)("with etcd", () => {
-  test("a cluster of etcd moves to the line member by member, and its snapshot founds another one", long, async () => {
-    const cluster = await ServerCluster.start(scopeOfTest(), { program: etcd });
-    const members = [...cluster.members];
-    const [m1] = members;
-    const keys = clientOf(m1).keyspace("");
-    for (const value of ["a".repeat(1e6), "b".repeat(1e6), "of etcd"]) await keys.put("k", value);
-    const ids = await idsAt(m1);
-    const backup = join(scopeOfTest().dir(), "backup.db");
-    await ctlAt(m1, "snapshot", "save", backup);
-    expect(await succeed("init", members)).toContain("exists already");
-    await expectRefusal(/run etcd or an earlier release/, "recover", members, "--yes");
-    const fourth = useOneLine(await cluster.join(), members);
-    await fourth.start().waitForOutput(/All members that answer run etcd/);
-    for (const member of members) {
-      await member.stop();
-      useOneLine(member, members).start();
-      expect(await valueAt(member)).toBe("of etcd");
-      await fourth.ready(60_000);
-    }
-    expect(await idsAt(fourth)).toMatchObject(ids);
-    await Promise.all(cluster.members.map((member) => member.kill()));
+  test(
+    "a cluster of etcd moves to quorate start member by member, and its snapshot bootstraps another one",
+    long,
+    async () => {
+      const cluster = await ServerCluster.start(scopeOfTest(), { program: etcd });
+      const members = [...cluster.members];
+      const [m1] = members;
+      const keys = clientOf(m1).keyspace("");
+      for (const value of ["a".repeat(1e6), "b".repeat(1e6), "of etcd"]) await keys.put("k", value);
+      const ids = await idsAt(m1);
+      const backup = join(scopeOfTest().dir(), "backup.db");
+      await ctlAt(m1, "snapshot", "save", backup);
+      expect(await succeed("init", members)).toContain("exists already");
+      await expectRefusal(/run etcd or an earlier release/, "recover", members, "--yes");
+      const fourth = useOneLine(await cluster.join(), members);
+      await fourth.start().waitForOutput(/All members that answer run etcd/);
+      for (const member of members) {
+        await member.stop();
+        useOneLine(member, members).start();
+        expect(await valueAt(member)).toBe("of etcd");
+        await fourth.ready(60_000);
+      }
+      expect(await idsAt(fourth)).toMatchObject(ids);
+      await Promise.all(cluster.members.map((member) => member.kill()));
 
-    const next = (await waitingMachines(2)).members;
-    writeFileSync(`${backup}.damaged`, readFileSync(backup).fill(7, 20_000, 20_010));
-    await expectRefusal(/incomplete or damaged/, "init", next, "--from", `${backup}.damaged`);
-    expect(await succeed("init", next, "--from", backup)).toMatch(/ends at 4, the cluster continues at \d{10}/);
-    for (const member of next)
-      expect([await valueAt(member), readdirSync(member.dataDir)]).toEqual(["of etcd", ["member"]]);
-    await expectRefusal(/NOT restored/, "init", next, "--from", backup);
-  });
+      const next = (await waitingMachines(2)).members;
+      writeFileSync(`${backup}.damaged`, readFileSync(backup).fill(7, 20_000, 20_010));
+      await expectRefusal(/incomplete or damaged/, "init", next, "--from", `${backup}.damaged`);
+      expect(await succeed("init", next, "--from", backup)).toMatch(/ends at 4, the cluster continues at \d{10}/);
+      for (const member of next)
+        expect([await valueAt(member), readdirSync(member.dataDir)]).toEqual(["of etcd", ["member"]]);
+      await expectRefusal(/NOT restored/, "init", next, "--from", backup);
+    },
+  );
 });

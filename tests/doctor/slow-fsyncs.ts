@@ -3,9 +3,9 @@ import { scopeOfTest } from "../library/support.ts";
 import { type Program, runProgram, type ServerMember } from "../support/index.ts";
 
 /**
- * Delays each sync of one file, until the returned program is killed.
+ * Delays each fsync of one file, until the returned program is killed.
  *
- * @param file by default the log, because etcd tells no status while it syncs its database.
+ * @param file by default the WAL, because etcd tells no status while it fsyncs its database.
  */
 export const delaySyncs = (member: ServerMember, ms: number, file = "wal/0000000000000000-0000000000000000.wal") =>
   delayCalls(member, "fdatasync", ms, file);
