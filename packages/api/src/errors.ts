@@ -5,26 +5,7 @@
 import type { WriteOutcome } from "@quorate/base";
 import { specificReasons, toUpperSnake, type UpperSnake } from "./reasons.ts";
 
-/** gRPC status codes. */
-export const Status = {
-  ok: 0,
-  canceled: 1,
-  unknown: 2,
-  invalidArgument: 3,
-  deadlineExceeded: 4,
-  notFound: 5,
-  alreadyExists: 6,
-  permissionDenied: 7,
-  resourceExhausted: 8,
-  failedPrecondition: 9,
-  aborted: 10,
-  outOfRange: 11,
-  unimplemented: 12,
-  internal: 13,
-  unavailable: 14,
-  dataLoss: 15,
-  unauthenticated: 16,
-} as const;
+export { Status } from "@quorate/base";
 
 /** Maps codes to gRPC status and text. As in etcd, `notEnoughStarted` and `tooManyRequests` have the status Unknown. */
 export const errorTable = {

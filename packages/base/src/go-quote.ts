@@ -36,3 +36,10 @@ export function goQuoteBytes(bytes: Uint8Array): string {
   }
   return `"${quoted}"`;
 }
+
+/** Quotes the value of a server's flag. Like `%q`, but all characters outside ASCII stay as they were typed. */
+export const quoteSetting = (text: string): string =>
+  `"${Array.from(text, (symbol) => quotedAscii[symbol.charCodeAt(0)] ?? symbol).join("")}"`;
+
+/** Quotes the start of a user's text for an explanation, in which back quotes mark commands. */
+export const quoteExcerpt = (text: string): string => JSON.stringify(text.slice(0, 100)).replaceAll("`", "\\u0060");

@@ -1,5 +1,6 @@
+import { Status } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
-import { GrpcClient, GrpcCode, GrpcServer } from "@quorate/grpc";
+import { GrpcClient, GrpcServer } from "@quorate/grpc";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { toNodeTls } from "./grpc-transport.ts";
@@ -36,6 +37,6 @@ test.each([
   await clock.advance(6000);
   expect(client.state).toBe(ends ? "idle" : "ready");
   if (!ends) call.cancel();
-  expect(await ended).toMatchObject({ code: ends ? GrpcCode.unavailable : GrpcCode.cancelled });
+  expect(await ended).toMatchObject({ code: ends ? Status.unavailable : Status.canceled });
   await client.close();
 });

@@ -1,5 +1,5 @@
 /** The command `npm run crash-explorer`. */
-import { errorText } from "@quorate/base";
+import { errorText, plural } from "@quorate/base";
 import { bitsOf, isFailure, judgeDamage, type Baseline, type DamageVerdict, withBit } from "./damage.ts";
 import { type Explored, explore, type RecoveryFailure } from "./explorer.ts";
 import { defaultBounds, fullBounds } from "./loss-patterns.ts";
@@ -94,7 +94,7 @@ function report(
   print: (line: string) => void,
 ): void {
   for (const line of pending) print(`  not durable  ${line}`);
-  print(`  ${count} ${count === 1 ? "image" : "images"} of this run did not recover; the first one:`);
+  print(`  ${count} ${plural(count, "image")} of this run did not recover; the first one:`);
   print(`  npm run crash-explorer -- --run ${run} --image '${image}' --seed ${seed}`);
   print(`image ${image} of ${run}: ${problem}`);
 }

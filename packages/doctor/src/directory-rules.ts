@@ -10,7 +10,7 @@ import {
   remedyFor,
   shellWord,
 } from "@quorate/api";
-import { hexId } from "@quorate/base";
+import { hexId, plural } from "@quorate/base";
 import {
   clusterIdOf,
   type DatabaseFacts,
@@ -267,6 +267,6 @@ export function directoryReport(directories: readonly ExaminedDirectory[], hashe
   ];
   const isDecided = data.length === 0 && (remedy.kind === "start" || !directories.some(isUnseen));
   const recovery = isDecided ? recoveryAdvice(remedy, holders) : undefined;
-  const summary = `${whole.length} of ${directories.length} ${directories.length === 1 ? "directory" : "directories"} can start a member.`;
+  const summary = `${whole.length} of ${directories.length} ${plural(directories.length, "directory", "directories")} can start a member.`;
   return { summary, findings: bySeverity(findings), unchecked: [], ...(recovery && { recovery }) };
 }

@@ -1,5 +1,6 @@
 /** What doctor reports. Scripts get the same objects as JSON. */
 import type { AdviceStep as Step, TrafficAmounts } from "@quorate/api";
+import { plural } from "@quorate/base";
 import type { CodeOf, Severity } from "./codes.ts";
 
 export type { Step };
@@ -94,7 +95,7 @@ export const bySeverity = (findings: readonly Finding[]): Finding[] =>
   findings.toSorted((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
 
 export const counted = (count: number, noun: string): string =>
-  `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+  `${count.toLocaleString("en-US")} ${plural(count, noun)}`;
 
 export function sizeText(bytes: number): string {
   const [unit, name] = bytes >= 2 ** 30 ? [2 ** 30, "GiB"] : bytes >= 2 ** 20 ? [2 ** 20, "MiB"] : [2 ** 10, "KiB"];

@@ -1,5 +1,5 @@
 /** A report as text for people. */
-import { escapeControls } from "@quorate/base";
+import { escapeControls, plural } from "@quorate/base";
 import { counted, type Finding, needsAction, type DoctorReport, type Step } from "./finding.ts";
 
 function stepLines({ text, command, on, onlyIf }: Step, at: number): string[] {
@@ -27,7 +27,7 @@ export function reportText({ summary, policy = [], findings, unchecked, recovery
     ]),
     ...(recovery === undefined ? [] : [["If the members cannot form a quorum again:", ...detailLines(recovery)]]),
     ...(unchecked.length === 0 ? [] : [["Not checked:", ...unchecked.map((line) => `  - ${line}`)]]),
-    [count === 0 ? "Nothing needs action." : `${counted(count, "finding")} ${count === 1 ? "needs" : "need"} action.`],
+    [count === 0 ? "Nothing needs action." : `${counted(count, "finding")} ${plural(count, "needs", "need")} action.`],
   ];
   // Names and errors come from other machines.
   return paragraphs.map((lines) => `${lines.map(escapeControls).join("\n")}\n`).join("\n");

@@ -12,9 +12,9 @@
  * grows with the received bytes. So a peer cannot make us allocate memory by only announcing a large message.
  */
 import { gunzipSync } from "node:zlib";
+import { Status } from "@quorate/base";
 import { GrowingBuffer } from "./growing-buffer.ts";
 import { uint32At } from "./h2/frames.ts";
-import { GrpcCode } from "./status.ts";
 
 const prefixBytes = 5;
 /** Limits for the size of the buffer that a message is decompressed into. Small buffers are allocated faster. */
@@ -120,14 +120,11 @@ export class MessageReader {
     const flag = bytes[at] as number;
     const length = uint32At(bytes, at + 1);
     if (flag > 1) {
-      this.#fail(GrpcCode.internal, `grpc: received unexpected payload format ${flag}`);
+      this.#fail(Status.internal, `grpc: received unexpected payload format ${flag}`);
     } else if (length > this.#bytesMax) {
-      this.#fail(
-        GrpcCode.resourceExhausted,
-        `grpc: received message larger than max (${length} vs. ${this.#bytesMax})`,
-      );
+      this.#fail(Status.resourceExhausted, `grpc: received message larger than max (${length} vs. ${this.#bytesMax})`);
     } else if (flag === 1 && (this.#encoding === undefined || this.#encoding === "identity")) {
-      this.#fail(GrpcCode.internal, "grpc: compressed flag set with identity or empty encoding");
+      this.#fail(Status.internal, "grpc: compressed flag set with identity or empty encoding");
     } else {
       this.#compressed = flag === 1;
       this.#length = length;
@@ -152,7 +149,7 @@ export class MessageReader {
     if (plain === undefined) return;
     this.#plainBytesLeft -= plain.length;
     if (this.#plainBytesLeft < 0) {
-      this.#fail(GrpcCode.resourceExhausted, "grpc: received too many large compressed messages at once");
+      this.#fail(Status.resourceExhausted, "grpc: received too many large compressed messages at once");
     } else this.#sink.takeMessage(plain);
   }
 
@@ -165,9 +162,9 @@ export class MessageReader {
       const tooLarge = error instanceof RangeError;
       if (tooLarge) {
         const text = `grpc: received message after decompression larger than max ${this.#bytesMax}`;
-        this.#fail(GrpcCode.resourceExhausted, text);
+        this.#fail(Status.resourceExhausted, text);
       } else {
-        this.#fail(GrpcCode.internal, `grpc: failed to decompress the received message: ${String(error)}`);
+        this.#fail(Status.internal, `grpc: failed to decompress the received message: ${String(error)}`);
       }
       return undefined;
     }

@@ -1,25 +1,5 @@
-/** gRPC status codes, and the encoding of status messages (gRPC over HTTP/2, "Responses"). */
-import { utf8Decode, utf8Encode } from "@quorate/base";
-
-export const GrpcCode = {
-  ok: 0,
-  cancelled: 1,
-  unknown: 2,
-  invalidArgument: 3,
-  deadlineExceeded: 4,
-  notFound: 5,
-  alreadyExists: 6,
-  permissionDenied: 7,
-  resourceExhausted: 8,
-  failedPrecondition: 9,
-  aborted: 10,
-  outOfRange: 11,
-  unimplemented: 12,
-  internal: 13,
-  unavailable: 14,
-  dataLoss: 15,
-  unauthenticated: 16,
-} as const;
+/** Status codes for errors of HTTP, and the encoding of status messages (gRPC over HTTP/2, "Responses"). */
+import { Status, utf8Decode, utf8Encode } from "@quorate/base";
 
 /** Longer texts are cut. They can quote the path of a request. */
 const encodedMax = 4096;
@@ -55,20 +35,20 @@ export function decodeGrpcMessage(value: string): string {
 export function codeOfHttpStatus(status: number): number {
   switch (status) {
     case 400:
-      return GrpcCode.internal;
+      return Status.internal;
     case 401:
-      return GrpcCode.unauthenticated;
+      return Status.unauthenticated;
     case 403:
-      return GrpcCode.permissionDenied;
+      return Status.permissionDenied;
     case 404:
-      return GrpcCode.unimplemented;
+      return Status.unimplemented;
     case 429:
     case 502:
     case 503:
     case 504:
-      return GrpcCode.unavailable;
+      return Status.unavailable;
     default:
-      return GrpcCode.unknown;
+      return Status.unknown;
   }
 }
 
@@ -76,14 +56,14 @@ export function codeOfHttpStatus(status: number): number {
 export function codeOfReset(http2Code: number): number {
   switch (http2Code) {
     case 7:
-      return GrpcCode.unavailable;
+      return Status.unavailable;
     case 8:
-      return GrpcCode.cancelled;
+      return Status.canceled;
     case 11:
-      return GrpcCode.resourceExhausted;
+      return Status.resourceExhausted;
     case 12:
-      return GrpcCode.permissionDenied;
+      return Status.permissionDenied;
     default:
-      return GrpcCode.internal;
+      return Status.internal;
   }
 }

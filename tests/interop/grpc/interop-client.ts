@@ -1,6 +1,7 @@
 /** The test cases of gRPC's interoperability tests that need no cloud services, for Quorate's client. */
 import { isDeepStrictEqual } from "node:util";
-import { type CallStatus, type ClientCall, GrpcClient, GrpcCode, GrpcStatusError, Metadata } from "@quorate/grpc";
+import { Status } from "@quorate/base";
+import { type CallStatus, type ClientCall, GrpcClient, GrpcStatusError, Metadata } from "@quorate/grpc";
 import {
   decodeAggregatedSize,
   decodePayloadResponse,
@@ -105,13 +106,13 @@ async function emptyStream(client: GrpcClient): Promise<void> {
 async function timeoutOnSleepingServer(client: GrpcClient): Promise<void> {
   const call = client.stream(`${service}FullDuplexCall`, { timeoutMs: 1 });
   call.write(encodeStreamingOutputRequest({ payload: new Uint8Array(27_182) }));
-  expectEqual((await statusOf(call)).code, GrpcCode.deadlineExceeded, "status");
+  expectEqual((await statusOf(call)).code, Status.deadlineExceeded, "status");
 }
 
 async function cancelAfterBegin(client: GrpcClient): Promise<void> {
   const call = client.stream(`${service}StreamingInputCall`);
   call.cancel();
-  expectEqual((await statusOf(call)).code, GrpcCode.cancelled, "status");
+  expectEqual((await statusOf(call)).code, Status.canceled, "status");
 }
 
 async function cancelAfterFirstResponse(client: GrpcClient): Promise<void> {
@@ -122,12 +123,12 @@ async function cancelAfterFirstResponse(client: GrpcClient): Promise<void> {
     call.cancel();
   });
   call.write(pingOf(0));
-  expectEqual((await statusOf(call)).code, GrpcCode.cancelled, "status");
+  expectEqual((await statusOf(call)).code, Status.canceled, "status");
   expectEqual(messages, 1, "messages");
 }
 
 async function statusCodeAndMessage(client: GrpcClient): Promise<void> {
-  const responseStatus = { code: GrpcCode.unknown, message: "test status message" };
+  const responseStatus = { code: Status.unknown, message: "test status message" };
   const error = await failureOf(client.call(`${service}UnaryCall`, encodeSimpleRequest({ responseStatus })));
   expectEqual({ code: error.code, message: error.details }, responseStatus, "unary status");
   const call = client.stream(`${service}FullDuplexCall`);
@@ -139,7 +140,7 @@ async function statusCodeAndMessage(client: GrpcClient): Promise<void> {
 
 async function specialStatusMessage(client: GrpcClient): Promise<void> {
   const message = "\t\ntest with whitespace\r\nand Unicode BMP ☺ and non-BMP 😈\t\n";
-  const responseStatus = { code: GrpcCode.unknown, message };
+  const responseStatus = { code: Status.unknown, message };
   const error = await failureOf(client.call(`${service}UnaryCall`, encodeSimpleRequest({ responseStatus })));
   expectEqual({ code: error.code, message: error.details }, responseStatus, "status");
 }
@@ -172,7 +173,7 @@ async function customMetadata(client: GrpcClient): Promise<void> {
 
 async function unimplemented(client: GrpcClient, path: string): Promise<void> {
   const error = await failureOf(client.call(path, new Uint8Array(0)));
-  expectEqual(error.code, GrpcCode.unimplemented, "status");
+  expectEqual(error.code, Status.unimplemented, "status");
 }
 
 export const interopCases: ReadonlyMap<string, Case> = new Map<string, Case>([

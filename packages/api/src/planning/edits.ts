@@ -1,5 +1,5 @@
 /** Checks the edits that an operator has typed against the present members. */
-import { hexId, noMember, parseHexId } from "@quorate/base";
+import { hexId, noMember, parseHexId, quoteExcerpt } from "@quorate/base";
 import { memberText, shellWord } from "../advice.ts";
 import { KvError, type KvErrorCode, type RefusalReason } from "../errors.ts";
 import type { MemberEdit } from "../gen/quorate.gen.ts";
@@ -33,8 +33,6 @@ export function editText(edit: MemberEdit): string {
   return `--${action} ${shellWord(member + place)}`;
 }
 
-const quoted = (text: string): string => JSON.stringify(text.slice(0, 100)).replaceAll("`", "\\u0060");
-
 function refuse(code: KvErrorCode, explanation: string, reason?: RefusalReason, about?: LayoutMember): never {
   throw new KvError(code, { explanation, reason, details: about === undefined ? {} : { member: hexId(about.id) } });
 }
@@ -44,7 +42,7 @@ function checkUrl(url: string): void {
   const { host, port } = httpUrl.exec(url)?.groups ?? {};
   if (host === undefined || Number(port) < 1 || Number(port) > 65_535) {
     const form = "It needs http or https, a host and a port, and has no path. Example: http://10.0.0.4:2380.";
-    refuse("memberBadUrls", `${quoted(url)} is not a peer URL. ${form}`);
+    refuse("memberBadUrls", `${quoteExcerpt(url)} is not a peer URL. ${form}`);
   }
   if (host === "0.0.0.0" || host === "[::]") {
     refuse("memberBadUrls", `Members cannot connect to ${url}. Give the address or the name of the machine.`);
@@ -54,7 +52,7 @@ function checkUrl(url: string): void {
 function checkWord(text: string, what: string, max: number): void {
   if (new RegExp(`^.{1,${max}}$`, "su").test(text) && word.test(text)) return;
   const rule = `It has 1 to ${max} characters, no ",", "=" or "@", and does not begin with "-".`;
-  refuse("badEdits", `${quoted(text)} cannot be ${what}. ${rule}`);
+  refuse("badEdits", `${quoteExcerpt(text)} cannot be ${what}. ${rule}`);
 }
 
 function newMember(edit: KnownEdit): KnownEdit {
@@ -75,10 +73,13 @@ function findMember(members: readonly LayoutMember[], given: string): LayoutMemb
   const [found] = meant;
   if (found === undefined) {
     const all = members.slice(0, 9).map(memberText).join(", ");
-    refuse("memberNotFound", `No member has the name or the ID ${quoted(given)}. The members are ${all}.`);
+    refuse("memberNotFound", `No member has the name or the ID ${quoteExcerpt(given)}. The members are ${all}.`);
   }
   if (meant.length === 1) return found;
-  return refuse("badEdits", `${quoted(given)} means ${meant.map(memberText).join(" and ")}. Give the ID instead.`);
+  return refuse(
+    "badEdits",
+    `${quoteExcerpt(given)} means ${meant.map(memberText).join(" and ")}. Give the ID instead.`,
+  );
 }
 
 function knownMember(members: readonly LayoutMember[], edit: KnownEdit): KnownEdit {
@@ -95,7 +96,7 @@ function knownMember(members: readonly LayoutMember[], edit: KnownEdit): KnownEd
 
 function resolveEdit(members: readonly LayoutMember[], edit: MemberEdit): KnownEdit {
   if (!isKnownEdit(edit)) {
-    refuse("badEdits", `${quoted(edit.action)} is no action. Use add, add-learner, remove, promote or demote.`);
+    refuse("badEdits", `${quoteExcerpt(edit.action)} is no action. Use add, add-learner, remove, promote or demote.`);
   }
   return isAddition(edit) ? newMember(edit) : knownMember(members, edit);
 }
@@ -139,7 +140,8 @@ export function resolveEdits(members: readonly LayoutMember[], given: readonly M
   }
   const edits = given.map((edit) => resolveEdit(members, edit));
   const twice = edits.find(({ id }, at) => id !== noMember && edits.findIndex((other) => other.id === id) !== at);
-  if (twice !== undefined) refuse("badEdits", `Two edits name ${quoted(twice.member)}. Give one for each member.`);
+  if (twice !== undefined)
+    refuse("badEdits", `Two edits name ${quoteExcerpt(twice.member)}. Give one for each member.`);
   const actionFor = ({ id }: LayoutMember): EditAction | undefined => edits.find((edit) => edit.id === id)?.action;
   const staying = members.filter((member) => actionFor(member) !== "remove");
   const additions = edits.filter(isAddition);

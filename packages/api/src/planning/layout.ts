@@ -1,5 +1,5 @@
 /** The members of a cluster as the planner sees them, and what such a configuration survives. */
-import { crc32cUpdate, hexId, type MemberId, utf8Encode } from "@quorate/base";
+import { crc32cUpdate, hexId, type MemberId, plural, utf8Encode } from "@quorate/base";
 import { halvesOf } from "../cluster-status.ts";
 import type { ClusterStatusResponse, MemberHealth, PlanStep } from "../gen/quorate.gen.ts";
 import { areCut, hasQuorum, quorumOf, toleranceOf } from "../tolerance.ts";
@@ -73,7 +73,7 @@ export function survivesLess(after: PlanStep | undefined, before: PlanStep | und
 /** Returns a text such as `1 member or 0 zones`. */
 export function canLoseText(state: PlanStep | undefined): string {
   const { members = 0, zones = 0 } = state?.canLose ?? {};
-  return `${members} member${members === 1 ? "" : "s"} or ${zones} zone${zones === 1 ? "" : "s"}`;
+  return `${members} ${plural(members, "member")} or ${zones} ${plural(zones, "zone")}`;
 }
 
 /** Returns `ID:role:checksum of the URLs` for each member. */

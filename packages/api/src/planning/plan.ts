@@ -1,5 +1,5 @@
 /** Makes a plan, and decides whether it may be executed. Pure functions for servers, clients and tools. */
-import { hexId, type MemberId } from "@quorate/base";
+import { hexId, type MemberId, plural } from "@quorate/base";
 import { KvError } from "../errors.ts";
 import type { ApplyRequest, MemberEdit, Plan, PlanStep } from "../gen/quorate.gen.ts";
 import { resolveEdits } from "./edits.ts";
@@ -31,7 +31,7 @@ export function planFor(layout: Layout, edits: readonly KnownEdit[]): KnownPlan 
   const after = { ...last, action: "", description: "", reversible: true };
   const weaker = steps.flatMap((step, at) => (survivesLess(step, before) && survivesLess(step, after) ? at + 1 : []));
   const why = layout.isSingleSteps ? "the voters change one at a time" : "a member must free its peer URL first";
-  const when = `${weaker.length === 1 ? "step" : "steps"} ${weaker.join(", ")}`;
+  const when = `${plural(weaker.length, "step")} ${weaker.join(", ")}`;
   return {
     edits: [...edits],
     before,

@@ -9,7 +9,7 @@
  * A member whose peer URL a new one takes is removed before that addition. Edits that are done already give no steps. So
  * the first step is always the next one, and an executor needs no memory.
  */
-import { invariant, type MemberId, noMember } from "@quorate/base";
+import { invariant, type MemberId, noMember, plural } from "@quorate/base";
 import { halvesOf } from "../cluster-status.ts";
 import type { PlanStep } from "../gen/quorate.gen.ts";
 import { hasQuorum, toleranceOf } from "../tolerance.ts";
@@ -113,7 +113,7 @@ class Planner {
       piece.isHealthy = true;
       this.#caughtUp.add(piece);
     }
-    this.#note("catch-up", `wait until ${list(behind)} ${behind.length === 1 ? "has" : "have"} caught up`, behind);
+    this.#note("catch-up", `wait until ${list(behind)} ${plural(behind.length, "has", "have")} caught up`, behind);
   }
 
   /** Without a voter that can take over, a later step moves the leader. */

@@ -1,4 +1,5 @@
 /** What an operator sees and decides when the cluster has left a timeline. */
+import { plural } from "@quorate/base";
 import { allKeys } from "@quorate/keys";
 import { BackupError, UnrestorableError } from "../errors.ts";
 import { liveKeys, withDatabase } from "../format/database.ts";
@@ -19,7 +20,7 @@ async function keysText(target: BackupTarget, timeline: Timeline, path: string, 
     throw error;
   }
   const { size } = await withDatabase(path, "read", (database) => liveKeys(database, [allKeys], () => true));
-  return `${size} ${size === 1 ? "key" : "keys"}`;
+  return `${size} ${plural(size, "key")}`;
 }
 
 /** Returns a line for each retained timeline and for those after it, with the number of keys at its end. */

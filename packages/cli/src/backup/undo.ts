@@ -1,5 +1,6 @@
 /** undo */
 import { keysInBackup } from "@quorate/backup";
+import { plural } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import {
   allKeys,
@@ -32,7 +33,7 @@ import {
   withWork,
 } from "./invocation.ts";
 
-const keysText = (count: number): string => `${count} ${count === 1 ? "key" : "keys"}`;
+const keysText = (count: number): string => `${count} ${plural(count, "key")}`;
 
 const unconfirmedText = ({ timeoutMs }: Context): string =>
   `The search may be incomplete: the member has not confirmed its end within ${timeoutMs / 1000} s (--command-timeout).`;

@@ -1,5 +1,5 @@
 import { KvError, Status } from "@quorate/api";
-import { AbortError } from "@quorate/base";
+import { AbortError, statusNames } from "@quorate/base";
 import { type CallerOptions, Client, ClientError, EndpointError, type TlsOptions, type User } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
@@ -7,8 +7,6 @@ import { makePrinter } from "../print/forms.ts";
 import type { Printer } from "../print/printer.ts";
 import { adaptAdvice } from "./advice.ts";
 import { openTls, readUser, type FlagPrefix } from "./credentials.ts";
-
-const statusNames: readonly string[] = Object.keys(Status).map((name) => name[0]?.toUpperCase() + name.slice(1));
 
 /** Converts the error of a call to the message and the exit status of etcdctl. */
 export function toCommandError(error: unknown, exitCode: number = Exit.error): CommandError {

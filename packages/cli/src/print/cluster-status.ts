@@ -8,7 +8,7 @@ import {
   quorumOf,
   roleText,
 } from "@quorate/api";
-import { escapeControls, hexId, noMember } from "@quorate/base";
+import { escapeControls, hexId, noMember, plural } from "@quorate/base";
 import { adviceOn, type ConnectionArguments, printableName } from "./status-advice.ts";
 import { asciiTable, columns } from "./table.ts";
 
@@ -75,8 +75,6 @@ function rowOf(member: MemberHealth, { leader }: ClusterStatusResponse): string[
   ];
 }
 
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
-
 function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: ClusterStatusResponse): string[] {
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy");
   const [, old] = halvesOf(members);
@@ -93,7 +91,7 @@ function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: Cluste
   const { members: spare = 0, zones = 0 } = canLose ?? {};
   return [
     `The cluster has a quorum${leader === noMember ? ", and is electing a leader" : ""}. ${count}`,
-    `It can lose ${counted(spare, "member")} or ${counted(zones, "zone")} now.${spare === 0 ? " The next failure of a voter can stop it." : ""}`,
+    `It can lose ${spare} ${plural(spare, "member")} or ${zones} ${plural(zones, "zone")} now.${spare === 0 ? " The next failure of a voter can stop it." : ""}`,
     ...missingLine,
   ];
 }

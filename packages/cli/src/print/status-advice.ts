@@ -18,7 +18,7 @@ import {
   shellCommand,
   statusHolders,
 } from "@quorate/api";
-import { escapeControls, hexId } from "@quorate/base";
+import { escapeControls, hexId, plural } from "@quorate/base";
 
 /** How the tool was called. Advised commands connect in the same way. */
 export interface ConnectionArguments {
@@ -63,7 +63,7 @@ function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
   if (remedyFor(statusHolders(members)).kind === "start")
     return ["Enough voters run. The fenced ones vote again when they have heard from the others."];
   return [
-    `Next: bring back ${lacking} of the missing voters with ${lacking === 1 ? "its" : "their"} data. Do not delete any data directory.`,
+    `Next: bring back ${lacking} of the missing voters with ${plural(lacking, "its", "their")} data. Do not delete any data directory.`,
     `Only if they are lost for good: ${escapeControls(lastResortOf(members, printableName))}.`,
     "This drops the writes that only the lost members have.",
   ];

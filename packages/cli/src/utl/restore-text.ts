@@ -1,6 +1,6 @@
 /** What a restore tells the operator. */
 import { type AlarmMember, AlarmType, shellWord } from "@quorate/api";
-import { CorruptError, DiskError, hexId } from "@quorate/base";
+import { CorruptError, DiskError, hexId, plural } from "@quorate/base";
 import { type BackupContent, BootError, type NewCluster, RestoreError } from "@quorate/member";
 import { ValueError } from "@quorate/server";
 import { CommandError, Exit } from "../io.ts";
@@ -20,8 +20,6 @@ export interface RestoreDescription {
   /** More options that all members need, quoted for a shell. */
   readonly options: readonly string[];
 }
-
-const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? "" : "s"}`;
 
 function alarmLines(alarms: readonly AlarmMember[]): string[] {
   const lines: string[] = [];
@@ -51,7 +49,7 @@ export function contentLines(content: BackupContent, bump: number): string[] {
         "watchers learn that they must read again.",
     leases === 0
       ? "Leases     The backup has none."
-      : `Leases     ${count(leases, "lease")} start again with their full time to live. Those that no client renews expire with ` +
+      : `Leases     ${leases} ${plural(leases, "lease")} start again with their full time to live. Those that no client renews expire with ` +
         "their keys.",
     ...alarmLines(alarms),
     ...(content.usesAuthentication

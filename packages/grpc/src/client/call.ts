@@ -2,12 +2,11 @@
  * One call of the client. A call can outlive its stream: it waits while there is no connection, and it is sent again if
  * the server certainly has not processed it.
  */
-import type { Clock } from "@quorate/base";
+import { type Clock, Status } from "@quorate/base";
 import { type DeadlineWheel, type Expiring, formatTimeout } from "../deadline.ts";
 import type { FieldPairs } from "../h2/hpack-encoder.ts";
 import type { Metadata } from "../metadata.ts";
 import { totalBytes } from "../parts.ts";
-import { GrpcCode } from "../status.ts";
 import type { GrpcCallOptions } from "./options.ts";
 import type { ClientSession } from "./session.ts";
 import { type CallStatus, localStatus } from "./status.ts";
@@ -155,8 +154,8 @@ export class GrpcClientCall implements ClientCall, AttemptSink, Expiring {
   takeStatus(given: CallStatus): void {
     if (this.#over) return;
     // At the deadline, the server cancels the stream. This can arrive before the client's own timer fires.
-    const late = given.code === GrpcCode.cancelled && this.#client.clock.nowMs() >= this.deadlineAtMs;
-    const status = late ? localStatus(GrpcCode.deadlineExceeded, "context deadline exceeded") : given;
+    const late = given.code === Status.canceled && this.#client.clock.nowMs() >= this.deadlineAtMs;
+    const status = late ? localStatus(Status.deadlineExceeded, "context deadline exceeded") : given;
     this.#over = true;
     this.#retryBuffer = undefined;
     this.#stream = undefined;
@@ -179,12 +178,12 @@ export class GrpcClientCall implements ClientCall, AttemptSink, Expiring {
 
   takeUnprocessed(reason: string): void {
     this.#stream = undefined;
-    if (this.#retryBuffer === undefined || this.#attempts >= attemptsMax) this.fail(GrpcCode.unavailable, reason);
+    if (this.#retryBuffer === undefined || this.#attempts >= attemptsMax) this.fail(Status.unavailable, reason);
     else this.#client.submit(this);
   }
 
   onDeadline(): void {
-    this.#drop(GrpcCode.deadlineExceeded, "context deadline exceeded");
+    this.#drop(Status.deadlineExceeded, "context deadline exceeded");
   }
 
   #drop(code: number, message: string): void {
@@ -247,7 +246,7 @@ export class GrpcClientCall implements ClientCall, AttemptSink, Expiring {
   }
 
   cancel(): void {
-    this.#drop(GrpcCode.cancelled, "context canceled");
+    this.#drop(Status.canceled, "context canceled");
   }
 
   pause(): void {

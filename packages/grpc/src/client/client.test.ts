@@ -1,9 +1,9 @@
+import { Status } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { Metadata } from "../metadata.ts";
 import { AnswerMemory } from "../server/answer-memory.ts";
-import { GrpcCode } from "../status.ts";
 import { FakeSocket } from "../testing/fake-socket.ts";
 import { type Frame, frame, grpcMessage, RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
 import { GrpcClient } from "./client.ts";
@@ -557,7 +557,7 @@ describe("streams of a client", () => {
     peer.send(peer.headers(1, responseHead));
     peer.send(peer.data(1, Buffer.concat(["a", "b"].map((text) => grpcMessage(Buffer.from(text)))), false));
     peer.send(peer.headers(1, ["grpc-status", "0"], Flag.endHeaders | Flag.endStream));
-    expect(seen).toEqual(["a", `status ${GrpcCode.cancelled}`]);
+    expect(seen).toEqual(["a", `status ${Status.canceled}`]);
   });
 });
 

@@ -4,6 +4,7 @@ import {
   errorText,
   newScheduler,
   type Scheduler,
+  Status,
   timedOut,
   type Timer,
   withoutOpensslPrefix,
@@ -16,7 +17,6 @@ import { closedReason } from "../h2/connection.ts";
 import { defaultFloodLimits } from "../h2/flood-guard.ts";
 import type { FieldPairs } from "../h2/hpack-encoder.ts";
 import { TurnFlusher } from "../h2/turn.ts";
-import { GrpcCode } from "../status.ts";
 import { systemClock } from "../system-clock.ts";
 import { watchTrustedCas } from "./ca-watch.ts";
 import { Backoff, defaultBackoff, systemRandom } from "./backoff.ts";
@@ -149,11 +149,11 @@ export class GrpcClient implements SessionOwner {
     if (session?.hasRoom === true && this.#waiting.size === 0) {
       call.begin(session);
     } else if (this.#state === "closed") {
-      call.fail(GrpcCode.cancelled, "grpc: the client connection is closing");
+      call.fail(Status.canceled, "grpc: the client connection is closing");
     } else if (this.#state === "failed" && !call.waitsForReady) {
-      call.fail(GrpcCode.unavailable, this.#lastError);
+      call.fail(Status.unavailable, this.#lastError);
     } else if (this.#waiting.size >= this.#waitingMax) {
-      call.fail(GrpcCode.resourceExhausted, "grpc: too many calls wait for a connection");
+      call.fail(Status.resourceExhausted, "grpc: too many calls wait for a connection");
     } else {
       this.#waiting.add(call);
       this.connect();
@@ -319,7 +319,7 @@ export class GrpcClient implements SessionOwner {
 
   #failWaiting(text: string): void {
     const failing = [...this.#waiting].filter((call) => !call.waitsForReady);
-    for (const call of failing) call.fail(GrpcCode.unavailable, text);
+    for (const call of failing) call.fail(Status.unavailable, text);
   }
 
   #onConnectError(cause: string): void {
@@ -352,7 +352,7 @@ export class GrpcClient implements SessionOwner {
       this.#timer?.cancel();
       this.#socket?.on("error", () => {});
       this.#socket?.destroy();
-      for (const call of [...this.#waiting]) call.fail(GrpcCode.cancelled, "grpc: the client connection is closing");
+      for (const call of [...this.#waiting]) call.fail(Status.canceled, "grpc: the client connection is closing");
       for (const session of this.#sessions) session.drain();
     }
     if (this.#sessions.size === 0) return;

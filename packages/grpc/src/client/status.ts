@@ -1,7 +1,8 @@
 /** The status of a call on the client. */
+import { Status } from "@quorate/base";
 import { Metadata } from "../metadata.ts";
 import { FieldKind, type HeaderField } from "../h2/header-field.ts";
-import { codeOfHttpStatus, decodeGrpcMessage, GrpcCode } from "../status.ts";
+import { codeOfHttpStatus, decodeGrpcMessage } from "../status.ts";
 
 export interface CallStatus {
   readonly code: number;
@@ -41,7 +42,7 @@ export function readStatus(fields: readonly HeaderField[]): CallStatus {
   let message = "";
   let http = "";
   for (const { kind, value } of fields) {
-    if (kind === FieldKind.grpcStatus) code = /^\d{1,9}$/.test(value) ? Number(value) : GrpcCode.unknown;
+    if (kind === FieldKind.grpcStatus) code = /^\d{1,9}$/.test(value) ? Number(value) : Status.unknown;
     else if (kind === FieldKind.grpcMessage) message = decodeGrpcMessage(value);
     else if (kind === FieldKind.status) http = value;
   }
@@ -50,5 +51,5 @@ export function readStatus(fields: readonly HeaderField[]): CallStatus {
   if (http !== "" && http !== "200") {
     return { code: codeOfHttpStatus(Number(http)), message: `unexpected HTTP status code ${http}`, trailers };
   }
-  return { code: GrpcCode.internal, message: "the server ended the call without a status", trailers };
+  return { code: Status.internal, message: "the server ended the call without a status", trailers };
 }

@@ -1,5 +1,5 @@
 /** The HTTP/2 stream of one attempt of a call. */
-import type { Clock, ResponseMemory } from "@quorate/base";
+import { type Clock, type ResponseMemory, Status } from "@quorate/base";
 import { ErrorCode } from "../h2/frames.ts";
 import { FieldKind } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -7,7 +7,7 @@ import type { Sender } from "../h2/sender.ts";
 import { Http2Stream, type StreamSession } from "../h2/stream.ts";
 import { canDecode, type MessageFault, MessageReader, type MessageSink } from "../message-reader.ts";
 import { Metadata } from "../metadata.ts";
-import { codeOfHttpStatus, codeOfReset, GrpcCode } from "../status.ts";
+import { codeOfHttpStatus, codeOfReset } from "../status.ts";
 import { type CallStatus, localStatus, readStatus } from "./status.ts";
 
 /** Younger streams are reset a little later if they are cancelled. */
@@ -90,7 +90,7 @@ export class ClientStream extends Http2Stream implements MessageSink {
   takeHeaders(list: HeaderList, endStream: boolean): void {
     if (this.#over || this.#status !== undefined) return;
     if (list.tooLarge) {
-      this.#giveUp(GrpcCode.internal, "the server's header list is too large");
+      this.#giveUp(Status.internal, "the server's header list is too large");
       return;
     }
     const { fields } = list;
@@ -99,7 +99,7 @@ export class ClientStream extends Http2Stream implements MessageSink {
       return;
     }
     if (this.#headersTaken) {
-      this.#giveUp(GrpcCode.internal, "the server sent headers twice");
+      this.#giveUp(Status.internal, "the server sent headers twice");
       return;
     }
     let status = "";
@@ -115,9 +115,9 @@ export class ClientStream extends Http2Stream implements MessageSink {
     if (status !== "200") {
       this.#giveUp(codeOfHttpStatus(Number(status)), `unexpected HTTP status code ${status}`);
     } else if (!contentType.startsWith("application/grpc")) {
-      this.#giveUp(GrpcCode.unknown, `unexpected content-type ${JSON.stringify(contentType)}`);
+      this.#giveUp(Status.unknown, `unexpected content-type ${JSON.stringify(contentType)}`);
     } else if (!canDecode(encoding)) {
-      this.#giveUp(GrpcCode.internal, `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`);
+      this.#giveUp(Status.internal, `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`);
     } else {
       this.#reader = new MessageReader(this, this.session.messageBytesMax, encoding);
       this.#sink.takeHeaders(Metadata.ofFields(fields));
@@ -127,7 +127,7 @@ export class ClientStream extends Http2Stream implements MessageSink {
   takeData(bytes: Buffer, start: number, end: number): void {
     if (this.#over) return;
     if (this.#reader === undefined) {
-      this.#giveUp(GrpcCode.internal, "the server sent data before headers");
+      this.#giveUp(Status.internal, "the server sent data before headers");
       return;
     }
     this.#reader.feed(bytes, start, end);
@@ -174,14 +174,14 @@ export class ClientStream extends Http2Stream implements MessageSink {
     if (this.#over) return;
     // The response is complete, so the server does not need the rest of the request.
     if (!this.localClosed) this.session.resetStream(this, ErrorCode.noError);
-    this.#status ??= localStatus(GrpcCode.internal, "the server closed the stream without sending trailers");
+    this.#status ??= localStatus(Status.internal, "the server closed the stream without sending trailers");
     this.#deliver();
   }
 
   takeReset(code: number, reason: string, lost: boolean): void {
     if (this.#over || this.#status !== undefined) return;
     if (lost) {
-      this.#finish(localStatus(GrpcCode.unavailable, `connection lost: ${reason}`));
+      this.#finish(localStatus(Status.unavailable, `connection lost: ${reason}`));
     } else if (code === ErrorCode.refusedStream && !this.#headersTaken) {
       this.#over = true;
       this.#sink.takeUnprocessed("the server refused the stream");

@@ -1,7 +1,6 @@
 /** Unary calls of the client: one request, one response. */
-import type { ResponseMemory } from "@quorate/base";
+import { type ResponseMemory, Status } from "@quorate/base";
 import { Metadata } from "../metadata.ts";
-import { GrpcCode } from "../status.ts";
 import { GrpcClientCall, type GrpcCallOwner } from "./call.ts";
 import type { GrpcCallOptions } from "./options.ts";
 import { type CallStatus, GrpcStatusError, localStatus } from "./status.ts";
@@ -48,11 +47,11 @@ export class UnaryClientCall extends GrpcClientCall {
 
   protected override onOver(status: CallStatus): void {
     this.#reservation?.close();
-    if (status.code !== GrpcCode.ok) {
+    if (status.code !== Status.ok) {
       this.#callback(new GrpcStatusError(status), undefined);
     } else if (this.#message === undefined || this.#messages !== 1) {
       const text = `the server answered a unary call with ${this.#messages} messages`;
-      this.#callback(new GrpcStatusError(localStatus(GrpcCode.internal, text)), undefined);
+      this.#callback(new GrpcStatusError(localStatus(Status.internal, text)), undefined);
     } else {
       const headers = this.#headers ?? new Metadata();
       this.#callback(undefined, { message: this.#message, headers, trailers: status.trailers });

@@ -1,11 +1,10 @@
 /** Clients that request large responses and do not read them can use only a limited amount of the server's memory. */
-import type { AnswerReservation } from "@quorate/base";
+import { type AnswerReservation, Status } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { ErrorCode, FrameType, SettingId } from "../h2/frames.ts";
 import { type RawPeer, uint32, frame } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
-import { GrpcCode } from "../status.ts";
 import { AnswerMemory, type DroppedAnswers } from "./answer-memory.ts";
 
 const kib = 1024;
@@ -114,7 +113,7 @@ describe("answers that clients do not read", () => {
     const peer = setup.open();
     peer.send(peer.unary(1, greedy, hello), peer.unary(3, "/test.Echo/Say", hello));
     const statuses = peer.receive().flatMap(({ fields }) => fields["grpc-status"] ?? []);
-    expect(statuses).toEqual([String(GrpcCode.unavailable), "0"]);
+    expect(statuses).toEqual([String(Status.unavailable), "0"]);
     setup.clock.advanceSync(1_000);
     expect(dropped).toMatchObject([{ answers: 3, bytes: 300 * kib }]);
   });

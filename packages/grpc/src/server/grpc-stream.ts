@@ -6,13 +6,14 @@
  *     └──reset, deadline, connection lost──► cancelled (responses are dropped)
  * ```
  */
-import type {
-  CancelReason,
-  Clock,
-  EvictingMemoryBudget,
-  FailDetails,
-  Scheduler,
-  SharedMemoryBudget,
+import {
+  type CancelReason,
+  type Clock,
+  type EvictingMemoryBudget,
+  type FailDetails,
+  type Scheduler,
+  type SharedMemoryBudget,
+  Status,
 } from "@quorate/base";
 import type { DeadlineWheel, Expiring } from "../deadline.ts";
 import type { FieldPairs, RepeatedBlock } from "../h2/hpack-encoder.ts";
@@ -23,7 +24,7 @@ import type { AnswerMemory } from "./answer-memory.ts";
 import type { OpenCalls } from "./open-calls.ts";
 import { MessageReader, type MessageFault, type MessageSink } from "../message-reader.ts";
 import { Metadata } from "../metadata.ts";
-import { encodeGrpcMessage, GrpcCode } from "../status.ts";
+import { encodeGrpcMessage } from "../status.ts";
 import type { CallBase, IncompleteRequest } from "./calls.ts";
 import type { GrpcServerObserver } from "./options.ts";
 import type { RemoteEnd } from "./peer.ts";
@@ -176,8 +177,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
     const fits = this.session.countHeldBytes(change);
     this.heldBytes = held;
     this.session.server.incoming.set(this, held, this.peer);
-    if (!fits)
-      this.refuse(GrpcCode.resourceExhausted, "grpc: too many bytes of incomplete messages on this connection");
+    if (!fits) this.refuse(Status.resourceExhausted, "grpc: too many bytes of incomplete messages on this connection");
   }
 
   /** True if no incomplete message is buffered. */
@@ -186,7 +186,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   }
 
   refuseIncomplete(): void {
-    this.refuse(GrpcCode.resourceExhausted, "grpc: clients have too many incomplete requests; try again");
+    this.refuse(Status.resourceExhausted, "grpc: clients have too many incomplete requests; try again");
   }
 
   takeFault(fault: MessageFault): void {
@@ -214,14 +214,14 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
     }
     this.#cancel("deadline");
     if (!waiting || this.localClosed) return;
-    this.sendStatus(GrpcCode.deadlineExceeded, "context deadline exceeded", details);
+    this.sendStatus(Status.deadlineExceeded, "context deadline exceeded", details);
   }
 
   #cancel(reason: CancelReason): void {
     if (this.cancelled) return;
     if (this.answered) return this.release();
     this.answered = true;
-    this.session.server.callEnded(this, reason === "deadline" ? GrpcCode.deadlineExceeded : GrpcCode.cancelled);
+    this.session.server.callEnded(this, reason === "deadline" ? Status.deadlineExceeded : Status.canceled);
     this.release();
     this.#onCancelled(reason);
   }

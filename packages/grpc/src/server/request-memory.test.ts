@@ -1,10 +1,10 @@
 /** The memory of the requests of all connections together is limited. */
 import { gzipSync } from "node:zlib";
+import { Status } from "@quorate/base";
 import { expect, test } from "vitest";
 import { ErrorCode, FrameType } from "../h2/frames.ts";
 import { frame, grpcMessage, uint32 } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
-import { GrpcCode } from "../status.ts";
 import type { ServerCall } from "./calls.ts";
 
 const hello = Buffer.from("hello");
@@ -26,11 +26,11 @@ test("large requests are refused while others of the limit are processed, until 
   for (const body of [large, large, gzipSync(hello)]) send(body);
   expect(calls.map(({ message }) => message.length)).toEqual([60_000, 5]);
   const statuses = (): string[] => peer.receive().flatMap(({ fields }) => fields["grpc-status"] ?? []);
-  expect(statuses()).toEqual([String(GrpcCode.resourceExhausted)]);
+  expect(statuses()).toEqual([String(Status.resourceExhausted)]);
   // The handler does not know that the client has cancelled the call, and keeps the request.
   peer.send(frame(FrameType.rstStream, 0, 1, uint32(ErrorCode.cancel)));
   send(large);
-  expect(statuses()).toEqual([String(GrpcCode.resourceExhausted)]);
+  expect(statuses()).toEqual([String(Status.resourceExhausted)]);
   calls[0]?.respond(hello);
   send(large);
   expect(calls.map(({ message }) => message.length)).toEqual([0, 5, 60_000]);

@@ -1,5 +1,5 @@
 /** Finds the handler for a path. */
-import { GrpcCode } from "../status.ts";
+import { Status } from "@quorate/base";
 import type { ServerCall, ServerStream } from "./calls.ts";
 
 /** Serves one unary call. It must call `respond` or `fail` once, now or later. */
@@ -17,7 +17,7 @@ export class GrpcRoutes {
   readonly #byPath = new Map<string, GrpcRoute>();
   readonly #services = new Set<string>();
   #unknown: StreamHandler = (call) => {
-    call.fail(GrpcCode.unimplemented, this.describe(call.path));
+    call.fail(Status.unimplemented, this.describe(call.path));
   };
   /** Serves all paths without a route of their own. */
   fallback: GrpcRoute;

@@ -1,5 +1,5 @@
 /** The server's side of one HTTP/2 connection: creates calls, and enforces the limits for clients. */
-import { invariant } from "@quorate/base";
+import { invariant, Status } from "@quorate/base";
 import { ErrorCode, SettingId } from "../h2/frames.ts";
 import { FieldKind } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -8,7 +8,7 @@ import { Http2Session } from "../h2/session.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 import type { DeadlineWheel } from "../deadline.ts";
 import { canDecode } from "../message-reader.ts";
-import { encodeGrpcMessage, GrpcCode } from "../status.ts";
+import { encodeGrpcMessage } from "../status.ts";
 import type { SocketReadQueue } from "../h2/socket-read-queue.ts";
 import type { TurnFlusher } from "../h2/turn.ts";
 import { type GrpcStreamServer, GrpcStream, okFields, responseFields } from "./grpc-stream.ts";
@@ -106,7 +106,7 @@ export class ServerSession extends Http2Session {
     }
     if (!this.#mayOpen(streamId)) return;
     if (list.tooLarge) {
-      this.#refuse(streamId, list, endStream, 431, GrpcCode.resourceExhausted, "the header list is too large");
+      this.#refuse(streamId, list, endStream, 431, Status.resourceExhausted, "the header list is too large");
       return;
     }
     const { settings } = this.server;
@@ -176,12 +176,12 @@ export class ServerSession extends Http2Session {
   #openCall(streamId: number, head: RequestHead, endStream: boolean): void {
     if (head.method !== "POST") {
       const text = `Received a HEADERS frame with :method "${head.method}" which should be POST`;
-      this.#refuse(streamId, head.list, endStream, 405, GrpcCode.internal, text);
+      this.#refuse(streamId, head.list, endStream, 405, Status.internal, text);
       return;
     }
     if (head.timeoutMs === badTimeout) {
       const text = `malformed grpc-timeout: ${head.timeout}`;
-      this.#refuse(streamId, head.list, endStream, 400, GrpcCode.internal, text);
+      this.#refuse(streamId, head.list, endStream, 400, Status.internal, text);
       return;
     }
     head.route ??= this.server.routes.find(head.path);
@@ -190,13 +190,13 @@ export class ServerSession extends Http2Session {
     if (route.unary !== undefined) {
       const call = new GrpcUnaryCall(this, streamId, head, route.unary);
       this.#add(call, head.list);
-      if (!canDecode(head.encoding)) call.fail(GrpcCode.unimplemented, noDecoder(head.encoding));
+      if (!canDecode(head.encoding)) call.fail(Status.unimplemented, noDecoder(head.encoding));
       if (endStream) this.remoteEnd(call);
       return;
     }
     const call = new GrpcStreamCall(this, streamId, head);
     this.#add(call, head.list);
-    if (!canDecode(head.encoding)) call.fail(GrpcCode.unimplemented, noDecoder(head.encoding));
+    if (!canDecode(head.encoding)) call.fail(Status.unimplemented, noDecoder(head.encoding));
     else if (route.stream !== undefined) call.start(route.stream);
     if (endStream && this.streams.has(streamId)) this.remoteEnd(call);
   }

@@ -1,7 +1,7 @@
 /** Streams whose handlers pause. Their data waits, and is delivered later. */
 import { gzipSync } from "node:zlib";
+import { Status } from "@quorate/base";
 import { expect, test } from "vitest";
-import { GrpcCode } from "../status.ts";
 import { grpcMessage } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
 import type { ServerStream } from "./calls.ts";
@@ -113,7 +113,7 @@ test("if a message that has waited ends its call, those behind it do not count a
   let held: ServerStream | undefined;
   setup.server.stream("/test.Echo/Stream", (stream) => {
     held = stream;
-    stream.onMessage(() => stream.fail(GrpcCode.internal, "enough"));
+    stream.onMessage(() => stream.fail(Status.internal, "enough"));
     stream.pause();
   });
   const peer = setup.open();

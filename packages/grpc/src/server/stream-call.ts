@@ -1,8 +1,7 @@
 /** A streaming call on the server, with backpressure in both directions. */
-import { budgets, TurnBudget } from "@quorate/base";
+import { budgets, Status, TurnBudget } from "@quorate/base";
 import { GrowingBuffer } from "../growing-buffer.ts";
 import { totalBytes } from "../parts.ts";
-import { GrpcCode } from "../status.ts";
 import type { ServerStream } from "./calls.ts";
 import { GrpcStream } from "./grpc-stream.ts";
 import type { StreamHandler } from "./routes.ts";
@@ -113,7 +112,7 @@ export class GrpcStreamCall extends GrpcStream implements ServerStream {
 
   #tellHalfClose(): void {
     if (!this.#halfClosed || this.#halfCloseTold) return;
-    if (!this.atBoundary) this.refuse(GrpcCode.internal, "unexpected EOF");
+    if (!this.atBoundary) this.refuse(Status.internal, "unexpected EOF");
     else if (!this.#paused && this.#halfCloseListener !== undefined) {
       this.#halfCloseTold = true;
       this.#halfCloseListener();
@@ -171,7 +170,7 @@ export class GrpcStreamCall extends GrpcStream implements ServerStream {
   }
 
   end(): void {
-    if (!this.beginAnswer(GrpcCode.ok)) return;
+    if (!this.beginAnswer(Status.ok)) return;
     this.sendHead();
     this.sendOk();
   }

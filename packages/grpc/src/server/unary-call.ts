@@ -1,8 +1,7 @@
 /** A unary call on the server. The handler runs when the request is complete. */
-import { copyBytes } from "@quorate/base";
+import { copyBytes, Status } from "@quorate/base";
 import { uint32At } from "../h2/frames.ts";
 import { totalBytes } from "../parts.ts";
-import { GrpcCode } from "../status.ts";
 import type { ServerCall } from "./calls.ts";
 import { type CallSession, GrpcStream } from "./grpc-stream.ts";
 import type { RequestHead } from "./request-head.ts";
@@ -55,7 +54,7 @@ export class GrpcUnaryCall extends GrpcStream implements ServerCall {
   takeMessage(message: Uint8Array): void {
     if (this.answered) return;
     this.#messages += 1;
-    if (this.#messages > 1) this.fail(GrpcCode.internal, "grpc: received more than one message for a unary call");
+    if (this.#messages > 1) this.fail(Status.internal, "grpc: received more than one message for a unary call");
     else this.message = message;
   }
 
@@ -87,11 +86,11 @@ export class GrpcUnaryCall extends GrpcStream implements ServerCall {
     if (this.answered) return;
     if (this.#keptBytes > 0) this.keep(-this.#keptBytes);
     if (!this.atBoundary) {
-      this.fail(GrpcCode.internal, "unexpected EOF");
+      this.fail(Status.internal, "unexpected EOF");
       return;
     }
     if (this.#messages === 0) {
-      this.fail(GrpcCode.internal, "grpc: received no message for a unary call");
+      this.fail(Status.internal, "grpc: received no message for a unary call");
       return;
     }
     if (this.message.length > smallMessageBytes && !this.#countRequest(this.message.length)) return;
@@ -107,7 +106,7 @@ export class GrpcUnaryCall extends GrpcStream implements ServerCall {
   /** @returns false if the request was refused. */
   #countRequest(bytes: number): boolean {
     if (!this.session.server.requests.tryAdd(bytes, this.peer)) {
-      this.fail(GrpcCode.resourceExhausted, "grpc: the server processes too many large requests; try again");
+      this.fail(Status.resourceExhausted, "grpc: the server processes too many large requests; try again");
       return false;
     }
     this.#requestBytes = bytes;
@@ -135,10 +134,10 @@ export class GrpcUnaryCall extends GrpcStream implements ServerCall {
   respond(message: Uint8Array | readonly Uint8Array[], isReserved = false): void {
     const length = message instanceof Uint8Array ? message.length : totalBytes(message);
     if (!isReserved && this.#mustDrop(length)) {
-      this.fail(GrpcCode.unavailable, answerDropped);
+      this.fail(Status.unavailable, answerDropped);
       return;
     }
-    if (!this.beginAnswer(GrpcCode.ok, length)) return;
+    if (!this.beginAnswer(Status.ok, length)) return;
     this.session.wantFlush(true);
     this.sendHead();
     this.session.server.stats.messagesSent += 1;

@@ -1,6 +1,6 @@
 /** The settings of `quoratectl cluster get` and `set`. Each is a row `setting:<name>` with the text that `get` shows. */
 import { KvError, type Setting } from "@quorate/api";
-import { cleanSetting, durationMs } from "@quorate/base";
+import { cleanSetting, durationMs, quoteExcerpt } from "@quorate/base";
 import type { OwnRow, OwnState } from "@quorate/state";
 
 export interface Settings {
@@ -56,14 +56,12 @@ export const settingsOf = (own: Pick<OwnState, "get">): Settings => ({
   leaderZone: textOf(own, "leader-zone"),
 });
 
-const quoted = (text: string): string => JSON.stringify(text.slice(0, 100)).replaceAll("`", "\\u0060");
-
 function refuse(explanation: string): never {
   throw new KvError("badSetting", { explanation: `${explanation} Nothing was changed.` });
 }
 
 function checkedValue(name: Name, value: string, zones: readonly string[]): string {
-  const wrong = `${name} cannot be ${quoted(value)}.`;
+  const wrong = `${name} cannot be ${quoteExcerpt(value)}.`;
   const lower = value.toLowerCase();
   switch (name) {
     case "voters":
@@ -82,7 +80,8 @@ function checkedValue(name: Name, value: string, zones: readonly string[]): stri
     case "leader-zone": {
       if (zones.includes(value)) return value;
       if (lower === "" || lower === "none") return "";
-      const allowed = zones.length === 0 ? "no member has a --zone, so only" : `${zones.map(quoted).join(", ")}, or`;
+      const allowed =
+        zones.length === 0 ? "no member has a --zone, so only" : `${zones.map(quoteExcerpt).join(", ")}, or`;
       return refuse(`${wrong} Allowed: ${allowed} none.`);
     }
   }
@@ -100,7 +99,7 @@ export function checkSettings(given: readonly Setting[], zones: readonly string[
   const seen = new Set<Name>();
   return given.map((setting) => {
     const name = names.find((one) => one === cleanSetting(setting.name).toLowerCase().replaceAll("_", "-"));
-    if (name === undefined) refuse(`${quoted(setting.name)} is no setting. ${allowed}`);
+    if (name === undefined) refuse(`${quoteExcerpt(setting.name)} is no setting. ${allowed}`);
     if (seen.has(name)) refuse(`${name} is given twice.`);
     seen.add(name);
     return { name, value: checkedValue(name, cleanSetting(setting.value), zones) };

@@ -1,8 +1,8 @@
 /** Builds the typed configuration from checked values. */
-import { settingItems } from "@quorate/base";
+import { quoteSetting, settingItems } from "@quorate/base";
 import { parseMemoryLimit } from "@quorate/platform";
 import type { AuthToken, AutoCompaction, FeatureGate, LogConfig, ServerConfig, TlsConfig } from "./config.ts";
-import { goQuote, parseDurationMs, ValueError } from "./go-values.ts";
+import { parseDurationMs, ValueError } from "./go-values.ts";
 import { FlagFailure } from "./outcome.ts";
 import { rotationOf } from "./rotation.ts";
 import { featureGates, stageGates } from "./table-service.ts";
@@ -29,8 +29,8 @@ export function autoCompaction(v: FlagValues): AutoCompaction {
   }
   try {
     const retentionMs = parseDurationMs(text);
-    if (mode === "revision") throw new ValueError(`revision mode needs a whole number, not ${goQuote(text)}`);
-    if (retentionMs < 0) throw new ValueError(`time: invalid duration ${goQuote(text)}`);
+    if (mode === "revision") throw new ValueError(`revision mode needs a whole number, not ${quoteSetting(text)}`);
+    if (retentionMs < 0) throw new ValueError(`time: invalid duration ${quoteSetting(text)}`);
     return retentionMs === 0 ? { mode: "off" } : { mode: "periodic", retentionMs };
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;

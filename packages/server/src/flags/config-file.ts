@@ -2,9 +2,9 @@
  * The configuration file. Its keys are names of flags, durations are whole nanoseconds, and some groups are nested
  * maps.
  */
-import { cleanSetting } from "@quorate/base";
+import { cleanSetting, quoteSetting } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
-import { goQuote, ValueError } from "./go-values.ts";
+import { ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
 import { findSetting, serverFlags } from "./table.ts";
 import type { FlagValues } from "./values.ts";
@@ -145,7 +145,7 @@ class FileLoader {
       this.#give(key, flag, value);
     } catch (error) {
       if (!(error instanceof ValueError)) throw error;
-      const what = typeof value === "string" ? ` ${goQuote(value)}` : "";
+      const what = typeof value === "string" ? ` ${quoteSetting(value)}` : "";
       const message =
         flag.kind === "urls"
           ? `unexpected error setting up ${key}: ${error.message}`

@@ -3,8 +3,8 @@
  * as a part of the path, `Data-Dir:` not at all. A member that has run with such a setting has its data there, and would
  * start empty in the directory that the setting means today.
  */
+import { quoteSetting } from "@quorate/base";
 import { NodeDisk, realPath } from "@quorate/platform";
-import { goQuote } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
 import type { FlagValues } from "./values.ts";
 
@@ -34,7 +34,7 @@ function locationsOf(readings: (name: string) => readonly string[]): Location[] 
 }
 
 function shown({ dataDir, walDir }: Location): string {
-  return goQuote(dataDir) + (walDir === "" ? "" : ` with the log in ${goQuote(walDir)}`);
+  return quoteSetting(dataDir) + (walDir === "" ? "" : ` with the log in ${quoteSetting(walDir)}`);
 }
 
 /**

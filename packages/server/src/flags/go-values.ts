@@ -1,7 +1,8 @@
 /**
- * Parses and formats values like Go's packages `flag`, `strconv` and `time`. Errors have Go's texts, because scripts
+ * Parses values like Go's packages `flag`, `strconv` and `time`. Errors have Go's texts, because scripts
  * compare them.
  */
+import { quoteSetting, scanDuration } from "@quorate/base";
 
 /** A value that is invalid for its flag, variable or key. `message` is the text after the last colon. */
 export class ValueError extends Error {
@@ -49,93 +50,20 @@ export function integerValue(text: string, range: IntegerRange): number {
   return Number(value);
 }
 
-const unitNs: ReadonlyMap<string, number> = new Map([
-  ["ns", 1],
-  ["us", 1e3],
-  ["µs", 1e3],
-  ["μs", 1e3],
-  ["ms", 1e6],
-  ["s", 1e9],
-  ["m", 60e9],
-  ["h", 3600e9],
-]);
-
 const durationNsMax = 2 ** 63;
 
 /**
- * Parses a duration such as `1h30m` or `300ms`.
+ * Parses the duration of a flag, with the limits and the errors of Go's `time.ParseDuration`.
  *
  * @returns milliseconds, possibly with a fraction.
- * @throws ValueError with the text of Go's `time.ParseDuration`.
+ * @throws ValueError
  */
 export function parseDurationMs(text: string): number {
-  const quoted = goQuote(text);
-  let rest = text;
-  let sign = 1;
-  if (rest[0] === "-" || rest[0] === "+") {
-    if (rest[0] === "-") sign = -1;
-    rest = rest.slice(1);
-  }
-  if (rest === "0") return 0;
-  if (rest === "") throw new ValueError(`time: invalid duration ${quoted}`);
-  let totalNs = 0;
-  while (rest !== "") {
-    const part = /^(\d+\.?\d*|\.\d+)([^\d.]*)/.exec(rest);
-    if (part === null) throw new ValueError(`time: invalid duration ${quoted}`);
-    const unit = part[2] as string;
-    if (unit === "") throw new ValueError(`time: missing unit in duration ${quoted}`);
-    const scale = unitNs.get(unit);
-    if (scale === undefined) throw new ValueError(`time: unknown unit ${goQuote(unit)} in duration ${quoted}`);
-    totalNs += Number(part[1]) * scale;
-    rest = rest.slice(part[0].length);
-  }
-  if (totalNs >= durationNsMax) throw new ValueError(`time: invalid duration ${quoted}`);
-  return (sign * Math.trunc(totalNs)) / 1e6;
-}
-
-/** Formats milliseconds like a Go duration: `1m0s`, `100ms`, `948.526µs`, `0s`. */
-export function formatDurationMs(ms: number): string {
-  const ns = Math.round(Math.abs(ms) * 1e6);
-  const sign = ms < 0 && ns > 0 ? "-" : "";
-  if (ns === 0) return "0s";
-  if (ns < 1e3) return `${sign}${ns}ns`;
-  if (ns < 1e6) return `${sign}${fraction(ns, 1e3)}µs`;
-  if (ns < 1e9) return `${sign}${fraction(ns, 1e6)}ms`;
-  const minutes = Math.floor(ns / 60e9);
-  const seconds = `${fraction(ns - minutes * 60e9, 1e9)}s`;
-  if (minutes === 0) return sign + seconds;
-  const hours = Math.floor(minutes / 60);
-  return hours === 0 ? `${sign}${minutes}m${seconds}` : `${sign}${hours}h${minutes % 60}m${seconds}`;
-}
-
-function fraction(ns: number, unit: number): string {
-  const whole = Math.floor(ns / unit);
-  const rest = String(ns - whole * unit).padStart(String(unit).length - 1, "0");
-  const digits = rest.replace(/0+$/, "");
-  return digits === "" ? String(whole) : `${whole}.${digits}`;
-}
-
-const named: ReadonlyMap<number, string> = new Map([
-  [7, "\\a"],
-  [8, "\\b"],
-  [9, "\\t"],
-  [10, "\\n"],
-  [11, "\\v"],
-  [12, "\\f"],
-  [13, "\\r"],
-  [34, '\\"'],
-  [92, "\\\\"],
-]);
-
-/** Quotes text like Go's `%q`, for all characters that a flag can contain. */
-export function goQuote(text: string): string {
-  let quoted = "";
-  for (const symbol of text) {
-    const point = symbol.codePointAt(0) as number;
-    const short = named.get(point);
-    if (short !== undefined) quoted += short;
-    else if (point < 0x20 || point === 0x7f) quoted += `\\x${point.toString(16).padStart(2, "0")}`;
-    else quoted += symbol;
-  }
-  return `"${quoted}"`;
+  // Go takes the Greek letter too, in place of the micro sign.
+  const scanned = scanDuration(text.replaceAll(/(?<=[\d.])\u03bcs(?![^\d.])/g, "us"));
+  if ("ns" in scanned && Math.abs(scanned.ns) < durationNsMax) return Math.trunc(scanned.ns) / 1e6;
+  const unit = "wrongUnit" in scanned ? scanned.wrongUnit : undefined;
+  if (unit === undefined) throw new ValueError(`time: invalid duration ${quoteSetting(text)}`);
+  const why = unit === "" ? "missing unit" : `unknown unit ${quoteSetting(unit)}`;
+  throw new ValueError(`time: ${why} in duration ${quoteSetting(text)}`);
 }

@@ -4,7 +4,7 @@ export { findMember } from "./earlier-location.ts";
 export { variableOf } from "./table.ts";
 export { ownFlags } from "./table-own.ts";
 export { featureGates, stageGates } from "./table-service.ts";
-export { formatDurationMs, goQuote, parseDurationMs, ValueError } from "./go-values.ts";
+export { ValueError } from "./go-values.ts";
 export { type CompleteFlags, type FlagEnvironment, type GivenFlags, loadServerConfig, withoutStart } from "./load.ts";
 export type { FlagProblem, Notice, ServerCommand } from "./outcome.ts";
 export { opensslCipher } from "./tls-names.ts";

@@ -1,9 +1,8 @@
 /** Turns the command line into a configuration, or into the reasons for a refusal. */
-import { errorText, invariant, splitListAdvice, splitListIn } from "@quorate/base";
+import { errorText, invariant, quoteSetting, splitListAdvice, splitListIn } from "@quorate/base";
 import { buildConfig } from "./build.ts";
 import { parseConfigFile, type YamlParser } from "./config-file.ts";
 import { type FindMember, keepEarlierLocation } from "./earlier-location.ts";
-import { goQuote } from "./go-values.ts";
 import { helpText, usageText } from "./help.ts";
 import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "./outcome.ts";
 import { configFilePath, HelpAsked, parseFlags, parseOwnVariables, parseVariables } from "./parse.ts";
@@ -139,7 +138,7 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
   const rest = parseFlags(args, values);
   const stray = rest[0];
   if (stray !== undefined) {
-    const message = `${goQuote(stray)} is not a valid flag${splitListIn(args) === undefined ? "" : `: ${splitListAdvice}`}`;
+    const message = `${quoteSetting(stray)} is not a valid flag${splitListIn(args) === undefined ? "" : `: ${splitListAdvice}`}`;
     throw new FlagFailure({ stage: "verify", flag: stray, message });
   }
   if (values.bool("version")) return { kind: "version" };

@@ -1,7 +1,7 @@
 /** Reads flags and variables like Go's `flag` package. */
-import { cleanSetting, hideSecret, typedVariableName } from "@quorate/base";
+import { cleanSetting, hideSecret, quoteSetting, typedVariableName } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
-import { goQuote, ValueError } from "./go-values.ts";
+import { ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
 import { variableAdvice } from "./own-variables.ts";
 import { findFlag, serverFlags, variableOf } from "./table.ts";
@@ -31,8 +31,8 @@ function set(values: FlagValues, flag: FlagDefinition, text: string): void {
     const name = flag.name;
     const message =
       flag.kind === "bool"
-        ? `invalid boolean value ${goQuote(text)} for -${name}: ${error.message}`
-        : `invalid value ${goQuote(text)} for flag -${name}: ${error.message}`;
+        ? `invalid boolean value ${quoteSetting(text)} for -${name}: ${error.message}`
+        : `invalid value ${quoteSetting(text)} for flag -${name}: ${error.message}`;
     throw usage(`--${name}`, message);
   }
 }
@@ -161,7 +161,7 @@ function takeVariable(values: FlagValues, flag: FlagDefinition, variable: string
     values.read(flag, text, variable);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
-    const message = `invalid value ${goQuote(text)} for ${variable}: ${error.message}`;
+    const message = `invalid value ${quoteSetting(text)} for ${variable}: ${error.message}`;
     throw new FlagFailure({ stage: "verify", flag: variable, message });
   }
 }

@@ -1,6 +1,6 @@
 /** URLs of listeners and members, with etcd's rules. */
-import { cleanSetting, isIpAddress, settingItems } from "@quorate/base";
-import { goQuote, ValueError } from "./go-values.ts";
+import { cleanSetting, isIpAddress, quoteSetting, settingItems } from "@quorate/base";
+import { ValueError } from "./go-values.ts";
 
 /** An address to listen on or to advertise. */
 export interface MemberUrl {
@@ -14,7 +14,7 @@ export interface MemberUrl {
 }
 
 function parseFailure(text: string, why: string): ValueError {
-  return new ValueError(`parse ${goQuote(text)}: ${why}`);
+  return new ValueError(`parse ${quoteSetting(text)}: ${why}`);
 }
 
 function hasControl(text: string): boolean {
@@ -42,13 +42,14 @@ function splitAuthority(text: string, authority: string): readonly [host: string
     const close = authority.lastIndexOf("]");
     if (close < 0) throw parseFailure(text, "missing ']' in host");
     const after = authority.slice(close + 1);
-    if (after !== "" && !/^:\d*$/.test(after)) throw parseFailure(text, `invalid port ${goQuote(after)} after host`);
+    if (after !== "" && !/^:\d*$/.test(after))
+      throw parseFailure(text, `invalid port ${quoteSetting(after)} after host`);
     return [authority.slice(1, close), after === "" ? undefined : after.slice(1)];
   }
   const colon = authority.lastIndexOf(":");
   if (colon < 0) return [authority, undefined];
   const after = authority.slice(colon);
-  if (!/^:\d*$/.test(after)) throw parseFailure(text, `invalid port ${goQuote(after)} after host`);
+  if (!/^:\d*$/.test(after)) throw parseFailure(text, `invalid port ${quoteSetting(after)} after host`);
   return [authority.slice(0, colon), after.slice(1)];
 }
 

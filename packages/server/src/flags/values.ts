@@ -1,7 +1,7 @@
 /** The values of all flags: the given ones and the defaults. */
-import { invariant, settingItems } from "@quorate/base";
+import { invariant, quoteSetting, settingItems } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
-import { goQuote, integerValue, parseBool, parseDurationMs, ValueError } from "./go-values.ts";
+import { integerValue, parseBool, parseDurationMs, ValueError } from "./go-values.ts";
 import type { Notice } from "./outcome.ts";
 import { fileSettings, findSetting, serverFlags } from "./table.ts";
 import { featureGates, laterGates, stageGates } from "./table-service.ts";
@@ -25,7 +25,7 @@ function splitList(text: string): string[] {
 }
 
 function uint32(text: string): number {
-  const fail = (why: string): ValueError => new ValueError(`strconv.ParseUint: parsing ${goQuote(text)}: ${why}`);
+  const fail = (why: string): ValueError => new ValueError(`strconv.ParseUint: parsing ${quoteSetting(text)}: ${why}`);
   if (!/^\d+$/.test(text)) throw fail("invalid syntax");
   const value = Number(text);
   if (value > 0xffffffff) throw fail("value out of range");
@@ -53,7 +53,7 @@ export function parseGates(text: string): Gates {
     const word = pair.slice(equals + 1).trim();
     const value = parseBool(word);
     if (value === undefined) {
-      const why = `strconv.ParseBool: parsing ${goQuote(word)}: invalid syntax`;
+      const why = `strconv.ParseBool: parsing ${quoteSetting(word)}: invalid syntax`;
       throw new ValueError(`invalid value of ${name}=${word}, err: ${why}`);
     }
     gates.set(name, value);
@@ -71,7 +71,7 @@ function word(flag: FlagDefinition, text: string): string {
 function words(flag: FlagDefinition, text: string): readonly string[] {
   const items = splitList(text);
   const wrong = items.find((one) => flag.choices?.includes(one) === false);
-  if (wrong !== undefined) throw new ValueError(`invalid value ${goQuote(wrong)}`);
+  if (wrong !== undefined) throw new ValueError(`invalid value ${quoteSetting(wrong)}`);
   return items;
 }
 

@@ -1,7 +1,7 @@
 /** Checks of the flags that etcd does not have. */
-import { crc32cUpdate, utf8Encode } from "@quorate/base";
+import { crc32cUpdate, quoteSetting, utf8Encode } from "@quorate/base";
 import { parseMemoryLimit } from "@quorate/platform";
-import { goQuote, ValueError } from "./go-values.ts";
+import { ValueError } from "./go-values.ts";
 import { parseInitialCluster } from "./urls.ts";
 import type { FlagValues } from "./values.ts";
 
@@ -20,7 +20,7 @@ function zoneProblem(zone: string): string | undefined {
   if (zone.length > zoneLengthMax) {
     return `--zone has ${zone.length} characters; choose a name with at most ${zoneLengthMax}`;
   }
-  const given = `--zone ${goQuote(zone)}`;
+  const given = `--zone ${quoteSetting(zone)}`;
   if (/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(zone)) return `${given} has a control character; remove it`;
   if (/[@,]/.test(zone)) return `${given} has "@" or ","; a member has one zone, so choose a name without them`;
   if (zone.startsWith("-")) return `${given} looks like a flag; write the name of the zone after --zone`;
@@ -34,7 +34,7 @@ function addressesProblem(v: FlagValues): string | undefined {
   try {
     const cluster = parseInitialCluster(text);
     const name = v.string("name");
-    if (!cluster.has(name)) return `it does not name this member (--name ${goQuote(name)})`;
+    if (!cluster.has(name)) return `it does not name this member (--name ${quoteSetting(name)})`;
     const urls = [...cluster.values()].flat().map((url) => url.text);
     const twice = urls.find((url, at) => urls.indexOf(url) !== at);
     return twice === undefined ? undefined : `it has ${twice} twice`;
@@ -48,7 +48,10 @@ export function verifyOwn(v: FlagValues, report: (flag: string, message: string)
   const zone = v.isGiven("zone") ? zoneProblem(v.string("zone")) : undefined;
   if (zone !== undefined) report("--zone", zone);
   if (v.isGiven("node") && !/^\w[\w.-]*$/.test(v.string("node")))
-    report("--node", `--node ${goQuote(v.string("node"))} is no host name; name the machine, or leave the flag out`);
+    report(
+      "--node",
+      `--node ${quoteSetting(v.string("node"))} is no host name; name the machine, or leave the flag out`,
+    );
   const memory = parseMemoryLimit(v.string("memory-limit"));
   if (typeof memory === "string") report("--memory-limit", memory);
   for (const name of ["ignore-open-ports", "jump-revision"]) {

@@ -1,8 +1,8 @@
 /** Checks of certificates. etcd makes them during the start. */
 import { getCiphers } from "node:tls";
+import { quoteSetting } from "@quorate/base";
 import type { ServerConfig, TlsConfig } from "./config.ts";
 import { isSelfSigned, listensWithTls, selfSignedProblem, unenforcedNotices } from "./enforceable.ts";
-import { goQuote } from "./go-values.ts";
 import type { FlagProblem, Notice } from "./outcome.ts";
 import { opensslCipher } from "./tls-names.ts";
 import type { MemberUrl } from "./urls.ts";
@@ -54,7 +54,7 @@ function missingCiphers({ cipherSuites }: ServerConfig): string[] {
 function cipherProblem(config: ServerConfig): FlagProblem | undefined {
   const { cipherSuites } = config;
   const unknown = cipherSuites.find((suite) => opensslCipher(suite) === undefined);
-  if (unknown !== undefined) return problem("--cipher-suites", `unexpected TLS cipher suite ${goQuote(unknown)}`);
+  if (unknown !== undefined) return problem("--cipher-suites", `unexpected TLS cipher suite ${quoteSetting(unknown)}`);
   if (!listensWithTls(config, "client") && !listensWithTls(config, "peer")) return undefined;
   if (cipherSuites.length === 0 || missingCiphers(config).length < cipherSuites.length) return undefined;
   return problem(

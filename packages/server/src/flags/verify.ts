@@ -1,5 +1,5 @@
 /** Checks of values that depend on each other, made before the start. Texts and order are etcd's if etcd has the same check. */
-import { formatDurationMs, goQuote } from "./go-values.ts";
+import { durationText, quoteSetting } from "@quorate/base";
 import type { FlagProblem } from "./outcome.ts";
 import { serverFlags } from "./table.ts";
 import { bindProblem, type MemberUrl } from "./urls.ts";
@@ -38,7 +38,7 @@ export function verifyOlderNames(v: FlagValues): FlagProblem[] {
 function logging(v: FlagValues, report: Report): void {
   const logger = v.string("logger");
   if (logger === "capnslog") report("--logger", "--logger=capnslog is removed in v3.5");
-  else if (logger !== "zap") report("--logger", `unknown logger option ${goQuote(logger)}`);
+  else if (logger !== "zap") report("--logger", `unknown logger option ${quoteSetting(logger)}`);
   const outputs = v.strings("log-outputs");
   if (outputs.length === 0) report("--log-outputs", 'open sink "": open : no such file or directory');
   if (outputs.length > 1 && outputs.includes("default")) {
@@ -50,7 +50,7 @@ function logging(v: FlagValues, report: Report): void {
   }
   const level = v.string("log-level");
   if (!logLevels.includes(level.toLowerCase() || "info"))
-    report("--log-level", `unrecognized level: ${goQuote(level)}`);
+    report("--log-level", `unrecognized level: ${quoteSetting(level)}`);
 }
 
 function addresses(v: FlagValues, report: Report): void {
@@ -64,7 +64,7 @@ function addresses(v: FlagValues, report: Report): void {
     const urls = v.urls(name);
     const empty = urls.find((url) => url.host === "");
     if (empty === undefined) continue;
-    const all = goQuote(urls.map((url) => url.text).join(","));
+    const all = quoteSetting(urls.map((url) => url.text).join(","));
     report(`--${name}`, `--${name} ${all} must be "host:port" (unexpected empty host (${empty.text}))`);
   }
 }
@@ -107,7 +107,7 @@ function features(v: FlagValues, report: Report): void {
   const mode = v.string("auto-compaction-mode");
   if (mode === "") report("--auto-compaction-mode", "undefined auto-compaction-mode");
   else if (mode !== "periodic" && mode !== "revision") {
-    report("--auto-compaction-mode", `unknown auto-compaction-mode ${goQuote(mode)}`);
+    report("--auto-compaction-mode", `unknown auto-compaction-mode ${quoteSetting(mode)}`);
   }
   const gates = v.gates("feature-gates");
   const on = (name: string): boolean => gates.get(name) ?? gates.get("AllAlpha") ?? false;
@@ -117,7 +117,7 @@ function features(v: FlagValues, report: Report): void {
   }
   const check = v.number("compact-hash-check-time");
   if (check <= 0) {
-    report("--compact-hash-check-time", `--compact-hash-check-time must be >0 (set to ${formatDurationMs(check)})`);
+    report("--compact-hash-check-time", `--compact-hash-check-time must be >0 (set to ${durationText(check)})`);
   }
   const rate = v.number("distributed-tracing-sampling-rate");
   if (v.bool("enable-distributed-tracing") && (rate < 0 || rate > 1_000_000)) {
@@ -132,7 +132,7 @@ function tlsVersions(v: FlagValues, report: Report): void {
   const max = v.string("tls-max-version");
   const known = (name: string, text: string): boolean => {
     if (text === "" || versions.includes(text)) return true;
-    report(`--${name}`, `unexpected TLS version ${goQuote(text)} (must be one of: TLS1.2, TLS1.3)`);
+    report(`--${name}`, `unexpected TLS version ${quoteSetting(text)} (must be one of: TLS1.2, TLS1.3)`);
     return false;
   };
   const minKnown = known("tls-min-version", min);

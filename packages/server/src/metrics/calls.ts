@@ -1,30 +1,10 @@
-import type { Call, UnaryCall } from "@quorate/base";
+import { type Call, statusNames, type UnaryCall } from "@quorate/base";
 import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";
 import { Traffic } from "../traffic/traffic.ts";
 import { Histogram, type MetricsWriter } from "./exposition.ts";
 import { RequestDurations } from "./request-durations.ts";
 import type { SlowCalls } from "./slow-requests.ts";
-
-const codeNames = [
-  "OK",
-  "Canceled",
-  "Unknown",
-  "InvalidArgument",
-  "DeadlineExceeded",
-  "NotFound",
-  "AlreadyExists",
-  "PermissionDenied",
-  "ResourceExhausted",
-  "FailedPrecondition",
-  "Aborted",
-  "OutOfRange",
-  "Unimplemented",
-  "Internal",
-  "Unavailable",
-  "DataLoss",
-  "Unauthenticated",
-];
 
 interface Method {
   readonly labels: { readonly grpc_type: string; readonly grpc_service: string; readonly grpc_method: string };
@@ -58,7 +38,7 @@ export class CallMetrics implements GrpcServerObserver {
     if (kind === undefined) return undefined;
     const [, service = "", method = ""] = path.split("/");
     const labels = { grpc_type: kind, grpc_service: service, grpc_method: method };
-    const made: Method = { labels, started: 0, ended: codeNames.map(() => 0), seconds: new Histogram(secondsBounds) };
+    const made: Method = { labels, started: 0, ended: statusNames.map(() => 0), seconds: new Histogram(secondsBounds) };
     this.#methods.set(path, made);
     return made;
   }
@@ -79,7 +59,7 @@ export class CallMetrics implements GrpcServerObserver {
     if (call.readType !== undefined) this.durations.observe(call.readType, code === 0, tookMs);
     this.traffic.onUnary(call, tookMs, responseBytes);
     if (this.onSlow !== undefined && tookMs > this.onSlow.ms)
-      this.onSlow.report(call, codeNames[code] ?? "", tookMs, responseBytes);
+      this.onSlow.report(call, statusNames[code] ?? "", tookMs, responseBytes);
   }
 
   streamReceived(call: Call, message: Uint8Array): void {
@@ -112,7 +92,7 @@ export class CallMetrics implements GrpcServerObserver {
     );
     const handled = counted.flatMap((method) =>
       method.ended.map(
-        (count, code) => [{ ...method.labels, grpc_code: codeNames[code] ?? String(code) }, count] as const,
+        (count, code) => [{ ...method.labels, grpc_code: statusNames[code] ?? String(code) }, count] as const,
       ),
     );
     w.metric(

@@ -1,16 +1,15 @@
-import { type Clock, type LogFields, type Logger, LogLimit, type UnaryCall } from "@quorate/base";
+import { type Clock, durationText, type LogFields, type Logger, LogLimit, type UnaryCall } from "@quorate/base";
 import { clientFields, methods } from "@quorate/calls";
-import { formatDurationMs } from "../flags/index.ts";
 import { contentOf } from "../traffic/request-content.ts";
 import type { SlowListener, SlowSource } from "./applies.ts";
 
 /** Logs requests that took longer than `slowMs`, with a limit, because clients can cause any number of them. */
 export function slowRequestLog(logger: Logger, clock: Clock, slowMs: number): SlowListener {
   const limited = new LogLimit(logger, clock);
-  const expected = formatDurationMs(slowMs);
+  const expected = durationText(slowMs);
   return (request, ms, source) =>
     limited.log("warn", "apply request took too long", () => ({
-      took: formatDurationMs(ms),
+      took: durationText(ms),
       "expected-duration": expected,
       request,
       ...(source !== undefined && sourceFields(source)),
@@ -36,7 +35,7 @@ export function slowCallLog(logger: Logger, clock: Clock, ms: number): SlowCalls
       if (methods.get(call.path)?.waits === true) return;
       limited.log("warn", "request stats", () => ({
         "start time": new Date(clock.wallMs() - tookMs).toISOString(),
-        "time spent": formatDurationMs(tookMs),
+        "time spent": durationText(tookMs),
         "response type": call.path,
         code,
         "response count": call.keyCount ?? 0,

@@ -1,6 +1,6 @@
-import { hideSecret } from "@quorate/base";
+import { durationText, hideSecret } from "@quorate/base";
 import { processors } from "@quorate/platform";
-import { etcdVersion, featureGates, formatDurationMs, type MemberUrl, type ServerConfig } from "../flags/index.ts";
+import { etcdVersion, featureGates, type MemberUrl, type ServerConfig } from "../flags/index.ts";
 import { concurrentStreamsMax } from "../listeners/client-listeners.ts";
 import { localAddress } from "../network/local-address.ts";
 
@@ -13,8 +13,8 @@ function compaction({ autoCompaction }: ServerConfig): Record<string, string> {
     mode === "off" ? 0 : mode === "revision" ? autoCompaction.retention / 1e6 : autoCompaction.retentionMs;
   return {
     "auto-compaction-mode": mode === "off" ? "periodic" : mode,
-    "auto-compaction-retention": formatDurationMs(retentionMs),
-    "auto-compaction-interval": formatDurationMs(retentionMs),
+    "auto-compaction-retention": durationText(retentionMs),
+    "auto-compaction-interval": durationText(retentionMs),
   };
 }
 
@@ -24,10 +24,10 @@ function discovery({ discovery: d }: ServerConfig): Record<string, string | bool
     "discovery-proxy": "",
     "discovery-token": d.token,
     "discovery-endpoints": d.endpoints.join(","),
-    "discovery-dial-timeout": formatDurationMs(d.dialTimeoutMs),
-    "discovery-request-timeout": formatDurationMs(d.requestTimeoutMs),
-    "discovery-keepalive-time": formatDurationMs(d.keepaliveTimeMs),
-    "discovery-keepalive-timeout": formatDurationMs(d.keepaliveTimeoutMs),
+    "discovery-dial-timeout": durationText(d.dialTimeoutMs),
+    "discovery-request-timeout": durationText(d.requestTimeoutMs),
+    "discovery-keepalive-time": durationText(d.keepaliveTimeMs),
+    "discovery-keepalive-timeout": durationText(d.keepaliveTimeoutMs),
     "discovery-insecure-transport": d.insecureTransport,
     "discovery-insecure-skip-tls-verify": d.insecureSkipTlsVerify,
     "discovery-cert": d.certFile,
@@ -67,8 +67,8 @@ export function startFields(config: ServerConfig, isInitialized: boolean): Recor
     "wal-dir-dedicated": config.walDir,
     "member-dir": `${config.dataDir}/member`,
     "force-new-cluster": config.forceNewCluster,
-    "heartbeat-interval": formatDurationMs(config.heartbeatIntervalMs),
-    "election-timeout": formatDurationMs(config.electionTimeoutMs),
+    "heartbeat-interval": durationText(config.heartbeatIntervalMs),
+    "election-timeout": durationText(config.electionTimeoutMs),
     "initial-election-tick-advance": config.initialElectionTickAdvance,
     "snapshot-count": config.snapshotCount,
     "max-wals": config.maxWals,
@@ -91,11 +91,11 @@ export function startFields(config: ServerConfig, isInitialized: boolean): Recor
     "pre-vote": config.preVote,
     "feature-gates": changedGates(config),
     "initial-corrupt-check": config.featureGates.InitialCorruptCheck,
-    "corrupt-check-time-interval": formatDurationMs(config.corruptCheckTimeMs),
-    "compact-check-time-interval": formatDurationMs(config.compactHashCheckTimeMs),
+    "corrupt-check-time-interval": durationText(config.corruptCheckTimeMs),
+    "compact-check-time-interval": durationText(config.compactHashCheckTimeMs),
     ...compaction(config),
     ...discovery(config),
-    "downgrade-check-interval": formatDurationMs(config.downgradeCheckTimeMs),
+    "downgrade-check-interval": durationText(config.downgradeCheckTimeMs),
     "max-learners": config.maxLearners,
     "v2-deprecation": "write-only",
   };

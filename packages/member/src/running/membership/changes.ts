@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { hexId, LogLimit, type MemberId, type Signal } from "@quorate/base";
+import { hexId, LogLimit, type MemberId, plural, type Signal } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
@@ -161,7 +161,7 @@ export class MembershipChanges {
     const margin = marginAfterAddition(viewOf(this.#context));
     await this.#queue.propose({ type, nodeId: id, context, marks, peerUrls, check, isInForce }, signal);
     if (role === "voter") {
-      const until = margin < 0 ? "has no quorum" : `can lose ${margin} more ${margin === 1 ? "member" : "members"}`;
+      const until = margin < 0 ? "has no quorum" : `can lose ${margin} more ${plural(margin, "member")}`;
       this.#log.log("warn", "added a voter that does not run yet", {
         "added-peer-id": hexId(id),
         effect: `until it runs, the cluster ${until}`,

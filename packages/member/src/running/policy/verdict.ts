@@ -13,7 +13,7 @@
  * new faults and stops, the actions end.
  */
 import { areCut, type LayoutMember, nameOrId, namesOf, podAt, type Tolerance, toleranceOf } from "@quorate/api";
-import { durationText, type MemberId } from "@quorate/base";
+import { durationText, type MemberId, plural } from "@quorate/base";
 import type { Reserve } from "../../options.ts";
 import type { Settings } from "../../records/settings.ts";
 import { largestOdd, neighboursOf, spread } from "../../records/spreading.ts";
@@ -113,7 +113,7 @@ const handOver: Rule = ({ voters, candidates, settings }) => {
   for (const losing of [stopping.slice(0, candidates.length), ...stopping.map((one) => [one])]) {
     const gaining = heirsOf(losing, voters, candidates);
     const after = [...voters.filter((one) => !losing.includes(one)), ...gaining];
-    const reason = `${list(losing)} ${losing.length === 1 ? "stops" : "stop"}`;
+    const reason = `${list(losing)} ${plural(losing.length, "stops", "stop")}`;
     if (toleranceOf([after]).zones >= toleranceOf([voters]).zones)
       return { kind: "hand-over", gaining, losing, reason, inMs: 0 };
   }
@@ -131,7 +131,7 @@ const replace: Rule = ({ voters, candidates, settings: { replaceAfterMs } }) => 
   const afterMs = arrived.length > 0 ? 0 : replaceAfterMs;
   const losing = ill.filter((one) => one === longest || one.forMs >= afterMs).slice(0, candidates.length);
   const when = arrived.length > 0 ? `at the first start of ${list(arrived)}` : `for ${durationText(afterMs)}`;
-  const reason = `${list(losing)} ${losing.length === 1 ? "is" : "are"} silent ${when}`;
+  const reason = `${list(losing)} ${plural(losing.length, "is", "are")} silent ${when}`;
   const gaining = heirsOf(losing, voters, candidates);
   return { kind: "replace", gaining, losing, reason, inMs: Math.max(0, afterMs - longest.forMs) };
 };
@@ -251,6 +251,6 @@ export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
 export function actionText({ kind, gaining, losing }: PolicyAction): string {
   const [takes, vote] = gaining.length === 1 ? ["takes", "vote"] : ["take", "votes"];
   if (kind === "move-leader") return `${list(gaining)} takes the leadership`;
-  if (kind === "grow") return `${list(gaining)} ${gaining.length === 1 ? "gets a vote" : "get votes"}`;
+  if (kind === "grow") return `${list(gaining)} ${plural(gaining.length, "gets a vote", "get votes")}`;
   return `${list(gaining)} ${takes} the ${vote} of ${list(losing)}`;
 }
