@@ -144,3 +144,7 @@ export class KvError extends Error {
     this.details = options.details ?? noDetails;
   }
 }
+
+/** Tells whether the body of an HTTP error has etcd's text for `code`. The peer port has no other sign of an error. */
+export const hasErrorText = (body: string, code: KvErrorCode): boolean =>
+  body.includes(errorTable[code][1].replace(/^etcdserver: /, ""));

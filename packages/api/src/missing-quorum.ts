@@ -2,11 +2,11 @@
 import { hexId, type MemberId } from "@quorate/base";
 import { ctlAdvice, memberText } from "./advice.ts";
 import { halvesOf } from "./cluster-status.ts";
-import { connectionErrorOf } from "./connection-faults.ts";
 import type { Explained } from "./errors.ts";
 import type { MemberHealth } from "./gen/quorate.gen.ts";
 import { lastResortOf } from "./remedy/remedy-text.ts";
 import { quorumOf } from "./tolerance.ts";
+import { connectionErrorOf } from "./wire-texts.ts";
 
 /** Tells whether the vote of a member is missing. A member that is behind, or restarts often, still votes. */
 export function isMissing({ state }: MemberHealth): boolean {

@@ -59,6 +59,13 @@ export class CorruptError extends Error {
   }
 }
 
+/** A row of a database is malformed. The code that reads rows knows their bucket, but not their file. */
+export class CorruptRowError extends CorruptError {
+  constructor(bucket: string, message: string) {
+    super(`bucket ${bucket}`, message);
+  }
+}
+
 /**
  * Throws an `InvariantError` if `condition` is false. These checks are active in every build.
  *

@@ -13,6 +13,7 @@ export {
   whyUnanswered,
 } from "./asking.ts";
 export * from "./bytes.ts";
+export * from "./call-failures.ts";
 export * from "./calls.ts";
 export * from "./control-characters.ts";
 export * from "./counter.ts";

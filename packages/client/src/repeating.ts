@@ -1,5 +1,6 @@
 /** Decides whether a failed call or stream is tried again. */
 import { type Explained, Status } from "@quorate/api";
+import { callFailureOf, lastErrorText } from "@quorate/base";
 import { codeOfMessage } from "./errors.ts";
 import type { Failure } from "./transport.ts";
 
@@ -21,7 +22,8 @@ function mayRepeat(failure: Failure, repeat: Repeat): boolean {
 
 /** Tells whether a member has refused or dropped a call for lack of a leader, before it could be proposed. */
 export function foundNoLeader({ message }: Failure): boolean {
-  return codeOfMessage(message) === "noLeader" || message === "raft proposal dropped";
+  const code = codeOfMessage(message);
+  return code === "noLeader" || code === "raftProposalDropped";
 }
 
 /** The facts about a call that decide what follows a failed attempt. */
@@ -64,7 +66,7 @@ const shutOutMs = 300;
 
 /** Tells whether members keep closing new connections, as they do after a start without a quorum. */
 export function isShutOut({ unsent, message }: Failure, elapsedMs: number): boolean {
-  return unsent && /closed|reset|EPIPE/i.test(message) && elapsedMs >= shutOutMs;
+  return unsent && callFailureOf(message).isBrokenOff && elapsedMs >= shutOutMs;
 }
 
 /** Explains the deadline of a call. */
@@ -77,11 +79,12 @@ export type Why = Pick<Failure, "explanation" | "reason" | "details" | "lastErro
  */
 export function explainDeadline(before: Why, { explanation, reason, details }: Explained, last: string): Why {
   if (reason === "NO_QUORUM" || reason === "DISK_STALLED") return { explanation, reason, details };
-  const isTurnedAway = /dialing: .*(no application protocol|the connection was closed)/.test(last);
+  const { isDialing, fault } = callFailureOf(last);
+  const isTurnedAway = isDialing && (fault === "no-protocol" || fault === "closed");
   const hint = isTurnedAway
     ? ". If this is the client port of a machine that waits for its cluster, `quoratectl doctor` says for what."
     : "";
-  return before.reason === undefined ? { explanation: `last error, from ${last}${hint}` } : before;
+  return before.reason === undefined ? { explanation: lastErrorText(last + hint) } : before;
 }
 
 /** How long a call is repeated. */

@@ -1,5 +1,5 @@
 /** Plans a change of members, and follows it. */
-import { shellWord } from "@quorate/api";
+import { cancelledReason, shellWord } from "@quorate/api";
 import { sizeText } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
@@ -150,7 +150,7 @@ export function MembersScreen({ state }: { state: ClusterState }): JSX.Element {
                     <td>{requestedBy || "–"}</td>
                     <td>
                       {outcome}
-                      {reason !== "" && !reason.endsWith(outcome) && `: ${reason}`}
+                      {reason !== "" && reason !== cancelledReason && `: ${reason}`}
                     </td>
                   </tr>
                 ))}

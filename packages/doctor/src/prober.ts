@@ -28,6 +28,7 @@ import {
 import {
   answered,
   Asker,
+  callFailureOf,
   type Deadlines,
   emptyBytes,
   errorText,
@@ -109,9 +110,6 @@ function argsIn(vars: string | undefined): string[] {
     return [];
   }
 }
-
-/** Leaves out the framing of gRPC. */
-const causeOf = (message: string): string => /Error while dialing: (.*)"$/s.exec(message)?.[1] ?? message;
 
 export class EndpointProber {
   /** The addresses from the user. */
@@ -271,7 +269,7 @@ export class EndpointProber {
 
   #errorOf({ status, message }: Extract<Outcome, { ok: false }>, http: HttpProbeResult, ms: number): string {
     if (status === Status.deadlineExceeded && connectionFaultOf(http.error) === "name") return http.error;
-    return status === Status.deadlineExceeded ? timedOut(ms, true).why : causeOf(message);
+    return status === Status.deadlineExceeded ? timedOut(ms, true).why : callFailureOf(message).cause;
   }
 
   /** Tells whether something answers at a URL, and with which certificate. Sends no credentials. */

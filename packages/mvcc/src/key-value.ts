@@ -13,7 +13,7 @@
  * Source: etcd's kv.proto and the row format of bucket `key`.
  */
 
-import { CorruptError, emptyBytes, expectCounter, type LeaseId, toLeaseId } from "@quorate/base";
+import { CorruptError, CorruptRowError, emptyBytes, expectCounter, type LeaseId, toLeaseId } from "@quorate/base";
 import type { RowSlab } from "./row-slab.ts";
 
 const tagKey = 0x0a;
@@ -245,7 +245,7 @@ export class RowReader {
   }
 }
 
-const malformed = (): CorruptError => new CorruptError("bucket key", "row is not a KeyValue message");
+const malformed = (): CorruptError => new CorruptRowError("key", "row is not a KeyValue message");
 
 const shared: RowReader = new RowReader();
 

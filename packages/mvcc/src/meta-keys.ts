@@ -1,4 +1,4 @@
-import { CorruptError, utf8Encode } from "@quorate/base";
+import { CorruptRowError, utf8Encode } from "@quorate/base";
 import type { MetaStore } from "./ports.ts";
 import { checkRevisionKey, isTombstoneKey, mainOf, revisionKey } from "./revision.ts";
 
@@ -12,7 +12,7 @@ export function readMark(meta: Pick<MetaStore, "get">, name: Uint8Array): number
   const value = meta.get(name);
   if (value === undefined) return -1;
   checkRevisionKey(value);
-  if (isTombstoneKey(value)) throw new CorruptError("bucket meta", "the revision of a compaction is malformed");
+  if (isTombstoneKey(value)) throw new CorruptRowError("meta", "the revision of a compaction is malformed");
   return mainOf(value);
 }
 

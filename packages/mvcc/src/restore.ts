@@ -1,4 +1,4 @@
-import { compareBytes, CorruptError, invariant } from "@quorate/base";
+import { compareBytes, CorruptRowError, invariant } from "@quorate/base";
 import { KeyIndex } from "./key-index.ts";
 import { noLease, RowReader } from "./key-value.ts";
 import { storedCompactRevision } from "./meta-keys.ts";
@@ -18,8 +18,8 @@ function readRow(reader: RowReader, key: Uint8Array, row: Uint8Array): void {
   reader.read(row);
   const revision = mainOf(key);
   if (reader.createRevision <= revision) return;
-  throw new CorruptError(
-    "bucket key",
+  throw new CorruptRowError(
+    "key",
     `the row of revision ${revision} has the later create revision ${reader.createRevision}`,
   );
 }
@@ -81,7 +81,7 @@ export class IndexBuilder {
   checkedRevision(meta: Pick<MetaStore, "get">): number {
     const revision = Math.max(this.#lastMain, storedCompactRevision(meta));
     const highest = Math.max(revision, this.#versionMax);
-    if (highest > counterMax) throw new CorruptError("bucket key", `revision or version ${highest} is too high`);
+    if (highest > counterMax) throw new CorruptRowError("key", `revision or version ${highest} is too high`);
     return revision;
   }
 

@@ -14,7 +14,7 @@
  * Source: etcd's mvcc schema, bucket `key`.
  */
 
-import { CorruptError, expectCounter } from "@quorate/base";
+import { CorruptRowError, expectCounter } from "@quorate/base";
 
 /** Length of the revision key of a put. */
 export const revisionBytes = 17;
@@ -84,8 +84,8 @@ export function checkRevisionKey(key: Uint8Array): void {
   const isValidLength =
     key.length === revisionBytes || (key.length === tombstoneBytes && key[revisionBytes] === tombstoneMark);
   if (!isValidLength || key[8] !== separator)
-    throw new CorruptError("bucket key", `row key of ${key.length} bytes is malformed`);
+    throw new CorruptRowError("key", `row key of ${key.length} bytes is malformed`);
   if (!Number.isSafeInteger(mainOf(key)) || subOf(key) > 0x3fffffff) {
-    throw new CorruptError("bucket key", "a row key has a number that is too large");
+    throw new CorruptRowError("key", "a row key has a number that is too large");
   }
 }

@@ -71,9 +71,9 @@ export function survivesLess(after: PlanStep | undefined, before: PlanStep | und
 }
 
 /** Returns a text such as `1 member or 0 zones`. */
-export function canLoseText(state: PlanStep | undefined): string {
+export function canLoseText(state: PlanStep | undefined, separator = " or "): string {
   const { members = 0, zones = 0 } = state?.canLose ?? {};
-  return `${members} ${plural(members, "member")} or ${zones} ${plural(zones, "zone")}`;
+  return `${members} ${plural(members, "member")}${separator}${zones} ${plural(zones, "zone")}`;
 }
 
 /** Returns `ID:role:checksum of the URLs` for each member. */

@@ -1,5 +1,6 @@
 import { escapeControls } from "@quorate/base";
 import type { Operation } from "../gen/quorate.gen.ts";
+import { hasRemark } from "../wire-texts.ts";
 import { canLoseText } from "./layout.ts";
 import { type OperationState, stateOfOperation } from "./states.ts";
 
@@ -11,7 +12,7 @@ export function outcomeText(operation: Operation): string {
   if (state === "running") return `${subject} is running. \`quoratectl member history\` shows how it ends.`;
   const ends: Record<Exclude<OperationState, "running"> | "unknown", string> = {
     succeeded: "succeeded",
-    cancelled: reason.includes(";") ? `cancelled: ${reason}` : "was cancelled",
+    cancelled: hasRemark(reason) ? `cancelled: ${reason}` : "was cancelled",
     failed: `failed: ${reason}`,
     unknown: `${operation.state}: ${reason}`,
   };

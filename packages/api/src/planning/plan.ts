@@ -2,6 +2,7 @@
 import { hexId, type MemberId, plural } from "@quorate/base";
 import { KvError } from "../errors.ts";
 import type { ApplyRequest, MemberEdit, Plan, PlanStep } from "../gen/quorate.gen.ts";
+import { applyAdviceWords } from "../wire-texts.ts";
 import { resolveEdits } from "./edits.ts";
 import {
   canLoseText,
@@ -104,7 +105,7 @@ export function checkTolerance({ before, after }: Plan, request: Pick<ApplyReque
   if (request.allowLowerTolerance || !survivesLess(after, before)) return;
   throw new KvError("changeRefused", {
     reason: "LOWERS_TOLERANCE",
-    explanation: `The cluster can lose ${canLoseText(before)} now, but only ${canLoseText(after)} after this change. If you want that, add --allow-lower-tolerance.`,
+    explanation: `The cluster can lose ${canLoseText(before)} now, but only ${canLoseText(after)} after this change. ${applyAdviceWords.lowersTolerance}, add --allow-lower-tolerance.`,
     details: {
       membersBefore: `${before?.canLose?.members}`,
       zonesBefore: `${before?.canLose?.zones}`,

@@ -2,9 +2,10 @@
 import { hexId } from "@quorate/base";
 import { shellCommand } from "../advice.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
+import { fenceKindOf } from "../wire-texts.ts";
 import { newMachineWords, podAt, usesStartLine } from "./machine.ts";
 import type { Action, Advice, AdviceStep } from "./printer.ts";
-import { isCopyReason, writesAtStake } from "./status-holders.ts";
+import { writesAtStake } from "./status-holders.ts";
 
 type Rows = readonly MemberHealth[];
 
@@ -38,7 +39,7 @@ function succession(rows: Rows, { id, name, role, zone, isForeign, peerUrls }: M
 }
 
 function forFenced(rows: Rows, member: MemberHealth, hasQuorum: boolean): Advice[] {
-  if (isCopyReason(member.reason))
+  if (fenceKindOf(member.reason) === "copy")
     return [{ text: "Start the other members. It votes again by itself when enough of them have told it their logs." }];
   const atStake = writesAtStake(rows, member);
   const text = `${member.name || "It"} has keys, and the other members have none. Keep its data directory in place.`;

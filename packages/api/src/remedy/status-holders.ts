@@ -1,6 +1,7 @@
 /** Turns the status of a running cluster into the facts for `remedyFor`. */
 import { halvesOf } from "../cluster-status.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
+import { fenceKindOf } from "../wire-texts.ts";
 import type { Holder } from "./holder.ts";
 import { remedyFor } from "./remedy.ts";
 
@@ -8,11 +9,8 @@ export interface StatusHolder<Row> extends Holder {
   readonly row: Row;
 }
 
-/** Tells whether a member with this reason for its fence may be an older copy. Earlier releases tell only the text. */
-export const isCopyReason = (reason: string): boolean => reason.includes("older copy");
-
 /** A fenced member that is no copy has another disk or history. */
-const isStray = ({ state, reason }: MemberHealth): boolean => state === "fenced" && !isCopyReason(reason);
+const isStray = ({ state, reason }: MemberHealth): boolean => state === "fenced" && fenceKindOf(reason) !== "copy";
 
 /**
  * Returns a holder for each member that runs.

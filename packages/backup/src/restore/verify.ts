@@ -1,7 +1,7 @@
 /** Finds today what would fail on the day of a restore. */
-import { connectionFaultOf, encodeKeyValue, KvError } from "@quorate/api";
+import { encodeKeyValue, KvError } from "@quorate/api";
 import { checkDatabase } from "@quorate/backend";
-import { bytesOfText, errorText, goQuoteBytes, textOfBytes } from "@quorate/base";
+import { bytesOfText, callFailureOf, errorText, goQuoteBytes, textOfBytes } from "@quorate/base";
 import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
 import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "@quorate/keys";
 import { NodeDisk } from "@quorate/platform";
@@ -35,8 +35,8 @@ async function headOfAny(client: Client, signal: AbortSignal): Promise<ClusterHe
       return await readHead(client, signal);
     } catch (error) {
       const hasAskedAll =
-        error instanceof ClientError && error.reason === undefined && error.explanation?.includes("dialing: ");
-      if (left <= 0 || signal.aborted || hasAskedAll === true) throw error;
+        error instanceof ClientError && error.reason === undefined && callFailureOf(error.explanation ?? "").isDialing;
+      if (left <= 0 || signal.aborted || hasAskedAll) throw error;
     }
   }
 }
@@ -53,9 +53,8 @@ function notCompared(client: Client, error: unknown): Check {
   if (!(error instanceof KvError || error instanceof ClientError)) throw error;
   const why = `${client.endpoints.join()}: ${error.message}${error.explanation ? ` (${error.explanation})` : ""}`;
   // A port with TLS closes a plain connection. A machine that waits, or has no quorum, says so instead.
-  const isShutOut =
-    !why.includes("not ready: ") &&
-    (connectionFaultOf(why) === "certificate" || /dialing: the connection was closed|\bTLS\b|tls: /.test(why));
+  const { isDialing, fault } = callFailureOf(why);
+  const isShutOut = fault === "tls" || (isDialing && fault === "closed");
   const isExcused =
     !isShutOut && (error.status === Status.deadlineExceeded || isCompactedError(error) || isTemporary(error));
   return {

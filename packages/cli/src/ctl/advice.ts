@@ -1,5 +1,6 @@
 /** Adapts the commands in an explanation to this invocation, so that they work when they are pasted. */
-import { shellWord } from "@quorate/api";
+import { type AdvisedCommand, shellWord, splitAdvice } from "@quorate/api";
+import { callFailureOf, lastErrorIn } from "@quorate/base";
 import type { Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { tlsFileFlags, userName } from "./credentials.ts";
@@ -8,9 +9,6 @@ const variableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().repla
 
 const keyAdvice =
   "If the members have a cluster key, add --cluster-key FILE or --credentials FOLDER, or set QUORATE_CLUSTER_KEY.";
-
-/** The start of a command, with the global flags that servers advise. */
-const commandStart = /`quoratectl((?: --(?:endpoints|command-timeout) (?:'[^' ]*'|[^' `]+))*)(?= )/g;
 
 /**
  * A server does not know the TLS flags of its caller, so they are added, with the name of the user. A flag is refused if its environment variable
@@ -26,19 +24,18 @@ export function adaptAdvice(explanation: string, options: Options, variables: Io
       .filter(isTyped)
       .map((flag) => `--${flag}=${options.bool(flag)}`),
   ];
-  const mayNeedKey =
-    !tlsFileFlags.some((flag) => options.given(flag)) &&
-    /^last error, .*(TLS|closed|certificate|ECONNRESET)/.test(explanation);
-  return (mayNeedKey ? `${explanation}\n${keyAdvice}` : explanation).replace(commandStart, (_all, advised: string) => {
-    const before: string[] = [];
-    const after: string[] = [];
-    for (const [, flag = "", value] of advised.matchAll(/ --(\S+) (\S+)/g)) {
-      if (isSet(flag)) before.push(`${variableOf(flag)}=${value}`);
-      else after.push(`--${flag} ${value}`);
-    }
+  const commandText = ({ flags }: AdvisedCommand): string => {
+    const before = flags.filter(({ name }) => isSet(name)).map(({ name, value }) => `${variableOf(name)}=${value}`);
+    const after = flags.filter(({ name }) => !isSet(name)).map(({ name, value }) => `--${name} ${value}`);
     // The variables may name another cluster.
-    if (options.given("peers") && !options.given("endpoints") && !advised.includes("--endpoints"))
+    if (options.given("peers") && !options.given("endpoints") && !flags.some(({ name }) => name === "endpoints"))
       after.push(`--peers ${shellWord(options.strings("peers").join())}`);
-    return `\`${[...before, "quoratectl", ...after, ...tls].join(" ")}`;
-  });
+    return [...before, "quoratectl", ...after, ...tls].join(" ");
+  };
+  const text = splitAdvice(explanation)
+    .map((part) => (typeof part === "string" ? part : commandText(part)))
+    .join("");
+  const { fault } = callFailureOf(lastErrorIn(explanation) ?? "");
+  const mayNeedKey = ["tls", "closed", "reset"].includes(fault) && !tlsFileFlags.some((flag) => options.given(flag));
+  return mayNeedKey ? `${text}\n${keyAdvice}` : text;
 }

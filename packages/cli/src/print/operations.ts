@@ -63,7 +63,7 @@ function stateCells(step: PlanStep | undefined): string[] {
   return [
     halves.map((half) => half.join(",")).join(" + "),
     halves.map((half) => quorumOf(half.length)).join(" + "),
-    canLoseText(step).replace(" or", ","),
+    canLoseText(step, ", "),
     step?.mustBeUp.join(",") || "-",
   ];
 }

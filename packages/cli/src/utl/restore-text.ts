@@ -77,10 +77,10 @@ export function restoreCommand(description: RestoreDescription, name: string): s
 
 /** Converts the expected errors of a restore to a `CommandError`. */
 export function toRestoreError(error: unknown): unknown {
-  if (error instanceof RestoreError && error.message.startsWith("expected sha256")) {
+  if (error instanceof RestoreError && error.checksum === "wrong") {
     return new CommandError(Exit.error, error.message, "The backup is incomplete or damaged. Nothing was written.");
   }
-  if (error instanceof RestoreError && error.message.startsWith("snapshot missing hash")) {
+  if (error instanceof RestoreError && error.checksum === "missing") {
     const causes =
       "The backup is incomplete, was changed by a transfer as text, or is a copy of a member's database file.";
     return new CommandError(Exit.error, error.message, `${causes} Only for such a copy, add --skip-hash-check.`);

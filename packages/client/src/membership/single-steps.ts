@@ -1,6 +1,7 @@
 /** Changes members through etcd's API, one step at a time, where the cluster cannot drive an operation. */
 import {
   type ApplyRequest,
+  cancelledReason,
   checkConfiguration,
   checkTolerance,
   ClusterMethods,
@@ -27,6 +28,7 @@ import {
   stepsDone,
   stepsFor,
   waitTimeoutMsDefault,
+  withRemark,
 } from "@quorate/api";
 import { AbortError, hexId, type MemberId, noMember } from "@quorate/base";
 import type { Caller } from "../caller.ts";
@@ -110,10 +112,10 @@ export class SingleSteps {
     try {
       yield* this.#takeSteps(operation, plan);
     } catch (error) {
-      if (error instanceof AbortError) end = { state: "cancelled", reason: "it was cancelled" };
+      if (error instanceof AbortError) end = { state: "cancelled", reason: cancelledReason };
       else if (!this.#hasChanged || !(error instanceof KvError || error instanceof ClientError)) throw error;
       else end = { state: "failed", reason: textOf(error).replace(/\.$/, "") };
-      end.reason += await this.#removeLearners(plan);
+      end.reason = withRemark(end.reason, await this.#removeLearners(plan));
     }
     const after = this.#status === undefined ? plan.before : stateOf(layoutOfStatus(this.#status).members);
     yield { ...operation, ...end, endedAtMs: Date.now(), plan: { ...plan, steps: [], after } };
@@ -262,7 +264,7 @@ export class SingleSteps {
   }
 
   /** Removes the new members that have no vote. Returns what the reason of the failure must add. */
-  async #removeLearners({ edits }: KnownPlan): Promise<string> {
+  async #removeLearners({ edits }: KnownPlan): Promise<string | undefined> {
     const caller = this.#caller;
     const added = edits.filter((edit) => isAddition(edit) && edit.id !== noMember);
     for (const deadlineMs = caller.nowMs() + undoMs; added.length > 0; await caller.pause(pollMs)) {
@@ -280,8 +282,8 @@ export class SingleSteps {
       } catch (error) {
         if (!(error instanceof KvError || error instanceof ClientError)) throw error;
       }
-      if (caller.nowMs() > deadlineMs) return "; its learners may be left, so look at `quoratectl member status`";
+      if (caller.nowMs() > deadlineMs) return "its learners may be left, so look at `quoratectl member status`";
     }
-    return "";
+    return undefined;
   }
 }

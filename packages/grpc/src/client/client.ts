@@ -1,6 +1,8 @@
 /** A gRPC client for one server. It uses one connection at a time, and connects again when it ends. */
 import {
   type Clock,
+  closedReason,
+  dialingText,
   errorText,
   newScheduler,
   type Scheduler,
@@ -13,7 +15,6 @@ import { X509Certificate } from "node:crypto";
 import net, { type Socket } from "node:net";
 import tls, { TLSSocket } from "node:tls";
 import { DeadlineWheel } from "../deadline.ts";
-import { closedReason } from "../h2/connection.ts";
 import { defaultFloodLimits } from "../h2/flood-guard.ts";
 import type { FieldPairs } from "../h2/hpack-encoder.ts";
 import { TurnFlusher } from "../h2/turn.ts";
@@ -27,8 +28,6 @@ import type { GrpcCallOptions, ClientKeepaliveOptions, ClientState, GrpcClientOp
 import { ClientSession, type SessionOwner } from "./session.ts";
 import { smallMessageBytes } from "./stream.ts";
 import { UnaryClientCall, type UnaryCallback, type UnaryReply } from "./unary.ts";
-
-const dialingText = (reason: string): string => `connection error: desc = "transport: Error while dialing: ${reason}"`;
 
 const noOptions: GrpcCallOptions = {};
 

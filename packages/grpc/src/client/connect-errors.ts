@@ -1,10 +1,12 @@
 /** Texts for connections that fail in TLS. */
 import type { X509Certificate } from "node:crypto";
+import { closedReason } from "@quorate/base";
 
 export type ClientCertificateFacts = Pick<X509Certificate, "validFrom" | "validTo" | "issuer">;
 
 /** The server has ended the connection, and no reason has arrived. */
-export const isBareClose = (reason: string): boolean => /closed|disconnected|ECONNRESET|EPIPE/.test(reason);
+export const isBareClose = (reason: string): boolean =>
+  reason === closedReason || /closed|disconnected|ECONNRESET|EPIPE/.test(reason);
 
 /**
  * Returns what may be wrong with the certificate of this client. An alert does not say whose certificate it means, and

@@ -1,5 +1,5 @@
 /** The client's side of one HTTP/2 connection. */
-import { escapeControls, type ResponseMemory, type Timer } from "@quorate/base";
+import { escapeControls, notReadyReason, type ResponseMemory, type Timer } from "@quorate/base";
 import type { Socket } from "node:net";
 import { clientPreface, ErrorCode, SettingId, streamIdMax } from "../h2/frames.ts";
 import type { FieldPairs } from "../h2/hpack-encoder.ts";
@@ -165,7 +165,7 @@ export class ClientSession extends Http2Session {
 
   protected onGoAway(lastStreamId: number, code: number, debug: string): void {
     const reason = !this.settingsSeen
-      ? `the server is not ready: ${escapeControls(debug)}`
+      ? notReadyReason(escapeControls(debug))
       : `the server is going away (code ${code}${debug === "" ? "" : `, ${debug}`})`;
     this.#drain(reason);
     for (const stream of [...this.streams.values()]) {

@@ -9,7 +9,7 @@
  * If the peer breaks the protocol, it gets a GOAWAY with the error code. Then the socket closes, even if the peer does
  * not read.
  */
-import { budgets, type Clock, IntegerMap, type Scheduler, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, closedReason, IntegerMap, type Scheduler, TurnBudget } from "@quorate/base";
 import type { Socket } from "node:net";
 import { type ClosedBy, ClosedStreams } from "./closed-streams.ts";
 import { FloodGuard, type FloodLimits } from "./flood-guard.ts";
@@ -34,9 +34,6 @@ export interface Http2SessionOptions {
   /** When the peer leaves more output than this unread, the connection stops reading from the peer. */
   readonly unsentBytesMax: number;
 }
-
-/** The reason for the end of a connection if there is no error. */
-export const closedReason = "the connection was closed";
 
 export type SessionState = "open" | "draining" | "closing" | "closed";
 

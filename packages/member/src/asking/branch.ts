@@ -44,9 +44,6 @@ export interface DivergentWrites {
   readonly access?: number;
 }
 
-/** The fence of a member that has stopped for another side. */
-export const stoppedReason = "it has stopped serving, because it has met another side of its cluster";
-
 /** The card of an earlier release has no side. Each of its entries may be a write. */
 export const unknownBranch = (lastIndex: LogIndex): Branch => ({
   writtenAt: lastIndex,

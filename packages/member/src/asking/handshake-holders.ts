@@ -1,5 +1,5 @@
 /** Turns what running members tell each other into the facts for `remedyFor`. */
-import { type Holder, isCopyReason } from "@quorate/api";
+import { fenceKindOf, type Holder } from "@quorate/api";
 import { type Handshake, isEmpty } from "./handshake.ts";
 
 export interface HandshakeHolder extends Holder {
@@ -9,7 +9,7 @@ export interface HandshakeHolder extends Holder {
 /** @param history 0 for this member, and for those that are in no conflict with it. */
 export function handshakeHolder(handshake: Handshake, history: number): HandshakeHolder {
   const { id, fence, voters, laterVoters } = handshake;
-  const ofFence = fence === undefined ? "intact" : isCopyReason(fence) ? "copy" : "replaced";
+  const ofFence = fence === undefined ? "intact" : fenceKindOf(fence) === "copy" ? "copy" : "replaced";
   return {
     handshake,
     id,

@@ -9,6 +9,7 @@
  * have. It is replaced by a rename, also at each start and stop. So a copy that is written into the original files names
  * an earlier file than the present one.
  */
+import { copyCauses } from "@quorate/api";
 import {
   type Disk,
   errorText,
@@ -229,8 +230,6 @@ export class IdentityFile {
   }
 }
 
-const copied = "its files were copied";
-
 /** Returns the stored record, and the files that are not the ones that it names. */
 function compare(
   disk: Disk,
@@ -245,7 +244,7 @@ function compare(
     const now = disk.fileIdentity?.(name === "self" ? path : name === "log" ? walDir : `${walDir}/${name}`);
     return now !== undefined && now !== files[name];
   });
-  return { record: replaced.length === 0 ? record : { ...record, copy: copied }, replaced };
+  return { record: replaced.length === 0 ? record : { ...record, copy: copyCauses.files }, replaced };
 }
 
 /** Returns the record that a start would find. Undefined if the file is missing or damaged. */
@@ -262,7 +261,7 @@ function findRecord(
   const isRestored = isBlank && replaced.length > 0 && !replaced.includes("self");
   if (record !== undefined && !isRestored) return { record, isNew: false };
   // Only the log and the database were copied.
-  if (published !== undefined) return { record: { disk: published, peers: {}, copy: copied }, isNew: true };
+  if (published !== undefined) return { record: { disk: published, peers: {}, copy: copyCauses.files }, isNew: true };
   // With witnesses left, no start has founded this log: an operator has put it here.
   const { hasLostData, witnesses } = readStartMemory(options, disk);
   const loss =
@@ -287,7 +286,7 @@ function withFlags(
     return trusted;
   }
   if (options.restored !== true) return record;
-  if (!isUnused) return { ...record, copy: "it was started with --restored" };
+  if (!isUnused) return { ...record, copy: copyCauses.flag };
   logger.log("warn", "--restored has no effect, because this directory has never run; remove the flag");
   return record;
 }

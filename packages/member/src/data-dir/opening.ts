@@ -3,6 +3,7 @@ import { BackendLockedError } from "@quorate/backend";
 import {
   type ClusterId,
   CorruptError,
+  CorruptRowError,
   type Disk,
   DiskError,
   hexId,
@@ -319,7 +320,7 @@ export function toBootError(options: Directories, error: unknown): Error {
   }
   if (error instanceof CorruptError) {
     // Errors about rows name only the bucket, not the file.
-    const file = error.where.startsWith("bucket ") ? `${options.dataDir}/member/snap/db: ` : "";
+    const file = error instanceof CorruptRowError ? `${options.dataDir}/member/snap/db: ` : "";
     return new BootError(`${file}${error.message} (--data-dir); ${damageAdvice(options)}`, { cause: error });
   }
   return error instanceof Error ? error : new Error(String(error));

@@ -1,5 +1,5 @@
 import { decodeAlarmMember, leasepb } from "@quorate/api";
-import { copyBytes, CorruptError, type LogIndex, type Steps } from "@quorate/base";
+import { copyBytes, CorruptError, CorruptRowError, type LogIndex, type Steps } from "@quorate/base";
 import { IndexBuilder, MvccStore } from "@quorate/mvcc";
 import type { Snapshot } from "@quorate/raft";
 import { AppliedState, eachRow, type MemberRecord, parseMemberJson, StateMachine, type Tables } from "@quorate/state";
@@ -57,7 +57,7 @@ function* checkLeasesAndAlarms({ lease, alarm, members_removed: removed }: Table
 function* membersOf({ members }: Tables): Steps<MemberRecord[]> {
   const found: MemberRecord[] = [];
   yield* eachRow(members, (_key, row) => {
-    if (row.length > 2 * memberBytesMax) throw new CorruptError("bucket members", "a member is too large");
+    if (row.length > 2 * memberBytesMax) throw new CorruptRowError("members", "a member is too large");
     return found.push(parseMemberJson(row).record) <= snapshotMembersMax;
   });
   return found;

@@ -92,6 +92,13 @@ export interface BackupContent {
 /** The backup or the target is unsuitable. Nothing was changed. */
 export class RestoreError extends Error {
   override readonly name = "RestoreError";
+  /** Set if the checksum at the end of the backup is the cause. */
+  readonly checksum: "missing" | "wrong" | undefined;
+
+  constructor(message: string, options: ErrorOptions & { readonly checksum?: "missing" | "wrong" } = {}) {
+    super(message, options);
+    this.checksum = options.checksum;
+  }
 }
 
 /**
@@ -269,7 +276,8 @@ function* readDatabase(
   try {
     const size = backup.size();
     const hasChecksum = size % sectorBytes === checksumBytes;
-    if (!hasChecksum && !skipChecksum) throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
+    if (!hasChecksum && !skipChecksum)
+      throw new RestoreError("snapshot missing hash but --skip-hash-check=false", { checksum: "missing" });
     const databaseBytes = hasChecksum ? size - checksumBytes : size;
     const hash = skipChecksum ? undefined : ports.sha256();
     const buffer = new Uint8Array(Math.min(databaseBytes, chunkBytes));
@@ -288,7 +296,9 @@ function* readDatabase(
     const expected = new Uint8Array(checksumBytes);
     backup.readAt(expected, databaseBytes);
     if (!equalBytes(expected, found)) {
-      throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`);
+      throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`, {
+        checksum: "wrong",
+      });
     }
   } finally {
     backup.close();

@@ -1,5 +1,5 @@
+import { fenceText } from "@quorate/api";
 import { expect, test } from "vitest";
-import { stoppedReason } from "../asking/branch.ts";
 import {
   aheadHandshake,
   membersOf,
@@ -11,7 +11,7 @@ import {
 import { decideKeep } from "./keep-verdict.ts";
 
 const stoppedHandshake = (n, more = {}) =>
-  aheadHandshake(n, { fence: stoppedReason, branch: { isStopped: true }, ...more });
+  aheadHandshake(n, { fence: fenceText({ kind: "stopped" }), branch: { isStopped: true }, ...more });
 const old = (n, more) => reportOf(stoppedHandshake(n, more));
 const recovered = (more) => reportOf(recoveredHandshake(4), more);
 const remembering = (handshake, divergentWrites = { count: 1 }) =>

@@ -1,9 +1,9 @@
 /** Decides from the reports of all machines what `quorate recover --keep` does. */
-import { isCopyReason } from "@quorate/api";
+import { fenceKindOf } from "@quorate/api";
 import { compareIds, hexId, type MemberId } from "@quorate/base";
 import { byNewestLog, type Handshake, isEmpty } from "../asking/handshake.ts";
 import { type At, ofKind, type DivergedMember } from "../asking/reports.ts";
-import { type Branch, stoppedReason } from "../asking/branch.ts";
+import type { Branch } from "../asking/branch.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
 import {
   haveDiverged,
@@ -37,8 +37,8 @@ export type KeepVerdict =
 /** A drop names the end of a lineage. A member that is further behind needs no choice, or waits for another one. */
 const droppedSpansMax = 16;
 
-const isIntact = ({ fence }: Handshake): boolean => fence === undefined || fence === stoppedReason;
-const isUsable = (handshake: Handshake): boolean => isIntact(handshake) || isCopyReason(handshake.fence ?? "");
+const isIntact = ({ fence }: Handshake): boolean => ["none", "stopped"].includes(fenceKindOf(fence));
+const isUsable = ({ fence }: Handshake): boolean => fenceKindOf(fence) !== "other";
 
 /** Of equal logs, that of the leader goes first, because it may still grow. */
 const bestFirst = ({ handshake: a }: Survivor, { handshake: b }: Survivor): number =>

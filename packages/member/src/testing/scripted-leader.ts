@@ -16,7 +16,7 @@ import {
   toJointChange,
 } from "@quorate/state";
 import type { MemberContext } from "../running/context.ts";
-import type { Readiness } from "../running/membership/readiness.ts";
+import type { NotReady, Readiness } from "../running/membership/readiness.ts";
 import { type DecisionParts, Decisions } from "../running/operations/decisions.ts";
 import { OperationDriver } from "../running/operations/driver.ts";
 import { LeaderLog } from "../running/operations/leader-log.ts";
@@ -51,8 +51,14 @@ interface Peer {
   answers: boolean;
   /** The index that it reports over a new connection. With 0, it is catching up. */
   applied: number;
-  whyNotReady: string | undefined;
+  whyNotReady: NotReady | undefined;
 }
+
+export const notReady: Record<"unstarted" | "catchingUp" | "fenced", NotReady> = {
+  unstarted: { kind: "unstarted", text: "has not started" },
+  catchingUp: { kind: "catching-up", text: "is catching up" },
+  fenced: { kind: "other", text: "is fenced" },
+};
 
 const running: Peer = {
   program: "quorate",
@@ -66,9 +72,9 @@ export const down: Partial<Peer> = {
   isConnected: false,
   isHealthy: false,
   answers: false,
-  whyNotReady: "is not connected",
+  whyNotReady: { kind: "other", text: "is not connected" },
 };
-const unstarted: Peer = { ...running, ...down, program: "unknown", whyNotReady: "has not started" };
+const unstarted: Peer = { ...running, ...down, program: "unknown", whyNotReady: notReady.unstarted };
 
 type Entry = Uint8Array | ConfChange | ConfChangeV2;
 type Answer = Awaited<ReturnType<ClusterDirectory["identity"]>>;
@@ -125,7 +131,7 @@ export class ScriptedLeader {
     const readiness: Pick<Readiness, "isHealthy" | "whyNotReady"> & { links: Pick<Readiness["links"], "cutFrom"> } = {
       links: { cutFrom: () => [] },
       isHealthy: (id) => this.#peerOf(id).isHealthy,
-      whyNotReady: (id, applied) => this.#peerOf(id).whyNotReady ?? (applied === 0 ? "is catching up" : undefined),
+      whyNotReady: (id, applied) => this.#peerOf(id).whyNotReady ?? (applied === 0 ? notReady.catchingUp : undefined),
     };
     const log = new LeaderLog(this.context, this.applier, {
       ownEntry: (rows: readonly OwnRow[]) => encodeOwnChange({ rows }),

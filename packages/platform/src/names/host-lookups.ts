@@ -2,6 +2,7 @@ import type { LookupAddress } from "node:dns";
 import { lookup, lookupService } from "node:dns/promises";
 import { isIP, type LookupFunction } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { dnsTimeoutText } from "@quorate/api";
 import { codeOf, directAddresses, directName } from "./direct.ts";
 import { hostsWith, type NameSettings, readNameSettings } from "./settings.ts";
 
@@ -55,8 +56,6 @@ async function resolve<Found>({ sources }: NameSettings, { direct, system, isFin
   return await Promise.race([first, second.catch(() => first)]);
 }
 
-const silenceText = (host: string): string => `lookup ${host}: DNS does not answer`;
-
 /** The lookup for one attempt to connect. */
 export interface SocketLookup {
   /** The option `lookup` of the socket. */
@@ -102,7 +101,7 @@ export class HostLookups {
       try {
         return await resolve(settings, { direct: () => directAddresses(host, settings), system, isFinal });
       } catch (cause) {
-        throw isFinal(cause) ? Object.assign(new Error(silenceText(host), { cause }), { code: "EAI_AGAIN" }) : cause;
+        throw isFinal(cause) ? Object.assign(new Error(dnsTimeoutText(host), { cause }), { code: "EAI_AGAIN" }) : cause;
       }
     });
   }
@@ -121,7 +120,7 @@ export class HostLookups {
   forSocket(): SocketLookup {
     let awaited: string | undefined;
     return {
-      whyLate: () => awaited && silenceText(awaited),
+      whyLate: () => awaited && dnsTimeoutText(awaited),
       lookup: (host, { all }, callback) => {
         const settle = (error: Error | null, found: LookupAddress[]): void => {
           awaited = undefined;

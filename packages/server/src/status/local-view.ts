@@ -2,10 +2,10 @@
 import {
   type ClusterStatusResponse,
   countVoters,
+  fenceKindOf,
   halvesOf,
   hasQuorum,
   isAddition,
-  isCopyReason,
   type MemberHealth,
   type MemberRole,
 } from "@quorate/api";
@@ -161,7 +161,7 @@ export class LocalView {
     );
     // Without a leader, the longest log shows which member is the best one to keep.
     const compared = findings.filter(
-      ({ fence }) => leader === noMember && (fence === undefined || isCopyReason(fence)),
+      ({ fence }) => leader === noMember && (fence === undefined || fenceKindOf(fence) === "copy"),
     );
     const indexes = compared.map(({ index }) => index ?? 0);
     const commitIndex = Math.max(raft.commit, ...indexes);

@@ -1,5 +1,5 @@
 /** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
-import { type Action, isCopyReason, lastResortText, recoverCommand, remedyFor, withoutMissing } from "@quorate/api";
+import { type Action, fenceKindOf, lastResortText, recoverCommand, remedyFor, withoutMissing } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId } from "@quorate/base";
 import { handshakeHolder } from "../../asking/handshake-holders.ts";
 import { type Handshake, isBlank, isEmpty } from "../../asking/handshake.ts";
@@ -144,7 +144,7 @@ function lastResortIn(context: CoreContext, { own, peers }: PeerView): string {
   );
   const remedy = remedyFor([handshakeHolder(own, 0), ...others]);
   // The cards do not show for which learners a single voter waits.
-  if (remedy.kind === "start" && isCopyReason(own.fence ?? "")) return adviseSelf(context.options, "trust-copy");
+  if (remedy.kind === "start" && fenceKindOf(own.fence) === "copy") return adviseSelf(context.options, "trust-copy");
   const recover = peers.some(({ isForeign }) => isForeign) ? undefined : ownRecover(context);
   const isStart = context.options.seedPeers !== undefined;
   return lastResortText(remedy, ({ handshake }) => labelOf(handshake.id, handshake.name), { recover, isStart });

@@ -1,3 +1,4 @@
+import { fenceText } from "@quorate/api";
 import { hexId, invariant, type MemberId, noMember, type Random, type Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
@@ -101,8 +102,8 @@ export class OwnFence {
   get reason(): string | undefined {
     const state = this.#state;
     if (state.kind === "open") return undefined;
-    if (state.kind === "lost") return "its data is lost: the cluster knows another disk for it";
-    return `its data directory may be an older copy, because ${state.kind === "waiting" ? state.why : "it was replaced"}`;
+    if (state.kind === "lost") return fenceText({ kind: "lost" });
+    return fenceText({ kind: "copy", cause: state.kind === "waiting" ? state.why : "it was replaced" });
   }
 
   /** Called when the first entries are applied. */

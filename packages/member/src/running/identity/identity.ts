@@ -1,7 +1,7 @@
+import { fenceText } from "@quorate/api";
 import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer, type Wait } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import { type Handshake, isEmpty, showsQuorum } from "../../asking/handshake.ts";
-import { stoppedReason } from "../../asking/branch.ts";
 import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { Adoption } from "../fencing/adoption.ts";
@@ -43,7 +43,7 @@ function reasonOf({ handshake, conflict, hasStartedEmpty }: PeerState): string |
   if (hasStartedEmpty) return "its data is lost: it has tried to start with an empty data directory";
   if (handshake === undefined || conflict === undefined) return handshake?.fence;
   if (conflict.isOtherDiskLost && (isEmpty(handshake) || conflict.isRelated)) {
-    return "its data is lost: the cluster knows another disk for it";
+    return fenceText({ kind: "lost" });
   }
   if (conflict.isOwnDiskLost) return "it knows another disk for this member";
   return conflict.isOtherCluster ? "it runs another cluster" : "it belongs to another history";
@@ -128,7 +128,7 @@ export class Identity {
 
   /** Why this member neither votes nor acknowledges now. */
   get fence(): string | undefined {
-    return this.#fence.reason ?? (this.branches.isStopped ? stoppedReason : undefined);
+    return this.#fence.reason ?? (this.branches.isStopped ? fenceText({ kind: "stopped" }) : undefined);
   }
 
   /** Number of times that this process was fenced. */

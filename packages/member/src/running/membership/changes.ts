@@ -1,4 +1,4 @@
-import { KvError } from "@quorate/api";
+import { hasErrorText, KvError } from "@quorate/api";
 import { hexId, LogLimit, type MemberId, plural, type Signal } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
@@ -353,13 +353,13 @@ export class MembershipChanges {
     if (answer.status === 200) return "promoted";
     if (answer.status === 404) throw toChangeError(appliedRefusal(context, "memberNotFound", id));
     if (answer.status === 412) {
-      const isBehind = answer.body.includes("in sync with leader");
+      const isBehind = hasErrorText(answer.body, "learnerNotReady");
       if (!isBehind && wasPending) return "promoted";
       const isVoter = !isBehind || context.membership.get(id)?.isLearner === false;
       const refusal = isVoter ? appliedRefusal(context, "memberNotLearner", id) : learnerBehind(viewOf(context), id);
       throw toChangeError({ ...refusal, code: isBehind ? "learnerNotReady" : "memberNotLearner" });
     }
-    if (!answer.body.includes("not enough started members")) return "retry";
+    if (!hasErrorText(answer.body, "notEnoughStarted")) return "retry";
     const refusal = checkPromote(viewOf(context), id);
     // Otherwise this member knows of a start that the leader did not know yet.
     if (refusal?.code === "notEnoughStarted") throw toChangeError(refusal);

@@ -26,5 +26,5 @@ test.each<[string, Partial<ReadyEvidence>, string | undefined]>([
   ["has an unknown disk", { standing: "unknown" }, "has not shown the identity of its disk"],
   ["has another disk", { standing: "fenced" }, "is fenced"],
 ])("the readiness of a member that %s", (_title, evidence, reason) => {
-  expect(whyNotPromotable({ ...ready, ...evidence }, { heartbeatMs: 100, electionMs: 1000 })).toBe(reason);
+  expect(whyNotPromotable({ ...ready, ...evidence }, { heartbeatMs: 100, electionMs: 1000 })?.text).toBe(reason);
 });

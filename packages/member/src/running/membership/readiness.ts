@@ -34,19 +34,26 @@ const lagMsMax = ({ electionMs }: Timing): number => Math.max(1000, electionMs);
 const stableMs = (reconnections: number, { heartbeatMs }: Timing): number =>
   Math.min(healthyAfterMs, 2 * heartbeatMs * 4 ** reconnections);
 
-/** The only reason that ends by itself, however long it takes. */
-export const catchingUp = "is catching up";
+/** Why a member is not ready. */
+export interface NotReady {
+  /** Only `catching-up` ends by itself, however long it takes. */
+  readonly kind: "unstarted" | "catching-up" | "other";
+  /** The end of a sentence about the member. */
+  readonly text: string;
+}
 
-/** Returns why a member is not ready, as the end of a sentence about it. Undefined if it is ready. */
-export function whyNotPromotable(evidence: ReadyEvidence, timing: Timing): string | undefined {
+/** Returns undefined if the member is ready. */
+export function whyNotPromotable(evidence: ReadyEvidence, timing: Timing): NotReady | undefined {
   const { isStarted, connectedMs, dialError, reconnections, standing, lagEntries, lagMs } = evidence;
-  if (standing === "fenced") return "is fenced";
-  if (connectedMs === undefined && dialError !== undefined) return `cannot be reached (${dialError})`;
-  if (connectedMs === undefined) return isStarted ? "is not connected" : "has not started";
-  if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return catchingUp;
-  if (!isStarted) return "is still starting";
-  if (connectedMs < stableMs(reconnections, timing)) return "has no stable connection yet";
-  return standing === "unknown" ? "has not shown the identity of its disk" : undefined;
+  const other = (text: string): NotReady => ({ kind: "other", text });
+  if (standing === "fenced") return other("is fenced");
+  if (connectedMs === undefined && dialError !== undefined) return other(`cannot be reached (${dialError})`);
+  if (connectedMs === undefined)
+    return isStarted ? other("is not connected") : { kind: "unstarted", text: "has not started" };
+  if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return { kind: "catching-up", text: "is catching up" };
+  if (!isStarted) return other("is still starting");
+  if (connectedMs < stableMs(reconnections, timing)) return other("has no stable connection yet");
+  return standing === "unknown" ? other("has not shown the identity of its disk") : undefined;
 }
 
 /** Collects the evidence while this member is the leader. */
@@ -79,7 +86,7 @@ export class Readiness {
    *
    * @param applied its applied index, if it has just reported that.
    */
-  whyNotReady(id: MemberId, applied: LogIndex = Number.POSITIVE_INFINITY): string | undefined {
+  whyNotReady(id: MemberId, applied: LogIndex = Number.POSITIVE_INFINITY): NotReady | undefined {
     const { clock, identity, link, localId, membership, node, options } = this.#context;
     const reached = Math.min(applied, node.status().progress.find((progress) => progress.id === id)?.match ?? 0);
     const sinceMs = id === localId ? Number.NEGATIVE_INFINITY : link.activeSince(id);

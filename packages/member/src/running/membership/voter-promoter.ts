@@ -91,13 +91,13 @@ export class VoterPromoter {
   async #attempt(member: MemberRecord): Promise<string | undefined> {
     if (!this.#isLeader) return await this.#askLeader(member);
     const { id } = member;
-    const before = this.#readiness.whyNotReady(id);
+    const before = this.#readiness.whyNotReady(id)?.text;
     if (before !== undefined) return before;
     // An open connection can belong to a frozen process, or to one that listens at another URL.
     const answer = await probe(this.#context, id, member.peerUrls);
     if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
-    const obstacle = this.#readiness.whyNotReady(id, answer.handshake?.applied);
-    if (obstacle === undefined) await this.#changes.promoteIf(id, () => this.#readiness.whyNotReady(id));
+    const obstacle = this.#readiness.whyNotReady(id, answer.handshake?.applied)?.text;
+    if (obstacle === undefined) await this.#changes.promoteIf(id, () => this.#readiness.whyNotReady(id)?.text);
     return obstacle;
   }
 

@@ -1,6 +1,7 @@
 import {
   type ApplyRequest,
   asRunning,
+  cancelledReason,
   type CatchUp,
   checkConfiguration,
   checkTolerance,
@@ -160,7 +161,7 @@ export class Decisions {
     if (operation.ending !== "" || stateOfOperation(operation) === "cancelled") return operation;
     const running = asRunning(operation);
     if (running !== undefined && membership.joint === undefined && this.#stepsLeft(operation).length > 0) {
-      this.#parts.driver.end(running, "cancelled", "it was cancelled");
+      this.#parts.driver.end(running, "cancelled", cancelledReason);
       return operation;
     }
     const what = running !== undefined ? "is changing the voters already, and will finish" : `has ${operation.state}`;

@@ -2,7 +2,7 @@ import { type MemberEdit, type Operation } from "@quorate/api";
 import { noMember } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { describe, expect, test } from "vitest";
-import { add, down, edit, ScriptedLeader } from "../../testing/scripted-leader.ts";
+import { add, down, edit, notReady, ScriptedLeader } from "../../testing/scripted-leader.ts";
 import { prepareToLeave } from "./leaving.ts";
 import { operationRow } from "../../records/operation-store.ts";
 
@@ -164,7 +164,7 @@ describe("the steps of an operation", () => {
       return leader.waitingFor;
     };
     expect(leader.waitingFor).toBe("m2 has not started at http://m2:2380");
-    expect([await reasonWith({ whyNotReady: "is fenced" }), leader.greeted]).toEqual(["m2 is fenced", []]);
+    expect([await reasonWith({ whyNotReady: notReady.fenced }), leader.greeted]).toEqual(["m2 is fenced", []]);
     expect(await reasonWith({ answers: false, isHealthy: false })).toBe(
       "m2 does not answer at its peer URLs (connection refused)",
     );
@@ -180,14 +180,14 @@ describe("the steps of an operation", () => {
     const leader = await driving("-", [add("m2")]);
     leader.start("m2");
     leader.driver.advance();
-    leader.peer("m2", { whyNotReady: "is fenced", answers: false });
+    leader.peer("m2", { whyNotReady: notReady.fenced, answers: false });
     expect([await leader.run(), leader.waitingFor]).toEqual([[], "m2 is fenced"]);
   });
 
   test("the reason of a wait names a learner that is stuck before one that catches up", async () => {
     const leader = new ScriptedLeader("- -? -?");
-    leader.peer("m2", { whyNotReady: "is catching up" });
-    leader.peer("m3", { whyNotReady: "has not started" });
+    leader.peer("m2", { whyNotReady: notReady.catchingUp });
+    leader.peer("m3", { whyNotReady: notReady.unstarted });
     leader.begin([edit("promote", "m2"), edit("promote", "m3")]);
     expect([await leader.run(), leader.waitingFor]).toEqual([[], "m3 has not started"]);
   });
@@ -241,7 +241,7 @@ describe("the end of a wait", () => {
 
   test("the time limit does not count while a learner catches up, and starts again in a new term", async () => {
     const leader = await driving("- - -", swap, { waitTimeoutMs: 1000 });
-    leader.start("m4", "", { whyNotReady: "is catching up" });
+    leader.start("m4", "", { whyNotReady: notReady.catchingUp });
     expect([await leader.run(5000), await leader.run(5000)]).toEqual([[], []]);
     leader.peer("m4", down);
     expect([await leader.run(999), leader.waitingFor]).toEqual([[], "m4 is not connected"]);

@@ -3,7 +3,7 @@ import { isAddition, type MemberEdit } from "@quorate/api";
 import type { MemberId, Term } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import { probe, type Probe } from "../membership/address-probe.ts";
-import { catchingUp, type Readiness } from "../membership/readiness.ts";
+import type { Readiness } from "../membership/readiness.ts";
 
 /** Why an operation cannot take its next step now. */
 export interface StepObstacle {
@@ -52,11 +52,11 @@ export class StepChecks {
     const answer = this.#answers?.get(edit.id);
     let why = this.#readiness.whyNotReady(edit.id, answer?.answers === true ? answer.handshake?.applied : undefined);
     if (why === undefined && this.#answers !== undefined && answer?.answers !== true) {
-      why = `does not answer at its peer URLs (${answer?.why ?? "it was not asked"})`;
+      why = { kind: "other", text: `does not answer at its peer URLs (${answer?.why ?? "it was not asked"})` };
     }
     if (why === undefined) return undefined;
-    const at = isAddition(edit) && why === "has not started" ? ` at ${edit.peerUrls.join()}` : "";
-    return { text: `${edit.member} ${why}${at}`, isProgress: why === catchingUp };
+    const at = isAddition(edit) && why.kind === "unstarted" ? ` at ${edit.peerUrls.join()}` : "";
+    return { text: `${edit.member} ${why.text}${at}`, isProgress: why.kind === "catching-up" };
   }
 
   #ask(learners: readonly MemberId[]): void {

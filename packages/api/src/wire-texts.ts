@@ -1,0 +1,97 @@
+/**
+ * The sentences that are part of the protocol. Members and commands of 0.1.0 to 0.3.0 send them without a code, store them,
+ * or search for their words. Do not reword them.
+ *
+ * Only this module writes and reads them. A reader returns a code, and all decisions use that code.
+ */
+import type { MemberHealth } from "./gen/quorate.gen.ts";
+
+/** Why a member has fenced itself. */
+export type Fence =
+  /** The cluster knows another disk for it. */
+  | { readonly kind: "lost" }
+  /** Its data directory may be an older copy. */
+  | { readonly kind: "copy"; readonly cause: string }
+  /** It has stopped serving after a split brain. */
+  | { readonly kind: "stopped" };
+
+const copyWords = "older copy";
+const stoppedText = "it has stopped serving, because it has met another side of its cluster";
+
+/** Returns the `fence` of a handshake, which is also the `reason` of a fenced member in the status. */
+export function fenceText(fence: Fence): string {
+  if (fence.kind === "copy") return `its data directory may be an ${copyWords}, because ${fence.cause}`;
+  return fence.kind === "stopped" ? stoppedText : "its data is lost: the cluster knows another disk for it";
+}
+
+/**
+ * Reads such a text. `other` is a lost disk, or a conflict that another member has found. The text of a conflict must not
+ * contain the words "older copy".
+ */
+export function fenceKindOf(text: string | undefined): "none" | "copy" | "stopped" | "other" {
+  if (text === undefined) return "none";
+  if (text === stoppedText) return "stopped";
+  return text.includes(copyWords) ? "copy" : "other";
+}
+
+/** The causes of the fence `copy` that a member finds at its start. The identity file stores them. */
+export const copyCauses = { files: "its files were copied", flag: "it was started with --restored" } as const;
+
+/** Only `closed` shows that no process runs at a URL. */
+export type ConnectionFault = "name" | "certificate" | "closed" | "reset" | "other";
+
+const dnsWords = "DNS does not answer";
+
+/** The error of a connection whose host name is still unresolved. */
+export const dnsTimeoutText = (host: string): string => `lookup ${host}: ${dnsWords}`;
+
+/** @param error of a failed connection, in the words of Node, OpenSSL or Go. The status has those of other members. */
+export function connectionFaultOf(error: string): ConnectionFault {
+  if (error.includes("getaddrinfo ") || error.includes(dnsWords)) return "name";
+  if (/ECONNREFUSED|ENOENT/.test(error)) return "closed";
+  if (/(^| )(certificate([ :,;]|$)|unknown ca)/.test(error)) return "certificate";
+  return /ECONNRESET|EPIPE|socket hang up|socket disconnected/.test(error) ? "reset" : "other";
+}
+
+const connectionPrefix = "connections to it fail: ";
+
+/** The reason in the status of a member that may well be running. */
+export const connectionReason = (error: string): string => connectionPrefix + error;
+
+/** Returns the error in such a reason. */
+export const connectionErrorOf = ({ reason }: Pick<MemberHealth, "reason">): string | undefined =>
+  reason.startsWith(connectionPrefix) ? reason.slice(connectionPrefix.length) : undefined;
+
+/** The stored reason of a cancelled operation. */
+export const cancelledReason = "it was cancelled";
+
+/** Adds to the reason of an operation what its end has left behind. */
+export const withRemark = (reason: string, remark: string | undefined): string =>
+  remark === undefined ? reason : `${reason}; ${remark}`;
+
+export const hasRemark = (reason: string): boolean => reason.includes(";");
+
+/**
+ * The first words of the sentences in a refusal that advise flags of `member apply`. `quorate join` of 0.1.0 and 0.2.0 lacks
+ * these flags, so it cuts the explanation there.
+ */
+export const applyAdviceWords = { taken: "Choose another", lowersTolerance: "If you want that" } as const;
+
+/** The start of a command of `quoratectl` in an explanation. */
+export interface AdvisedCommand {
+  /** Its global flags. The values are quoted for a shell. */
+  readonly flags: readonly { readonly name: string; readonly value: string }[];
+}
+
+const commandStart = /`quoratectl((?: --(?:endpoints|command-timeout) (?:'[^' ]*'|[^' `]+))*)(?= )/;
+
+/**
+ * Splits an explanation into its text and the starts of its commands, which `ctlAdvice` writes. The backtick before a
+ * command and the words after its global flags are text.
+ */
+export function splitAdvice(explanation: string): (string | AdvisedCommand)[] {
+  return explanation.split(commandStart).map((part, at, parts) => {
+    if (at % 2 === 0) return at === parts.length - 1 ? part : `${part}\``;
+    return { flags: [...part.matchAll(/ --(\S+) (\S+)/g)].map(([, name = "", value = ""]) => ({ name, value })) };
+  });
+}
