@@ -59,7 +59,7 @@ const rooms = {
     "flags",
     "network",
     "http",
-    "auth tls disk traffic upkeep gateway discovery",
+    "audit auth tls disk traffic upkeep gateway discovery",
     "status",
     "metrics",
     "calls",
@@ -86,7 +86,7 @@ const entryPoints = `^packages/(${[
   "client/src/typed/(input|tls-settings)\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
-  "platform/src/(cluster-key/index|code-cache|names/index|small-files|tls/pem)\\.ts",
+  "platform/src/(cluster-key/index|code-cache|log-output|names/index|small-files|tls/pem)\\.ts",
   "server/src/(flags/version|join/index|start/index)\\.ts",
 ].join("|")})$`;
 

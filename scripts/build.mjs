@@ -41,6 +41,7 @@ export async function buildAll({ quiet, forPacking = false }) {
       ),
       bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
       bundleLibraries({ "password-thread": "packages/server/src/auth/password-thread.ts" }, dist, "cjs"),
+      bundleLibraries({ "audit-thread": "packages/server/src/audit/audit-thread.ts" }, dist, "cjs"),
       // quoratectl loads it only for --cluster-key.
       bundleLibraries({ "cluster-key": "packages/platform/src/cluster-key/index.ts" }, dist, "cjs"),
       // And this one only for backups in S3 or with encryption.

@@ -197,7 +197,10 @@ export async function bundleForCache(entry, outfile) {
  * @returns {Promise<string[]>} its source files.
  */
 export async function bundleMember(entry, outfile) {
-  const plugins = [nextToBundle(/\/password-thread\.ts$/, "./password-thread.cjs")];
+  const plugins = [
+    nextToBundle(/\/password-thread\.ts$/, "./password-thread.cjs"),
+    nextToBundle(/\/audit-thread\.ts$/, "./audit-thread.cjs"),
+  ];
   const options = { ...common, ...cacheable, entryPoints: [entry], outfile, external: wsAddons, metafile: true };
   const { outputFiles, metafile } = await esbuild({ ...options, plugins });
   outputFiles.forEach(replace);

@@ -39,11 +39,12 @@ export class RotatingFile {
     this.#tidyLater();
   }
 
-  write(text: string): void {
+  write(text: string | Uint8Array): number {
     const bytes = Buffer.byteLength(text);
     if (this.#bytes > 0 && this.#bytes + bytes > this.#rotation.bytesMax) this.#rotate();
-    this.#file.write(text);
-    this.#bytes += bytes;
+    const written = this.#file.write(text);
+    this.#bytes += written;
+    return written;
   }
 
   close(): void {

@@ -81,9 +81,9 @@ export class Appender {
     this.#descriptor = typeof target === "string" ? openSync(target, "a", 0o644) : target;
   }
 
-  /** Writes the text before it returns. @throws the system's error. */
-  write(text: string): void {
-    writeSync(this.#descriptor, text);
+  /** Writes synchronously. @returns the number of bytes, which is too low if the target is full. @throws the system's error. */
+  write(text: string | Uint8Array): number {
+    return writeSync(this.#descriptor, typeof text === "string" ? Buffer.from(text) : text);
   }
 
   close(): void {

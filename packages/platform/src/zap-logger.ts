@@ -1,6 +1,5 @@
 import type { LogFields, Logger, LogLevel } from "@quorate/base";
-import { RotatingFile, type Rotation } from "./rotating-file.ts";
-import { Appender } from "./small-files.ts";
+import { type LogOutput, openLogOutput, type Rotation } from "./log-output.ts";
 
 /** Which lines are written, and how. */
 export interface LogStyle {
@@ -12,16 +11,11 @@ const ranks: Readonly<Record<string, number>> = { debug: 0, info: 1, warn: 2, er
 
 /** Writes log lines to all outputs. A line is never split. */
 export class LogOutputs {
-  readonly #outputs: (Appender | RotatingFile)[] = [];
+  readonly #outputs: LogOutput[];
 
   /** @param outputs the value of `--log-outputs`. @throws the system's error for a file that cannot be opened. */
   constructor(outputs: readonly string[], rotation?: Rotation) {
-    for (const output of outputs) {
-      if (output === "stdout") this.#outputs.push(new Appender(1));
-      else if (output === "stderr" || output === "default" || output === "systemd/journal") {
-        this.#outputs.push(new Appender(2));
-      } else this.#outputs.push(rotation === undefined ? new Appender(output) : new RotatingFile(output, rotation));
-    }
+    this.#outputs = outputs.map((output) => openLogOutput(output, rotation));
   }
 
   write(line: string): void {

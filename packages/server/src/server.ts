@@ -3,6 +3,8 @@ import { logWhenFull } from "@quorate/calls";
 import { Member, type MemberPorts, type StopReason, whyNotAside } from "@quorate/member";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
 import { peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
+import { AuditLog } from "./audit/audit-log.ts";
+import type { AuditOutput } from "./audit/audit-output.ts";
 import { admitHttpAdmin } from "./auth/login.ts";
 import { Passwords, startPasswordThread } from "./auth/passwords.ts";
 import { Users } from "./auth/users.ts";
@@ -54,6 +56,7 @@ export class QuorateServer {
   readonly #users: Users;
   readonly #gateway: Gateway | undefined;
   readonly #passwords: Passwords;
+  readonly #audit: AuditOutput | undefined;
   #upkeep: Repeated | undefined;
   #hasServed = false;
   #isRetired = false;
@@ -70,6 +73,7 @@ export class QuorateServer {
     this.#logger = logger;
     this.#metrics = metrics;
     this.#access = access;
+    this.#audit = around.audit;
     const versionJson = (): string => versionJsonOf(this.member);
     const host = new MemberPeerHost({
       memberId: storage.memberId,
@@ -216,6 +220,7 @@ export class QuorateServer {
       refusals,
       ring,
       onWrite,
+      audit: this.#audit && new AuditLog(this.member, this.#audit),
       onFatal: (error) => onStop({ kind: "fatal", error }),
     });
     this.#listeners.onClosing = () => streams.close();
@@ -339,6 +344,7 @@ export class QuorateServer {
       certificates: this.#certificates,
       access: this.#access,
       disk: this.#diskMetrics,
+      auditDropped: this.#audit?.dropped ?? 0,
       status: this.#status,
     });
   }

@@ -23,6 +23,12 @@ export * from "./v2-store.ts";
 export * from "./version.ts";
 export * from "./auth/auth.ts";
 export { checkAuthRequest, isAuthChange, nameBytesMax } from "./auth/changes.ts";
-export { namesResponse } from "./auth/messages.ts";
+export {
+  namedRequest,
+  namesResponse,
+  permissionGrantRequest,
+  permissionRevokeRequest,
+  userRoleRequest,
+} from "./auth/messages.ts";
 export { indexOfToken } from "./auth/simple-tokens.ts";
 export { mayBeClientWrite } from "./client-writes.ts";

@@ -123,6 +123,7 @@ function checkFlags(flags: readonly string[]): void {
   for (const flag of flags as readonly string[]) {
     demand(typeof flag === "string", "a flag", "a string", flag);
     const name = /^\s*--?([\w-]+)/.exec(flag)?.[1] ?? "";
+    if (name === "audit-log") throw new InputError("an embedded member has no --audit-log");
     if (Object.hasOwn(optionOfFlag, name))
       throw new InputError(`an embedded member has no --${name}; use the option ${optionOfFlag[name]}`);
   }

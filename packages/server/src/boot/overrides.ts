@@ -3,6 +3,7 @@ import type { Call, Disk } from "@quorate/base";
 import type { MemberOptions } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
 import type { NodeClock } from "@quorate/platform";
+import type { AuditOutput } from "../audit/audit-output.ts";
 import type { PasswordThread } from "../auth/passwords.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
 import type { Joining } from "./start-mode.ts";
@@ -11,6 +12,8 @@ export interface Surroundings extends Pick<DialSettings, "portFor"> {
   readonly joining?: Joining | undefined;
   /** Options for this start only, which the member has asked for when it stopped. */
   readonly once?: Partial<MemberOptions> | undefined;
+  /** The target of `--audit-log`. It belongs to the process, which may run several members one after the other. */
+  readonly audit?: AuditOutput | undefined;
   readonly clock?: NodeClock;
   readonly disk?: Disk;
   /** Replaces the files of the TLS flags. */

@@ -1,6 +1,7 @@
 import type { Call, Clock, Scheduler } from "@quorate/base";
 import type { FailContext, Routes, WriteTurns } from "@quorate/calls";
 import type { Member, Requester } from "@quorate/member";
+import type { AuditLog } from "../audit/audit-log.ts";
 import type { Users } from "../auth/users.ts";
 import type { RequestMetrics } from "../metrics/requests.ts";
 import type { Traffic } from "../traffic/traffic.ts";
@@ -21,6 +22,8 @@ export interface CallContext extends FailContext {
   readonly headers: Headers;
   readonly turns: WriteTurns;
   readonly traffic: Traffic;
+  /** Undefined without `--audit-log`. */
+  readonly audit?: AuditLog | undefined;
   readonly quota: Quota;
   readonly streams: OpenStreams;
   readonly onWrite?: ((call: Call) => void) | undefined;

@@ -89,6 +89,7 @@ function log(v: FlagValues): LogConfig {
     format: v.string("log-format") as LogConfig["format"],
     outputs: v.strings("log-outputs"),
     rotation: v.bool("enable-log-rotation") ? rotationOf(v) : undefined,
+    auditLog: v.string("audit-log"),
   };
 }
 

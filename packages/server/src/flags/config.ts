@@ -62,6 +62,8 @@ export interface LogConfig {
   readonly outputs: readonly string[];
   /** Undefined without `--enable-log-rotation`. */
   readonly rotation: Rotation | undefined;
+  /** The value of `--audit-log`. Empty: no audit log. */
+  readonly auditLog: string;
 }
 
 /** etcd's feature gates. `AllAlpha` and `AllBeta` switch all gates of a stage. */

@@ -45,11 +45,13 @@ function parseSettings(text: string): typeof defaults {
 export const logFilesOf = (v: FlagValues): string[] =>
   v.strings("log-outputs").filter((output) => !streams.includes(output));
 
+export const hasFileToRotate = (v: FlagValues): boolean =>
+  logFilesOf(v).length > 0 || !["", ...streams].includes(v.string("audit-log"));
+
 /** Reads the flags for `--enable-log-rotation`. Undefined if there is no file to rotate. @throws FlagFailure */
 export function rotationOf(v: FlagValues): Rotation | undefined {
-  const files = logFilesOf(v);
-  if (files.length === 0) return undefined;
-  if (files.length > 1) {
+  if (!hasFileToRotate(v)) return undefined;
+  if (logFilesOf(v).length > 1) {
     throw failure(
       "--log-outputs",
       "--log-outputs requires a single file path when --log-rotate-config-json is defined",

@@ -91,6 +91,12 @@ export const ownFlags: readonly FlagDefinition[] = [
   ]),
   ...define("Member", [
     [
+      "audit-log",
+      "string",
+      "",
+      "A file, stdout or stderr. It gets a JSON line with time and author for each change of keys, users and roles that this member receives, and for each change of members.",
+    ],
+    [
       "auto-defrag",
       "bool",
       "false",

@@ -1,6 +1,6 @@
 /** Flags of etcd that this server does not implement. They are accepted, so that command lines for etcd keep working. */
 import type { Notice } from "./outcome.ts";
-import { logFilesOf } from "./rotation.ts";
+import { hasFileToRotate } from "./rotation.ts";
 import type { FlagValues } from "./values.ts";
 
 /** Flags that are accepted with a warning and have no effect. */
@@ -39,7 +39,7 @@ export function unsupportedNotices(v: FlagValues): Notice[] {
       fields: { flag: `--${name}` },
     }),
   );
-  if (!v.bool("enable-log-rotation") || logFilesOf(v).length > 0) return notices;
+  if (!v.bool("enable-log-rotation") || hasFileToRotate(v)) return notices;
   const message = "the flag has no effect, because --log-outputs names no file";
   return [...notices, { level: "warn", message, fields: { flag: "--enable-log-rotation" } }];
 }

@@ -1,7 +1,9 @@
 /** Checks of the flags that etcd does not have. */
+import { resolve } from "node:path";
 import { crc32cUpdate, quoteSetting, utf8Encode } from "@quorate/base";
 import { parseMemoryLimit } from "@quorate/platform";
 import { ValueError } from "./go-values.ts";
+import { logFilesOf } from "./rotation.ts";
 import { parseInitialCluster } from "./urls.ts";
 import type { FlagValues } from "./values.ts";
 
@@ -52,6 +54,11 @@ export function verifyOwn(v: FlagValues, report: (flag: string, message: string)
       "--node",
       `--node ${quoteSetting(v.string("node"))} is no host name; name the machine, or leave the flag out`,
     );
+  const audit = v.string("audit-log");
+  if (audit.startsWith("-"))
+    report("--audit-log", `--audit-log ${quoteSetting(audit)} looks like a flag; write a path, stdout or stderr`);
+  if (logFilesOf(v).some((file) => resolve(file) === resolve(audit)))
+    report("--audit-log", `--audit-log ${quoteSetting(audit)} is also in --log-outputs; choose a file of its own`);
   const memory = parseMemoryLimit(v.string("memory-limit"));
   if (typeof memory === "string") report("--memory-limit", memory);
   for (const name of ["ignore-open-ports", "jump-revision"]) {

@@ -72,6 +72,10 @@ const table = {
     type: "gauge",
     help: "1 on the leader while compact-near-quota is on and finds enough old revisions to compact, 0 otherwise.",
   },
+  quorate_audit_log_dropped_lines_total: {
+    type: "counter",
+    help: "The number of lines that --audit-log has dropped, because its target was full or stuck.",
+  },
   quorate_version_info: { type: "gauge", labels: ["version"], help: "Always 1. The label has the version of Quorate." },
   quorate_memory_limit_bytes: { type: "gauge", help: "The value of --memory-limit, or its default." },
   quorate_memory_index_used_bytes: { type: "gauge", help: "The memory of the index of all keys and revisions." },

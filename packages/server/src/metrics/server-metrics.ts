@@ -39,6 +39,7 @@ export interface MetricsSources {
   readonly access: PortAccess;
   readonly status: StatusMonitor;
   readonly disk: DiskMetrics;
+  readonly auditDropped: number;
 }
 
 /** All metrics of a server: etcd's, and Quorate's own for the event loop and certificates. */
@@ -78,6 +79,7 @@ export class ServerMetrics {
     w.own("quorate_memory_index_used_bytes", member.machine.store.index.usedBytes);
     w.own("quorate_memory_index_limit_bytes", indexBytesMax(config.memoryLimitBytes));
     w.own("quorate_version_info", [[{ version: quorateVersion }, 1]]);
+    w.own("quorate_audit_log_dropped_lines_total", sources.auditDropped);
     disk.write(w);
     watchMetrics(w, member.watches);
     leaseMetrics(w, member);

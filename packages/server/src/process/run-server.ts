@@ -1,6 +1,7 @@
 import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, diskErrorText, type StopReason } from "@quorate/member";
 import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
+import { AuditOutput } from "../audit/audit-output.ts";
 import { hasLog } from "../boot/member-options.ts";
 import type { Surroundings } from "../boot/overrides.ts";
 import type { Joining } from "../boot/start-mode.ts";
@@ -86,9 +87,20 @@ async function serve(
   joining: Joining | undefined,
 ): Promise<number> {
   for (const name of signalsWithoutMeaning) process.on(name, () => undefined);
+  const { auditLog, rotation } = config.log;
+  let audit: AuditOutput | undefined;
+  try {
+    if (auditLog !== "") audit = await AuditOutput.open({ auditLog, rotation }, logger);
+  } catch (error) {
+    logger.log("fatal", "cannot open the audit log", { error: `--audit-log ${auditLog}: ${systemText(error)}` });
+    return 1;
+  }
   for (let once: Restart["once"]; ; ) {
-    const end = await serveOnce(config, logger, env, { joining, once });
-    if (typeof end === "number") return end;
+    const end = await serveOnce(config, logger, env, { joining, once, audit });
+    if (typeof end === "number") {
+      await audit?.drain();
+      return end;
+    }
     ({ once } = end);
   }
 }
@@ -132,7 +144,7 @@ async function serveOnce(
   const onFirst = (signal: NodeJS.Signals): void => {
     if (stopping) return;
     stopping = true;
-    onSignal(signal, server, logger, stopListening).catch(() => process.exit(1));
+    onSignal(signal, server, logger, around.audit, stopListening).catch(() => process.exit(1));
   };
   for (const name of signals) process.on(name, onFirst);
   server.serveClients().then(
@@ -204,10 +216,12 @@ async function onSignal(
   signal: NodeJS.Signals,
   server: QuorateServer,
   logger: ZapLogger,
+  audit: AuditOutput | undefined,
   stopListening: () => void,
 ): Promise<void> {
   logger.log("info", "received signal; shutting down", { signal: signal === "SIGTERM" ? "terminated" : "interrupt" });
   await settle(server, server.member.requestTimeoutMs + closeMs);
+  await audit?.drain();
   logger.close();
   if (process.pid === 1) process.exit(0);
   stopListening();

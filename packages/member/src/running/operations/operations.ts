@@ -62,6 +62,11 @@ export class MemberOperations {
     return storedOperations(this.#context.storage.machine.own);
   }
 
+  /** Returns the operation or the single change that began with the entry at `index`, as applied here. */
+  startedAt(index: number): Operation | undefined {
+    return allOperations(this.#context.storage.machine.own).find((operation) => operation.index === index);
+  }
+
   async plan(edits: readonly MemberEdit[], signal?: Signal): Promise<Plan> {
     return decodePlan(await this.#call("plan", encodePlanRequest({ edits: [...edits] }), signal));
   }

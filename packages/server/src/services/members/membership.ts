@@ -2,6 +2,7 @@ import { encodeOperation, isRunning, MembershipMethods } from "@quorate/api";
 import { emptyBytes, equalBytes, type StreamCall } from "@quorate/base";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 import { clientName } from "../../calls/admit.ts";
+import { authorOf } from "../../calls/author.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { keyStatus } from "../../status/key-status.ts";
 import type { StatusMonitor } from "../../status/monitor.ts";
@@ -43,7 +44,7 @@ export function registerMembership(
   monitor: StatusMonitor,
   ring: KeyRing | undefined,
 ): void {
-  const { member, streams } = context;
+  const { member, streams, audit } = context;
   const { operations } = member;
   routes.async(MembershipMethods.status, async ({ checkConnections }, { call, who }) => {
     if (!checkConnections) return await monitor.read();
@@ -51,19 +52,35 @@ export function registerMembership(
     return { ...status, clusterKey: ring && keyStatus(ring, member, who) };
   });
   routes.async(MembershipMethods.plan, ({ edits }, { signal }) => operations.plan(edits, signal));
-  routes.async(MembershipMethods.apply, (request, { signal, call, who }) =>
-    operations.apply({ ...request, requestedBy: clientName(call, who, request.requestedBy) }, signal),
-  );
-  routes.async(MembershipMethods.cancel, ({ id }, { signal }) => operations.cancel(id, signal));
+  routes.async(MembershipMethods.apply, (request, { signal, call, who }) => {
+    // The cluster may store an operation after its call has failed, so the audit log records the request.
+    const edits = request.edits.map(({ action, member: name, peerUrls }) => ({
+      action,
+      member: name,
+      "peer-urls": peerUrls,
+    }));
+    audit?.record("operation-requested", authorOf(call.peer, who), { "operation-id": request.id, edits });
+    return operations.apply({ ...request, requestedBy: clientName(call, who, request.requestedBy) }, signal);
+  });
+  routes.async(MembershipMethods.cancel, ({ id }, { signal, call, who }) => {
+    audit?.record("operation-cancel-requested", authorOf(call.peer, who), {
+      "operation-id": id || operations.running?.id,
+    });
+    return operations.cancel(id, signal);
+  });
   routes.async(MembershipMethods.history, async () => ({ operations: await operations.history() }));
   routes.async(MembershipMethods.checkPeer, async ({ peerUrls, token }) => {
     await member.checkPeer(peerUrls, token);
     return {};
   });
   routes.async(MembershipMethods.getSettings, async () => ({ settings: await member.settings.get() }));
-  routes.async(MembershipMethods.setSettings, async ({ settings }) => ({
-    settings: await member.settings.set(settings),
-  }));
+  routes.async(MembershipMethods.setSettings, async ({ settings }, { call, who }) => {
+    const author = authorOf(call.peer, who);
+    const stored = await member.settings.set(settings);
+    const changed = stored.filter(({ name }) => settings.some((one) => one.name === name));
+    audit?.record("settings-changed", author, { settings: changed });
+    return { settings: stored };
+  });
   routes.stream(MembershipMethods.watch, (stream) =>
     streams.serve(stream, ({ id }, signal) => sendChanges(context, stream, id, signal)),
   );

@@ -1,0 +1,74 @@
+/** The main module of the thread that writes the audit log. Only this thread waits for the target. */
+import { constants, openSync, statSync } from "node:fs";
+import { parentPort, workerData } from "node:worker_threads";
+import { Appender, type LogOutput, openLogOutput, type Rotation } from "@quorate/platform/log-output";
+
+/** The bundle has this module in a file of its own. */
+export const auditThreadFile: string = import.meta.filename;
+
+export interface AuditTarget {
+  /** A path, `stdout` or `stderr`. */
+  readonly auditLog: string;
+  readonly rotation: Rotation | undefined;
+}
+
+/** The first reply tells whether the target is open. Then each batch of lines gets one. */
+export interface AuditReply {
+  readonly dropped: number;
+  readonly error?: { readonly code: string | undefined; readonly message: string };
+}
+
+const retryMs = 20;
+const sleeper = new Int32Array(new SharedArrayBuffer(4));
+
+function errorOf(thrown: unknown): NonNullable<AuditReply["error"]> {
+  const { code, message } = thrown as NodeJS.ErrnoException;
+  return { code, message };
+}
+
+/** Node waits for its threads when it exits, so this one must not block on a pipe or a terminal. */
+function open({ auditLog, rotation }: AuditTarget): LogOutput {
+  const info = /^std(out|err)$/.test(auditLog) ? undefined : statSync(auditLog, { throwIfNoEntry: false });
+  if (info === undefined || info.isFile()) return openLogOutput(auditLog, rotation);
+  // With read access, a FIFO opens without a reader, and outlives its readers.
+  return new Appender(
+    openSync(auditLog, (info.isFIFO() ? constants.O_RDWR : constants.O_WRONLY) | constants.O_NONBLOCK),
+  );
+}
+
+function serve(output: LogOutput): void {
+  /** A full disk can cut a line. The next one must not continue it. */
+  let isInLine = false;
+  const write = (line: string): void => {
+    for (let rest: Uint8Array = Buffer.from(isInLine ? `\n${line}` : line); rest.length > 0; ) {
+      try {
+        rest = rest.subarray(output.write(rest));
+        isInLine = rest.length > 0;
+      } catch (error) {
+        if (errorOf(error).code !== "EAGAIN") throw error;
+        Atomics.wait(sleeper, 0, 0, retryMs);
+      }
+    }
+  };
+  parentPort?.on("message", (lines: readonly string[]) => {
+    let reply: AuditReply = { dropped: 0 };
+    for (const [at, line] of lines.entries()) {
+      try {
+        write(line);
+      } catch (error) {
+        reply = { dropped: lines.length - at, error: errorOf(error) };
+        break;
+      }
+    }
+    parentPort?.postMessage(reply);
+  });
+}
+
+if ((workerData as Partial<AuditTarget> | null)?.auditLog !== undefined) {
+  try {
+    serve(open(workerData as AuditTarget));
+    parentPort?.postMessage({ dropped: 0 } satisfies AuditReply);
+  } catch (error) {
+    parentPort?.postMessage({ dropped: 0, error: errorOf(error) } satisfies AuditReply);
+  }
+}
