@@ -37,6 +37,15 @@ describe("flags for safe membership", () => {
     }
   });
 
+  test("--audit-log is read from a flag, a variable and a file", () => {
+    const given = [
+      config(["--audit-log=a.log"]),
+      config([], { QUORATE_AUDIT_LOG: "a.log" }),
+      config(["--config-file=f"], {}, { f: "audit-log: a.log\n" }),
+    ];
+    expect(given.map(({ log }) => log.auditLog)).toEqual(["a.log", "a.log", "a.log"]);
+  });
+
   test("the node is the zone only of a member without one, and long names of nodes stay different", () => {
     const zoneOf = (QUORATE_ZONE: string, QUORATE_NODE: string) => config([], { QUORATE_ZONE, QUORATE_NODE }).zone;
     expect([zoneOf("west", "n1"), zoneOf("", "n1")]).toEqual(["west", "n1"]);
@@ -47,6 +56,8 @@ describe("flags for safe membership", () => {
 
   test.each([
     [["--node=a,b"], "is no host name"],
+    [["--audit-log", "--rejoin"], "looks like a flag"],
+    [["--audit-log=a.log", "--log-outputs=./a.log"], "is also in --log-outputs"],
     [["--zone= "], "--zone is blank"],
     [[`--zone=${"z".repeat(64)}`], "at most 63"],
     [["--zone=a\u001bb"], "control character"],
