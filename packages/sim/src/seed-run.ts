@@ -80,7 +80,7 @@ export class SeedRun implements Steppable {
   step(): boolean {
     if (this.#healing?.done !== true) return this.world.step();
     if (this.historyChecked === undefined) {
-      this.#checkHistories();
+      this.#checkClientHistories();
       this.policy?.awaitCalm();
     }
     return this.policy?.isCalm === false && this.world.step();
@@ -112,7 +112,7 @@ export class SeedRun implements Steppable {
     }
   }
 
-  #checkHistories(): void {
+  #checkClientHistories(): void {
     this.historyChecked = false;
     if (!this.world.hasOneLog) return;
     this.world.guard(() => {

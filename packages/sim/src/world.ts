@@ -1,9 +1,9 @@
 import { hexId, type LogLevel } from "@quorate/base";
 import type { Member, MemberOptions } from "@quorate/member";
 import type { Message } from "@quorate/raft";
-import { checkDiscard, checkStop } from "./histories/giving-way.ts";
-import { Histories } from "./histories/histories.ts";
-import { Meetings } from "./histories/meetings.ts";
+import { checkDiscard, checkStop } from "./timelines/stops.ts";
+import { Timelines } from "./timelines/timelines.ts";
+import { Meetings } from "./timelines/meetings.ts";
 import { InvariantChecks } from "./invariants/invariant-checks.ts";
 import { RandomStream } from "./time/random-stream.ts";
 import { type CrashMode, DeadProcessError } from "./disk/disk.ts";
@@ -47,7 +47,7 @@ export class World implements NodeWorld, NodeWatcher {
   readonly globalLog: GlobalLog = new GlobalLog();
   readonly model: KeyValueModel = new KeyValueModel();
   readonly checks: InvariantChecks;
-  readonly histories: Histories;
+  readonly timelines: Timelines;
   readonly nodes: SimNode[] = [];
   readonly overrides: Partial<MemberOptions>;
   readonly logLines: WorldOptions["logLines"] | undefined;
@@ -65,7 +65,7 @@ export class World implements NodeWorld, NodeWatcher {
   readonly #tolerate: ReadonlySet<string>;
   readonly #supervisor: RandomStream;
   /** The peer URLs of the first members. */
-  #founders = "";
+  #initialMembers = "";
 
   constructor(plan: Plan, options: WorldOptions = {}) {
     this.plan = plan;
@@ -80,10 +80,10 @@ export class World implements NodeWorld, NodeWatcher {
     );
     this.checks = new InvariantChecks(this.globalLog, this.model);
     this.#supervisor = new RandomStream(plan.seed, "supervisor");
-    this.histories = new Histories(this.network, this.nodes, plan.turnUs, (text) => this.note(text));
+    this.timelines = new Timelines(this.network, this.nodes, plan.turnUs, (text) => this.note(text));
     if (plan.hasDisasters) {
       const meetings = new Meetings(this.network, this.nodes);
-      this.histories.contacts.start((node, other) => this.guard(() => meetings.check(node, other)));
+      this.timelines.reachability.start((node, other) => this.guard(() => meetings.check(node, other)));
     }
     this.network.watcher = {
       onSend: (from, message, to) => this.#onSend(from as SimNode, message, to as SimNode | undefined),
@@ -92,7 +92,7 @@ export class World implements NodeWorld, NodeWatcher {
 
   /** Whether all members still have one history. `checks`, `globalLog` and `model` apply only that long. */
   get hasOneLog(): boolean {
-    return this.histories.splitReason === undefined;
+    return this.timelines.splitReason === undefined;
   }
 
   /** Runs a check that assumes a single history. */
@@ -101,9 +101,9 @@ export class World implements NodeWorld, NodeWatcher {
   }
 
   #onSend(node: SimNode, message: Message, to: SimNode | undefined): (() => void) | undefined {
-    this.guard(() => this.histories.onSend(node, message, to));
+    this.guard(() => this.timelines.onSend(node, message, to));
     this.#guardOneLog(() => this.checks.onSend(node, message));
-    return to === undefined ? undefined : this.histories.onDeparture(node, message, to);
+    return to === undefined ? undefined : this.timelines.onDeparture(node, message, to);
   }
 
   get watcher(): NodeWatcher {
@@ -114,7 +114,7 @@ export class World implements NodeWorld, NodeWatcher {
   createCluster(count: number): void {
     const names = Array.from({ length: count }, (_, i) => `m${i + 1}`);
     const cluster = new Map(names.map((name) => [name, [`http://${name}:2380`]]));
-    this.#founders = urlsOf(cluster);
+    this.#initialMembers = urlsOf(cluster);
     for (const name of names) this.addNode(name, { state: "new", cluster });
     for (const node of this.nodes) {
       this.scheduler.after(this.#supervisor.below(20_000), EventKind.supervisor, undefined, () => node.boot());
@@ -223,7 +223,7 @@ export class World implements NodeWorld, NodeWatcher {
   }
 
   #afterEvent(node: SimNode): void {
-    this.histories.afterEvent(node);
+    this.timelines.afterEvent(node);
     if (this.hasOneLog) this.checks.afterEvent(node);
   }
 
@@ -231,10 +231,10 @@ export class World implements NodeWorld, NodeWatcher {
     const reader = this.checks.readerOf(node);
     return {
       onEntry: (entry, hash, previousTerm) => {
-        this.guard(() => this.histories.onEntry(node, entry, hash));
+        this.guard(() => this.timelines.onEntry(node, entry, hash));
         this.#guardOneLog(() => reader.onEntry(entry, hash, previousTerm));
       },
-      onSnapshot: (index, term) => this.guard(() => this.histories.onSnapshot(node, index, term)),
+      onSnapshot: (index, term) => this.guard(() => this.timelines.onSnapshot(node, index, term)),
       onTruncate: (index, term) => this.#guardOneLog(() => reader.onTruncate(index, term)),
       onHardState: (state, before) => this.#guardOneLog(() => reader.onHardState(state, before)),
       onDurable: () => this.#guardOneLog(() => reader.onDurable()),
@@ -259,19 +259,19 @@ export class World implements NodeWorld, NodeWatcher {
   onBooting(node: SimNode, options: MemberOptions): void {
     const { name, data } = node;
     if (options.forceNewCluster === true) {
-      this.histories.onForce(node);
+      this.timelines.onForce(node);
     } else if (data.owner === undefined && options.initialClusterState === "new") {
-      if (urlsOf(options.initialCluster) !== this.#founders)
-        this.histories.split(`${name} has the flags of another cluster`);
+      if (urlsOf(options.initialCluster) !== this.#initialMembers)
+        this.timelines.split(`${name} has the flags of another cluster`);
     }
   }
 
   onBoot(node: SimNode, member: Member): void {
-    this.guard(() => this.histories.onBoot(node, member));
+    this.guard(() => this.timelines.onBoot(node, member));
     this.#guardOneLog(() => this.checks.onBoot(node, member.storage, node.durableAtStart));
   }
 
-  onGivingWay(node: SimNode, member: Member): void {
+  onStopServing(node: SimNode, member: Member): void {
     this.guard(() => checkStop(node, member, this.nodes, this.network));
   }
 
@@ -291,7 +291,7 @@ export class World implements NodeWorld, NodeWatcher {
 
   onDown(node: SimNode): void {
     this.checks.onDown(node);
-    this.histories.onDown(node);
+    this.timelines.onDown(node);
     if (!node.powerLost) this.network.closePorts(node, () => !node.isAlive && !node.powerLost);
     for (const tell of this.onNodeDown) tell(node);
     this.superviseLater(node);

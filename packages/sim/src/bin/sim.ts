@@ -67,31 +67,31 @@ async function runOne(options: Options): Promise<boolean> {
   return result.failure === undefined;
 }
 
-interface Tally {
+interface Totals {
   seeds: number;
   events: number;
   failed: number;
 }
 
 /** Runs seeds one after the other. Prints a full report for the first one that fails, and one line for each other. */
-async function runRange(options: Options, from: number, to: number, tally: Tally): Promise<void> {
+async function runRange(options: Options, from: number, to: number, totals: Totals): Promise<void> {
   for (let seed = from; seed < to; seed++) {
     const result = await runSeed(requestOf(options, seed), false, options.slowly);
-    tally.seeds += 1;
-    tally.events += result.events;
+    totals.seeds += 1;
+    totals.events += result.events;
     if (result.failure === undefined) {
       if (options.each) print(heldLine(result));
       continue;
     }
-    tally.failed += 1;
-    if (tally.failed === 1 && !options.quick) await printShrunk(options, result);
+    totals.failed += 1;
+    if (totals.failed === 1 && !options.quick) await printShrunk(options, result);
     print(`seed ${seed}: ${withStatement(result.failure.invariant)}: ${result.failure.message.split("\n")[0]}`);
     print(`replay: ${replayCommand(result, undefined)}`);
   }
 }
 
 /** Splits the seeds among processes. Each prints its counts in its last line. */
-async function runJobs(options: Options, tally: Tally): Promise<void> {
+async function runJobs(options: Options, totals: Totals): Promise<void> {
   const share = Math.ceil(options.seeds / options.jobs);
   const jobs: Promise<void>[] = [];
   for (let job = 0; job < options.jobs; job++) {
@@ -110,9 +110,9 @@ async function runJobs(options: Options, tally: Tally): Promise<void> {
         print(line);
         return;
       }
-      tally.seeds += Number(part[1]);
-      tally.events += Number(part[2]);
-      tally.failed += Number(part[3]);
+      totals.seeds += Number(part[1]);
+      totals.events += Number(part[2]);
+      totals.failed += Number(part[3]);
     });
     jobs.push(
       new Promise((resolve, reject) => {
@@ -127,15 +127,15 @@ async function runJobs(options: Options, tally: Tally): Promise<void> {
 }
 
 async function runMany(options: Options): Promise<boolean> {
-  const tally: Tally = { seeds: 0, events: 0, failed: 0 };
+  const totals: Totals = { seeds: 0, events: 0, failed: 0 };
   const started = performance.now();
-  if (options.jobs > 1) await runJobs(options, tally);
-  else await runRange(options, options.from, options.from + options.seeds, tally);
-  const rate = Math.round(tally.events / ((performance.now() - started) / 1000));
-  if (options.part) print(`part ${tally.seeds} ${tally.events} ${tally.failed}`);
-  else if (tally.failed === 0) print(`${tally.seeds} seeds: held, ${tally.events} events, ${rate} events/s`);
-  else print(`${tally.seeds} seeds: ${tally.failed} failed, ${tally.events} events, ${rate} events/s`);
-  return tally.failed === 0;
+  if (options.jobs > 1) await runJobs(options, totals);
+  else await runRange(options, options.from, options.from + options.seeds, totals);
+  const rate = Math.round(totals.events / ((performance.now() - started) / 1000));
+  if (options.part) print(`part ${totals.seeds} ${totals.events} ${totals.failed}`);
+  else if (totals.failed === 0) print(`${totals.seeds} seeds: held, ${totals.events} events, ${rate} events/s`);
+  else print(`${totals.seeds} seeds: ${totals.failed} failed, ${totals.events} events, ${rate} events/s`);
+  return totals.failed === 0;
 }
 
 exitOnRejections();

@@ -42,12 +42,12 @@ function readRequest(): Request {
   const parts = countOf("part", partsText, 10_000);
   const part = countOf("part", partText, parts);
   const pattern = new RegExp(values.match ?? "");
-  const chosen: { readonly story: Story; readonly place: number }[] = [];
+  const chosen: { readonly story: Story; readonly order: number }[] = [];
   for (const story of allStories(countOf("steps", values.steps ?? "1", 3))) {
-    const place = crc32cUpdate(0, utf8Encode(storyText(story))) >>> 0;
-    if (place % parts === part - 1 && pattern.test(storyText(story))) chosen.push({ story, place });
+    const order = crc32cUpdate(0, utf8Encode(storyText(story))) >>> 0;
+    if (order % parts === part - 1 && pattern.test(storyText(story))) chosen.push({ story, order });
   }
-  const stories = chosen.sort((a, b) => a.place - b.place).map(({ story }) => story);
+  const stories = chosen.sort((a, b) => a.order - b.order).map(({ story }) => story);
   return { stories, minutes, detail: values.each === true ? "endings" : "failures" };
 }
 

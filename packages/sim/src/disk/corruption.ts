@@ -21,16 +21,16 @@ const metaPages = 2;
 const metaFrom = 16;
 const metaTo = 80;
 
-interface Place {
+interface PageAddress {
   readonly path: string;
   readonly inode: Inode;
   /** Number of a written page of the file. */
   readonly page: number;
 }
 
-const isMeta = ({ path, page }: Place): boolean => isDatabase(path) && page < metaPages;
+const isMeta = ({ path, page }: PageAddress): boolean => isDatabase(path) && page < metaPages;
 
-function places(disk: SimDisk): Place[] {
+function pagesOf(disk: SimDisk): PageAddress[] {
   return disk.names.files().flatMap(({ path, inode }) => {
     if (!isCovered(path)) return [];
     return inode.pages.writtenPages().map((page) => ({ path, inode, page }));
@@ -38,10 +38,11 @@ function places(disk: SimDisk): Place[] {
 }
 
 function flipBit(disk: SimDisk, random: RandomStream): string | undefined {
-  const place = random.pickAny(places(disk));
-  if (place === undefined) return undefined;
-  const { path, inode, page } = place;
-  const position = page * pageBytes + (isMeta(place) ? random.between(metaFrom, metaTo - 1) : random.below(pageBytes));
+  const address = random.pickAny(pagesOf(disk));
+  if (address === undefined) return undefined;
+  const { path, inode, page } = address;
+  const position =
+    page * pageBytes + (isMeta(address) ? random.between(metaFrom, metaTo - 1) : random.below(pageBytes));
   const bit = random.below(8);
   if (!inode.pages.flipBit(position, bit)) return undefined;
   return `${path}, bit ${bit} of byte ${position}`;
@@ -49,7 +50,7 @@ function flipBit(disk: SimDisk, random: RandomStream): string | undefined {
 
 function misplaceSector(disk: SimDisk, random: RandomStream): string | undefined {
   const sectorsPerPage = pageBytes / sectorBytes;
-  const all = places(disk);
+  const all = pagesOf(disk);
   const from = random.pickAny(all);
   const to = random.pickAny(all);
   if (from === undefined || to === undefined) return undefined;

@@ -4,7 +4,7 @@ import { hashOfFile, newCluster, restoreBackup } from "@quorate/member";
 import { type Directory, Inode } from "../disk/directory-tree.ts";
 import { SimDisk } from "../disk/disk.ts";
 import { DiskPort } from "../disk/disk-port.ts";
-import { newData } from "../histories/data-facts.ts";
+import { newData } from "../timelines/data-facts.ts";
 import { clusterToken, type NodeWorld, type SimNode } from "../machine/node.ts";
 import type { DiskImage, InitialCluster } from "../machine/node-state.ts";
 import { ProcessClock } from "../time/clock.ts";
@@ -77,5 +77,5 @@ export async function restoredImage(
 ): Promise<DiskImage | undefined> {
   const { files, origin } = await restoredFiles(world, node, backup, members);
   if (origin === undefined) return undefined;
-  return { files, data: newData(world.histories.origin(origin, { term: 1, index: members.size }).root) };
+  return { files, data: newData(world.timelines.origin(origin, { term: 1, index: members.size }).root) };
 }

@@ -117,10 +117,10 @@ function restore(context: FaultContext, node: SimNode, backup: Buffer, cluster: 
     (image) => {
       if (image === undefined || operators.finishing) return;
       world.note(`${node.name} is restored from a backup`);
-      world.histories.split(`${node.name} is restored`);
+      world.timelines.split(`${node.name} is restored`);
       const origin = image.data.last?.origin;
       if (origin !== undefined && origin.applied !== origin.root) {
-        world.histories.allowLoss(origin, "the same backup is restored again");
+        world.timelines.allowLoss(origin, "the same backup is restored again");
       }
       node.replaceDisk(image);
       node.initialCluster = { state: "new", cluster };

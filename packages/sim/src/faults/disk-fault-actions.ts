@@ -41,7 +41,7 @@ function corruptUntilRepaired({ victim, random, world }: FaultContext, kind: Cor
       // The process may be reading its disk now, and may still refuse it.
       if (victim.starts !== starts || victim.data !== data) return;
       const says = victim.downReason !== "refused" || victim.startError.includes("/data");
-      if (!says && victim.nextStart.forceNewCluster !== true && world.histories.splitReason === undefined) {
+      if (!says && victim.nextStart.forceNewCluster !== true && world.timelines.splitReason === undefined) {
         world.fail(new Violation("D04", `${victim.name} does not say what is damaged: ${victim.startError}`));
       }
       if (!isRepaired) return;

@@ -145,17 +145,17 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
   I20: {
     statement: "No member mixes two histories, follows the leader of another one, or replaces its committed entries.",
     source: "this project",
-    files: ["histories/histories.ts"],
+    files: ["timelines/timelines.ts"],
   },
   I21: {
     statement: "Committed entries are lost only on purpose, or when no member can know.",
     source: "this project",
-    files: ["histories/unknowable-losses.ts"],
+    files: ["timelines/unknowable-losses.ts"],
   },
   I22: {
     statement: "No member is fenced or stopped by mistake. A member that must give way stops.",
     source: "this project",
-    files: ["histories/giving-way.ts", "histories/meetings.ts"],
+    files: ["timelines/stops.ts", "timelines/meetings.ts"],
   },
   I23: {
     statement: "One operation runs at a time. Each has one start and one outcome, and this outcome is true.",

@@ -18,9 +18,9 @@ export class OneChange {
       const other = log.entryAt(index);
       if (other === undefined) continue;
       // The first entries of a new cluster add its first members.
-      const founding = entry.term === 1 && other.term === 1 && this.#globalLog.commit === 0;
+      const isBootstrap = entry.term === 1 && other.term === 1 && this.#globalLog.commit === 0;
       check(
-        founding || !isChange(other),
+        isBootstrap || !isChange(other),
         "I10",
         () =>
           `${name} has the changes of members ${index} and ${entry.index} in its log, neither known to be committed`,

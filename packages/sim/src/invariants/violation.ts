@@ -7,7 +7,7 @@ type StoryRule =
   | "stray"
   | "stuck"
   | "advice"
-  | "founding"
+  | "bootstrap"
   | "green"
   | "healing"
   | "neighbour"

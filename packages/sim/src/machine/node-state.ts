@@ -1,7 +1,7 @@
 /** States of a simulated node. */
 import type { MessageType } from "@quorate/raft";
 import type { Directory } from "../disk/directory-tree.ts";
-import type { DataFacts } from "../histories/data-facts.ts";
+import type { DataFacts } from "../timelines/data-facts.ts";
 
 /** Why no process is running. */
 export type DownReason =

@@ -22,7 +22,7 @@ import type { HardState, Message, MessageChannel } from "@quorate/raft";
 import { type Directory, Inode } from "../disk/directory-tree.ts";
 import { DiskPort } from "../disk/disk-port.ts";
 import { type CrashMode, SimDisk } from "../disk/disk.ts";
-import { copyOfData, type DataFacts, newData } from "../histories/data-facts.ts";
+import { copyOfData, type DataFacts, newData } from "../timelines/data-facts.ts";
 import type { GlobalLog } from "../invariants/global-log.ts";
 import { directoryFor } from "../network/cluster-directory.ts";
 import type { Host } from "../network/host.ts";
@@ -43,7 +43,7 @@ export interface NodeWatcher extends LogReaders {
   onDataLoss(node: SimNode): void;
   onBooting(node: SimNode, options: MemberOptions): void;
   onBoot(node: SimNode, member: Member): void;
-  onGivingWay(node: SimNode, member: Member): void;
+  onStopServing(node: SimNode, member: Member): void;
   /** `--rejoin` discards the directory. */
   onDiscard(node: SimNode): void;
   onDown(node: SimNode): void;
@@ -87,7 +87,7 @@ export class SimNode implements Host {
   process: SimProcess | undefined;
   member: Member | undefined;
   /** The contacts of `quorate start`. Undefined with etcd's flags. */
-  contacts: readonly string[] | undefined;
+  seedPeers: readonly string[] | undefined;
   waiting: WaitingHost | undefined;
   listeningUs = 0;
   downReason: DownReason | undefined = "new";
@@ -229,7 +229,7 @@ export class SimNode implements Host {
       strictReconfigCheck: true,
       serverVersion: "3.6.14",
       unsafeNoFsync: false,
-      reserve: this.contacts && "spare",
+      reserve: this.seedPeers && "spare",
       ...lineOf(plan, this.name),
       ...this.overrides,
       ...this.nextStart,
@@ -334,7 +334,7 @@ export class SimNode implements Host {
   #onStop(reason: StopReason): void {
     const { watcher } = this.#world;
     if (reason.kind === "conflict" || reason.kind === "rejoin") {
-      this.#giveWay(reason);
+      this.#stopServing(reason);
       return;
     }
     this.#end(reason.kind === "removed" ? "removed" : "failed");
@@ -348,13 +348,13 @@ export class SimNode implements Host {
   }
 
   /** The member has met another disk or history, and stops in order. */
-  #giveWay(reason: Extract<StopReason, { kind: "conflict" | "rejoin" }>): void {
+  #stopServing(reason: Extract<StopReason, { kind: "conflict" | "rejoin" }>): void {
     const { watcher } = this.#world;
     const { member } = this;
     if (member === undefined) return;
     const isConflict = reason.kind === "conflict";
     watcher.onNote(`${this.name} gives way: ${isConflict ? reason.message : "it starts again to rejoin"}`);
-    watcher.onGivingWay(this, member);
+    watcher.onStopServing(this, member);
     if (!isConflict) Object.assign(this.nextStart, reason.once);
     this.hasConflict = true;
     this.removalUnconfirmed = false;

@@ -4,11 +4,11 @@ import type { MemberPorts, WaitingHost } from "@quorate/member";
 /** Returns the ports of a machine that waits. The network passes requests to `machine.waiting`. */
 export function waitingPortsOf(machine: {
   waiting: WaitingHost | undefined;
-  readonly contacts: readonly string[] | undefined;
+  readonly seedPeers: readonly string[] | undefined;
 }): Pick<MemberPorts, "listen" | "peers"> {
-  const { contacts } = machine;
+  const { seedPeers } = machine;
   return {
-    ...(contacts && { peers: { seedPeers: async () => machine.contacts ?? [], sha256: () => createHash("sha256") } }),
+    ...(seedPeers && { peers: { seedPeers: async () => machine.seedPeers ?? [], sha256: () => createHash("sha256") } }),
     listen: async (host) => {
       machine.waiting = host;
       return {

@@ -2,8 +2,8 @@ import { isAddition, type MemberEdit, stateOfOperation } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
-import { isLaterDisk, knowsAnotherDisk } from "../histories/data-facts.ts";
-import { areOneHistory, isBehind } from "../histories/history-tree.ts";
+import { isLaterDisk, knowsAnotherDisk } from "../timelines/data-facts.ts";
+import { areOneTimeline, isBehind } from "../timelines/timeline-tree.ts";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
 import { RandomStream } from "../time/random-stream.ts";
@@ -214,7 +214,7 @@ export class Recovery {
   #isDirectoryOf(node: SimNode, { id }: MemberRecord, leader: SimNode): boolean {
     const { data, member } = node;
     if (data.owner?.id !== id || data.owner.clusterId !== leader.data.owner?.clusterId) return false;
-    if (node.isRetired || !areOneHistory(data.applied, leader.data.applied)) return false;
+    if (node.isRetired || !areOneTimeline(data.applied, leader.data.applied)) return false;
     // It has lost data, and says so.
     if (node.downReason === "refused" && (data.isDamaged || node.mayForget)) return false;
     if (node === leader || (member?.lead === leader.member?.id && member?.publisher.isPublished === true)) return true;

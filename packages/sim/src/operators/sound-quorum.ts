@@ -1,7 +1,7 @@
 import type { MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { type DataFacts, isLaterDisk } from "../histories/data-facts.ts";
-import { isBehind } from "../histories/history-tree.ts";
+import { type DataFacts, isLaterDisk } from "../timelines/data-facts.ts";
+import { isBehind } from "../timelines/timeline-tree.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { World } from "../world.ts";
 
@@ -19,8 +19,8 @@ function awaitsDiscardedEntry({ member }: SimNode, nodes: readonly SimNode[]): b
  * Undefined if disasters have taken its quorum.
  */
 export function whyLeaderIsDue(world: World): string | undefined {
-  const { histories, nodes, plan } = world;
-  const [origin] = histories.origins.values();
+  const { timelines, nodes, plan } = world;
+  const [origin] = timelines.origins.values();
   if (origin === undefined || origin.lossReason !== undefined) return undefined;
   const hasAllData = ({ formerData, data, mayForget, isRetired }: SimNode): boolean =>
     formerData.length === 0 && !data.isDamaged && !mayForget && !isRetired;

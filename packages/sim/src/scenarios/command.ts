@@ -19,7 +19,7 @@ export interface ScenarioRequest {
 }
 
 /** Results of one variant over all seeds. */
-interface Tally {
+interface Totals {
   events: number;
   /** Number of seeds with the expected result. */
   good: number;
@@ -39,29 +39,29 @@ function printUnexpected(scenario: Scenario, result: ScenarioResult, { print }: 
   print(`replay: npm run sim -- --scenario ${scenario.id} --seed ${seed}`);
 }
 
-async function runSeeds(scenario: Scenario, request: ScenarioRequest): Promise<Tally> {
+async function runSeeds(scenario: Scenario, request: ScenarioRequest): Promise<Totals> {
   const { from, seeds, each, logs, slowly, print } = request;
-  const tally: Tally = { events: 0, good: 0, first: undefined, objections: new Map() };
+  const totals: Totals = { events: 0, good: 0, first: undefined, objections: new Map() };
   for (let seed = from; seed < from + Math.max(1, seeds); seed++) {
     const result = await runScenario(scenario, seed, { slowly, onLogLine: logs ? print : undefined });
-    tally.events += result.events;
-    for (const id of result.objections) tally.objections.set(id, (tally.objections.get(id) ?? 0) + 1);
+    totals.events += result.events;
+    for (const id of result.objections) totals.objections.set(id, (totals.objections.get(id) ?? 0) + 1);
     const good = isGood(scenario, result);
-    if (good) tally.good += 1;
-    else printUnexpected(scenario, result, request, tally.first === undefined);
+    if (good) totals.good += 1;
+    else printUnexpected(scenario, result, request, totals.first === undefined);
     if (good && (seeds === 0 || each)) {
       print(result.failure === undefined ? heldLine(result) : `seed ${seed}: caught, ${result.failure.message}`);
     }
-    if (!good || scenario.finding !== undefined) tally.first ??= result;
+    if (!good || scenario.finding !== undefined) totals.first ??= result;
   }
-  return tally;
+  return totals;
 }
 
 /** Prints how often the expected check failed, and which others did. */
-function printFinding(scenario: Scenario, tally: Tally, count: number, print: (line: string) => void): void {
-  print(`expected finding ${scenario.finding}: caught in ${tally.good} of ${count} seeds`);
-  if (tally.first?.failure !== undefined) print(`  as in seed ${tally.first.seed}: ${tally.first.failure.message}`);
-  const others = [...tally.objections].sort(([a], [b]) => (a < b ? -1 : 1));
+function printFinding(scenario: Scenario, totals: Totals, count: number, print: (line: string) => void): void {
+  print(`expected finding ${scenario.finding}: caught in ${totals.good} of ${count} seeds`);
+  if (totals.first?.failure !== undefined) print(`  as in seed ${totals.first.seed}: ${totals.first.failure.message}`);
+  const others = [...totals.objections].sort(([a], [b]) => (a < b ? -1 : 1));
   if (others.length > 0)
     print(`  checks that objected, in so many seeds: ${others.map((pair) => pair.join(" ")).join(", ")}`);
 }
@@ -83,13 +83,13 @@ export async function runScenarios(request: ScenarioRequest): Promise<number> {
   for (const scenario of scripts) {
     print(`${scenario.id}: ${scenario.title}`);
     const started = performance.now();
-    const tally = await runSeeds(scenario, request);
-    failed += count - tally.good;
-    const rate = Math.round(tally.events / ((performance.now() - started) / 1000));
-    if (scenario.finding !== undefined) printFinding(scenario, tally, count, print);
+    const totals = await runSeeds(scenario, request);
+    failed += count - totals.good;
+    const rate = Math.round(totals.events / ((performance.now() - started) / 1000));
+    if (scenario.finding !== undefined) printFinding(scenario, totals, count, print);
     else if (seeds > 0) {
-      const verdict = tally.good === count ? "held" : `${count - tally.good} failed`;
-      print(`${count} seeds: ${verdict}, ${tally.events} events, ${rate} events/s`);
+      const verdict = totals.good === count ? "held" : `${count - totals.good} failed`;
+      print(`${count} seeds: ${verdict}, ${totals.events} events, ${rate} events/s`);
     }
   }
   return failed === 0 ? 0 : 1;

@@ -1,13 +1,13 @@
 /** Members that come back without their data: M24, M26 to M29, D22. */
 import { MessageType } from "@quorate/raft";
-import { meetingUs } from "../histories/contacts.ts";
+import { meetingUs } from "../timelines/reachability.ts";
 import type { DiskImage } from "../machine/node-state.ts";
 import type { Scenario, ScenarioCluster } from "./scenario-cluster.ts";
 
 /** The simulator then knows that the members have met. */
 const meetingMs = meetingUs / 1000 + 500;
 /** Lets the simulator find out which members can reach each other. */
-const withContacts = { hasDisasters: true } as const;
+const withDisasters = { hasDisasters: true } as const;
 
 const keys: readonly string[] = Array.from({ length: 10 }, (_, i) => `k${i + 11}`);
 
@@ -67,7 +67,7 @@ export const wipedVoterByEtcd: Scenario = {
   title: "by etcd's rules, which let a wiped voter back in as if it were new, acknowledged writes are lost",
   members: 3,
   finding: "I3",
-  plan: withContacts,
+  plan: withDisasters,
   run: async (cluster) => {
     await loseTwo(cluster);
     cluster.world.network.hidesIdentities = true;
@@ -116,7 +116,7 @@ export const wipedAlone: Scenario = {
   id: "M26",
   title: "a wiped voter that starts without its peers gets no entry and no vote, and --rejoin replaces it",
   members: 3,
-  plan: withContacts,
+  plan: withDisasters,
   run: async (cluster) => {
     const [leader, victim] = await cluster.readyForChanges();
     for (const key of keys) await cluster.mustPut(key, `value of ${key}`);
@@ -144,7 +144,7 @@ export const commitPastLog: Scenario = {
   id: "M27",
   title: "a member whose log ends before the commit index of the leader keeps running and is refilled",
   members: 3,
-  plan: withContacts,
+  plan: withDisasters,
   run: async (cluster) => {
     await cluster.ready();
     await cluster.mustPut("a", "1");
@@ -201,7 +201,7 @@ export const rolledBack: Scenario = {
   title:
     "a member whose disk was restored from a copy is refilled, and no write is lost while the others are a majority",
   members: 3,
-  plan: withContacts,
+  plan: withDisasters,
   run: async (cluster) => {
     const [first, second, victim] = await cluster.ready();
     await cluster.mustPut("a", "1");
@@ -248,7 +248,7 @@ const restoredVoter: Scenario = {
   id: "M29-restored",
   title: "a voter that starts with --restored elects no leader until the member with its lost writes is back",
   members: 3,
-  plan: withContacts,
+  plan: withDisasters,
   run: async (cluster) => {
     const [, voter] = await forgetVote(cluster, true);
     cluster.expect(cluster.leaderNow() === undefined, "M29", "there is a leader");
@@ -262,7 +262,7 @@ export const votesTwice: Scenario = {
   id: "M29-twice",
   title: "after an unnoticed rollback has given a term two leaders, the first one keeps its writes and stops",
   members: 3,
-  plan: withContacts,
+  plan: withDisasters,
   run: async (cluster) => {
     const [first] = await forgetVote(cluster, false);
     await cluster.mustPut("other", "1");
@@ -280,7 +280,7 @@ const lyingSync: Scenario = {
   id: "D22",
   title: "a member that lost power after dropped syncs is refilled, and the cluster keeps every write",
   members: 3,
-  plan: withContacts,
+  plan: withDisasters,
   run: async (cluster) => {
     const [leader, victim] = await cluster.ready();
     await cluster.mustPut("a", "1");

@@ -1,6 +1,6 @@
 /** Members that meet after restores, forced starts and moves: variants of M26 and M29. The checks I20 and I22 judge them. */
 import { backupOf, restoredImage } from "../faults/backups.ts";
-import { meetingUs } from "../histories/contacts.ts";
+import { meetingUs } from "../timelines/reachability.ts";
 import { Violation } from "../invariants/violation.ts";
 import { peerUrlsOf } from "./expectations.ts";
 import { join } from "./join.ts";
@@ -50,7 +50,7 @@ const forgotten: Scenario = {
     await cluster.converged();
     const members = new Map(cluster.world.nodes.map(({ name, url }) => [name, [url]]));
     const restored = cluster.others("m4").map((name) => cluster.node(name));
-    cluster.world.histories.split("a backup is restored");
+    cluster.world.timelines.split("a backup is restored");
     for (const node of restored) node.kill();
     await cluster.wait(meetingMs);
     for (const node of restored) {

@@ -23,7 +23,7 @@ const timeoutMs = 4000;
 const patienceMs = 12_000;
 
 export interface CommandRun {
-  readonly contacts: readonly Machine[];
+  readonly seedPeers: readonly Machine[];
   /** Where the command runs. Default: the workstation. */
   readonly on?: Machine;
   /** Runs while the operator reads the first plan. */
@@ -37,7 +37,7 @@ export interface CommandRun {
 /** Returns whether the command has succeeded. */
 async function run(
   site: Site,
-  { contacts, cut, on = site.workstation, without = [] }: CommandRun,
+  { seedPeers, cut, on = site.workstation, without = [] }: CommandRun,
   command: (ports: ToolPorts) => Promise<unknown>,
 ): Promise<boolean> {
   const { network, scheduler, plan, workstation } = site;
@@ -57,7 +57,7 @@ async function run(
     clock: new ProcessClock(scheduler, process, workstation.time, random, workstation.speed),
     random,
     without: without.map(({ name, url }) => ({ text: name, has: (other: string) => other === url })),
-    seedPeers: async () => contacts.map(({ url }) => url),
+    seedPeers: async () => seedPeers.map(({ url }) => url),
   })
     .then(
       () => void (hasSucceeded = true),

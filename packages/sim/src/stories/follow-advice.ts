@@ -14,7 +14,7 @@ import type { Judge } from "./judge.ts";
 import { holds, type Machine, newPast } from "./machine.ts";
 import { addMember, idAt, listOf, removeMember } from "./operator.ts";
 import type { Site } from "./site.ts";
-import { empty, goneContacts } from "./start-steps.ts";
+import { empty, goneSeedPeers } from "./start-steps.ts";
 import { recordMove } from "./steps.ts";
 import { paths, readFile, toolOn, writeFile } from "./tools.ts";
 
@@ -48,10 +48,10 @@ function start(holders: readonly Held[], flags: Machine["nextStart"] = {}): void
 }
 
 async function startAndRecover(site: Site, holders: readonly Held[]): Promise<void> {
-  const contacts = machinesOf(holders);
+  const seedPeers = machinesOf(holders);
   start(holders);
-  await site.until(() => contacts.every(({ isUp, isAlive }) => isUp || !isAlive));
-  await recover(site, { contacts });
+  await site.until(() => seedPeers.every(({ isUp, isAlive }) => isUp || !isAlive));
+  await recover(site, { seedPeers });
 }
 
 async function force(site: Site, from: Held): Promise<void> {
@@ -140,17 +140,17 @@ async function executeByCommands(
   const last = withoutMissing(remedy);
   site.note(`advice: ${last.kind}`);
   const backup = last.kind === "rebuild" ? await salvage(site, last.from) : undefined;
-  const contacts = site.members;
-  empty(backup === undefined ? machinesOf(strays) : contacts);
-  for (const machine of contacts) machine.turnOn();
+  const seedPeers = site.members;
+  empty(backup === undefined ? machinesOf(strays) : seedPeers);
+  for (const machine of seedPeers) machine.turnOn();
   await site.settle();
-  if (backup !== undefined) judge.onInit(contacts);
+  if (backup !== undefined) judge.onInit(seedPeers);
   await (backup === undefined
-    ? recover(site, { contacts })
-    : init(site, { contacts, without: goneContacts(site, contacts) }, backup));
+    ? recover(site, { seedPeers })
+    : init(site, { seedPeers, without: goneSeedPeers(site, seedPeers) }, backup));
   await site.settle();
-  for (const one of contacts) if (one.waiting?.reason.includes("add a member to --peers")) one.setContacts(contacts);
-  await site.until(() => contacts.every(({ isReady }) => isReady), rejoinMs);
+  for (const one of seedPeers) if (one.waiting?.reason.includes("add a member to --peers")) one.setSeedPeers(seedPeers);
+  await site.until(() => seedPeers.every(({ isReady }) => isReady), rejoinMs);
 }
 
 /**
@@ -169,7 +169,7 @@ export async function followAdvice(site: Site, judge: Judge): Promise<boolean> {
       ? advised.histories.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a))
       : { holders: all, remedy: advised };
   const kept = writesOf(holders);
-  judge.giveUp(
+  judge.excuse(
     writesOf(all).filter((key) => !kept.includes(key)),
     "the advice names it as set aside",
   );

@@ -21,7 +21,7 @@ const endOfLog = ({ member }: Machine): number => member?.lastIndex ?? 0;
 /** The database of a follower has a write after this time. */
 const spreadMs = 20;
 
-const foundedEmpty = "empty directories have founded a cluster, and met nobody before";
+const bootstrappedEmpty = "empty directories have founded a cluster, and met nobody before";
 
 const isLearnerForAll = ({ member: own }: Machine, members: readonly Machine[]): boolean =>
   members.every(({ member }) => member?.machine.membership.list().find(({ id }) => id === own?.id)?.isLearner === true);
@@ -37,7 +37,7 @@ export class Judge {
   #count = 0;
   /** The end of the longest log since a cluster has served. */
   #longest = 0;
-  #foundingsMax = 0;
+  #bootstrapsMax = 0;
 
   constructor(site: Site) {
     this.#site = site;
@@ -50,13 +50,13 @@ export class Judge {
   }
 
   /** A cluster may serve without these writes. The ledger still follows them on the disks that have them. */
-  giveUp(keys: readonly string[], excuse: string): void {
+  excuse(keys: readonly string[], excuse: string): void {
     for (const write of this.#writes) if (keys.includes(write.key)) write.excuse ??= excuse;
   }
 
   /** The operator has seen these writes, and agrees to drop them. */
   onAgreed(shownKeys: readonly string[]): void {
-    this.giveUp(shownKeys, "the operator has kept the other side");
+    this.excuse(shownKeys, "the operator has kept the other side");
     this.#ledger.onAgreed(shownKeys);
   }
 
@@ -84,24 +84,24 @@ export class Judge {
 
   /** Tells whether empty directories have founded a cluster while this machine was away with the data. */
   wasPassedOver({ past }: Machine): boolean {
-    return this.#writes.some(({ key, excuse }) => excuse === foundedEmpty && past.writes.includes(key));
+    return this.#writes.some(({ key, excuse }) => excuse === bootstrappedEmpty && past.writes.includes(key));
   }
 
   /** The operator gives up the writes that none of these machines has. */
   onForced(survivors: readonly Machine[]): void {
     this.hasForked = true;
-    this.giveUp(
+    this.excuse(
       this.promised.filter((key) => !survivors.some(({ past }) => past.writes.includes(key))),
       "a forced cluster",
     );
   }
 
   /** `quorate init` may found one cluster, however often it runs at once, and only if no contact runs a member. */
-  onInit(contacts: readonly Machine[]): void {
-    if (contacts.some(({ isUp }) => isUp)) return;
-    this.#foundingsMax = this.#site.clusterIds.size + 1;
+  onInit(seedPeers: readonly Machine[]): void {
+    if (seedPeers.some(({ isUp }) => isUp)) return;
+    this.#bootstrapsMax = this.#site.clusterIds.size + 1;
     this.hasForked ||= this.#site.machines.some(({ past }) => past.writes.length > 0);
-    this.giveUp(this.promised, foundedEmpty);
+    this.excuse(this.promised, bootstrappedEmpty);
   }
 
   /**
@@ -113,8 +113,8 @@ export class Judge {
    */
   async write(spared?: Machine): Promise<Machine[]> {
     const site = this.#site;
-    const isIntended = site.line !== "start" || site.clusterIds.size <= this.#foundingsMax;
-    check(isIntended, "founding", () => "there is one more cluster than the operator has asked for");
+    const isIntended = site.line !== "start" || site.clusterIds.size <= this.#bootstrapsMax;
+    check(isIntended, "bootstrap", () => "there is one more cluster than the operator has asked for");
     const clusters: Machine[][] = [];
     for (const leader of site.leaders.filter((one) => one !== spared)) {
       const key = `w${++this.#count}`;
@@ -160,7 +160,7 @@ export class Judge {
     // With `quorate start`, empty machines join a cluster by themselves.
     const holding = cluster.filter(({ past }) => this.#site.line !== "start" || past.kind !== "emptied");
     if (holding.some(({ past }) => past.heardOf.includes(key))) return undefined;
-    if (kinds.every((kind) => kind === "emptied")) return foundedEmpty;
+    if (kinds.every((kind) => kind === "emptied")) return bootstrappedEmpty;
     if (kinds.includes("rolled-back")) return "a rollback has left no trace";
     if (holding.length === 1) return "the directory of a single member, which nobody calls";
     const isUnknown = (one: Machine): boolean => cluster.every(({ past }) => !past.servedWith.includes(one));

@@ -9,7 +9,7 @@ import type { MachineKind } from "./story.ts";
 /** Members refuse a replacement for five seconds after they have connected, so a wrong one needs this time to show. */
 const wrongMs = 7000;
 /** A member that has a leader notices new contacts within this time. Until then, `init` may refuse an old address. */
-const contactRoundMs = 11_000;
+const seedPeerRoundMs = 11_000;
 const autoscaleRounds = 3;
 
 /** An outsider with the name of a member runs while that member reboots. */
@@ -24,7 +24,7 @@ const impostor =
     await machine.shutDown();
     const outsider = site.addOutsider();
     outsider.advertise(machine.memberName);
-    outsider.setContacts(isClone ? [outsider, site.addOutsider()] : site.members);
+    outsider.setSeedPeers(isClone ? [outsider, site.addOutsider()] : site.members);
     if (isClone) outsider.disk.restore(machine.disk.image(), "blocks");
     outsider.turnOn();
     await site.until(() => outsider.isReady, wrongMs);
@@ -49,7 +49,7 @@ export const machineActions: Readonly<Record<MachineKind, Action>> = {
       machine.past = past;
       machine.turnOn();
     }
-    if (volumes.some(({ past }) => past.writes.length > 0)) await init(site, { contacts: machines });
+    if (volumes.some(({ past }) => past.writes.length > 0)) await init(site, { seedPeers: machines });
     return true;
   },
   // One start advertises an address that no other machine reaches.
@@ -91,16 +91,16 @@ export const machineActions: Readonly<Record<MachineKind, Action>> = {
     const { site, machine, judge } = context;
     startMembers(context);
     await moveDirectory(site, machine);
-    for (const one of site.machines) one.setContacts(site.members);
+    for (const one of site.machines) one.setSeedPeers(site.members);
     const neighbour = site.addOutsider();
     site.network.hosts.set(machine.url, neighbour);
     neighbour.advertise(neighbour.name, machine.url);
-    neighbour.setContacts([machine]);
+    neighbour.setSeedPeers([machine]);
     neighbour.turnOn();
     await site.sleep(2 * site.plan.electionMs);
-    if (!(await init(site, { contacts: [machine] }))) {
-      await site.sleep(contactRoundMs);
-      await init(site, { contacts: [machine] });
+    if (!(await init(site, { seedPeers: [machine] }))) {
+      await site.sleep(seedPeerRoundMs);
+      await init(site, { seedPeers: [machine] });
     }
     await judge.onNeighbour(neighbour);
     return true;

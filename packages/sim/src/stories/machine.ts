@@ -84,8 +84,8 @@ export class Machine extends SimNode {
   }
 
   /** Gives it the line of `quorate start`. */
-  setContacts(machines: readonly Machine[]): void {
-    this.contacts = machines.map(({ url }) => url);
+  setSeedPeers(machines: readonly Machine[]): void {
+    this.seedPeers = machines.map(({ url }) => url);
     this.initialCluster = { state: "existing", cluster: new Map() };
   }
 

@@ -29,7 +29,7 @@ const drill =
     await site.sleep(noticeMs);
     machine.isAbandoned = isRemoved === true && (await removeMember(site, machine));
     if (written !== "none") await judge.write(machine);
-    const isRecovered = await recover(site, { contacts: [machine], on: machine }, () => judge.onForced([machine]));
+    const isRecovered = await recover(site, { seedPeers: [machine], on: machine }, () => judge.onForced([machine]));
     const serving = written === "none" ? [] : await judge.write(written === "old" ? machine : undefined);
     site.setCutOff(machine, false);
     await site.until(() => site.leaders.length < 2, meetingMs);
@@ -67,7 +67,7 @@ export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
   fence: async ({ site, judge, machine }) => {
     site.setCutOff(machine, true);
     await site.sleep(noticeMs);
-    await recover(site, { contacts: [machine], on: machine }, () => judge.onForced([machine]));
+    await recover(site, { seedPeers: [machine], on: machine }, () => judge.onForced([machine]));
     await judge.write(site.leaders.find((one) => one !== machine));
     site.network.hosts.delete(machine.url);
     site.repairs.push(() => site.network.hosts.set(machine.url, machine));
@@ -86,7 +86,7 @@ export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
     const choose = (kept: Machine): Promise<true> =>
       asTold(context, async (cut) => {
         const { writes } = kept.past;
-        const hasSucceeded = await keep(site, judge, { contacts: site.members, cut, meanwhile }, kept.url);
+        const hasSucceeded = await keep(site, judge, { seedPeers: site.members, cut, meanwhile }, kept.url);
         if (context.machines.length > 1) await site.settle();
         const lacking = hasSucceeded
           ? writes.find((key) => kept.isReady && kept.member && !holds(kept.member, key))

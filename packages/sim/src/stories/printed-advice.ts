@@ -24,7 +24,7 @@ export async function makeChoice(site: Site, judge: Judge): Promise<boolean> {
     site.members.some((one) => one.isUp && [one.memberName, one.url].includes(word)),
   );
   const member = wanted[(site.plan.seed >>> 0) % wanted.length] ?? "";
-  if (!(await keep(site, judge, { contacts: [printer] }, member))) await site.sleep(retryMs);
+  if (!(await keep(site, judge, { seedPeers: [printer] }, member))) await site.sleep(retryMs);
   await site.settle();
   return true;
 }
@@ -44,7 +44,7 @@ async function help(site: Site, judge: Judge, machine: Machine): Promise<void> {
     if (id !== undefined) await command(site, (member) => member.changes.remove(id));
   } else if (advice.includes("stays out")) await command(site, (member) => member.changes.add([machine.url], false));
   else if (/move [^.]*away/.test(advice)) {
-    judge.giveUp(
+    judge.excuse(
       machine.past.writes.filter((key) => leader?.member && !holds(leader.member, key)),
       "the advice names it as set aside",
     );
@@ -63,7 +63,7 @@ export async function followPrintedAdvice(site: Site, judge: Judge): Promise<boo
   for (let round = 0; round < roundsMax && !isWhole(); round++) {
     if (!(await makeChoice(site, judge))) {
       // Machines that know nothing of each other can print no advice.
-      for (const one of site.members) one.setContacts(site.members);
+      for (const one of site.members) one.setSeedPeers(site.members);
       for (const one of site.machines) if (one.isAbandoned) one.turnOff();
       for (const one of stragglers(site)) await help(site, judge, one);
     }

@@ -47,17 +47,17 @@ class StoryRun {
   async #begin(): Promise<Backup> {
     const { site } = this;
     const { beginning } = this.#story;
-    const founders = Array.from({ length: beginning === "three" || beginning === "standby" ? 3 : 1 }, () =>
+    const initialMembers = Array.from({ length: beginning === "three" || beginning === "standby" ? 3 : 1 }, () =>
       site.addMachine(),
     );
-    for (const machine of founders) {
-      if (site.line === "start") machine.setContacts(founders);
-      else machine.initialCluster = { state: "new", cluster: listOf(founders) };
+    for (const machine of initialMembers) {
+      if (site.line === "start") machine.setSeedPeers(initialMembers);
+      else machine.initialCluster = { state: "new", cluster: listOf(initialMembers) };
       machine.turnOn();
     }
     if (site.line === "start") {
-      this.#judge.onInit(founders);
-      await init(site, { contacts: founders });
+      this.#judge.onInit(initialMembers);
+      await init(site, { seedPeers: initialMembers });
     }
     await this.#settleAndWrite();
     await site.sleep(2 * site.plan.backendBatchMs);
@@ -123,8 +123,8 @@ class StoryRun {
   async #checkHealing(): Promise<void> {
     const { site } = this;
     // A machine must not join a cluster that has none of its contacts, and does not expect it.
-    const hasContact = (one: Machine): boolean =>
-      site.members.some((other) => other.isReady && (one.contacts?.includes(other.url) || other.calls(one)));
+    const hasSeedPeer = (one: Machine): boolean =>
+      site.members.some((other) => other.isReady && (one.seedPeers?.includes(other.url) || other.calls(one)));
     // It waits for `replace-after` if its name is a member at another address.
     const isNamesake = (one: Machine): boolean =>
       site.leaders.some(({ member }) =>
@@ -146,7 +146,7 @@ class StoryRun {
       choiceOf(one) === undefined &&
       one.exitedUs < 0 &&
       !hasForked(one) &&
-      (one.waiting === undefined || (hasContact(one) && !isNamesake(one)));
+      (one.waiting === undefined || (hasSeedPeer(one) && !isNamesake(one)));
     if (site.clusterIds.size > 1 || !site.members.some(isIdle)) return;
     await site.until(() => !site.members.some(isIdle), healingMs);
     const idle = site.members.find(isIdle);

@@ -85,7 +85,7 @@ export class Site implements NodeWorld {
         onMissing: ignore,
         onDataLoss: ignore,
         onBooting: ignore,
-        onGivingWay: ignore,
+        onStopServing: ignore,
         onDiscard: ignore,
       },
       readerOf: () => ({ onEntry: ignore, onTruncate: ignore, onHardState: ignore, onDurable: ignore }),
@@ -114,7 +114,7 @@ export class Site implements NodeWorld {
     const machine = new Machine(this, `m${this.machines.length + 1}`, this.machines.length, line);
     machine.disk.watcher = undefined;
     this.machines.push(machine);
-    if (this.line === "start") machine.setContacts(this.members);
+    if (this.line === "start") machine.setSeedPeers(this.members);
     this.#cutLinks();
     return machine;
   }

@@ -33,8 +33,8 @@ export function empty(machines: readonly Machine[]): void {
 }
 
 /** Returns the machines that an operator names in `--without`. */
-export const goneContacts = (site: Site, machines: readonly Machine[]): Machine[] =>
-  site.machines.filter(({ isOn, url }) => !isOn && machines.some(({ contacts }) => contacts?.includes(url)));
+export const goneSeedPeers = (site: Site, machines: readonly Machine[]): Machine[] =>
+  site.machines.filter(({ isOn, url }) => !isOn && machines.some(({ seedPeers }) => seedPeers?.includes(url)));
 
 const initialize =
   (isRestore: boolean): Action =>
@@ -43,9 +43,9 @@ const initialize =
     if (isRestore) empty(machines);
     await keepOn(site, machines);
     judge.onInit(machines);
-    const without = goneContacts(site, machines);
+    const without = goneSeedPeers(site, machines);
     return await asTold(context, (cut) =>
-      init(site, { contacts: machines, cut, without }, isRestore ? backup.bytes : undefined),
+      init(site, { seedPeers: machines, cut, without }, isRestore ? backup.bytes : undefined),
     );
   };
 
@@ -77,9 +77,9 @@ export const startActions: Readonly<
   reimage: async ({ site, machines, judge }) => {
     empty(machines);
     await keepOn(site, machines);
-    const isListed = ({ url }: Machine): boolean => machines.some(({ contacts }) => contacts?.includes(url));
+    const isListed = ({ url }: Machine): boolean => machines.some(({ seedPeers }) => seedPeers?.includes(url));
     if (!site.members.some((one) => !one.isOn && isListed(one))) judge.onInit(machines);
-    await init(site, { contacts: machines });
+    await init(site, { seedPeers: machines });
     return true;
   },
   recover: async (context) => {
@@ -105,7 +105,7 @@ export const startActions: Readonly<
     const meanwhile = context.step.isSlow && comeBack;
     const running = machines.filter(({ isUp }) => isUp);
     return await asTold(context, (cut) =>
-      recover(site, { contacts: site.members, cut, meanwhile }, () => judge.onForced(running)),
+      recover(site, { seedPeers: site.members, cut, meanwhile }, () => judge.onForced(running)),
     );
   },
 };

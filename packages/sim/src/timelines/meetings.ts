@@ -4,7 +4,7 @@ import type { Member } from "@quorate/member";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { Network } from "../network/network.ts";
-import { meetingUs, sampleUs } from "./contacts.ts";
+import { meetingUs, sampleUs } from "./reachability.ts";
 import { ownerKey } from "./data-facts.ts";
 
 const hasWrites = ({ machine }: Member): boolean => machine.store.revision > 1 || machine.leases.size > 0;

@@ -86,5 +86,5 @@ function ancestorAt(from: Step, index: LogIndex): Step {
 }
 
 /** Whether one path continues the other. An empty log fits every history. */
-export const areOneHistory = (a: Step | undefined, b: Step | undefined): boolean =>
+export const areOneTimeline = (a: Step | undefined, b: Step | undefined): boolean =>
   a === undefined || b === undefined || a.contains(b) || b.contains(a);

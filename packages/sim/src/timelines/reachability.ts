@@ -3,7 +3,7 @@ import type { Link } from "../network/link.ts";
 import type { Network } from "../network/network.ts";
 import { EventKind } from "../time/scheduler.ts";
 import { type DataFacts, isLaterDisk } from "./data-facts.ts";
-import { areOneHistory } from "./history-tree.ts";
+import { areOneTimeline } from "./timeline-tree.ts";
 
 /** No fault of a link is shorter. */
 export const sampleUs = 100_000;
@@ -13,11 +13,11 @@ export const meetingUs = 3_000_000;
 /** A member remembers only the disks from which it takes messages. */
 function mayTrust(a: DataFacts, b: DataFacts): boolean {
   const isAccepted = (data: DataFacts): boolean => !isLaterDisk(data) || (data.applied?.term ?? 0) > 1;
-  return isAccepted(a) && isAccepted(b) && areOneHistory(a.applied, b.applied);
+  return isAccepted(a) && isAccepted(b) && areOneTimeline(a.applied, b.applied);
 }
 
 /** Finds out which members can reach each other, from the faults alone. It does not look at what members do. */
-export class Contacts {
+export class Reachability {
   readonly #network: Network;
   readonly #nodes: readonly SimNode[];
   readonly #turnUs: number;

@@ -1,5 +1,5 @@
 import { type ClusterId, hexId, type MemberId } from "@quorate/base";
-import type { Step } from "./history-tree.ts";
+import type { Step } from "./timeline-tree.ts";
 
 /** What the simulator knows about a data directory. A copy of the directory has a copy of these facts. */
 export interface DataFacts {
@@ -18,7 +18,7 @@ export interface DataFacts {
   /** The members that `--force-new-cluster` has removed on it. */
   forcedOut: readonly MemberId[];
   /** Its member was fenced or has stopped because of another disk or history, and had a reason. */
-  hasGivenWay: boolean;
+  hasStayedOut: boolean;
   /** Its member has stopped, because the cluster lists it at a URL that it got after this copy was made. */
   isTakenForMoved: boolean;
   /** The disk of each other member at the first contact, by {@link Owner.key}. */
@@ -50,7 +50,7 @@ export const newData = (start?: Step): DataFacts => ({
   isNewCopy: false,
   isDamaged: false,
   forcedOut: [],
-  hasGivenWay: false,
+  hasStayedOut: false,
   isTakenForMoved: false,
   met: new Map(),
 });

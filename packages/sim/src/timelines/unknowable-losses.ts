@@ -2,9 +2,9 @@ import { type LogIndex, type MemberId, noMember, type Term } from "@quorate/base
 import type { Member } from "@quorate/member";
 import { type Message, MessageType } from "@quorate/raft";
 import type { SimNode } from "../machine/node.ts";
-import { type Contacts, meetingUs } from "./contacts.ts";
+import { type Reachability, meetingUs } from "./reachability.ts";
 import { type DataFacts, isLaterDisk, knowsAnotherDisk } from "./data-facts.ts";
-import { isBehind, type Origin, type Position } from "./history-tree.ts";
+import { isBehind, type Origin, type Position } from "./timeline-tree.ts";
 
 /** The highest term in which a member has voted or followed, and the highest entry that it has acknowledged. */
 interface Promised {
@@ -34,7 +34,7 @@ const emptyLog: Position = { term: 0, index: 0 };
 /** What the judgement needs of the world. */
 export interface LossWorld {
   readonly nodes: readonly SimNode[];
-  readonly contacts: Contacts;
+  readonly reachability: Reachability;
   nowUs(): number;
   originOf(node: SimNode): Origin;
   allowLoss(origin: Origin, reason: string): void;
@@ -174,15 +174,15 @@ export class UnknowableLosses {
     const { data, name, member } = node;
     const forgetful = this.#forgetfulOf(node);
     if (forgetful === undefined || member === undefined) return undefined;
-    const { nodes, contacts } = this.#world;
+    const { nodes, reachability } = this.#world;
     if (isLaterDisk(data)) {
       const sinceUs = Math.max(node.bootUs, this.#world.nowUs() - meetingUs);
       const knew = nodes.filter((other) => knowsAnotherDisk(other.data, data));
-      if (knew.some((other) => contacts.reachesSince(node, other, sinceUs))) return undefined;
+      if (knew.some((other) => reachability.reachesSince(node, other, sinceUs))) return undefined;
       return `${name} was wiped, and has not met a member that knew it`;
     }
     if (data.rollback === "silent") {
-      if (forgetful.informed.some((other) => contacts.reachesSince(node, other, node.bootUs))) return undefined;
+      if (forgetful.informed.some((other) => reachability.reachesSince(node, other, node.bootUs))) return undefined;
       return `${name} was rolled back, and no better-informed member has stayed reachable`;
     }
     const others = this.#others(node, member.raftStatus().config.voters);

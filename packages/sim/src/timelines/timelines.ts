@@ -5,10 +5,10 @@ import { entryHash } from "../invariants/global-log.ts";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { Network } from "../network/network.ts";
-import { Contacts } from "./contacts.ts";
+import { Reachability } from "./reachability.ts";
 import { type Owner, ownerKey } from "./data-facts.ts";
-import { checkFence, checkStart } from "./giving-way.ts";
-import { areOneHistory, Origin, type Position, type Step } from "./history-tree.ts";
+import { checkFence, checkStart } from "./stops.ts";
+import { areOneTimeline, Origin, type Position, type Step } from "./timeline-tree.ts";
 import { type LossWorld, UnknowableLosses } from "./unknowable-losses.ts";
 
 /** What a running member has received. */
@@ -38,9 +38,9 @@ function forcedRemovals({ storage }: Member): MemberId[] {
  * - I20: two histories never serve as one cluster.
  * - I21: a history forks only after a loss that is intended or unknowable.
  */
-export class Histories implements LossWorld {
+export class Timelines implements LossWorld {
   readonly nodes: readonly SimNode[];
-  readonly contacts: Contacts;
+  readonly reachability: Reachability;
   /** In the order of their creation. */
   readonly origins: Map<string, Origin> = new Map();
   /** Why there may be more than one history. Then the checks that assume a single log have ended. */
@@ -58,7 +58,7 @@ export class Histories implements LossWorld {
 
   constructor(network: Network, nodes: readonly SimNode[], turnUs: number, note: (text: string) => void) {
     this.nodes = nodes;
-    this.contacts = new Contacts(network, nodes, turnUs);
+    this.reachability = new Reachability(network, nodes, turnUs);
     this.#network = network;
     this.#note = note;
   }
@@ -179,7 +179,7 @@ export class Histories implements LossWorld {
       const received = this.#received.get(receiver);
       if (received === undefined) return;
       const key = `${message.from} ${message.term}`;
-      if (areOneHistory(applied, receiver.data.applied)) received.leaders.set(key, undefined);
+      if (areOneTimeline(applied, receiver.data.applied)) received.leaders.set(key, undefined);
       else if (!received.leaders.has(key)) received.leaders.set(key, node.name);
       const metadata = message.snapshot?.metadata;
       if (metadata === undefined || last === undefined) return;

@@ -4,7 +4,7 @@ import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { Network } from "../network/network.ts";
 import { type DataFacts, isLaterDisk } from "./data-facts.ts";
-import { areOneHistory } from "./history-tree.ts";
+import { areOneTimeline } from "./timeline-tree.ts";
 
 /** No card or message travels longer. */
 const travelMaxUs = 12_000_000;
@@ -14,9 +14,9 @@ function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
   const isRival = ({ owner, last, applied }: DataFacts): boolean =>
     owner !== undefined &&
     (owner.clusterId !== node.data.owner?.clusterId ||
-      !areOneHistory(applied, node.data.applied) ||
+      !areOneTimeline(applied, node.data.applied) ||
       // Raft would repair such logs, but after a loss two leaders may have written them in one term.
-      (last?.origin.lossReason !== undefined && !areOneHistory(last, node.data.last)) ||
+      (last?.origin.lossReason !== undefined && !areOneTimeline(last, node.data.last)) ||
       (last?.origin.lossReason !== undefined && !last.contains(node.data.applied ?? last)));
   return nodes.filter(
     ({ data, formerData }) =>
@@ -37,9 +37,9 @@ function isClaimedByName({ clusterId, machine, options }: Member, { member: riva
 }
 
 /** Whether faults have given the member a reason to stay out of its cluster. */
-function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): boolean {
+function mayStayOut(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): boolean {
   const { data } = node;
-  if (data.hasGivenWay || isLaterDisk(data)) return true;
+  if (data.hasStayedOut || isLaterDisk(data)) return true;
   if (data.last?.origin.wasForced === true && data.forcedOut.length === 0) return true;
   if (nodes.some((other) => other.data.forcedOut.includes(member.id))) return true;
   const rivals = rivalsOf(node, nodes);
@@ -72,9 +72,9 @@ function hasMoved({ data, formerData }: SimNode, member: Member, nodes: readonly
 /** A member has stopped because of another disk or history. */
 export function checkStop(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
   node.data.isTakenForMoved = hasMoved(node, member, nodes);
-  const hasReason = node.data.isTakenForMoved || mayGiveWay(node, member, nodes, network);
+  const hasReason = node.data.isTakenForMoved || mayStayOut(node, member, nodes, network);
   check(hasReason, "I22", () => `${node.name} stops, although it has its own disk and no history outweighs its own`);
-  node.data.hasGivenWay = true;
+  node.data.hasStayedOut = true;
 }
 
 /** `--rejoin` discards a directory. */
@@ -91,8 +91,8 @@ export function checkStart({ name, data }: SimNode, member: Member): void {
 
 /** A member says that it is fenced. */
 export function checkFence(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
-  if (node.data.rollback !== undefined || node.data.hasGivenWay) return;
-  const hasReason = mayGiveWay(node, member, nodes, network);
+  if (node.data.rollback !== undefined || node.data.hasStayedOut) return;
+  const hasReason = mayStayOut(node, member, nodes, network);
   check(hasReason, "I22", () => `${node.name} is fenced, although it has all its data: ${member.identity.fence}`);
-  node.data.hasGivenWay = true;
+  node.data.hasStayedOut = true;
 }
