@@ -58,7 +58,7 @@ const ordinaryFaults = [
   "bitFlip",
 ] as const;
 
-/** Faults that can take acknowledged data from a member, start another history, or need an operator. */
+/** Faults that can take acknowledged data from a member, start another timeline, or need an operator. */
 const disasters = [
   "wipe",
   "olderCopy",
@@ -196,7 +196,7 @@ function withLeases(plan: Plan, request: SeedRunRequest): Plan {
 
 /**
  * Adds a few kinds of disasters to half of all plans. They take seconds, so clients are slow. Watches and leases are left
- * out, because their checks need a single history.
+ * out, because their checks need a single timeline.
  */
 function withDisasters(plan: Plan, { kinds }: SeedRunRequest): Plan | undefined {
   const random = new RandomStream(plan.seed, "plan disasters");
@@ -235,7 +235,7 @@ function withPolicy(plan: Plan, { hasPolicy, members, events }: SeedRunRequest):
   };
 }
 
-/** Returns what the start line of a machine tells the policy. */
+/** Returns what the command line of a machine tells the policy. */
 export function lineOf({ seed, hasPolicy }: Plan, name: string): Pick<MemberOptions, "zone" | "reserve"> {
   if (!hasPolicy) return {};
   const random = new RandomStream(seed, `plan line ${name}`);

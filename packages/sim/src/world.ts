@@ -90,12 +90,12 @@ export class World implements NodeWorld, NodeWatcher {
     };
   }
 
-  /** Whether all members still have one history. `checks`, `globalLog` and `model` apply only that long. */
+  /** Whether all members still have one timeline. `checks`, `globalLog` and `model` apply only that long. */
   get hasOneLog(): boolean {
     return this.timelines.splitReason === undefined;
   }
 
-  /** Runs a check that assumes a single history. */
+  /** Runs a check that assumes a single timeline. */
   #guardOneLog(action: () => void): void {
     if (this.hasOneLog) this.guard(action);
   }

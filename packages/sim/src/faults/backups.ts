@@ -68,7 +68,7 @@ export async function restoredFiles(
   return { files, origin: `backup ${revision} ${compactRevision} ${hash} in ${cluster.clusterId.toString(16)}` };
 }
 
-/** The same, with its place among the histories of a world. Undefined for an empty backup. */
+/** The same, with its origin among the timelines of a world. Undefined for an empty backup. */
 export async function restoredImage(
   world: World,
   node: SimNode,

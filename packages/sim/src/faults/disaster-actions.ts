@@ -1,4 +1,4 @@
-/** Faults after which a member lacks its data or has another history, and typing errors in URLs. */
+/** Faults after which a member lacks its data or has another timeline, and typing errors in URLs. */
 import type { MemberOptions } from "@quorate/member";
 import type { SimNode } from "../machine/node.ts";
 import type { InitialCluster } from "../machine/node-state.ts";

@@ -143,7 +143,7 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
     files: ["invariants/resources.ts"],
   },
   I20: {
-    statement: "No member mixes two histories, follows the leader of another one, or replaces its committed entries.",
+    statement: "No member mixes two timelines, follows the leader of another one, or replaces its committed entries.",
     source: "this project",
     files: ["timelines/timelines.ts"],
   },
@@ -153,7 +153,7 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
     files: ["timelines/unknowable-losses.ts"],
   },
   I22: {
-    statement: "No member is fenced or stopped by mistake. A member that must give way stops.",
+    statement: "No member is fenced or stopped by mistake. The losing member of a conflict stops serving.",
     source: "this project",
     files: ["timelines/stops.ts", "timelines/meetings.ts"],
   },

@@ -2,7 +2,7 @@ import { actionOf, isByPolicy, type Operation, stateOfOperation, survivesLess, t
 import type { MemberOptions } from "@quorate/member";
 import { check } from "./violation.ts";
 
-/** The start line of the machine with this name. */
+/** The command line of the machine with this name. */
 export type LineOf = (name: string) => Pick<MemberOptions, "zone" | "reserve">;
 
 /** I24: no action of the policy lowers the tolerance or the number of voters, removes a member, or promotes a standby. */

@@ -15,7 +15,7 @@ export type DownReason =
   | "refused"
   /** The member stopped because it was removed. */
   | "removed"
-  /** The member stopped because it met another disk or history. */
+  /** The member stopped because it met another disk or timeline. */
   | "conflict"
   /** A supervisor stopped the process. */
   | "stopped";

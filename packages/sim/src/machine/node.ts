@@ -86,7 +86,7 @@ export class SimNode implements Host {
   readonly url: string;
   process: SimProcess | undefined;
   member: Member | undefined;
-  /** The contacts of `quorate start`. Undefined with etcd's flags. */
+  /** The seed peers of `quorate start`. Undefined with etcd's flags. */
   seedPeers: readonly string[] | undefined;
   waiting: WaitingHost | undefined;
   listeningUs = 0;
@@ -98,9 +98,9 @@ export class SimNode implements Host {
   data: DataFacts = newData();
   /** The directories that the machine had before. */
   readonly formerData: { readonly data: DataFacts; readonly untilUs: number }[] = [];
-  /** A member has stopped on this directory, because it has met another disk or history. */
+  /** A member has stopped on this directory, because it has met another disk or timeline. */
   hasConflict = false;
-  /** Operators have given up this machine. */
+  /** Operators have retired this machine. */
   isRetired = false;
   /** A fault of the disk may take acknowledged data, and the next start shows whether it has. */
   mayForget = false;
@@ -347,13 +347,13 @@ export class SimNode implements Host {
     watcher.onDown(this);
   }
 
-  /** The member has met another disk or history, and stops in order. */
+  /** The member has met another disk or timeline, and shuts down gracefully. */
   #stopServing(reason: Extract<StopReason, { kind: "conflict" | "rejoin" }>): void {
     const { watcher } = this.#world;
     const { member } = this;
     if (member === undefined) return;
     const isConflict = reason.kind === "conflict";
-    watcher.onNote(`${this.name} gives way: ${isConflict ? reason.message : "it starts again to rejoin"}`);
+    watcher.onNote(`${this.name} stops serving: ${isConflict ? reason.message : "it starts again to rejoin"}`);
     watcher.onStopServing(this, member);
     if (!isConflict) Object.assign(this.nextStart, reason.once);
     this.hasConflict = true;
@@ -368,7 +368,7 @@ export class SimNode implements Host {
     this.process = undefined;
     this.member = undefined;
     this.waiting = undefined;
-    // Only the process that has obeyed `quorate recover`, or leaves its side, knows of it.
+    // Only the process that has obeyed `quorate recover`, or leaves its branch, knows of it.
     if (downReason !== "stopped" && (this.nextStart.isRecovering ?? this.nextStart.leaving) !== undefined)
       this.nextStart = {};
     this.downReason = downReason;

@@ -33,7 +33,7 @@ export class Network {
   readonly old: SentMessage[] = [];
   keepsOld = false;
   /**
-   * Members have no cards, and do not tell that a member was started before. So a new process can take over the identity
+   * Members have no handshakes, and do not tell that a member was started before. So a new process can take over the identity
    * of an old one, as in etcd.
    */
   hidesIdentities = false;

@@ -29,7 +29,7 @@ const slowElectionsUs = 65_000_000;
  * | no leader, although a quorum has its data | none: this breaks G7 |
  * | no leader otherwise | stops all members, and starts the newest with `--force-new-cluster` |
  * | several clusters | keeps the largest, and turns off the machines that it does not list |
- * | a member with a lost disk or another history | moves its directory away and starts it with `--rejoin`, or `member remove` |
+ * | a member with a lost disk or another timeline | moves its directory away and starts it with `--rejoin`, or `member remove` |
  * | a wrong URL | `member update`, or `member remove` if the member never started |
  * | a machine with `--rejoin` waits, because `--max-learners` is reached | `member promote` |
  *

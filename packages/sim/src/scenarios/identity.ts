@@ -266,7 +266,7 @@ export const votesTwice: Scenario = {
   run: async (cluster) => {
     const [first] = await forgetVote(cluster, false);
     await cluster.mustPut("other", "1");
-    cluster.expect(!cluster.world.hasOneLog, "script", "no second history has begun");
+    cluster.expect(!cluster.world.hasOneLog, "script", "no second timeline has begun");
     const node = cluster.node(first);
     const { applied } = node.data;
     cluster.heal();

@@ -98,7 +98,7 @@ export function keep(site: Site, judge: Judge, how: CommandRun, member: string):
   const agree = async ({ kept, leaving, recovery }: Choice, isRepeated: boolean): Promise<void> => {
     const keys = leaving.flatMap(({ divergentWrites }) => divergentWrites?.keys ?? []);
     site.note(
-      `  keep ${member}: ${recovery === undefined ? "no jump" : "a jump"}, and the other side has ${keys.join()}`,
+      `  keep ${member}: ${recovery === undefined ? "no jump" : "a jump"}, and the other branch has ${keys.join()}`,
     );
     if (!isRepeated) await how.meanwhile?.();
     judge.onAgreed(keys);

@@ -12,9 +12,9 @@ interface Inventory {
   readonly nextCopy: number;
   /** Machines that have done the same so far. */
   readonly equal: readonly string[];
-  /** Whether each start line lists all members. */
+  /** Whether each command line lists all members. */
   readonly hasFullLists: boolean;
-  /** Whether the last step may have left two sides. */
+  /** Whether the last step may have left a split brain. */
   readonly hasSides: boolean;
 }
 

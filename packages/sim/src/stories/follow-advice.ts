@@ -1,4 +1,4 @@
-/** Does what `quorateutl doctor` advises for the directories of all members, and checks that no write is given up. */
+/** Does what `quorateutl doctor` advises for the directories of all members, and checks that no write is dropped. */
 import { isRecoverable, type Remedy, remedyFor, withoutMissing } from "@quorate/api";
 import {
   type DirectoryHolder,
@@ -130,7 +130,7 @@ async function execute(site: Site, remedy: Remedy<Held>): Promise<void> {
   await replace(site, remedy.replace);
 }
 
-/** With `quorate start`, the operator moves only the directories of other histories away. */
+/** With `quorate start`, the operator moves only the directories of other timelines away. */
 async function executeByCommands(
   site: Site,
   judge: Judge,
@@ -154,7 +154,7 @@ async function executeByCommands(
 }
 
 /**
- * Of several histories, the operator chooses the one with the most writes. Only then may a member's write be missing.
+ * Of several timelines, the operator chooses the one with the most writes. Only then may a member's write be missing.
  *
  * @returns false if no directory yields anything, so that only a backup helps.
  * @throws Violation
@@ -171,7 +171,7 @@ export async function followAdvice(site: Site, judge: Judge): Promise<boolean> {
   const kept = writesOf(holders);
   judge.excuse(
     writesOf(all).filter((key) => !kept.includes(key)),
-    "the advice names it as set aside",
+    "the advice says to move it away",
   );
   if (remedy.kind === "restore-backup") {
     check(kept.length === 0, "advice", () => `the advice is a backup, although a directory has ${kept.join(", ")}`);

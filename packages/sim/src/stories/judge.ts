@@ -7,7 +7,7 @@ import type { Site } from "./site.ts";
 
 interface Write {
   readonly key: string;
-  /** Earlier writes that its history lacked. A history with one of them may lack this write in turn. */
+  /** Earlier writes that its timeline lacked. A timeline with one of them may lack this write in turn. */
   readonly rivals: readonly string[];
   /** Why a cluster may serve without it. */
   excuse: string | undefined;
@@ -21,7 +21,7 @@ const endOfLog = ({ member }: Machine): number => member?.lastIndex ?? 0;
 /** The database of a follower has a write after this time. */
 const spreadMs = 20;
 
-const bootstrappedEmpty = "empty directories have founded a cluster, and met nobody before";
+const bootstrappedEmpty = "empty directories have bootstrapped a cluster, and met nobody before";
 
 const isLearnerForAll = ({ member: own }: Machine, members: readonly Machine[]): boolean =>
   members.every(({ member }) => member?.machine.membership.list().find(({ id }) => id === own?.id)?.isLearner === true);
@@ -44,7 +44,7 @@ export class Judge {
     this.#ledger = new Ledger(site);
   }
 
-  /** The acknowledged writes that no step has given up. */
+  /** The acknowledged writes that no step has dropped. */
   get promised(): string[] {
     return this.#writes.filter(({ excuse }) => excuse === undefined).map(({ key }) => key);
   }
@@ -56,7 +56,7 @@ export class Judge {
 
   /** The operator has seen these writes, and agrees to drop them. */
   onAgreed(shownKeys: readonly string[]): void {
-    this.excuse(shownKeys, "the operator has kept the other side");
+    this.excuse(shownKeys, "the operator has kept the other branch");
     this.#ledger.onAgreed(shownKeys);
   }
 
@@ -82,12 +82,12 @@ export class Judge {
     }
   }
 
-  /** Tells whether empty directories have founded a cluster while this machine was away with the data. */
+  /** Tells whether empty directories have bootstrapped a cluster while this machine was away with the data. */
   wasPassedOver({ past }: Machine): boolean {
     return this.#writes.some(({ key, excuse }) => excuse === bootstrappedEmpty && past.writes.includes(key));
   }
 
-  /** The operator gives up the writes that none of these machines has. */
+  /** The operator drops the writes that none of these machines has. */
   onForced(survivors: readonly Machine[]): void {
     this.hasForked = true;
     this.excuse(
@@ -96,7 +96,7 @@ export class Judge {
     );
   }
 
-  /** `quorate init` may found one cluster, however often it runs at once, and only if no contact runs a member. */
+  /** `quorate init` may bootstrap one cluster, however often it runs at once, and only if no seed peer runs a member. */
   onInit(seedPeers: readonly Machine[]): void {
     if (seedPeers.some(({ isUp }) => isUp)) return;
     this.#bootstrapsMax = this.#site.clusterIds.size + 1;
@@ -167,7 +167,7 @@ export class Judge {
     if (cluster.some(({ successor }) => successor !== undefined && isUnknown(successor)))
       return "nobody has met the successor";
     return this.hasForked && !holders.some((holder) => cluster.includes(holder))
-      ? "two histories have not met"
+      ? "two timelines have not met"
       : undefined;
   }
 
@@ -196,7 +196,7 @@ export class Judge {
     for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
   }
 
-  /** Tells whether the cluster must serve without help: it has one history and all writes, and few disks are lost. */
+  /** Tells whether the cluster must serve without help: it has one timeline and all writes, and few disks are lost. */
   get isHarmless(): boolean {
     // The copy of a member that was replaced since is a lost disk too.
     const kinds = this.#site.members.map(({ past, downReason }) =>

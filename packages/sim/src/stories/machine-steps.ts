@@ -8,7 +8,7 @@ import type { MachineKind } from "./story.ts";
 
 /** Members refuse a replacement for five seconds after they have connected, so a wrong one needs this time to show. */
 const wrongMs = 7000;
-/** A member that has a leader notices new contacts within this time. Until then, `init` may refuse an old address. */
+/** A member that has a leader notices new seed peers within this time. Until then, `init` may refuse an old address. */
 const seedPeerRoundMs = 11_000;
 const autoscaleRounds = 3;
 
@@ -83,10 +83,10 @@ export const machineActions: Readonly<Record<MachineKind, Action>> = {
     check(changed === undefined, "address", () => `${changed?.name} has not kept its name`);
     return true;
   },
-  // The contacts of the copy name only other copies.
+  // The seed peers of the copy name only other copies.
   clone: impostor(true),
   namesake: impostor(false),
-  // A member moves, and is off until the next step. A new cluster gets its old address, and the contacts follow as in DNS.
+  // A member moves, and is off until the next step. A new cluster gets its old address, and the seed peers follow as in DNS.
   neighbour: async (context) => {
     const { site, machine, judge } = context;
     startMembers(context);

@@ -7,12 +7,12 @@ import { SimNode } from "../machine/node.ts";
 export interface Past {
   /**
    * A member cannot notice that it is `rolled-back`. An `outdated` copy is older than the first start or the restore
-   * that began the present history. Each directory is `original` again when it has served.
+   * that began the present timeline. Each directory is `original` again when it has served.
    */
   readonly kind: "original" | "copied" | "outdated" | "emptied" | "restored" | "rolled-back" | "damaged";
   /** The keys of the acknowledged writes that it holds. */
   readonly writes: readonly string[];
-  /** The writes that it has held, also in files that were set aside since. Only a step of the story takes them away. */
+  /** The writes that it has held, also in files that were quarantined since. Only a step of the story takes them away. */
   readonly held: readonly string[];
   /** The writes of the members that ran while a process on this directory could call them. */
   readonly heardOf: readonly string[];
@@ -75,7 +75,7 @@ export class Machine extends SimNode {
     Object.assign(this.overrides, { name, advertisePeerUrls: [url] });
   }
 
-  /** Tells whether its process calls the other machine. One without a log knows only its start line. */
+  /** Tells whether its process calls the other machine. One without a log knows only its command line. */
   calls(other: Machine): boolean {
     const urls = this.member?.machine.membership.list().map(({ peerUrls }) => peerUrls) ?? [
       ...this.initialCluster.cluster.values(),

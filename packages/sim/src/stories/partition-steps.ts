@@ -9,11 +9,11 @@ import type { PartitionKind } from "./story.ts";
 
 /** In each direction. So an answer misses the first deadline. */
 const slowUs = 600_000;
-/** Time for an election on one side, and for the end of the leadership on the other. */
+/** Time for an election on one branch, and for the end of the leadership on the other. */
 const noticeMs = 1500;
 
 interface Drill {
-  /** The sides that get a write of a client while they are apart. */
+  /** The branches that get a write of a client while they are apart. */
   readonly written: "none" | "old" | "both";
   readonly isRemoved?: true;
 }
@@ -72,10 +72,14 @@ export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
     site.network.hosts.delete(machine.url);
     site.repairs.push(() => site.network.hosts.set(machine.url, machine));
     site.setCutOff(machine, false);
-    check(await site.until(() => site.leaders.length < 2, meetingMs), "split", () => "both sides still have a leader");
+    check(
+      await site.until(() => site.leaders.length < 2, meetingMs),
+      "split",
+      () => "both branches still have a leader",
+    );
     return true;
   },
-  // With two machines, a second operator keeps the other side at the same time.
+  // With two machines, a second operator keeps the other branch at the same time.
   keep: async (context) => {
     const { site, judge, machine } = context;
     startMembers(context);

@@ -8,14 +8,14 @@ import { command } from "./operator.ts";
 import type { Site } from "./site.ts";
 import { empty } from "./start-steps.ts";
 
-/** Members with a leader ask their contacts every 10 s, and refuse a replacement for five more. */
+/** Members with a leader ask their seed peers every 10 s, and refuse a replacement for five more. */
 const roundMs = 16_000;
 const retryMs = 2000;
 const roundsMax = 6;
 
 export const choiceOf = ({ member }: Machine): string | undefined => member?.identity.branches.choice;
 
-/** Runs a command that a member prints. The seed chooses the side. @returns false if no choice waits. */
+/** Runs a command that a member prints. The seed chooses the branch. @returns false if no choice waits. */
 export async function makeChoice(site: Site, judge: Judge): Promise<boolean> {
   const printer = site.members.find((one) => choiceOf(one) !== undefined);
   if (printer === undefined) return false;
@@ -46,7 +46,7 @@ async function help(site: Site, judge: Judge, machine: Machine): Promise<void> {
   else if (/move [^.]*away/.test(advice)) {
     judge.excuse(
       machine.past.writes.filter((key) => leader?.member && !holds(leader.member, key)),
-      "the advice names it as set aside",
+      "the advice says to move it away",
     );
     empty([machine]);
     machine.turnOn();

@@ -19,7 +19,7 @@ export type Ending =
   | { readonly kind: "served" | "advised" }
   | { readonly kind: "failed"; readonly rule: string; readonly message: string };
 
-/** Two sides with leaders ask each other within 20 s. Members then refuse a replacement for five more. */
+/** Two branches with leaders ask each other within 20 s. Members then refuse a replacement for five more. */
 const healingMs = 30_000;
 
 /** Runs one story with production members. */
@@ -119,10 +119,10 @@ class StoryRun {
     await this.#settleAndWrite();
   }
 
-  /** Next to a cluster that serves, `quorate start` needs no help, unless its directory is of another cluster or history. */
+  /** Next to a cluster that serves, `quorate start` needs no help, unless its directory is of another cluster or timeline. */
   async #checkHealing(): Promise<void> {
     const { site } = this;
-    // A machine must not join a cluster that has none of its contacts, and does not expect it.
+    // A machine must not join a cluster that has none of its seed peers, and does not expect it.
     const hasSeedPeer = (one: Machine): boolean =>
       site.members.some((other) => other.isReady && (one.seedPeers?.includes(other.url) || other.calls(one)));
     // It waits for `replace-after` if its name is a member at another address.

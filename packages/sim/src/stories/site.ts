@@ -43,7 +43,7 @@ function awaitsVotes(cluster: readonly Machine[]): boolean {
 
 const ignore = (): void => undefined;
 
-/** The machines of a story, with their supervisors. Unlike `World`, it has no checks that assume one history. */
+/** The machines of a story, with their supervisors. Unlike `World`, it has no checks that assume one timeline. */
 export class Site implements NodeWorld {
   readonly plan: Plan;
   readonly scheduler: Scheduler = new Scheduler();
@@ -93,7 +93,7 @@ export class Site implements NodeWorld {
         if (this.machines.some((one) => one === node)) this.clusterIds.add(clusterId);
       },
       onNote: (text) => {
-        const [, name, message = ""] = /^(\w+) (?:gives way|does not start): (.*)/.exec(text) ?? [];
+        const [, name, message = ""] = /^(\w+) (?:stops serving|does not start): (.*)/.exec(text) ?? [];
         if (name !== undefined) this.machine(name).advice.add(message);
         this.note(`  ${text}`);
       },

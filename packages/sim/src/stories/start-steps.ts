@@ -54,7 +54,7 @@ export const startActions: Readonly<
 > = {
   init: initialize(false),
   "init-from": initialize(true),
-  // The backup may be of a side that other machines have never belonged to.
+  // The backup may be of a branch that other machines have never belonged to.
   "init-from-latest": async (context) => {
     const { site, machine } = context;
     await site.sleep(2 * site.plan.backendBatchMs);
@@ -63,7 +63,7 @@ export const startActions: Readonly<
       bytes !== undefined && (await initialize(true)({ ...context, backup: { bytes, writes: machine.past.writes } }))
     );
   },
-  // The named machines and two new ones get the backup. The other old ones return, with their contacts, before its first write.
+  // The named machines and two new ones get the backup. The other old ones return, with their seed peers, before its first write.
   "init-elsewhere": async (context) => {
     const { site } = context;
     const machines = [...context.machines, site.addMachine(), site.addMachine()];

@@ -28,5 +28,5 @@ export function startMembers({ site, step }: StepContext): true {
   return true;
 }
 
-/** Members with a leader ask their contacts every 10 s. A question that was cut off takes up to 4 s more. */
+/** Members with a leader ask their seed peers every 10 s. A question that was cut off takes up to 4 s more. */
 export const meetingMs = 15_000;

@@ -1,4 +1,4 @@
-/** Takes the steps of a story. A machine keeps its first start line, unless a step says otherwise. */
+/** Takes the steps of a story. A machine keeps its first command line, unless a step says otherwise. */
 import type { CopyKind } from "../disk/disk.ts";
 import { restoredFiles } from "../faults/backups.ts";
 import { damage } from "./damage.ts";
@@ -21,7 +21,7 @@ function keepOnly({ site, machine }: StepContext): void {
   }
 }
 
-/** Gives up a new machine that the cluster has refused. */
+/** Retires a new machine that the cluster has refused. */
 async function grow(site: Site): Promise<boolean> {
   const machine = site.addMachine();
   machine.isAbandoned = !(await addMember(site, machine));
@@ -142,7 +142,7 @@ export const actions: Readonly<Record<StepKind, Action>> = {
     else for (const one of members) one.isAbandoned = false;
     return machine.starts > starts;
   },
-  // Each start line gets a list of all members. A single member also gets two empty machines.
+  // Each command line gets a list of all members. A single member also gets two empty machines.
   lengthen: async (context) => {
     const { site } = context;
     const added = site.members.length === 1 ? [site.addMachine(), site.addMachine()] : [];

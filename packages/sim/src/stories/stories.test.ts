@@ -7,16 +7,16 @@ import { parseStory, storyText } from "./story.ts";
 test.each([
   ["one; lengthen", /m2 does not start: .*quorate join/],
   ["one --rejoin; lengthen; restart m2 m3 m1", /does not answer now/],
-  ["one; lengthen without m1", /m2 gives way: m1 .* runs another cluster/],
+  ["one; lengthen without m1", /m2 stops serving: m1 .* runs another cluster/],
   ["grown; roll-back m1 copy-0", /m1, m2, m3 acknowledge w4/],
-  ["grown; roll-back-silently m1 copy-0", /m1 gives way/],
+  ["grown; roll-back-silently m1 copy-0", /m1 stops serving/],
   ["grown --rejoin; wipe m1; put-back m1 copy-0", /knows that this member was removed/],
   ["grown; replace m1; lengthen; wipe m2", /m2 does not start: .*has already been bootstrapped/],
   ["grown; wipe m2", /m2 does not start: .*its data is lost/],
-  ["three; move m1; wait without m2; boot m1 without m3", /m1 gives way: This member has moved/],
+  ["three; move m1; wait without m2; boot m1 without m3", /m1 stops serving: This member has moved/],
   ["three; wait without m1; overwrite m2 copy-2 without m3", /m2: this member is fenced, and waits/],
   ["three; put-back m1 copy-1; put-back m1 copy-1", /m1, m2, m3 acknowledge w4/],
-  ["grown; force m1; lengthen without m1; overwrite m1 copy-2", /m4 gives way: m1 .* runs another cluster/],
+  ["grown; force m1; lengthen without m1; overwrite m1 copy-2", /m4 stops serving: m1 .* runs another cluster/],
   ["three; wipe m1; replace m2", /unhealthy cluster/],
   ["one start; grow; overwrite m1 copy-2", /m1: this member is fenced/],
   ["three start; recover m1 slowly", /the command has failed: m2 .* a missing member is back/],
@@ -24,8 +24,8 @@ test.each([
   ["three start; recover m1 twice", /m3: set the old files of this member aside/],
   ["three start; put-back m1 copy-1 without m2; recover m1 m3", /recover: trust-copy from m3/],
   ["three start; replace m1; boot m1", /was removed, and stays out/],
-  ["grown start; move m1; boot m1 without m2", /m1 gives way: This member has moved to/],
-  ["grown start; move m1; boot m1 without m3", /m1 gives way: This member has moved to/],
+  ["grown start; move m1; boot m1 without m2", /m1 stops serving: This member has moved to/],
+  ["grown start; move m1; boot m1 without m3", /m1 stops serving: This member has moved to/],
   ["grown start; put-back m1 copy-0 without m2; recover m2", /m1: set the old files of this member aside/],
   ["grown start; move m2 without m3; move m3 without m4", /m1, m4, m5 acknowledge/],
 ])("the story '%s' ends with one cluster that serves, and needs no advice", async (text, line) => {
@@ -80,13 +80,13 @@ async function timelineOf(text, kind) {
 test.each([
   ["standby start; idle-drill m4", /m1: set the old files/],
   ["standby start; drill m4; keep m1", /m4: this member stops serving.*had 2 writes.*a jump, .*m4: set the old files/s],
-  ["standby start; drill m4; keep m4", /a jump, and the other side has w3,w4,w5.*m1: set the old files/s],
-  ["standby start; split m4; keep m4", /m1: this member stops serving.*no jump, and the other side has w3,w4,w3/s],
+  ["standby start; drill m4; keep m4", /a jump, and the other branch has w3,w4,w5.*m1: set the old files/s],
+  ["standby start; split m4; keep m4", /m1: this member stops serving.*no jump, and the other branch has w3,w4,w3/s],
   ["standby start; split m4; keep m4 without m1", /all members are on.*m1: set the old files/s],
   ["three start; split-removed m3; keep m1", /m3: this member stops serving.*m3: .*stays out/s],
-  ["three start; init-from m2 m3; keep m2", /the other side has w2\n.*m1: set the old files/s],
-  ["three start; init-from m2 m3; keep m1", /the other side has w3,w3\n.*m2: set the old files/s],
-  ["standby start; split m4; keep m1 slowly", /other side has w5,w6\n.*other side has w5,w6,w7\n/s],
+  ["three start; init-from m2 m3; keep m2", /the other branch has w2\n.*m1: set the old files/s],
+  ["three start; init-from m2 m3; keep m1", /the other branch has w3,w3\n.*m2: set the old files/s],
+  ["standby start; split m4; keep m1 slowly", /other branch has w5,w6\n.*other branch has w5,w6,w7\n/s],
   ["three start; clone m1", /x1: this directory has started at another address/],
   ["three start; namesake m1", /x1: .*has been silent for replace-after/],
   ["three start; neighbour m1; recover m2", /recover: force from m2/],
@@ -99,32 +99,32 @@ test.each([
 });
 
 test.each([
-  ["standby start; split m4; keep m1 without m4", /other side has w5\n.*m4: this member stops.*keep m\d/s],
+  ["standby start; split m4; keep m1 without m4", /other branch has w5\n.*m4: this member stops.*keep m\d/s],
   ["three start; reimage m2 m3", /the command has failed: no answer from http:..m1/],
   ["three start; init-from m2 m3; grow", /m1: this member stops serving.*m2, m3, m4 acknowledge/s],
   ["three start; split m1; restart m2 m3 m1", /step: restart(?!.*m2, m3 acknowledge.*end: all)/s],
   ["standby start; drill m4; keep m1 cut-3; misaddress m4", /step: misaddress.*m1, m2, m3 acknowledge.*end: all/s],
-  ["three start; move m1 without m2; boot m1", /gives way: This member also runs at/],
+  ["three start; move m1 without m2; boot m1", /stops serving: This member also runs at/],
   ["grown start; recover m2; recover m3 cut-2", /m1, m2, m3 acknowledge w[6-9]/],
 ])("the story '%s' waits for an operator", async (text, line) => {
   expect(await timelineOf(text, "advised")).toMatch(line);
 });
 
 test.each([
-  ["three start; wait without m3; recover m3; init-from-latest m3; keep m3", /the other side has w3/],
+  ["three start; wait without m3; recover m3; init-from-latest m3; keep m3", /the other branch has w3/],
   ["three start; split m3; keep m1 m3", /the command has failed/],
   ["three start; split m3; keep m3 m1", /the command has failed/],
   [
     "three start; wait without m1; recover m3 copy-1; keep m3 without m2",
-    /other side has w2\n.*m2: this member stops/s,
+    /other branch has w2\n.*m2: this member stops/s,
   ],
   ["three start; fence m3", /m1: this member stops serving/],
-  ["three start; wait without m3; init-from-latest m1; keep m3 without m2", /the other side has w3/],
+  ["three start; wait without m3; init-from-latest m1; keep m3 without m2", /the other branch has w3/],
   ["one start; init-elsewhere; keep m2; init-elsewhere", /m4: this member stops serving/],
   ["three start; init-elsewhere m3", /m5: this member stops serving/],
   ["three start; init-elsewhere; keep m4", /m1, m2, m3, m4, m5 acknowledge/],
   ["three start; init-elsewhere; keep m1", /m1, m2, m3, m4, m5 acknowledge/],
-])("the story '%s' ends with one side, and tells its operators the truth", async (text, line) => {
+])("the story '%s' ends with one branch, and tells its operators the truth", async (text, line) => {
   const lines = [];
   const ending = await runStory(parseStory(text), (one) => lines.push(one));
   expect(ending, lines.join("\n")).toEqual({ kind: expect.stringMatching(/served|advised/) });

@@ -67,7 +67,7 @@ export interface Step {
   readonly isSlow?: true;
 }
 
-/** The start line of all machines: etcd's flags without and with `--rejoin`, or `quorate start`. */
+/** The start mode of all machines: etcd's flags without and with `--rejoin`, or `quorate start`. */
 const lines = ["", "--rejoin", "start"] as const;
 export type Line = (typeof lines)[number];
 

@@ -17,11 +17,11 @@ export interface DataFacts {
   isDamaged: boolean;
   /** The members that `--force-new-cluster` has removed on it. */
   forcedOut: readonly MemberId[];
-  /** Its member was fenced or has stopped because of another disk or history, and had a reason. */
+  /** Its member was fenced or has stopped because of another disk or timeline, and had a reason. */
   hasStayedOut: boolean;
   /** Its member has stopped, because the cluster lists it at a URL that it got after this copy was made. */
   isTakenForMoved: boolean;
-  /** The disk of each other member at the first contact, by {@link Owner.key}. */
+  /** The disk of each other member at their first handshake, by {@link Owner.key}. */
   readonly met: Map<string, number>;
 }
 

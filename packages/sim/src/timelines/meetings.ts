@@ -1,4 +1,4 @@
-/** I22 for two members that have met: the one that must give way stops, and otherwise each fences the other. */
+/** I22 for two members that have met: the losing one stops serving, and otherwise each fences the other. */
 import { noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { check } from "../invariants/violation.ts";

@@ -6,10 +6,10 @@ import type { Network } from "../network/network.ts";
 import { type DataFacts, isLaterDisk } from "./data-facts.ts";
 import { areOneTimeline } from "./timeline-tree.ts";
 
-/** No card or message travels longer. */
+/** No handshake or message travels longer. */
 const travelMaxUs = 12_000_000;
 
-/** Returns the machines that have had a directory of another history while this member could hear of it. */
+/** Returns the machines that have had a directory of another timeline while this member could hear of it. */
 function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
   const isRival = ({ owner, last, applied }: DataFacts): boolean =>
     owner !== undefined &&
@@ -69,11 +69,11 @@ function hasMoved({ data, formerData }: SimNode, member: Member, nodes: readonly
   return hasSuccessor && nodes.some((other) => urlsAt(other.member).some((url) => !known.has(url)));
 }
 
-/** A member has stopped because of another disk or history. */
+/** A member has stopped because of another disk or timeline. */
 export function checkStop(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
   node.data.isTakenForMoved = hasMoved(node, member, nodes);
   const hasReason = node.data.isTakenForMoved || mayStayOut(node, member, nodes, network);
-  check(hasReason, "I22", () => `${node.name} stops, although it has its own disk and no history outweighs its own`);
+  check(hasReason, "I22", () => `${node.name} stops, although it has its own disk and no timeline outweighs its own`);
   node.data.hasStayedOut = true;
 }
 

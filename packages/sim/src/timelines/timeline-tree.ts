@@ -9,7 +9,7 @@ export interface Position {
 export const isBehind = (a: Position, b: Position): boolean =>
   a.term < b.term || (a.term === b.term && a.index < b.index);
 
-/** The start of histories: the flags of a new cluster, or a backup with the flags of its restore. */
+/** The start of timelines: the flags of a new cluster, or a backup with the flags of its restore. */
 export class Origin {
   readonly name: string;
   readonly root: Step;
@@ -30,7 +30,7 @@ export class Origin {
 
 /**
  * An entry together with everything before it. The steps of an origin form a tree, and each log is a path in it. So
- * two entries with the same index and term are different steps if they belong to different histories.
+ * two entries with the same index and term are different steps if they belong to different timelines.
  *
  * ```
  *   root ─ 1 ─ 2 ─ 3 ─ 4 ─ 5 ─ 6       m1, which was down
@@ -85,6 +85,6 @@ function ancestorAt(from: Step, index: LogIndex): Step {
   return step;
 }
 
-/** Whether one path continues the other. An empty log fits every history. */
+/** Whether one path continues the other. An empty log fits every timeline. */
 export const areOneTimeline = (a: Step | undefined, b: Step | undefined): boolean =>
   a === undefined || b === undefined || a.contains(b) || b.contains(a);

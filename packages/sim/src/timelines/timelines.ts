@@ -13,7 +13,7 @@ import { type LossWorld, UnknowableLosses } from "./unknowable-losses.ts";
 
 /** What a running member has received. */
 interface Received {
-  /** By ID and term of a leader: the name of its machine as long as all its messages were of another history. */
+  /** By ID and term of a leader: the name of its machine as long as all its messages were of another timeline. */
   readonly leaders: Map<string, string | undefined>;
   /** By index and term. */
   readonly snapshots: Map<string, Step>;
@@ -33,17 +33,17 @@ function forcedRemovals({ storage }: Member): MemberId[] {
 }
 
 /**
- * Follows the history of each data directory, and checks what holds however many histories there are.
+ * Follows the timeline of each data directory, and checks what holds however many timelines there are.
  *
- * - I20: two histories never serve as one cluster.
- * - I21: a history forks only after a loss that is intended or unknowable.
+ * - I20: two timelines never serve as one cluster.
+ * - I21: a timeline forks only after a loss that is intended or unknowable.
  */
 export class Timelines implements LossWorld {
   readonly nodes: readonly SimNode[];
   readonly reachability: Reachability;
   /** In the order of their creation. */
   readonly origins: Map<string, Origin> = new Map();
-  /** Why there may be more than one history. Then the checks that assume a single log have ended. */
+  /** Why there may be more than one timeline. Then the checks that assume a single log have ended. */
   splitReason: string | undefined;
   readonly #network: Network;
   readonly #note: (text: string) => void;
@@ -78,9 +78,9 @@ export class Timelines implements LossWorld {
     return data.last?.origin ?? this.origin(`flags of ${data.owner?.clusterId.toString(16)}`);
   }
 
-  /** Another history may begin now. */
+  /** Another timeline may begin now. */
   split(reason: string): void {
-    if (this.splitReason === undefined) this.#note(`there may be several histories from now on: ${reason}`);
+    if (this.splitReason === undefined) this.#note(`there may be several timelines from now on: ${reason}`);
     this.splitReason ??= reason;
   }
 
@@ -147,7 +147,7 @@ export class Timelines implements LossWorld {
     if (hash === emptyHash || term === 1 || this.#atStart.has(step)) return;
     const first = this.#written.get(hash);
     if (first?.index !== index || first.term !== term) this.#written.set(hash, step);
-    else check(first === step, "I20", () => `${name} appends entry ${index} of term ${term} to another history`);
+    else check(first === step, "I20", () => `${name} appends entry ${index} of term ${term} to another timeline`);
   }
 
   /** A member writes that its log starts after a snapshot. */
@@ -168,7 +168,7 @@ export class Timelines implements LossWorld {
     const { type, to, term, reject } = message;
     if (type !== MessageType.heartbeatResp && (type !== MessageType.appResp || reject)) return;
     const leader = this.#received.get(node)?.leaders.get(`${to} ${term}`);
-    check(leader === undefined, "I20", () => `${node.name} follows ${leader}, which leads another history`);
+    check(leader === undefined, "I20", () => `${node.name} follows ${leader}, which leads another timeline`);
   }
 
   /** Returns what to do when the message arrives. */
@@ -212,7 +212,7 @@ export class Timelines implements LossWorld {
     check(
       applied.revision === revision,
       "I20",
-      () => `${name} is at revision ${revision} after entry ${applied.index}, and its history at ${applied.revision}`,
+      () => `${name} is at revision ${revision} after entry ${applied.index}, and its timeline at ${applied.revision}`,
     );
   }
 }
