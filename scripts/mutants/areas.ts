@@ -50,7 +50,7 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/server/src/join/",
     "packages/server/src/listeners/waiting-ports.ts",
     "packages/server/src/network/url-",
-    "packages/server/src/boot/start-mode.ts",
+    "packages/server/src/boot/start-hooks.ts",
     "packages/cli/src/lifecycle/",
   ],
   identity: [

@@ -57,7 +57,7 @@ describe.runIf(servesS3)("S3", () => {
     await startServer();
     const certificates = new Certificates();
     scope.defer(() => certificates.remove());
-    certificates.authority("ca");
+    certificates.createCa("ca");
     certificates.certificate("s3");
     const proxy = createServer({ cert: certificates.read("s3.pem"), key: certificates.read("s3.key") }, forward);
     await once(proxy.listen(front, "127.0.0.1"), "listening");

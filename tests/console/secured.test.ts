@@ -10,7 +10,7 @@ const programs = ["quorate", ...etcdVersions].filter((one) => serverCommand(one)
 
 const files = new Certificates();
 afterAll(() => files.remove());
-files.authority("ca", 400);
+files.createCa("ca", 400);
 files.certificate("own", { days: 300, subject: "/O=test" });
 const [ca, cert, key] = ["ca.pem", "own.pem", "own.key"].map((name) => files.path(name));
 const tls = { ca: files.read("ca.pem"), cert: files.read("own.pem"), key: files.read("own.key") };

@@ -69,7 +69,7 @@ test.each(kinds)(
     const files = new Certificates();
     scopeOfTest().defer(() => files.remove());
     for (const age of ["old", "new"]) {
-      files.authority(`${age}-ca`, 400);
+      files.createCa(`${age}-ca`, 400);
       files.certificate(age, { ca: `${age}-ca`, days: 300 });
     }
     writeFileSync(files.path("both-ca.pem"), files.read("old-ca.pem") + files.read("new-ca.pem"));

@@ -126,7 +126,7 @@ describe.each(kinds)("%s", (program) => {
   test("a certificate that ends soon, one that has ended, and TLS flags without effect", long, async () => {
     const files = new Certificates();
     onTestFinished(() => files.remove());
-    files.authority("ca", 400);
+    files.createCa("ca", 400);
     for (const [name, days] of [
       ["own", 5],
       ["good", 300],

@@ -54,7 +54,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("addresses of members",
   test("the second update to https is refused while the members listen with http, and the advised order reaches TLS", async () => {
     const certificates = new Certificates();
     scope.defer(() => rmSync(certificates.folder, { recursive: true }));
-    certificates.authority("ca");
+    certificates.createCa("ca");
     certificates.certificate("peer");
     const flags = [
       `--peer-cert-file=${certificates.path("peer.pem")}`,

@@ -27,7 +27,7 @@ async function succeed(line) {
 }
 
 beforeAll(async () => {
-  for (const name of ["ca", "peer-ca"]) certificates.authority(name);
+  for (const name of ["ca", "peer-ca"]) certificates.createCa(name);
   // All have the same address and usages, so only their common names differ.
   for (const name of ["node-1", "node-2", "root", "app", "unknown"]) certificates.certificate(name);
   certificates.certificate("peer", { ca: "peer-ca" });

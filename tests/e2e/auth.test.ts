@@ -294,7 +294,7 @@ test.each(["missing", "short"])(
 test("the common name of a certificate is a user over gRPC, but not for the gateway", async () => {
   const certificates = new Certificates();
   scope.defer(() => certificates.remove());
-  certificates.authority("ca");
+  certificates.createCa("ca");
   for (const name of ["server", "root", "stranger"]) certificates.certificate(name);
   certificates.certificate("nameless", { subject: "/O=tests" });
   const cluster = await ServerCluster.create(scope, {

@@ -16,7 +16,7 @@ test.runIf(canHaveOwnDns)(
     const dns = await startOwnDns(scope);
     const files = new Certificates();
     scope.defer(() => files.remove());
-    files.authority("ca");
+    files.createCa("ca");
     // The members share a certificate, so each check of a peer's address meets the dead names first.
     files.certificate("all", { names: [1, 2, 3, 4, 5].map((at) => `DNS:m${at}.test`).join() });
     const tls = { cert: "all.pem", key: "all.key", "trusted-ca": "ca.pem" };

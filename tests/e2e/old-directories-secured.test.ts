@@ -12,7 +12,7 @@ afterAll(() => scope.close());
 async function createMembers() {
   const certificates = new Certificates();
   scope.defer(() => certificates.remove());
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("peer", { names: "IP:127.0.0.1" });
   const flags = [
     cheapHashes,

@@ -139,7 +139,7 @@ describe("operations with real processes", () => {
     const certificates = new Certificates();
     scope.defer(() => certificates.remove());
     for (const ca of ["ca", "other"]) {
-      certificates.authority(ca);
+      certificates.createCa(ca);
       certificates.certificate(`of-${ca}`, { ca, names: "IP:127.0.0.1" });
     }
     const file = (name: string): string => `${certificates.folder}/${name}`;

@@ -153,7 +153,7 @@ describe("connections of clients", () => {
 describe("TLS", () => {
   const certificates = new Certificates();
   beforeAll(() => {
-    certificates.authority("ca");
+    certificates.createCa("ca");
     for (const name of ["member", "revoked"]) certificates.certificate(name, { names: "IP:127.0.0.1,DNS:good.test" });
     certificates.certificate("stranger", { names: "IP:127.0.0.1,DNS:other.test" });
     certificates.certificate("elsewhere", { names: "IP:192.0.2.1" });

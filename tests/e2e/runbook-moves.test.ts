@@ -71,8 +71,8 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     const machines = await Machines.start(scope);
     const certificates = new Certificates();
     scope.defer(() => certificates.remove());
-    certificates.authority("ca");
-    certificates.authority("peer-ca");
+    certificates.createCa("ca");
+    certificates.createCa("peer-ca");
     certificates.certificate("admin");
     for (const name of names) {
       // On one machine, all connections come from 127.0.0.1.

@@ -21,8 +21,8 @@ let member: Program;
 
 beforeAll(async () => {
   certificates = new Certificates();
-  certificates.authority("ca");
-  certificates.certificate("middle-ca", { isAuthority: true });
+  certificates.createCa("ca");
+  certificates.certificate("middle-ca", { isCa: true });
   for (const name of ["server", "client"]) certificates.certificate(name, { ca: "middle-ca" });
   // The proxy refuses certificates with a common name.
   for (const name of ["old", "new"]) certificates.certificate(name, { ca: "middle-ca", subject: `/O=${name}` });

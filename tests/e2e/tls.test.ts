@@ -21,8 +21,8 @@ let certificates: Certificates;
 
 beforeAll(() => {
   certificates = new Certificates();
-  certificates.authority("ca");
-  certificates.authority("other-ca");
+  certificates.createCa("ca");
+  certificates.createCa("other-ca");
   const here = "IP:127.0.0.1";
   certificates.certificate("server", { names: `${here},DNS:first.test` });
   certificates.certificate("valid", { names: `${here},DNS:first.test` });

@@ -9,7 +9,7 @@ const scope = new Scope();
 const certificates = new Certificates();
 const file = (name: string): string => certificates.path(name);
 beforeAll(() => {
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("one");
   certificates.certificate("two");
 });

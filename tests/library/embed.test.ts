@@ -161,7 +161,7 @@ test("a member without its disk is refused, and rejoins with the flag", async ()
 test("the client of a member with TLS uses its certificates", async () => {
   const certificates = new Certificates();
   onTestFinished(() => certificates.remove());
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("own");
   const files = { "cert-file": "own.pem", "key-file": "own.key", "trusted-ca-file": "ca.pem" };
   const flags = Object.entries(files).map(([flag, file]) => `--${flag}=${certificates.path(file)}`);

@@ -4,17 +4,17 @@ import { failCall, type FailContext } from "./failures.ts";
 import { type Method, methodOf, type MethodPath, methods, shortBytesMax } from "./methods.ts";
 
 export type PathOf<Kind> = { [Path in MethodPath]: MethodTypes[Path]["kind"] extends Kind ? Path : never }[MethodPath];
-export type RequestOf<Path extends MethodPath> = MethodTypes[Path]["request"];
+export type MethodRequest<Path extends MethodPath> = MethodTypes[Path]["request"];
 
 /** Serves a rare call, which may wait for hours. Returns the response, or its encoded parts. */
 export type AsyncHandler<Path extends MethodPath, Who> = (
-  request: RequestOf<Path>,
+  request: MethodRequest<Path>,
   /** The signal fires when the caller disconnects or its deadline passes. */
   parts: { readonly call: UnaryCall; readonly who: Who; readonly signal: AbortSignal },
 ) => Promise<Partial<MethodTypes[Path]["response"]> | Uint8Array[]>;
 
 /** Serves one streaming call. */
-export interface StreamListener<Request> {
+export interface StreamHandler<Request> {
   /** Gets each request. If only the server streams, it gets exactly one, after the client has half-closed. */
   take(request: Request): void;
   /** Called when the client has cancelled the call, or a request has ended it: a malformed one, or an error of `take`. */
@@ -30,7 +30,7 @@ export function signalOf(call: Call): AbortSignal {
   return controller.signal;
 }
 
-function decode<Path extends MethodPath>(method: Method<Path>, bytes: Uint8Array): RequestOf<Path> {
+function decode<Path extends MethodPath>(method: Method<Path>, bytes: Uint8Array): MethodRequest<Path> {
   const { ifLong } = method;
   if (ifLong === undefined || bytes.length <= shortBytesMax) return method.decode(bytes);
   throw new KvError(ifLong.code, { explanation: ifLong.explanation });
@@ -100,7 +100,7 @@ export class Routes<Who> {
   /** For frequent calls: creates no promise and no signal. The handler must answer the call, now or later. */
   unary<Path extends PathOf<"unary">>(
     path: Path,
-    handle: (request: RequestOf<Path>, call: UnaryCall, who: Who) => void,
+    handle: (request: MethodRequest<Path>, call: UnaryCall, who: Who) => void,
   ): void {
     const method = methodOf(path);
     this.rawUnary(path, (call, who) => handle(decode(method, call.message), call, who));
@@ -117,13 +117,13 @@ export class Routes<Who> {
 
   stream<Path extends PathOf<"server_stream" | "bidi_stream">>(
     path: Path,
-    open: (stream: StreamCall, who: Who) => StreamListener<RequestOf<Path>>,
+    open: (stream: StreamCall, who: Who) => StreamHandler<MethodRequest<Path>>,
   ): void {
     this.rawStream(path, (stream, who) => this.listen(path, stream, open(stream, who)));
   }
 
   /** Passes the requests of an admitted stream to a listener. */
-  listen<Path extends MethodPath>(path: Path, stream: StreamCall, listener: StreamListener<RequestOf<Path>>): void {
+  listen<Path extends MethodPath>(path: Path, stream: StreamCall, listener: StreamHandler<MethodRequest<Path>>): void {
     const method = methods.get(path) as unknown as Method<Path>;
     let isOver = false;
     // The reader of the connection calls the listeners, so an error that escaped would end the process.
@@ -148,7 +148,7 @@ export class Routes<Who> {
     if (method.kind === "bidi_stream")
       return stream.onMessage(guarded((bytes) => listener.take(decode(method, bytes))));
     // As in gRPC for Go, the call starts when the client has half-closed, and fails unless it has sent one request.
-    const requests: RequestOf<Path>[] = [];
+    const requests: MethodRequest<Path>[] = [];
     const refuse = (what: string): void => fail(`cardinality violation: received ${what} non-client-streaming RPC`);
     const hold = (bytes: Uint8Array): void => {
       stream.holdRequest(bytes.length);

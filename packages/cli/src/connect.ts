@@ -1,8 +1,8 @@
 import { type Connect, grpcConnect, type TlsOptions } from "@quorate/client";
-import { readSystemAuthorities } from "@quorate/platform";
+import { readSystemCas } from "@quorate/platform";
 
 function withSystemCas(tls: TlsOptions): TlsOptions {
-  return tls.ca !== undefined || tls.insecureSkipVerify === true ? tls : { ...tls, ca: readSystemAuthorities() };
+  return tls.ca !== undefined || tls.insecureSkipVerify === true ? tls : { ...tls, ca: readSystemCas() };
 }
 
 /**

@@ -2,7 +2,7 @@
 import { cleanSetting, settingItems } from "@quorate/base";
 import { EndpointError, parseEndpoint, type User } from "@quorate/client";
 import { runServer } from "@quorate/server";
-import { joiningOf, type JoinWish } from "@quorate/server/join";
+import { joinHooks, type ClusterJoinRequest } from "@quorate/server/join";
 import { warnOfStrayCharacters } from "./pflag.ts";
 
 const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME --data-dir DIR [--replace OLD] [--learner] [--user NAME:PASSWORD] [flags]
@@ -28,7 +28,7 @@ For an https CLIENT_URL, it trusts --trusted-ca-file, and shows --client-cert-fi
 
 class JoinUsageError extends Error {}
 
-interface JoinLine extends JoinWish {
+interface JoinLine extends ClusterJoinRequest {
   /** The flags of the server. */
   readonly rest: readonly string[];
 }
@@ -91,5 +91,5 @@ export async function runJoin(args: readonly string[]): Promise<number> {
     return 2;
   }
   const { QUORATE_REPLACE: _replace, QUORATE_LEARNER: _learner, QUORATE_USER: _user, ...variables } = process.env;
-  return await runServer(line.rest, variables, joiningOf(line, line.rest));
+  return await runServer(line.rest, variables, joinHooks(line, line.rest));
 }

@@ -7,7 +7,7 @@ import { toNodeTls } from "./grpc-transport.ts";
 
 const files = new Certificates();
 afterAll(() => files.remove());
-for (const name of ["ca", "next", "third"]) files.authority(name);
+for (const name of ["ca", "next", "third"]) files.createCa(name);
 files.certificate("server");
 const pems = (...names) => names.map((name) => files.read(`${name}.pem`)).join("");
 

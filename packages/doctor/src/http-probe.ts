@@ -5,7 +5,7 @@ import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { errorText, timedOut, type Unknown, withoutOpensslPrefix } from "@quorate/base";
 import { type Endpoint, type TlsOptions, toNodeTls } from "@quorate/client";
-import { hostLookups, readSystemAuthorities } from "@quorate/platform";
+import { hostLookups, readSystemCas } from "@quorate/platform";
 
 export interface HttpProbeResult {
   /** Undefined unless the status is 200. */
@@ -47,7 +47,7 @@ export function getText(
   let isOpen = false;
   const createConnection = (): Socket => {
     if (!endpoint.tls) return connect(where);
-    const ca = tls?.ca ?? (tls?.insecureSkipVerify === true ? undefined : readSystemAuthorities());
+    const ca = tls?.ca ?? (tls?.insecureSkipVerify === true ? undefined : readSystemCas());
     const name = isIP(host) === 0 && !endpoint.unix ? { servername: host } : {};
     const socket = connectTls({ ...where, ...name, ...toNodeTls({ ...tls, ca }), ALPNProtocols: ["http/1.1"] });
     return socket.once("secureConnect", () => {

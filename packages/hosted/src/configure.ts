@@ -1,5 +1,5 @@
 import { InputError } from "@quorate/client";
-import { type CompleteFlags, type Joining, readCommand, type ServerCommand } from "@quorate/server";
+import { type CompleteFlags, type StartHooks, readCommand, type ServerCommand } from "@quorate/server";
 
 type Serve = Extract<ServerCommand, { kind: "serve" }>;
 
@@ -9,8 +9,8 @@ export function configure(args: readonly string[], completeFlags?: CompleteFlags
 }
 
 /** Does the same with the defaults of `quorate join`. */
-export async function configureJoin(args: readonly string[], joining: Joining): Promise<Serve> {
-  return toServe(await joining.readCommand((completeFlags) => readCommand(args, { completeFlags })));
+export async function configureJoin(args: readonly string[], hooks: StartHooks): Promise<Serve> {
+  return toServe(await hooks.readCommand((completeFlags) => readCommand(args, { completeFlags })));
 }
 
 function toServe(command: ServerCommand): Serve {

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { hexId, parseHexId } from "@quorate/base";
 import type { PeerHost } from "./host.ts";
-import { isCompatible, minClusterVersionText, parseVersion, versionOfHeader } from "./version.ts";
+import { isCompatible, minClusterVersionText, parseServerVersion, versionOfHeader } from "./version.ts";
 
 /** Names of headers. In requests, Node returns them in lower case. */
 export const serverFrom = "X-Server-From";
@@ -64,10 +64,10 @@ export function identityHeaders(host: PeerHost): Record<string, string> {
  *
  * @returns the text for status 412. Undefined if the request is accepted.
  */
-export function refusalOf(headers: HeaderFields, host: PeerHost): string | undefined {
+export function headerRefusal(headers: HeaderFields, host: PeerHost): string | undefined {
   const remote = versionOfHeader(headerOf(headers, serverVersion));
   const remoteMin = versionOfHeader(headerOf(headers, minClusterVersion));
-  const local = parseVersion(host.serverVersion);
+  const local = parseServerVersion(host.serverVersion);
   if (local === undefined || !isCompatible(remote, remoteMin, local)) return incompatibleVersion;
   return headerOf(headers, clusterIdHeader) === hexId(host.clusterId) ? undefined : clusterIdMismatch;
 }

@@ -6,9 +6,9 @@ import { type Message, MessageType, newEntry } from "@quorate/raft";
 import { afterEach, describe, expect, test } from "vitest";
 import { freePort } from "../../../tests/support/index.ts";
 import { fetchHashKv, fetchMembers, fetchVersions, findRunning, postPromote } from "./queries/queries.ts";
-import { streamsOf, type TestMember } from "./testing/cluster.ts";
+import { streamsOf, type TransportMember } from "./testing/cluster.ts";
 import { FakeHost, MemoryLogger } from "./testing/fake-host.ts";
-import { LogReader } from "./testing/follower.ts";
+import { TestFollower } from "./testing/follower.ts";
 import { messageWith } from "./testing/messages.ts";
 import { EtcdProcess, installedEtcds, type RealEtcd } from "./testing/real-etcd.ts";
 import { PeerTransport } from "./transport.ts";
@@ -19,9 +19,9 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-interface Joined extends TestMember {
+interface Joined extends TransportMember {
   readonly etcd: EtcdProcess;
-  readonly reader: LogReader;
+  readonly reader: TestFollower;
   /** All messages in their order, also snapshots and heartbeats. */
   readonly seen: Message[];
 }
@@ -48,7 +48,7 @@ async function joinAsLearner(etcd: EtcdProcess, tls?: TlsPolicy): Promise<Joined
   host.urls = [url];
   const transport = new PeerTransport(host, { clock: processClock, logger, dialTimeoutMs: 2_000, ...secure });
   cleanups.push(() => transport.close());
-  const reader = new LogReader();
+  const reader = new TestFollower();
   const seen: Message[] = [];
   host.onStep = (message) => {
     seen.push(message);
@@ -69,7 +69,7 @@ async function untilReplicated(joined: Joined): Promise<MemberId> {
   return reader.leader;
 }
 
-function untilStreamed(member: TestMember, peer: MemberId, withinMs?: number): Promise<void> {
+function untilStreamed(member: TransportMember, peer: MemberId, withinMs?: number): Promise<void> {
   return member.host.until(() => {
     const { served, dialed } = streamsOf(member, peer);
     return served === 2 && dialed === 2;
@@ -135,7 +135,7 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
   test("etcd and Quorate check each other's certificates", async () => {
     const certificates = new Certificates();
     cleanups.push(() => certificates.remove());
-    certificates.authority("ca");
+    certificates.createCa("ca");
     certificates.certificate("peer");
     const etcd = await startEtcd(real, [
       "--peer-client-cert-auth",
@@ -151,7 +151,7 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
   test("etcd and Quorate connect with self-signed certificates", async () => {
     const certificates = new Certificates();
     cleanups.push(() => certificates.remove());
-    certificates.authority("own");
+    certificates.createCa("own");
     const etcd = await startEtcd(real, ["--peer-auto-tls"]);
     const tls = certificates.policy("own", { ca: "own", requireClientCertificate: false, trustAnyServer: true });
     await untilReplicated(await joinAsLearner(etcd, tls));

@@ -27,16 +27,16 @@ export class Peer {
     this.#readers = [new StreamReader(context, "message", inbox), new StreamReader(context, "msgapp", inbox)];
     this.#pipeline = new Pipeline(context);
     this.#snapshots = new SnapshotSender(context);
-    context.activity.onContact = () => this.#hurry();
+    context.activity.onReached = () => this.#redialNow();
   }
 
   updateUrls(urls: readonly string[]): void {
     this.context.urls.update(urls);
-    this.#hurry();
+    this.#redialNow();
   }
 
-  #hurry(): void {
-    for (const reader of this.#readers) reader.hurry();
+  #redialNow(): void {
+    for (const reader of this.#readers) reader.redialNow();
     this.#pipeline.refusals.reset();
   }
 

@@ -8,7 +8,7 @@ import { type TlsPolicy } from "@quorate/platform";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { fetchMembers } from "./queries/queries.ts";
-import { introduce, startMember, type TestMember, untilStreaming } from "./testing/cluster.ts";
+import { introduce, startTransportMember, type TransportMember, untilStreaming } from "./testing/cluster.ts";
 import { MemoryLogger } from "./testing/fake-host.ts";
 import { appendsWith, messageWith } from "./testing/messages.ts";
 
@@ -16,12 +16,12 @@ const closedEarly =
   "the other side closed the connection during the TLS handshake: it has timed out, or refuses this member's certificate; its log says why";
 
 let certificates: Certificates;
-const started: TestMember[] = [];
+const started: TransportMember[] = [];
 
 beforeAll(() => {
   certificates = new Certificates();
-  certificates.authority("ca");
-  certificates.authority("other-ca");
+  certificates.createCa("ca");
+  certificates.createCa("other-ca");
   certificates.certificate("good", { commonName: "peer", names: "IP:127.0.0.1,DNS:localhost" });
   certificates.certificate("renewed");
   certificates.certificate("elsewhere", { names: "IP:10.1.2.3" });
@@ -33,8 +33,8 @@ beforeAll(() => {
 afterEach(() => Promise.all(started.splice(0).map(({ transport }) => transport.close())));
 afterAll(() => certificates.remove());
 
-async function start(id: bigint, tls: TlsPolicy): Promise<TestMember> {
-  const member = await startMember(id, { tls });
+async function start(id: bigint, tls: TlsPolicy): Promise<TransportMember> {
+  const member = await startTransportMember(id, { tls });
   started.push(member);
   return member;
 }

@@ -16,7 +16,7 @@ const int64Max = 0x7fff_ffff_ffff_ffffn;
  *
  * @returns undefined for other texts.
  */
-export function parseVersion(text: string): ServerVersion | undefined {
+export function parseServerVersion(text: string): ServerVersion | undefined {
   const match = dottedTri.exec(text);
   if (match === null) return undefined;
   const numbers = match.slice(1, 4).map((digits) => digits.replace(/^0+(?=.)/, ""));
@@ -26,7 +26,7 @@ export function parseVersion(text: string): ServerVersion | undefined {
 }
 
 /** Compares major and minor version. The patch version does not matter for compatibility. */
-export function compareMinor(a: ServerVersion, b: ServerVersion): number {
+export function compareServerMinor(a: ServerVersion, b: ServerVersion): number {
   return a.major !== b.major ? a.major - b.major : a.minor - b.minor;
 }
 
@@ -39,7 +39,7 @@ const minClusterVersion: ServerVersion = { major: 3, minor: 0, patch: 0 };
 
 /** Parses a version header. Without a header, the version is 2.0.0. Undefined if it is malformed. */
 export function versionOfHeader(value: string | undefined): ServerVersion | undefined {
-  return value === undefined || value === "" ? versionWithoutHeader : parseVersion(value);
+  return value === undefined || value === "" ? versionWithoutHeader : parseServerVersion(value);
 }
 
 /**
@@ -53,7 +53,7 @@ export function isCompatible(
 ): boolean {
   if (remote === undefined) return false;
   if (remoteMinCluster === undefined) return false;
-  return compareMinor(remote, minClusterVersion) >= 0 && compareMinor(remoteMinCluster, local) <= 0;
+  return compareServerMinor(remote, minClusterVersion) >= 0 && compareServerMinor(remoteMinCluster, local) <= 0;
 }
 
 /**
@@ -61,7 +61,7 @@ export function isCompatible(
  * had them: 2.1 to 2.3, and from 3.0 on.
  */
 export function offersStreams(remote: ServerVersion, local: ServerVersion): boolean {
-  if (compareMinor(remote, local) >= 0) return true;
+  if (compareServerMinor(remote, local) >= 0) return true;
   if (remote.major === 2) return remote.minor >= 1 && remote.minor <= 3;
   return remote.major >= 3;
 }

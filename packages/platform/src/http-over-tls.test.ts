@@ -12,7 +12,7 @@ import { Certificates } from "./testing/index.ts";
 let certificates: Certificates;
 beforeAll(() => {
   certificates = new Certificates();
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("own", { names: "IP:127.0.0.1" });
 });
 afterAll(() => certificates.remove());

@@ -16,7 +16,7 @@ const pauseMs = 50;
 
 const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? "";
 const isInUse = (error: unknown): boolean => ["EPERM", "EACCES", "EBUSY"].includes(codeOf(error));
-const asideOf = (path: string): string => `${path}.replaced`;
+const replacedPathOf = (path: string): string => `${path}.replaced`;
 
 /** Tells whether a name belongs to a replaced file. Windows may list it until its last reader has closed it. */
 export const isReplacedName = (name: string): boolean => /\.replaced(-[0-9a-f]{8})?$/.test(name);
@@ -41,7 +41,7 @@ export function renameOnWindows(from: string, to: string): void {
     if (!isInUse(error)) throw error;
   }
   if (fs.statSync(to, { throwIfNoEntry: false })?.isFile() !== true) return renamePatiently(from, to);
-  renamePatiently(to, asideOf(to));
+  renamePatiently(to, replacedPathOf(to));
   try {
     renamePatiently(from, to);
   } finally {
@@ -51,13 +51,13 @@ export function renameOnWindows(from: string, to: string): void {
 
 /** Completes or undoes an interrupted replacement of `path`. Call it before each use of a path. */
 export function finishReplacing(path: string): void {
-  const aside = asideOf(path);
-  if (!fs.existsSync(aside)) return;
-  if (!fs.existsSync(path)) return renamePatiently(aside, path);
+  const replaced = replacedPathOf(path);
+  if (!fs.existsSync(replaced)) return;
+  if (!fs.existsSync(path)) return renamePatiently(replaced, path);
   // A removed file keeps its name while it is open, and the next replacement needs this name.
-  const removed = `${aside}-${randomBytes(4).toString("hex")}`;
+  const removed = `${replaced}-${randomBytes(4).toString("hex")}`;
   try {
-    fs.renameSync(aside, removed);
+    fs.renameSync(replaced, removed);
     fs.unlinkSync(removed);
   } catch {
     // The new file has its name, so the rename has succeeded. The old file only takes space.

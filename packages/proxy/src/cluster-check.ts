@@ -2,14 +2,14 @@
 import { KvError } from "@quorate/api";
 import { errorText } from "@quorate/base";
 import type { ProxyContext } from "./context.ts";
-import { isDenial } from "./permissions.ts";
+import { isPermissionDenial } from "./permissions.ts";
 
 const intervalMs = 2000;
 
 /** Returns the advice if a call of a proxy or a gateway has failed for lack of a user. */
 export function userAdvice(error: unknown): string | undefined {
   if (error instanceof KvError && error.code === "authFailed") return "correct --user or its password";
-  if (!isDenial(error)) return undefined;
+  if (!isPermissionDenial(error)) return undefined;
   return error.code === "permissionDenied"
     ? "give the user in --user the permission readwrite for the prefix"
     : "the cluster uses authentication, so add a user for this program, and name it in --user";

@@ -3,7 +3,7 @@ import { failCall } from "@quorate/calls";
 import { hostName } from "@quorate/platform";
 import type { ProxyContext, ProxyRoutes } from "./context.ts";
 import { forward } from "./forward.ts";
-import type { RegisteredProxy, Registration } from "./registration.ts";
+import type { RegisteredProxy, ProxyRegistration } from "./registration.ts";
 
 /**
  * `etcdserverpb.Cluster`. Clients that follow the member list must stay with the proxies, so it contains them instead of
@@ -11,10 +11,10 @@ import type { RegisteredProxy, Registration } from "./registration.ts";
  *
  * @param address the address for clients. Empty: the list contains the members.
  */
-export function registerCluster(
+export function registerProxyCluster(
   routes: ProxyRoutes,
   context: ProxyContext,
-  { address, registration }: { readonly address: string; readonly registration: Registration | undefined },
+  { address, registration }: { readonly address: string; readonly registration: ProxyRegistration | undefined },
 ): void {
   const answer = (proxies: readonly RegisteredProxy[]): Uint8Array => {
     const members = proxies.map((proxy) => ({ ...newMember(), name: proxy.name, clientUrls: [proxy.address] }));

@@ -2,7 +2,7 @@ import type { Logger } from "@quorate/base";
 import { EndpointError, parseEndpoint } from "@quorate/client";
 import { localAddresses, searchSrv } from "@quorate/platform";
 import { setTimeout as sleep } from "node:timers/promises";
-import { discover, type Discovery, verifyServer } from "./addresses/discovery.ts";
+import { discoverSrvEndpoints, type Discovery, verifyServer } from "./addresses/discovery.ts";
 import { AddressError } from "./addresses/errors.ts";
 import { ListenAddress, lookUpHost } from "./addresses/listen-address.ts";
 
@@ -29,7 +29,7 @@ export async function findEndpoints(
   if (discovery !== undefined) {
     const { domain } = discovery;
     const verify = (server: { host: string; port: number }): Promise<void> => verifyServer(server, domain, ca);
-    found = (await discover(discovery, { resolveSrv: searchSrv, verify, logger })).map(({ url }) => url);
+    found = (await discoverSrvEndpoints(discovery, { resolveSrv: searchSrv, verify, logger })).map(({ url }) => url);
   }
   if (found.length === 0) throw new AddressError("no endpoints found");
   const listen = await ListenAddress.parse(listenAddress, { lookUp: lookUpHost, localAddresses });

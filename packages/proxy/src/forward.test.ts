@@ -16,7 +16,7 @@ import { expect, test, vi } from "vitest";
 import { credentialsOf } from "./context.ts";
 import { forward, forwardStream, respond } from "./forward.ts";
 import { contextFor } from "./testing/context.ts";
-import { ClientCall, type ClientOptions, type MemberStream, ProxyWorld } from "./testing/world.ts";
+import { ProxiedCall, type ClientOptions, type MemberStream, ProxyWorld } from "./testing/world.ts";
 
 /** Forwards a stream with one request to members that echo it. Returns what the client gets. */
 async function forwarded(endpoints: readonly string[]): Promise<string[]> {
@@ -122,7 +122,7 @@ test.each([
   "the proxy's own error %s reaches the client, and is logged only if it is unexpected",
   (error, status, details, lines) => {
     const world = new ProxyWorld();
-    const call = new ClientCall(KVMethods.put, new Uint8Array(0));
+    const call = new ProxiedCall(KVMethods.put, new Uint8Array(0));
     failCall(world.context, call.atProxy, error);
     expect([call.failure, world.logged.length]).toEqual([{ status, message: error.message, details }, lines]);
   },
@@ -131,7 +131,7 @@ test.each([
 test("etcd's Go client gets the refusal of a learner without details, so that it turns to another member", () => {
   const { context } = new ProxyWorld();
   const details = ["grpc-go/1.60", "other"].map((agent) => {
-    const call = new ClientCall(KVMethods.put, new Uint8Array(0), { metadata: { "user-agent": agent } });
+    const call = new ProxiedCall(KVMethods.put, new Uint8Array(0), { metadata: { "user-agent": agent } });
     failCall(context, call.atProxy, new KvError("notSupportedForLearner"));
     return call.failure?.details !== undefined;
   });
@@ -163,7 +163,7 @@ test.each([
   ["in a later turn", (): Promise<never> => Promise.reject(new KvError("emptyKey"))],
 ])("a client gets the error of a conversion that fails %s", async (_, convert) => {
   const world = new ProxyWorld();
-  const call = new ClientCall(KVMethods.put, new Uint8Array(0));
+  const call = new ProxiedCall(KVMethods.put, new Uint8Array(0));
   respond(world.context, call.atProxy, new Uint8Array(1), convert);
   await world.clock.settle();
   expect(call.failure?.message).toBe("etcdserver: key is not provided");
@@ -172,7 +172,7 @@ test.each([
 function forwardedStream(path: string = MaintenanceMethods.snapshot, convert?: (message: Uint8Array) => Uint8Array) {
   const world = new ProxyWorld({ endpoints: ["a:1", "b:1", "c:1"] });
   const opened = vi.spyOn(world.context.caller, "stream");
-  const client = new ClientCall(path, new Uint8Array(0), { metadata: { token: "t" } });
+  const client = new ProxiedCall(path, new Uint8Array(0), { metadata: { token: "t" } });
   forwardStream(world.context, client.atProxy, convert);
   const member = (): MemberStream => world.members.streams.at(-1) as MemberStream;
   return { world, client, member, opened, settle: () => world.clock.settle() };
@@ -247,7 +247,7 @@ test.each([
 test("a forwarded stream tries each member once", async () => {
   const world = new ProxyWorld({ endpoints: ["a:1", "b:1", "c:1"] });
   world.members.onStream = () => failed(Status.unavailable, "connection refused", true);
-  forwardStream(world.context, new ClientCall(MaintenanceMethods.snapshot, new Uint8Array(0)).atProxy);
+  forwardStream(world.context, new ProxiedCall(MaintenanceMethods.snapshot, new Uint8Array(0)).atProxy);
   await world.clock.settle();
   expect(world.members.streams.map(({ raw }) => raw.endpoint)).toEqual(["a:1", "b:1", "c:1"]);
 });

@@ -16,7 +16,7 @@ import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPol
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
 import { keepChecking, warnUnlessUsers } from "./cluster-check.ts";
-import { registerCluster } from "./cluster.ts";
+import { registerProxyCluster } from "./cluster.ts";
 import { type ProxyContext, proxyRefusals, proxyRoutes } from "./context.ts";
 import { addressText, parseAddress } from "./addresses/address.ts";
 import { AddressError, GatewayError, networkText } from "./addresses/errors.ts";
@@ -24,14 +24,14 @@ import { httpHandler } from "./http.ts";
 import { registerKeepAlive } from "./keep-alive.ts";
 import { KvProxy } from "./kv.ts";
 import { Leasing } from "./leasing/leasing.ts";
-import { LeaderMonitor } from "./leader-monitor.ts";
+import { ClusterLeaderMonitor } from "./leader-monitor.ts";
 import { registerLocks } from "./locks.ts";
 import { ProxyMetrics } from "./metrics.ts";
 import { Namespace } from "./namespace.ts";
 import { ignoreDenial } from "./permissions.ts";
-import { Registration, type RegistrationOptions } from "./registration.ts";
+import { ProxyRegistration, type RegistrationOptions } from "./registration.ts";
 import { registerForwarded } from "./services.ts";
-import { registerWatch } from "./watch/register.ts";
+import { registerProxyWatch } from "./watch/register.ts";
 
 const streamsMax = 20_000;
 /** File descriptors for connections to the cluster. Clients cannot use them up. */
@@ -108,7 +108,7 @@ class GrpcProxy {
   readonly #context: ProxyContext;
   readonly #http: Server;
   readonly #grpc: GrpcServer;
-  readonly #registration: Registration | undefined;
+  readonly #registration: ProxyRegistration | undefined;
   readonly #leasing: Leasing | undefined;
   readonly #budget: ConnectionBudget;
 
@@ -153,7 +153,7 @@ class GrpcProxy {
       answers: () => this.#grpc.answers,
     };
     const { registration, advertiseAddress: address } = settings;
-    this.#registration = registration && new Registration(this.#context, { ...registration, address });
+    this.#registration = registration && new ProxyRegistration(this.#context, { ...registration, address });
     this.#leasing = settings.leasingPrefix === "" ? undefined : new Leasing(this.#context, settings.leasingPrefix);
     this.#http = createServer(
       oneByOne(scheduler, httpHandler({ context: this.#context, tls, checkSelf: () => this.#checkSelf() })),
@@ -169,21 +169,21 @@ class GrpcProxy {
       maxConcurrentStreams: Math.min(settings.concurrentStreamsMax, streamsMax),
       keepalive: settings.keepalive,
     });
-    logWhenFull(this.#grpc.sharedAccounts, ports);
+    logWhenFull(this.#grpc.sharedBudgets, ports);
     this.#register();
   }
 
   #register(): void {
     const context = this.#context;
     const routes = proxyRoutes(this.#grpc, context);
-    const leader = new LeaderMonitor(context);
+    const leader = new ClusterLeaderMonitor(context);
     const { ordersSerializable } = this.#settings;
     new KvProxy(context, { ordersSerializable, leasing: this.#leasing }).register(routes);
-    registerWatch(routes, context, leader);
+    registerProxyWatch(routes, context, leader);
     registerKeepAlive(routes, context, leader);
     registerLocks(routes, context);
     const { advertiseAddress: address } = this.#settings;
-    registerCluster(routes, context, { address, registration: this.#registration });
+    registerProxyCluster(routes, context, { address, registration: this.#registration });
     registerForwarded(routes, context);
   }
 

@@ -3,7 +3,7 @@ import { errorText } from "@quorate/base";
 import { get as httpGet, type IncomingMessage, type RequestListener, type ServerResponse } from "node:http";
 import { get as httpsGet } from "node:https";
 import { type TlsOptions, toNodeTls } from "@quorate/client";
-import { readSystemAuthorities } from "@quorate/platform";
+import { readSystemCas } from "@quorate/platform";
 import type { ProxyContext } from "./context.ts";
 import { ignoreDenial } from "./permissions.ts";
 
@@ -77,7 +77,7 @@ function fetchText(url: string, tls: TlsOptions | undefined): Promise<string> {
     const request =
       tls === undefined
         ? httpGet(url, { signal }, take)
-        : httpsGet(url, { ...toNodeTls({ ...tls, ca: tls.ca ?? readSystemAuthorities() }), signal }, take);
+        : httpsGet(url, { ...toNodeTls({ ...tls, ca: tls.ca ?? readSystemCas() }), signal }, take);
     request.once("error", reject);
   });
 }

@@ -14,9 +14,9 @@ import { type GrpcServer, Metadata, type ServerStream } from "@quorate/grpc";
 import { expect, test, vi } from "vitest";
 import { type ProxyContext, proxyRoutes } from "./context.ts";
 import { registerKeepAlive } from "./keep-alive.ts";
-import { LeaderMonitor } from "./leader-monitor.ts";
+import { ClusterLeaderMonitor } from "./leader-monitor.ts";
 import { contextFor } from "./testing/context.ts";
-import { type ClientCall, type MemberStream, ProxyWorld } from "./testing/world.ts";
+import { type ProxiedCall, type MemberStream, ProxyWorld } from "./testing/world.ts";
 
 /** A cluster that renews every lease, and counts the streams that wait for the loss of the leader. */
 function openCluster(): { readonly context: ProxyContext; readonly monitors: () => number } {
@@ -86,7 +86,7 @@ function register(context: ProxyContext): (stream: ServerStream) => void {
       open = handler;
     },
   };
-  registerKeepAlive(proxyRoutes(server as unknown as GrpcServer, context), context, new LeaderMonitor(context));
+  registerKeepAlive(proxyRoutes(server as unknown as GrpcServer, context), context, new ClusterLeaderMonitor(context));
   return open;
 }
 
@@ -191,11 +191,11 @@ test('renewals through a proxy outlast an election, and fail with "no leader" if
 /** A proxy whose members answer renewals only when the test says so. */
 function renewing() {
   const world = new ProxyWorld({ endpoints: ["a:1", "b:1"] });
-  registerKeepAlive(world.routes, world.context, new LeaderMonitor(world.context));
+  registerKeepAlive(world.routes, world.context, new ClusterLeaderMonitor(world.context));
   const streams = (): MemberStream[] =>
     world.members.streams.filter(({ raw }) => raw.path === LeaseMethods.leaseKeepAlive);
   const member = (): MemberStream => streams().at(-1) as MemberStream;
-  const renew = async (client: ClientCall, ...ids: number[]): Promise<ClientCall> => {
+  const renew = async (client: ProxiedCall, ...ids: number[]): Promise<ProxiedCall> => {
     for (const id of ids) client.send(encodeLeaseKeepAliveRequest({ id: BigInt(id) as never }));
     await world.clock.settle();
     return client;
@@ -214,7 +214,7 @@ function renewing() {
   };
 }
 
-const renewed = ({ answers }: ClientCall): number[] =>
+const renewed = ({ answers }: ProxiedCall): number[] =>
   answers.map((one) => Number(decodeLeaseKeepAliveResponse(one).id));
 
 test("clients of a proxy share one stream for renewals, and each gets its answers in the order of its requests", async () => {

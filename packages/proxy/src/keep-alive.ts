@@ -6,11 +6,11 @@ import {
   LeaseMethods,
 } from "@quorate/api";
 import { IdMap, type LeaseId, type StreamCall } from "@quorate/base";
-import { failCall, type StreamListener } from "@quorate/calls";
+import { failCall, type StreamHandler } from "@quorate/calls";
 import type { CallerStream } from "@quorate/client";
 import { credentialsOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
 import { forwardStream } from "./forward.ts";
-import type { LeaderMonitor } from "./leader-monitor.ts";
+import type { ClusterLeaderMonitor } from "./leader-monitor.ts";
 
 /** Maximum number of renewals of one client that wait for an answer. Then the proxy stops reading from it. */
 const waitingMax = 1000;
@@ -206,9 +206,9 @@ class KeepAliveStream {
 }
 
 /** `LeaseKeepAlive` of `etcdserverpb.Lease`. */
-export function registerKeepAlive(routes: ProxyRoutes, context: ProxyContext, leader: LeaderMonitor): void {
+export function registerKeepAlive(routes: ProxyRoutes, context: ProxyContext, leader: ClusterLeaderMonitor): void {
   const renewals = new RenewalStream(context);
-  const shared = (stream: StreamCall): StreamListener<LeaseKeepAliveRequest> => {
+  const shared = (stream: StreamCall): StreamHandler<LeaseKeepAliveRequest> => {
     const client = new KeepAliveStream(stream, renewals);
     const close = leader.follow(stream, () => client.close());
     client.onCompleted = close;

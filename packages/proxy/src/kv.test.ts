@@ -32,7 +32,7 @@ import { revisionOf } from "./kv-messages.ts";
 import { KvProxy } from "./kv.ts";
 import type { Leasing } from "./leasing/leasing.ts";
 import { contextFor } from "./testing/context.ts";
-import { headerAt, keyOf, pairOf, ProxyWorld, type WorldOptions } from "./testing/world.ts";
+import { headerAt, keyOfPair, pairOf, ProxyWorld, type ProxyWorldOptions } from "./testing/world.ts";
 
 test.each([false, true])(
   "a member stops to read a range when the client of the proxy gives up (ordered serializable reads: %s)",
@@ -156,7 +156,7 @@ test("a long response counts as unread while a proxy with a namespace converts i
   expect([counted, memory.madeBytes]).toEqual([[response.length], 0]);
 });
 
-function kvWorld(options: WorldOptions = {}, ordersSerializable = false) {
+function kvWorld(options: ProxyWorldOptions = {}, ordersSerializable = false) {
   const world = new ProxyWorld(options);
   new KvProxy(world.context, { ordersSerializable, leasing: undefined }).register(world.routes);
   const read = (key: string, more = {}, metadata = {}) =>
@@ -193,7 +193,7 @@ describe.each(["", "app/"])("with the namespace %j", (namespace) => {
       await world.answer({ kvs: keys.map((key) => pairOf(namespace + key)) });
       const second = await read("k", { rangeEnd: bytes("l") });
       for (const { answers } of [first, second]) {
-        expect(answers.map((answer) => decodeRangeResponse(answer).kvs.map(keyOf))).toEqual([keys]);
+        expect(answers.map((answer) => decodeRangeResponse(answer).kvs.map(keyOfPair))).toEqual([keys]);
       }
       expect(members.calls).toHaveLength(1);
       expect((await read("k", { rangeEnd: bytes("l"), serializable: false })).answers).toEqual([]);
@@ -236,7 +236,7 @@ describe.each(["", "app/"])("with the namespace %j", (namespace) => {
     const call = await world.call(KVMethods.txn, withValue(16_000 + size - withValue(16_000).length));
     expect(members.last.request).toMatchObject({ success: [{ requestPut: { key: `${namespace}k` } }] });
     await world.answer({ responses: [{ responsePut: { prevKv: pairOf(`${namespace}k`) } }] });
-    expect(keyOf(decodeTxnResponse(call.answer).responses[0]?.responsePut?.prevKv)).toBe("k");
+    expect(keyOfPair(decodeTxnResponse(call.answer).responses[0]?.responsePut?.prevKv)).toBe("k");
     expect([members.calls.length, await isCached("other")]).toEqual([2, isKept]);
   });
 
@@ -247,14 +247,14 @@ describe.each(["", "app/"])("with the namespace %j", (namespace) => {
       expect(members.last.request).toMatchObject({ key: `${namespace}k`, value: "v" });
       await world.answer({ header: headerAt(3), prevKv });
       const response = decodePutResponse(put.answer);
-      expect([response.header?.revision, keyOf(response.prevKv)]).toEqual([3, prevKv && "k"]);
+      expect([response.header?.revision, keyOfPair(response.prevKv)]).toEqual([3, prevKv && "k"]);
     }
     const all = encodeDeleteRangeRequest({ key: bytes("k"), rangeEnd: bytes("\0") });
     const deletion = await world.call(KVMethods.deleteRange, all);
     expect(members.last.request).toMatchObject({ key: `${namespace}k`, rangeEnd: namespace === "" ? "\0" : "app0" });
     await world.answer({ deleted: 1, prevKvs: [pairOf(`${namespace}k`)] });
     const { deleted, prevKvs } = decodeDeleteRangeResponse(deletion.answer);
-    expect([deleted, prevKvs.map(keyOf)]).toEqual([1, ["k"]]);
+    expect([deleted, prevKvs.map(keyOfPair)]).toEqual([1, ["k"]]);
   });
 
   test("all keys of a transaction are in the namespace at the member, and not in its response", async () => {
@@ -306,7 +306,7 @@ describe.each(["", "app/"])("with the namespace %j", (namespace) => {
       })),
     );
     await world.answer({ header: headerAt(7), kvs: [pairOf(`${namespace}old`)] });
-    expect(decodeRangeResponse(call.answer).kvs.map(keyOf)).toEqual(["old"]);
+    expect(decodeRangeResponse(call.answer).kvs.map(keyOfPair)).toEqual(["old"]);
 
     const outdated = await read("old");
     await world.fail(Status.permissionDenied, "etcdserver: permission denied");

@@ -24,18 +24,18 @@ import {
   type TxnResponse,
 } from "@quorate/api";
 import { AbortError, concatBytes, emptyBytes, type UnaryCall } from "@quorate/base";
-import { failCall, signalOf, WriteTurns } from "@quorate/calls";
+import { failCall, signalOf, FairWriteQueue } from "@quorate/calls";
 import { smallMessageBytes } from "@quorate/grpc";
 import { credentialsOf, metadataOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
 import { type Convert, type ConvertAnswer, forward, type ForwardOptions, requestOptions, respond } from "./forward.ts";
 import { type Converted, convertMessage } from "./message-parts.ts";
-import type { KeyRange } from "./key-range.ts";
+import type { RequestRange } from "./key-range.ts";
 import type { Leasing, Send } from "./leasing/leasing.ts";
 import { hasTooManyOps, revisionOf, writesOf } from "./kv-messages.ts";
 import { Permits } from "./permits.ts";
 import { RangeCache } from "./range-cache.ts";
 
-const allKeys: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const allKeys: RequestRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** A larger transaction can contain very many operations, which would take long to decode. */
 const decodedTxnBytesMax = 16 * 1024;
 /** These calls can take a permission away. */
@@ -62,7 +62,7 @@ export interface KvProxyOptions {
 export class KvProxy {
   readonly #context: ProxyContext;
   /** A member sees all clients of the proxy as one connection, so they must take their turns here. */
-  readonly #turns: WriteTurns;
+  readonly #writeQueue: FairWriteQueue;
   readonly #cache: RangeCache;
   readonly #permits: Permits;
   readonly #leasing: Leasing | undefined;
@@ -71,7 +71,7 @@ export class KvProxy {
 
   constructor(context: ProxyContext, { ordersSerializable, leasing }: KvProxyOptions) {
     this.#context = context;
-    this.#turns = new WriteTurns(context.scheduler);
+    this.#writeQueue = new FairWriteQueue(context.scheduler);
     this.#permits = new Permits(context);
     this.#leasing = leasing;
     this.#newest = ordersSerializable ? 0 : undefined;
@@ -197,12 +197,12 @@ export class KvProxy {
   /** Forwards a write. Cached answers are removed twice, because others may be added while it runs. */
   #write(
     call: UnaryCall,
-    writes: readonly KeyRange[],
+    writes: readonly RequestRange[],
     options: Pick<ForwardOptions, "message" | "convert"> = {},
   ): void {
     const { message = call.message } = options;
     const onEnd = (isAnswered: boolean): void => {
-      this.#turns.end(write, isAnswered);
+      this.#writeQueue.end(write, isAnswered);
       this.#cache.invalidate(writes);
     };
     const begin = (): void => {
@@ -216,7 +216,7 @@ export class KvProxy {
       }
     };
     const write = { peer: call.peer, bytes: message.length, begin };
-    this.#turns.add(write);
+    this.#writeQueue.add(write);
   }
 
   #put(request: PutRequest, call: UnaryCall): void {
@@ -288,7 +288,7 @@ export class KvProxy {
   #writeLeased(
     call: UnaryCall,
     txn: TxnRequest,
-    writes: readonly KeyRange[],
+    writes: readonly RequestRange[],
     encode: (response: TxnResponse) => Uint8Array,
   ): void {
     this.#cache.invalidate(writes);

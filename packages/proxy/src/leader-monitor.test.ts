@@ -1,16 +1,16 @@
 import { Status, WatchMethods } from "@quorate/api";
 import { failed } from "@quorate/client/testing";
 import { expect, test, vi } from "vitest";
-import { LeaderMonitor } from "./leader-monitor.ts";
-import { ClientCall, ProxyWorld } from "./testing/world.ts";
+import { ClusterLeaderMonitor } from "./leader-monitor.ts";
+import { ProxiedCall, ProxyWorld } from "./testing/world.ts";
 
 const noLeader = "etcdserver: no leader";
 
 function monitoring() {
   const world = new ProxyWorld();
-  const monitor = new LeaderMonitor(world.context);
+  const monitor = new ClusterLeaderMonitor(world.context);
   const follow = (hasleader = "true") => {
-    const client = new ClientCall(WatchMethods.watch, new Uint8Array(0), { metadata: { hasleader } });
+    const client = new ProxiedCall(WatchMethods.watch, new Uint8Array(0), { metadata: { hasleader } });
     const close = vi.fn();
     return { client, close, end: monitor.follow(client.atProxy, close) };
   };

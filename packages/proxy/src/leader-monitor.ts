@@ -13,7 +13,7 @@ const retryMs = 100;
 const searchMs = 1000;
 
 /** Tells streams that require a leader when the cluster has none. */
-export class LeaderMonitor {
+export class ClusterLeaderMonitor {
   readonly #context: ProxyContext;
   readonly #listeners: Set<(error: KvError) => void> = new Set();
   /** A member ends this stream when it loses its leader. */

@@ -23,7 +23,7 @@ import { expect, test, vi } from "vitest";
 import { proxyRoutes } from "./context.ts";
 import { registerLocks } from "./locks.ts";
 import { contextFor } from "./testing/context.ts";
-import { headerAt, keyOf, pairOf, ProxyWorld } from "./testing/world.ts";
+import { headerAt, keyOfPair, pairOf, ProxyWorld } from "./testing/world.ts";
 
 /** Sends one message to `Observe` of a proxy with a namespace. Returns the status for the client. */
 function observe(message: Uint8Array, answer?: Uint8Array): Promise<number> {
@@ -148,5 +148,5 @@ test("an observer behind a proxy with a namespace gets the leader's key without 
   world.members.streams[0]?.send({ kv: pairOf("app/n/7") });
   await world.clock.settle();
   expect(world.members.streams[0]?.requests).toEqual([{ name: "app/n" }]);
-  expect(keyOf(decodeLeaderResponse(observer.answer).kv)).toBe("n/7");
+  expect(keyOfPair(decodeLeaderResponse(observer.answer).kv)).toBe("n/7");
 });

@@ -10,7 +10,7 @@ import { toLeaseId } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { hostName } from "@quorate/platform";
 import { expect, test } from "vitest";
-import { Registration } from "./registration.ts";
+import { ProxyRegistration } from "./registration.ts";
 import { contextFor } from "./testing/context.ts";
 import { ProxyWorld } from "./testing/world.ts";
 
@@ -32,7 +32,7 @@ test("a proxy registers again if its lease was lost while it registered", async 
     },
     { clock },
   );
-  const registration = new Registration(context, { prefix: "proxies", ttlSeconds: 5, address: "a:1" });
+  const registration = new ProxyRegistration(context, { prefix: "proxies", ttlSeconds: 5, address: "a:1" });
   registration.start();
   const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
   await settled();
@@ -53,7 +53,7 @@ function registering() {
     call.answer({ id: BigInt(members.callsOf(call.path).length), ttl: 6 });
   members.handlers[LeaseMethods.leaseKeepAlive] = (call) => call.answer({ ttl: lost.has(idOf(call.request)) ? 0 : 6 });
   for (const path of [LeaseMethods.leaseRevoke, KVMethods.put]) members.handlers[path] = (call) => call.answer({});
-  const registration = new Registration(world.context, { prefix: "proxies", ttlSeconds: 6, address: "a:1" });
+  const registration = new ProxyRegistration(world.context, { prefix: "proxies", ttlSeconds: 6, address: "a:1" });
   const puts = (): unknown[] => members.callsOf(KVMethods.put).map(({ request }) => request);
   const revoked = (): unknown[] => members.callsOf(LeaseMethods.leaseRevoke).map(({ request }) => idOf(request));
   return { world, registration, lost, puts, revoked };

@@ -35,7 +35,7 @@ function parse(value: Uint8Array): RegisteredProxy | undefined {
  * Registers this proxy under a key with a lease, in the format of etcd's name resolver. The key disappears some time
  * after the proxy has ended.
  */
-export class Registration {
+export class ProxyRegistration {
   readonly #context: ProxyContext;
   readonly #options: RegistrationOptions;
   #session: Session | undefined;

@@ -14,9 +14,9 @@ import type { FakeCall } from "@quorate/client/testing";
 import { type GrpcServer, Metadata, type ServerCall } from "@quorate/grpc";
 import { hostName } from "@quorate/platform";
 import { expect, test, vi } from "vitest";
-import { registerCluster } from "./cluster.ts";
+import { registerProxyCluster } from "./cluster.ts";
 import { proxyRoutes } from "./context.ts";
-import { Registration } from "./registration.ts";
+import { ProxyRegistration } from "./registration.ts";
 import { registerForwarded } from "./services.ts";
 import { contextFor } from "./testing/context.ts";
 import { pairOf, ProxyWorld } from "./testing/world.ts";
@@ -118,9 +118,9 @@ test("a proxy asks for the cluster's status as its client, and asks etcd in etcd
 async function memberList(address: string, isRegistered: boolean) {
   const world = new ProxyWorld({ namespace: "app/" });
   const registration = isRegistered
-    ? new Registration(world.context, { prefix: "p", ttlSeconds: 5, address })
+    ? new ProxyRegistration(world.context, { prefix: "p", ttlSeconds: 5, address })
     : undefined;
-  registerCluster(world.routes, world.context, { address, registration });
+  registerProxyCluster(world.routes, world.context, { address, registration });
   const call = await world.call(ClusterMethods.memberList);
   const listed = () =>
     decodeMemberListResponse(call.answer).members.map(({ name, clientUrls }) => [name, ...clientUrls]);

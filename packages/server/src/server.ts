@@ -9,15 +9,15 @@ import { admitHttpAdmin } from "./auth/login.ts";
 import { Passwords, startPasswordThread } from "./auth/passwords.ts";
 import { Users } from "./auth/users.ts";
 import { openServerParts, type ServerParts } from "./boot/open-parts.ts";
-import type { Surroundings } from "./boot/overrides.ts";
-import type { Attempt, ServerJoiner } from "./boot/start-mode.ts";
+import type { ServerOverrides } from "./boot/overrides.ts";
+import type { StartAttempt, ServerJoiner } from "./boot/start-hooks.ts";
 import type { OpenStreams } from "./calls/open-streams.ts";
 import { Refusals } from "./calls/refusals/refusals.ts";
 import { StallDetector } from "./disk/stall-detector.ts";
 import { Router } from "./endpoints/router.ts";
 import { versionJsonOf } from "./endpoints/version-json.ts";
 import type { ServerConfig } from "./flags/index.ts";
-import { Gateway } from "./gateway/gateway.ts";
+import { JsonGateway } from "./gateway/gateway.ts";
 import { ClientListeners } from "./listeners/client-listeners.ts";
 import { MemberPeerHost } from "./listeners/peer-host.ts";
 import { listenToPeers } from "./listeners/peer-listener.ts";
@@ -54,7 +54,7 @@ export class QuorateServer {
   readonly #access: PortAccess;
   readonly #status: StatusMonitor;
   readonly #users: Users;
-  readonly #gateway: Gateway | undefined;
+  readonly #gateway: JsonGateway | undefined;
   readonly #passwords: Passwords;
   readonly #audit: AuditOutput | undefined;
   #upkeep: Repeated | undefined;
@@ -66,14 +66,14 @@ export class QuorateServer {
   private constructor(
     config: ServerConfig,
     logger: ZapLogger,
-    { options, ports, storage, tls, access, dial, metrics, jwt, around }: ServerParts,
+    { options, ports, storage, tls, access, dial, metrics, jwt, overrides }: ServerParts,
     onStop: (reason: StopReason) => void,
   ) {
     this.config = config;
     this.#logger = logger;
     this.#metrics = metrics;
     this.#access = access;
-    this.#audit = around.audit;
+    this.#audit = overrides.audit;
     const versionJson = (): string => versionJsonOf(this.member);
     const host = new MemberPeerHost({
       memberId: storage.memberId,
@@ -107,7 +107,7 @@ export class QuorateServer {
       ports.clock,
       config.bcryptCost,
       threads,
-      around.startPasswordThread ?? startPasswordThread,
+      overrides.startPasswordThread ?? startPasswordThread,
     );
     const detector = new StallDetector(options);
     this.#diskMetrics = new DiskMetrics(ports.disk, detector, config, storage);
@@ -161,7 +161,7 @@ export class QuorateServer {
       observer: metrics.calls,
     });
     const namesUsers = (): boolean => config.clientTls.clientCertAuth && this.#users.auth.isEnabled;
-    this.#gateway = config.enableGrpcGateway ? new Gateway(this.#listeners.grpc, namesUsers) : undefined;
+    this.#gateway = config.enableGrpcGateway ? new JsonGateway(this.#listeners.grpc, namesUsers) : undefined;
     this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer }, tls.ring);
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
@@ -174,14 +174,14 @@ export class QuorateServer {
       this.#isRetired = true;
       return this.#listeners.close(this.member.requestTimeoutMs);
     };
-    this.#streams = this.#register(ports, around, tls, onStop);
+    this.#streams = this.#register(ports, overrides, tls, onStop);
     logClusterVersion(this.member, logger);
-    logWhenFull({ ...this.#sharedAccounts, passwords: this.#passwords.places }, { logger, clock });
+    logWhenFull({ ...this.#sharedBudgets, passwords: this.#passwords.queueBudget }, { logger, clock });
   }
 
-  get #sharedAccounts(): Readonly<Record<string, SharedMemoryBudget>> {
+  get #sharedBudgets(): Readonly<Record<string, SharedMemoryBudget>> {
     return {
-      ...this.#listeners.grpc.sharedAccounts,
+      ...this.#listeners.grpc.sharedBudgets,
       ...(this.#gateway && { json_responses: this.#gateway.responses }),
       watches: this.member.watches.memory,
     };
@@ -189,7 +189,7 @@ export class QuorateServer {
 
   #register(
     { clock, scheduler, random }: MemberPorts,
-    { onWrite }: Surroundings,
+    { onWrite }: ServerOverrides,
     { ring }: TlsPolicies,
     onStop: (reason: StopReason) => void,
   ): OpenStreams {
@@ -238,23 +238,25 @@ export class QuorateServer {
     config: ServerConfig,
     logger: ZapLogger,
     onStop: (reason: StopReason) => void,
-    around: Surroundings = {},
+    overrides: ServerOverrides = {},
   ): Promise<QuorateServer> {
-    const attempt = ({ disk, isChanged, ...given }: Attempt): Promise<QuorateServer> => {
-      const once = isChanged ? undefined : around.once;
-      return QuorateServer.#start(given.config, logger, given.onStop, { disk, ...around, once }, given.hold);
+    const attempt = ({ disk, isChanged, ...given }: StartAttempt): Promise<QuorateServer> => {
+      const once = isChanged ? undefined : overrides.once;
+      return QuorateServer.#start(given.config, logger, given.onStop, { disk, ...overrides, once }, given.hold);
     };
-    return around.joining?.supervise?.(logger, onStop, attempt) ?? QuorateServer.#start(config, logger, onStop, around);
+    return (
+      overrides.hooks?.supervise?.(logger, onStop, attempt) ?? QuorateServer.#start(config, logger, onStop, overrides)
+    );
   }
 
   static async #start(
     config: ServerConfig,
     logger: ZapLogger,
     onStop: (reason: StopReason) => void,
-    around: Surroundings,
-    hold?: Attempt["hold"],
+    overrides: ServerOverrides,
+    hold?: StartAttempt["hold"],
   ): Promise<QuorateServer> {
-    const parts = await openServerParts(config, logger, around, hold);
+    const parts = await openServerParts(config, logger, overrides, hold);
     const { ports, storage, dial, joiner } = parts;
     const server: QuorateServer = new QuorateServer(config, logger, parts, (reason) => {
       if (reason.kind !== "removed" || joiner === undefined) return onStop(reason);
@@ -337,7 +339,7 @@ export class QuorateServer {
     return this.#metrics.text({
       member: this.member,
       grpc: this.#listeners.grpc,
-      shared: this.#sharedAccounts,
+      shared: this.#sharedBudgets,
       gatewayBytes: this.#gateway?.unreadBytes ?? 0,
       transport: this.#transport,
       config: this.config,

@@ -19,7 +19,7 @@ export interface Trial {
 export function newCertificates(): Certificates {
   const certificates = new Certificates();
   process.once("exit", () => certificates.remove());
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("member");
   return certificates;
 }

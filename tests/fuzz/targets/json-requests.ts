@@ -2,7 +2,7 @@
 import { methodSchemas } from "@quorate/api";
 import { concatBytes, SeededRandom, utf8Decode, utf8Encode } from "@quorate/base";
 import { methods } from "@quorate/calls";
-import { fromJson, JsonError, JsonValues, schemaOf, toJson } from "@quorate/server/testing";
+import { requestFromJson, JsonError, JsonValues, schemaOf, responseToJson } from "@quorate/server/testing";
 import type protobuf from "protobufjs";
 import { mutatedJson } from "../engine/json.ts";
 import { methodOf, randomMessage } from "../engine/schema.ts";
@@ -75,9 +75,13 @@ export const jsonRequests: Target = {
     expectSame(firstValue(body, 1 + (input[1] ?? 0)), value, "the size of the chunks matters");
     if (typeof value === "string") return;
     expectJson(body);
-    const message = refusalOr([JsonError], () => fromJson(schema, value));
+    const message = refusalOr([JsonError], () => requestFromJson(schema, value));
     if (typeof message === "string") return;
-    const text = toJson(schema, message);
-    expectSame(toJson(schema, fromJson(schema, JSON.parse(text) as object)), text, "a second conversion differs");
+    const text = responseToJson(schema, message);
+    expectSame(
+      responseToJson(schema, requestFromJson(schema, JSON.parse(text) as object)),
+      text,
+      "a second conversion differs",
+    );
   },
 };

@@ -1,7 +1,7 @@
 /** Short texts and JSON from members and clients: paths, URLs, versions, lists of members. The first byte selects one. */
 import { concatBytes, CorruptError, runAtOnce, toMemberId, utf8Decode, utf8Encode } from "@quorate/base";
 import { EndpointError, parseEndpoint } from "@quorate/client";
-import { hashRevisionOf, parseMembers, parseTarget, parseVersion, requestPath } from "@quorate/peer/testing";
+import { hashRevisionOf, parseMembers, parseTarget, parseServerVersion, requestPath } from "@quorate/peer/testing";
 import { addressText, parseAddress, withoutScheme } from "@quorate/proxy/testing";
 import { checkedPeerUrls } from "@quorate/member";
 import { decodeV2Store, encodeV2Store, encodeMemberJson, parseMemberJson, parseRaftRequest } from "@quorate/state";
@@ -50,7 +50,7 @@ const v2Store =
 const parsers: readonly (readonly [seed: string, parse: (text: string) => void])[] = [
   ["/raft/stream/message/a%2Fb?x=1", (text) => void requestPath(text)],
   ["https://[::1]:2380", (text) => void parseTarget(text)],
-  ["3.6.0-rc.1+build", (text) => void parseVersion(text)],
+  ["3.6.0-rc.1+build", (text) => void parseServerVersion(text)],
   ['{"revision":12}', parseRevision],
   [members, parseList],
   [members.slice(1, -1), (text) => void refusalOr([SyntaxError], () => parseMemberJson(utf8Encode(text)))],

@@ -146,7 +146,7 @@ test.skipIf(!haveCtl)("a client loses no write through the gateway while all mem
 test.skipIf(!haveCtl)("TLS works through the gateway, which warns once if it cannot read the member list", async () => {
   const certificates = new Certificates();
   scope.defer(() => certificates.remove());
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("member");
   const [client, peer] = await freePorts(2);
   const member = { name: "m", clientUrl: `https://127.0.0.1:${client}`, peerUrl: `http://127.0.0.1:${peer}` };

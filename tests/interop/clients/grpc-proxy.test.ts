@@ -175,7 +175,7 @@ test("/proxy/health is true for a proxy whose clients need certificates", async 
   const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1 });
   const certificates = new Certificates();
   scope.defer(() => certificates.remove());
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("proxy");
   const [port] = (await freePorts(1)) as [number];
   const files = { "cert-file": "proxy.pem", "key-file": "proxy.key", "trusted-ca-file": "ca.pem" };

@@ -8,7 +8,7 @@ import { afterAll, expect, test } from "vitest";
 
 const certificates = new Certificates();
 afterAll(() => certificates.remove());
-certificates.authority("ca");
+certificates.createCa("ca");
 certificates.certificate("server", { names: "IP:192.0.2.7,IP:2001:db8::7,IP:127.0.0.1,DNS:member.example" });
 
 /** Returns the name that the server has received. */

@@ -2,7 +2,7 @@
 import { type Agent, globalAgent as httpAgent } from "node:http";
 import { globalAgent as httpsAgent } from "node:https";
 import { errorText } from "@quorate/base";
-import { readBytes, readSystemAuthorities } from "@quorate/platform";
+import { readBytes, readSystemCas } from "@quorate/platform";
 import type { AgentConnectOpts } from "agent-base";
 import { BackupError, StoreError } from "../errors.ts";
 import type { AwsCredentials, S3Location } from "./location.ts";
@@ -55,7 +55,7 @@ export class S3Access {
     const proxy = proxyFor(proxies, scheme, hostname, Number(port) || usualPort);
     this.route = proxy === undefined ? origin : `${origin} through the proxy ${proxy.origin}`;
     try {
-      this.#caBundle = caFile === "" ? readSystemAuthorities() : readBytes(caFile);
+      this.#caBundle = caFile === "" ? readSystemCas() : readBytes(caFile);
     } catch (error) {
       throw new BackupError(`cannot read AWS_CA_BUNDLE, or ca_bundle in the profile: ${errorText(error)}`);
     }

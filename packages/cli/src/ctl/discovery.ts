@@ -1,6 +1,6 @@
 import { silentLogger } from "@quorate/base";
 import { searchSrv } from "@quorate/platform";
-import { discover, GatewayError } from "@quorate/proxy";
+import { discoverSrvEndpoints, GatewayError } from "@quorate/proxy";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 
@@ -11,7 +11,7 @@ export async function discoverEndpoints(io: Io, options: Options): Promise<strin
     serviceName: options.string("discovery-srv-name"),
     isInsecure: true,
   };
-  const found = await discover(discovery, {
+  const found = await discoverSrvEndpoints(discovery, {
     resolveSrv: searchSrv,
     verify: () => Promise.resolve(),
     logger: silentLogger,

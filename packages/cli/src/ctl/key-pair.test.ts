@@ -11,7 +11,7 @@ import { runCtl } from "./main.ts";
 
 const certificates = new Certificates();
 beforeAll(() => {
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("one");
   certificates.certificate("two");
   certificates.certificate("rsa", { keyType: "rsa" });

@@ -2,7 +2,7 @@
 import { type ClusterStatusResponse, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { localAddresses } from "@quorate/platform";
-import { addressesOf, isOnThisMachine, parseContacts } from "@quorate/server/seed-peers";
+import { addressesOf, isOnThisMachine, parseSeedPeers } from "@quorate/server/seed-peers";
 import { CommandError, Exit } from "../io.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { isOfNamedCluster, type LocalFacts } from "./local-verdict.ts";
@@ -16,7 +16,7 @@ interface Address {
 /** Returns each name and address for a peer URL, or for a list of peers. A socket file has none. */
 async function spellingsOf(list: string): Promise<Address[]> {
   try {
-    const all = parseContacts(list, /https:/i.test(list)).map(async ({ host, port }) =>
+    const all = parseSeedPeers(list, /https:/i.test(list)).map(async ({ host, port }) =>
       [host, ...(await addressesOf(host))].map((one) => ({ host: one, port })),
     );
     return (await Promise.all(all)).flat();

@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { text as readText } from "node:stream/consumers";
 import type { SecureContext } from "node:tls";
 import { isLoopbackUrl } from "@quorate/base";
-import { isOnThisMachine, parseContacts, resolveContacts } from "@quorate/server/seed-peers";
+import { isOnThisMachine, parseSeedPeers, resolveSeedPeers } from "@quorate/server/seed-peers";
 import type { PeerMemberList } from "./local-verdict.ts";
 
 export interface NamedPeers {
@@ -48,7 +48,7 @@ export async function namedPeers(
   keyPath: string,
   timeoutMs: number,
 ): Promise<NamedPeers> {
-  const urls = await resolveContacts(parseContacts(list, isTls), timeoutMs);
+  const urls = await resolveSeedPeers(parseSeedPeers(list, isTls), timeoutMs);
   const context = keyPath === "" ? undefined : await peerContextOf(keyPath);
   // The credentials of a client do not open the peer port.
   const asked = isTls && context === undefined ? [] : urls;

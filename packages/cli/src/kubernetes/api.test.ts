@@ -7,8 +7,8 @@ import { openKubernetes } from "./api.ts";
 test("a job trusts the intermediate CA in ca.crt, and no sibling of it", async () => {
   const files = new Certificates();
   onTestFinished(() => files.remove());
-  files.authority("ca");
-  for (const name of ["middle", "sibling"]) files.certificate(name, { isAuthority: true });
+  files.createCa("ca");
+  for (const name of ["middle", "sibling"]) files.certificate(name, { isCa: true });
   files.certificate("api", { ca: "middle" });
   const server = createServer({ cert: files.read("api.pem"), key: files.read("api.key") }, (_, response) =>
     response.end("{}"),

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { layoutWarnings } from "@quorate/api";
 import { escapeControls, silentLogger } from "@quorate/base";
 import { initCluster, type InitResult } from "@quorate/member";
-import { givenUpHosts, type OpenedBackup, openInitBackup } from "@quorate/server/start";
+import { evictedHosts, type OpenedBackup, openInitBackup } from "@quorate/server/start";
 import { pointOptions } from "../backup/flags.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
@@ -108,7 +108,7 @@ async function foundFromTarget(c: InitContext): Promise<InitResult> {
 }
 
 export async function runInit(given: InitContext): Promise<InitResult> {
-  const c = { ...given, ports: { ...given.ports, without: await givenUpHosts(given.options.strings("without")) } };
+  const c = { ...given, ports: { ...given.ports, without: await evictedHosts(given.options.strings("without")) } };
   const from = c.options.string("from");
   const kind = from === "" ? undefined : (await c.io.openDisk()).info(from)?.kind;
   if (kind === "directory" || (kind === undefined && /^\w{2,}:/.test(from))) return await foundFromTarget(c);

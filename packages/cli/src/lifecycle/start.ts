@@ -1,6 +1,6 @@
 /** The command `quorate start`. */
 import { runServer } from "@quorate/server";
-import { startLine, withWholePeers } from "@quorate/server/start";
+import { startHooks, withWholePeers } from "@quorate/server/start";
 
 const usage = `Usage: quorate start --peers HOST[,HOST...] --data-dir DIR (--cluster-key FILE | --insecure | etcd's TLS flags) [flags]
 
@@ -30,7 +30,7 @@ The other flags of 'quorate --help' apply too, but not --initial-cluster. These 
 /** @param args the arguments after `start`. Returns the exit code. */
 export async function runStart(args: readonly string[]): Promise<number> {
   if (!args.some((arg) => /^--?h(elp)?$/.test(arg)))
-    return await runServer(withWholePeers(args), process.env, startLine());
+    return await runServer(withWholePeers(args), process.env, startHooks());
   process.stdout.write(usage);
   return 0;
 }

@@ -209,7 +209,7 @@ test("endpoints are read as environment files pass them on", () => {
 test("certificates are read as editors and variables keep them, and a wrong key is named", () => {
   const files = new Certificates();
   try {
-    for (const name of ["one", "two"]) files.authority(name);
+    for (const name of ["one", "two"]) files.createCa(name);
     const cert = files.read("one.pem");
     const key = files.read("one.key");
     const tls = {

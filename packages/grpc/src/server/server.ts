@@ -153,7 +153,7 @@ export class GrpcServer implements PrefaceOutcome {
   }
 
   /** The same budgets by connection, with their names in the metrics. */
-  get sharedAccounts(): Readonly<Record<string, SharedMemoryBudget>> {
+  get sharedBudgets(): Readonly<Record<string, SharedMemoryBudget>> {
     const { incoming, requests, openCalls, answers } = this;
     return { incomplete_requests: incoming.shares, requests, open_calls: openCalls, responses: answers.shares };
   }

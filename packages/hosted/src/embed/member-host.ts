@@ -7,14 +7,14 @@ import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quor
 import { diskErrorText, type StopReason as MemberStop } from "@quorate/member";
 import { ZapLogger } from "@quorate/platform";
 import {
-  type Joining,
+  type StartHooks,
   QuorateServer,
   type ServerConfig,
   startPasswordThread,
-  type Surroundings,
+  type ServerOverrides,
 } from "@quorate/server";
-import { joiningOf, listenAsAdvertised, tlsOf } from "@quorate/server/join";
-import { startLine } from "@quorate/server/start";
+import { joinHooks, listenAsAdvertised, tlsOf } from "@quorate/server/join";
+import { startHooks } from "@quorate/server/start";
 import { configure, configureJoin } from "../configure.ts";
 import type { MemberPlan, StopReason } from "./settings.ts";
 
@@ -49,9 +49,9 @@ async function withFreePort(url: string): Promise<string> {
   return `${url.slice(0, -1)}${port}`;
 }
 
-function toJoining(join: NonNullable<MemberPlan["join"]>, flags: readonly string[]): Joining {
+function toJoinHooks(join: NonNullable<MemberPlan["join"]>, flags: readonly string[]): StartHooks {
   try {
-    return joiningOf({ ...join, isLearner: false }, flags);
+    return joinHooks({ ...join, isLearner: false }, flags);
   } catch (error) {
     throw error instanceof EndpointError ? new InputError(`join: ${error.message}`) : error;
   }
@@ -104,10 +104,10 @@ export class MemberHost {
     );
     // A machine that has a cluster to join is a member in a moment.
     const onWaiting = (): void => void setTimeout(this.#onReady, config.electionTimeoutMs);
-    const joining = plan.hasContacts ? startLine(onWaiting) : plan.join && toJoining(plan.join, plan.flags);
+    const hooks = plan.hasContacts ? startHooks(onWaiting) : plan.join && toJoinHooks(plan.join, plan.flags);
     const flags = [`--advertise-client-urls=${clients.join()}`, ...plan.flags];
     const { config, notices } =
-      joining === undefined ? configure(flags, listenAsAdvertised) : await configureJoin(flags, joining);
+      hooks === undefined ? configure(flags, listenAsAdvertised) : await configureJoin(flags, hooks);
     const output = { write: plan.hasLog ? this.#emit : (): void => undefined, close: (): void => undefined };
     const logger = new ZapLogger(
       output,
@@ -115,7 +115,7 @@ export class MemberHost {
       "embed/etcd.go:1",
     );
     for (const { level, message, fields } of notices) logger.log(level, message, fields);
-    const late = this.#open(config, logger, joining).then(
+    const late = this.#open(config, logger, hooks).then(
       (server) => sleep(patienceMs(server, plan), undefined, { ref: false }),
       (error: unknown) => {
         // After the wait for a cluster, this method has returned already.
@@ -133,14 +133,14 @@ export class MemberHost {
   async #open(
     config: ServerConfig,
     logger: ZapLogger,
-    joining: Joining | undefined,
-    once?: Surroundings["once"],
+    hooks: StartHooks | undefined,
+    once?: ServerOverrides["once"],
   ): Promise<QuorateServer> {
     const fail = (error: unknown): void => onStop({ kind: "fatal", error });
     const onStop = (stop: MemberStop): void => {
       if (stop.kind === "rejoin") {
         this.#closeServer()
-          .then(() => this.#open(config, logger, joining, stop.once))
+          .then(() => this.#open(config, logger, hooks, stop.once))
           .catch(fail);
         return;
       }
@@ -151,8 +151,8 @@ export class MemberHost {
       });
       this.#end(end);
     };
-    const around = { joining, once, startPasswordThread: () => startPasswordThread(this.#source) };
-    this.#server = await QuorateServer.start(config, logger, onStop, around);
+    const overrides = { hooks, once, startPasswordThread: () => startPasswordThread(this.#source) };
+    this.#server = await QuorateServer.start(config, logger, onStop, overrides);
     const server = this.#server;
     server.serveClients().then(this.#onReady, (error: unknown) => this.#server === server && fail(error));
     return server;

@@ -2,7 +2,7 @@
 import { type Call, errorText, hexId, MemoryDisk } from "@quorate/base";
 import type { Member, RemoteMember, StopReason } from "@quorate/member";
 import { type TlsPolicy, ZapLogger } from "@quorate/platform";
-import { QuorateServer, runJob, type Surroundings } from "@quorate/server";
+import { QuorateServer, runJob, type ServerOverrides } from "@quorate/server";
 import { configure, toFlags } from "../configure.ts";
 import { PausableClock } from "./pausable-clock.ts";
 import { Relay, type RelayState } from "./relay.ts";
@@ -127,7 +127,7 @@ export class HostedMember {
     });
   }
 
-  #surroundings(): Surroundings {
+  #surroundings(): ServerOverrides {
     const { tls } = this.#cluster;
     return {
       clock: this.#clock,
@@ -141,7 +141,7 @@ export class HostedMember {
   }
 
   /** Returns before the member serves. */
-  async start(once?: Surroundings["once"]): Promise<void> {
+  async start(once?: ServerOverrides["once"]): Promise<void> {
     await this.#stopped;
     this.#isUp = true;
     this.problem = "";

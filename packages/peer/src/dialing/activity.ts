@@ -17,7 +17,7 @@ export class PeerActivity {
   /** Why the last stream could not be dialled. Undefined if the peer has answered, or if its port is closed. */
   dialError: string | undefined;
   /** Called whenever a stream has opened in either direction, or a post has succeeded. */
-  onContact: (() => void) | undefined;
+  onReached: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #peerId: MemberId;
@@ -36,7 +36,7 @@ export class PeerActivity {
   }
 
   activate(): void {
-    this.onContact?.();
+    this.onReached?.();
     if (this.#sinceMs !== 0) return;
     // 0 would mean "inactive", but a clock may start at 0.
     this.#sinceMs = Math.max(this.#clock.nowMs(), Number.MIN_VALUE);

@@ -1,16 +1,16 @@
 import { afterEach, expect, test } from "vitest";
-import type { TestMember } from "../testing/cluster.ts";
+import type { TransportMember } from "../testing/cluster.ts";
 import { StartedMembers } from "../testing/started-members.ts";
 
 const scope = new StartedMembers();
 afterEach(() => scope.close());
 
 const limits = { probeIntervalMs: 5 };
-const linesOf = ({ logger }: TestMember, message: string): number =>
+const linesOf = ({ logger }: TransportMember, message: string): number =>
   logger.lines.filter((line) => line.message === message).length;
 
 /** Waits until `a` has probed `b` successfully `count` more times. */
-async function untilProbed(a: TestMember, b: TestMember, count = 1): Promise<void> {
+async function untilProbed(a: TransportMember, b: TransportMember, count = 1): Promise<void> {
   for (let i = 0; i < count; i++) {
     const before = a.transport.probed(b.host.memberId);
     await a.host.until(() => a.transport.probed(b.host.memberId) !== before);

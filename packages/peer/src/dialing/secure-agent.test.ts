@@ -8,7 +8,7 @@ import { Dialer } from "./dialer.ts";
 
 test("the policy learns of each dialled connection, and a dismissed one takes no further request", async () => {
   const files = new Certificates();
-  for (const name of ["ca", "next"]) files.authority(name);
+  for (const name of ["ca", "next"]) files.createCa(name);
   files.certificate("good");
   const sockets = [];
   const policy = files.policy("good");

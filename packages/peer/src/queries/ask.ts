@@ -59,7 +59,7 @@ export function statusCaller(
 }
 
 /** Returns the result for a machine from those for its URLs. It has refused only if all of them have. */
-export function mostTelling<T>(results: readonly Asked<T>[]): Asked<T> {
+export function mostInformative<T>(results: readonly Asked<T>[]): Asked<T> {
   const unknown = results.filter((result) => result.kind === "unknown");
   const answer = results.find(({ kind }) => kind === "answer");
   return answer ?? unknown.find(({ isOpen }) => isOpen) ?? unknown[0] ?? { kind: "closed" };

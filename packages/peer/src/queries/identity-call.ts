@@ -1,7 +1,7 @@
 /** The call with which members of Quorate exchange their identities. etcd answers its path with the status 404. */
 import { type Asked, findFastest } from "@quorate/base";
 import type { HttpAnswer } from "../dialing/dialer.ts";
-import { askAt, type AskOptions, mostTelling } from "./ask.ts";
+import { askAt, type AskOptions, mostInformative } from "./ask.ts";
 
 export const identityPath = "/quorate/identity";
 /** The limit for requests and responses. It has room for the longest permitted URLs and names of 30 members. */
@@ -21,5 +21,5 @@ export async function callIdentity(
     const result = await call;
     return result.kind === "answer" && [200, 404].includes(result.value.status);
   });
-  return usable ?? mostTelling(await Promise.all(calls));
+  return usable ?? mostInformative(await Promise.all(calls));
 }

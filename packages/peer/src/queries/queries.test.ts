@@ -1,14 +1,14 @@
 import { newScheduler, toMemberId } from "@quorate/base";
 import { processClock } from "@quorate/base/testing";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { TestMember } from "../testing/cluster.ts";
-import { MemoryLogger, testCluster } from "../testing/fake-host.ts";
+import type { TransportMember } from "../testing/cluster.ts";
+import { MemoryLogger, testClusterId } from "../testing/fake-host.ts";
 import { StartedMembers } from "../testing/started-members.ts";
 import { fetchDowngradeEnabled, fetchHashKv, fetchMembers, fetchVersions, postPromote } from "./queries.ts";
 
 const scope = new StartedMembers();
 const known = toMemberId(0xb2n);
-let member: TestMember;
+let member: TransportMember;
 
 beforeEach(async () => {
   member = await scope.start(0xa1n);
@@ -23,7 +23,7 @@ describe("queries to members", () => {
   test("the members of a cluster are read from the first URL that responds, with IDs of 64 bits", async () => {
     const cluster = (await fetchMembers([member.url, "http://127.0.0.1:1"], options)).value;
     expect(cluster).toEqual({
-      clusterId: testCluster,
+      clusterId: testClusterId,
       members: [{ id: 161n, peerUrls: [member.url], isLearner: false, name: "n1", clientUrls: [] }],
     });
     expect(await fetchMembers(["http://127.0.0.1:1"], options)).toEqual({ kind: "closed" });
@@ -41,7 +41,7 @@ describe("queries to members", () => {
     expect((await fetchVersions(["http://127.0.0.1:1", member.url], options)).value).toEqual(versions);
     expect((await fetchVersions(["http://127.0.0.1:1"], options)).value).toBeUndefined();
     expect((await fetchDowngradeEnabled([member.url], options)).value).toBe(false);
-    expect((await fetchHashKv([member.url], testCluster, 7, options)).value).toEqual({
+    expect((await fetchHashKv([member.url], testClusterId, 7, options)).value).toEqual({
       status: 200,
       body: '{"hash":7}',
     });

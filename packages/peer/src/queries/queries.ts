@@ -25,7 +25,7 @@ import {
   serverVersion,
 } from "../headers.ts";
 import { minClusterVersionText } from "../version.ts";
-import { askAt, type AskOptions, type HttpQuestion, mostTelling } from "./ask.ts";
+import { askAt, type AskOptions, type HttpQuestion, mostInformative } from "./ask.ts";
 import { parseMembers, type PeerMember } from "./members-json.ts";
 
 export interface QueryOptions extends AskOptions {
@@ -176,7 +176,7 @@ export async function findRunning(
     status === 404 && headerOf(theirs, clusterIdHeader) === hexId(clusterId) && body.trimEnd() === senderNotFound;
   const results = await Promise.all(peerUrls.map((url) => firstOf([url], path, options, { headers }, isItself)));
   const telling = results.filter((result) => (result.kind === "answer" ? result.value : result.kind === "unknown"));
-  return mostTelling(telling.length > 0 ? telling : results);
+  return mostInformative(telling.length > 0 ? telling : results);
 }
 
 /** The longest list of members. It has room for 30 members with the longest permitted URLs and names. */
@@ -204,5 +204,5 @@ async function firstOf<T>(
     const fields = { address: `${url}${path}`, error: whyUnanswered(result) };
     options.logger.log("warn", "failed to get an answer from a peer URL", fields);
   }
-  return mostTelling(failures);
+  return mostInformative(failures);
 }

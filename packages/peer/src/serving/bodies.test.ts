@@ -4,7 +4,7 @@ import { MessageType } from "@quorate/raft";
 import { afterEach, describe, expect, test } from "vitest";
 import { ChunkBuilder } from "../codecs/chunk-builder.ts";
 import { messageEncoder } from "../codecs/message-codec.ts";
-import type { TestMember } from "../testing/cluster.ts";
+import type { TransportMember } from "../testing/cluster.ts";
 import { messageWith } from "../testing/messages.ts";
 import { StartedMembers } from "../testing/started-members.ts";
 
@@ -16,7 +16,7 @@ const head = "HTTP/1.1 200 OK\r\nX-Server-Version: 3.6.0\r\n";
 const chunkedHead = `${head}Transfer-Encoding: chunked\r\n\r\n`;
 
 /** Returns a member that connects to a peer. `answer` responds to each request for the message stream. */
-async function dialedBy(answer: (socket: Socket, dial: number) => void): Promise<TestMember> {
+async function dialedBy(answer: (socket: Socket, dial: number) => void): Promise<TransportMember> {
   const member = await scope.start(0xa1n, { limits: { redialMs: 20 } });
   const sockets = new Set<Socket>();
   let dials = 0;
@@ -45,7 +45,7 @@ function chunk(term: number): Uint8Array {
   return concatBytes(builder.take());
 }
 
-const terms = (member: TestMember): number[] => member.host.received.map((message) => message.term);
+const terms = (member: TransportMember): number[] => member.host.received.map((message) => message.term);
 
 describe("the body of a stream", () => {
   test("a stream without the chunked encoding is read", async () => {

@@ -4,8 +4,8 @@ import { connect, type Socket } from "node:net";
 import { hexId, toMemberId } from "@quorate/base";
 import { encodeMessage, MessageType } from "@quorate/raft";
 import { afterEach, expect, test } from "vitest";
-import type { TestMember } from "../testing/cluster.ts";
-import { testCluster } from "../testing/fake-host.ts";
+import type { TransportMember } from "../testing/cluster.ts";
+import { testClusterId } from "../testing/fake-host.ts";
 import { messageWith } from "../testing/messages.ts";
 import { StartedMembers } from "../testing/started-members.ts";
 
@@ -16,7 +16,7 @@ const hourMs = 3_600_000;
 /** With these limits, only the rule under test can close a connection before the test has failed. */
 const patient = { readTimeoutMs: hourMs, writeTimeoutMs: hourMs, idleTimeoutMs: hourMs, slowBodyMs: hourMs };
 
-async function open(member: TestMember): Promise<Socket> {
+async function open(member: TransportMember): Promise<Socket> {
   const socket = connect(Number(new URL(member.url).port), "127.0.0.1");
   socket.on("error", () => undefined);
   scope.defer(() => socket.destroy());
@@ -37,7 +37,7 @@ const closed = (socket: Socket): Promise<void> =>
   });
 
 /** Returns the status of `GET /members` over a new connection. */
-function membersStatus(member: TestMember): Promise<number> {
+function membersStatus(member: TransportMember): Promise<number> {
   return new Promise((resolve, reject) => {
     const sent = request(`${member.url}/members`, { agent: false }, (response) => {
       response.resume();
@@ -71,7 +71,7 @@ test("silent connections do not keep out other members (X25)", async () => {
 
 test("connections that post one byte at a time do not keep out other members, and fast uploads continue (X25, N12)", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, connectionsMax: 5 } });
-  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
+  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   const posting = async (bytes: number): Promise<Socket> => {
     const socket = (await open(member)).resume();
     socket.write(`POST /raft HTTP/1.1\r\nHost: a\r\n${identity}Content-Length: 100000000\r\n\r\n`);
@@ -89,7 +89,7 @@ test("connections that post one byte at a time do not keep out other members, an
 test("a stream that is requested together with something else does not keep its connection for ever (X25)", async () => {
   const member = await scope.start(0xa1n, { limits: patient });
   member.transport.addPeer(toMemberId(0xb2n), ["http://127.0.0.1:1"]);
-  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
+  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   const socket = (await open(member)).resume();
   const stream = `GET /raft/stream/message/b2 HTTP/1.1\r\nHost: a\r\n${identity}X-Raft-To: a1\r\n\r\n`;
   socket.write(`GET /raft/probing HTTP/1.1\r\nHost: a\r\n\r\n${stream}`);
@@ -124,7 +124,7 @@ test("a connection is closed if its client does not read the responses (N12)", a
 
 test("if posted messages need too much memory, the largest one is refused, and small ones pass (N15)", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, postBytesMax: 3_000_000 } });
-  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
+  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   const post = async (announced: number, sent: Uint8Array): Promise<Socket> => {
     const socket = await open(member);
     socket.write(`POST /raft HTTP/1.1\r\nHost: a\r\n${identity}Content-Length: ${announced}\r\n\r\n`);
@@ -145,7 +145,7 @@ test("if posted messages need too much memory, the largest one is refused, and s
 test("a posted message or snapshot that arrives too slowly is refused (N12)", async () => {
   const limits = { ...patient, slowBodyMs: 300, bodyBytesPerSecondMin: 1000 };
   const member = await scope.start(0xa1n, { limits });
-  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
+  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   for (const path of ["/raft", "/raft/snapshot"]) {
     const socket = await open(member);
     socket.write(`POST ${path} HTTP/1.1\r\nHost: a\r\n${identity}Content-Length: 100000\r\n\r\n`);
@@ -172,7 +172,7 @@ test("a client that sends many requests without waiting for the responses is dis
 
 test("a posted message in chunks of one byte is refused before it needs much memory (X15)", async () => {
   const member = await scope.start(0xa1n, { limits: patient });
-  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
+  const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   const socket = await open(member);
   socket.resume().write(`POST /raft HTTP/1.1\r\nHost: a\r\n${identity}Transfer-Encoding: chunked\r\n\r\n`);
   // Node 26 joins the chunks that arrive together.

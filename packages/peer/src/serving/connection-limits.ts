@@ -15,7 +15,7 @@ const unansweredMax = 8;
  * slowest body, or else the one that waits longest for a response. So an attacker with many silent or slow connections
  * cannot keep out other members, because they send their requests at once. Streams of members are never closed.
  */
-export class ConnectionLimits {
+export class PeerConnectionLimits {
   readonly #clock: Clock;
   readonly #limits: PeerLimits;
   /** All connections, with their numbers of unanswered requests. */

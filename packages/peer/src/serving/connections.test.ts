@@ -2,8 +2,8 @@ import { connect, type Socket } from "node:net";
 import { toMemberId, utf8Encode } from "@quorate/base";
 import { type Message, MessageType, newEntry } from "@quorate/raft";
 import { afterEach, describe, expect, test } from "vitest";
-import { introduce, streamsOf, type TestMember, untilStreaming } from "../testing/cluster.ts";
-import { testCluster } from "../testing/fake-host.ts";
+import { introduce, streamsOf, type TransportMember, untilStreaming } from "../testing/cluster.ts";
+import { testClusterId } from "../testing/fake-host.ts";
 import { messageWith } from "../testing/messages.ts";
 import { relayTo } from "../testing/relay.ts";
 import { StartedMembers } from "../testing/started-members.ts";
@@ -108,19 +108,19 @@ describe("connections that fail", () => {
 
 describe("connections to the listener", () => {
   /** Opens the message stream of `member` as `peer`, without the transport. Does not read from it yet. */
-  function dialByHand(member: TestMember, peer: bigint): Socket {
+  function dialByHand(member: TransportMember, peer: bigint): Socket {
     const socket = connect(Number(new URL(member.url).port), "127.0.0.1");
     scope.defer(() => socket.destroy());
     const self = member.host.memberId.toString(16);
     socket.pause();
     socket.write(
       `GET /raft/stream/message/${peer.toString(16)} HTTP/1.1\r\nHost: x\r\nX-Server-Version: 3.6.0\r\n` +
-        `X-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: ${testCluster.toString(16)}\r\nX-Raft-To: ${self}\r\n\r\n`,
+        `X-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: ${testClusterId.toString(16)}\r\nX-Raft-To: ${self}\r\n\r\n`,
     );
     return socket;
   }
 
-  const big = (from: TestMember, to: bigint): Message =>
+  const big = (from: TransportMember, to: bigint): Message =>
     messageWith({
       type: MessageType.prop,
       from: from.host.memberId,

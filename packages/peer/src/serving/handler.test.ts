@@ -4,18 +4,18 @@ import { connect } from "node:net";
 import { emptyBytes, hexId, toMemberId, utf8Encode } from "@quorate/base";
 import { encodeMessage, entriesPerPart, type Message, MessageType, newEntry } from "@quorate/raft";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { startMember, type TestMember } from "../testing/cluster.ts";
-import { testCluster } from "../testing/fake-host.ts";
+import { startTransportMember, type TransportMember } from "../testing/cluster.ts";
+import { testClusterId } from "../testing/fake-host.ts";
 import { messageWith } from "../testing/messages.ts";
 
 const self = 0xa1n;
 const known = toMemberId(0xb2n);
 const removed = toMemberId(0xdeadn);
 
-let member: TestMember;
+let member: TransportMember;
 
 beforeAll(async () => {
-  member = await startMember(self, { limits: { readTimeoutMs: 200, redialMs: 60_000 } });
+  member = await startTransportMember(self, { limits: { readTimeoutMs: 200, redialMs: 60_000 } });
   member.transport.addPeer(known, ["http://127.0.0.1:1"]);
   member.host.removed.add(removed);
 });
@@ -61,7 +61,7 @@ const identity: Headers = {
   "X-Server-From": "b2",
   "X-Server-Version": "3.4.23",
   "X-Min-Cluster-Version": "3.0.0",
-  "X-Etcd-Cluster-ID": hexId(testCluster),
+  "X-Etcd-Cluster-ID": hexId(testClusterId),
   "X-PeerURLs": "http://127.0.0.1:2",
 };
 const streamIdentity: Headers = { ...identity, "X-Raft-To": "a1" };
@@ -78,7 +78,7 @@ describe("compatibility of members", () => {
     ["another cluster", { ...identity, "X-Etcd-Cluster-ID": "1" }, "cluster ID mismatch"],
     [
       "a cluster ID with a leading zero",
-      { ...identity, "X-Etcd-Cluster-ID": `0${hexId(testCluster)}` },
+      { ...identity, "X-Etcd-Cluster-ID": `0${hexId(testClusterId)}` },
       "cluster ID mismatch",
     ],
   ])("a request with %s gets status 412 on all three paths", async (_what, headers, text) => {
@@ -89,13 +89,13 @@ describe("compatibility of members", () => {
     ] as const) {
       const reply = await ask(method, path, { ...headers, "X-Raft-To": "a1" });
       expect([reply.status, reply.body]).toEqual([412, `${text}\n`]);
-      expect(reply.headers["x-etcd-cluster-id"]).toBe(hexId(testCluster));
+      expect(reply.headers["x-etcd-cluster-id"]).toBe(hexId(testClusterId));
       expect(reply.headers["content-type"]).toBe("text/plain; charset=utf-8");
     }
   });
 
   test("the first value of a repeated header counts", async () => {
-    const cluster = hexId(testCluster);
+    const cluster = hexId(testClusterId);
     const statusOf = async (ids: string[]): Promise<number> =>
       (await ask("GET", "/raft/stream/message/b2", { ...streamIdentity, "X-Etcd-Cluster-ID": ids })).status;
     expect([await statusOf([cluster, "1"]), await statusOf(["1", cluster])]).toEqual([200, 412]);
@@ -400,7 +400,7 @@ describe("other requests on the peer listener", () => {
     expect(version.headers["content-type"]).toBe("application/json");
     const members = await ask("GET", "/members");
     expect(members.body).toBe(`[{"id":161,"peerURLs":["${member.url}"],"name":"n1"}]\n`);
-    expect(members.headers["x-etcd-cluster-id"]).toBe(hexId(testCluster));
+    expect(members.headers["x-etcd-cluster-id"]).toBe(hexId(testClusterId));
     expect((await ask("POST", "/members")).status).toBe(405);
   });
 
@@ -418,7 +418,7 @@ describe("other requests on the peer listener", () => {
     expect([answer.status, answer.body, answer.headers["x-etcd-cluster-id"]]).toEqual([
       200,
       '{"hash":7}',
-      hexId(testCluster),
+      hexId(testClusterId),
     ]);
     for (const body of ["", '{"revision":"1"}']) {
       const refused = await askHash(body);
@@ -435,7 +435,7 @@ describe("other requests on the peer listener", () => {
 
   test("a request for the hash of the keys must name this cluster or none", async () => {
     expect((await askHash("{}", { "X-Etcd-Cluster-ID": "" })).status).toBe(200);
-    expect((await askHash("{}", { "X-Etcd-Cluster-ID": hexId(testCluster) })).status).toBe(200);
+    expect((await askHash("{}", { "X-Etcd-Cluster-ID": hexId(testClusterId) })).status).toBe(200);
     const foreign = await askHash("{}", { "X-Etcd-Cluster-ID": "1" });
     expect([foreign.status, foreign.body]).toEqual([412, "cluster ID mismatch\n"]);
     expect(foreign.headers["x-etcd-cluster-id"]).toBeUndefined();
@@ -472,7 +472,7 @@ describe("forged messages", () => {
     ["higher terms", MessageType.heartbeat],
     ["requests to start an election", MessageType.timeoutNow],
   ])("posted messages cannot fill the log with %s (S14)", async (_what, type) => {
-    const other = await startMember(self);
+    const other = await startTransportMember(self);
     other.host.onStep = ({ term }) => void (other.host.term = term);
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     const statuses: number[] = [];

@@ -32,7 +32,7 @@ import {
   peerUrlsHeader,
   processHeader,
   raftTo,
-  refusalOf,
+  headerRefusal,
   senderNotFound,
   serverFrom,
   serverVersion,
@@ -205,7 +205,7 @@ export class PeerHandler {
 
   /** Returns the text of a response with status 412 if the sender is not compatible, and logs it. */
   #refusalOf(request: IncomingMessage): string | undefined {
-    const refusal = refusalOf(request.headersDistinct, this.#context.host);
+    const refusal = headerRefusal(request.headersDistinct, this.#context.host);
     if (refusal !== undefined) this.#context.refusals.refused(request.headersDistinct, refusal);
     return refusal;
   }
@@ -353,8 +353,8 @@ export class PeerHandler {
     const urls = headerOf(fields, peerUrlsHeader) ?? "";
     const name = headerOf(fields, processHeader) ?? urls;
     const at = `${plainAddress(request.socket.remoteAddress ?? "")} (${urls})`;
-    const places = this.#processes.onStream(id, name, at);
-    if (places !== undefined) this.#context.refusals.duplicates(id, places);
+    const addresses = this.#processes.onStream(id, name, at);
+    if (addresses !== undefined) this.#context.refusals.duplicates(id, addresses);
   }
 
   /** Remembers the URLs of a sender, so that it can get responses even if it is not a known member. */

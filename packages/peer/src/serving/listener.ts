@@ -8,7 +8,7 @@ import { type AddressInfo, createServer as createTcpServer, type Server, type So
 import type { Duplex } from "node:stream";
 import { type Clock, listenHost, type Logger } from "@quorate/base";
 import { InputBudget, TlsGate, type TlsPolicy } from "@quorate/platform";
-import { ConnectionLimits } from "./connection-limits.ts";
+import { PeerConnectionLimits } from "./connection-limits.ts";
 import type { PeerLimits } from "../limits.ts";
 import { parseTarget, type UrlTarget } from "../dialing/urls.ts";
 
@@ -54,7 +54,7 @@ class Listener {
   readonly #options: ListenOptions;
   readonly #http: HttpServer;
   readonly #server: Server;
-  readonly #connections: ConnectionLimits;
+  readonly #connections: PeerConnectionLimits;
   readonly #input: InputBudget;
   /** The TCP sockets below TLS sockets. */
   readonly #rawSockets: WeakMap<Duplex, Socket> = new WeakMap();
@@ -67,7 +67,7 @@ class Listener {
     this.#url = url;
     this.#target = target;
     this.#options = options;
-    this.#connections = new ConnectionLimits(options.clock, options.limits);
+    this.#connections = new PeerConnectionLimits(options.clock, options.limits);
     this.#input = new InputBudget(options.clock);
     this.#http = this.#newHttpServer();
     const gate = target.secure ? this.#newGate() : undefined;

@@ -3,17 +3,17 @@ import { VirtualClock } from "@quorate/base/testing";
 import { afterEach, describe, expect, test } from "vitest";
 import type { HeaderFields } from "../headers.ts";
 import { RefusalLog } from "./refusal-log.ts";
-import { FakeHost, MemoryLogger, testCluster } from "../testing/fake-host.ts";
-import type { TestMember } from "../testing/cluster.ts";
+import { FakeHost, MemoryLogger, testClusterId } from "../testing/fake-host.ts";
+import type { TransportMember } from "../testing/cluster.ts";
 import { StartedMembers } from "../testing/started-members.ts";
 
 const scope = new StartedMembers();
 afterEach(() => scope.close());
 
-const otherCluster = testCluster + 1n;
+const otherCluster = testClusterId + 1n;
 
 /** Starts two members that connect to each other. */
-async function strangers(b: Parameters<StartedMembers["start"]>[1]): Promise<[TestMember, TestMember]> {
+async function strangers(b: Parameters<StartedMembers["start"]>[1]): Promise<[TransportMember, TransportMember]> {
   const one = await scope.start(0xa1n);
   const other = await scope.start(0xb2n, b);
   one.transport.addPeer(other.host.memberId, [other.url]);
@@ -21,17 +21,17 @@ async function strangers(b: Parameters<StartedMembers["start"]>[1]): Promise<[Te
   return [one, other];
 }
 
-function fieldsOf({ logger }: TestMember, message: string): LogFields[] {
+function fieldsOf({ logger }: TransportMember, message: string): LogFields[] {
   return logger.lines.filter((line) => line.message === message).map(({ fields = {} }) => fields);
 }
 
-const untilLogged = (member: TestMember, message: string): Promise<void> =>
+const untilLogged = (member: TransportMember, message: string): Promise<void> =>
   member.host.until(() => fieldsOf(member, message).length > 0);
 
 describe("members that refuse to talk", () => {
   test("members of different clusters both log the IDs of both clusters", async () => {
     const members = await strangers({ clusterId: otherCluster });
-    const ids = [testCluster.toString(16), otherCluster.toString(16)] as const;
+    const ids = [testClusterId.toString(16), otherCluster.toString(16)] as const;
     for (const [member, own, remote] of [
       [members[0], ids[0], ids[1]],
       [members[1], ids[1], ids[0]],

@@ -102,11 +102,11 @@ export class RefusalLog {
   }
 
   /** Logs that two processes at `places` run as the member `id`. */
-  duplicates(id: MemberId, places: readonly string[]): void {
+  duplicates(id: MemberId, addresses: readonly string[]): void {
     this.#warn("two processes run as the same member", hexId(id), () => ({
       ...this.#local(),
       "remote-peer-id": hexId(id),
-      "remote-addresses": places.map((place) => place.slice(0, headerTextMax)),
+      "remote-addresses": addresses.map((address) => address.slice(0, headerTextMax)),
       advice:
         "one of them was started with a copy of the other's data; stop the one that is not at the peer URL of 'member list', " +
         "and move its --data-dir away; keep that directory, because it may hold the only copy of a write",

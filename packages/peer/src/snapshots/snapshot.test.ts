@@ -9,7 +9,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { BodyReader } from "../serving/body-reader.ts";
 import { defaultLimits } from "../limits.ts";
 import { receiveSnapshot } from "./snapshot-receiver.ts";
-import { introduce, type TestMember } from "../testing/cluster.ts";
+import { introduce, type TransportMember } from "../testing/cluster.ts";
 import { messageWith } from "../testing/messages.ts";
 import { StartedMembers } from "../testing/started-members.ts";
 
@@ -17,7 +17,7 @@ const scope = new StartedMembers();
 afterEach(() => scope.close());
 
 describe("snapshots between members", () => {
-  const snapshot = (from: TestMember, to: TestMember): Message =>
+  const snapshot = (from: TransportMember, to: TransportMember): Message =>
     messageWith({
       type: MessageType.snap,
       from: from.host.memberId,
@@ -77,7 +77,7 @@ describe("snapshots between members", () => {
 
   /** Uploads `parts` to a member. */
   async function upload(
-    to: TestMember,
+    to: TransportMember,
     memory: EvictingMemoryBudget<BodyReader>,
     clock: Clock,
     ...parts: Uint8Array[]

@@ -20,7 +20,7 @@ import type { Inbox } from "../inbox.ts";
 import { MessageDecoder } from "../codecs/message-codec.ts";
 import { MsgAppDecoder } from "../codecs/msgapp-codec.ts";
 import { streamTitle } from "./stream-writer.ts";
-import { offersStreams, parseVersion, versionOfHeader } from "../version.ts";
+import { offersStreams, parseServerVersion, versionOfHeader } from "../version.ts";
 
 /** The limit for the text of a refusal. */
 const refusalBytesMax = 1024;
@@ -63,7 +63,7 @@ export class StreamReader {
   }
 
   /** Ends a long pause, because the peer may be back. */
-  hurry(): void {
+  redialNow(): void {
     this.#redial.reset();
     if (this.#timer === undefined) return;
     this.#timer.cancel();
@@ -149,7 +149,7 @@ export class StreamReader {
   #accepted(response: IncomingMessage, splitter: ResponseSplitter, refuse: (end: StreamEnd) => void): boolean {
     const { host, limits } = this.#peer;
     response.socket.setTimeout(limits.readTimeoutMs);
-    const local = parseVersion(host.serverVersion);
+    const local = parseServerVersion(host.serverVersion);
     const remote = versionOfHeader(headerOf(response.headers, serverVersion));
     // Check the version before the status. Without a valid version, even a response with status 200 is not a stream.
     if (remote === undefined || local === undefined || !offersStreams(remote, local)) {

@@ -6,7 +6,7 @@ import { PeerTransport } from "../transport.ts";
 import { FakeHost, MemoryLogger } from "./fake-host.ts";
 
 /** A transport with its fake member and its listener. */
-export interface TestMember {
+export interface TransportMember {
   readonly host: FakeHost;
   readonly transport: PeerTransport;
   readonly logger: MemoryLogger;
@@ -24,7 +24,7 @@ export interface TestMemberOptions {
 }
 
 /** Starts a transport that listens on a free port. It has no peers. */
-export async function startMember(id: bigint, options: TestMemberOptions = {}): Promise<TestMember> {
+export async function startTransportMember(id: bigint, options: TestMemberOptions = {}): Promise<TransportMember> {
   const host = new FakeHost(id, options.clusterId === undefined ? undefined : toClusterId(options.clusterId));
   host.serverVersion = options.serverVersion ?? host.serverVersion;
   const logger = new MemoryLogger();
@@ -43,14 +43,14 @@ export async function startMember(id: bigint, options: TestMemberOptions = {}): 
 }
 
 /** Makes all `members` peers of each other. */
-export function introduce(members: readonly TestMember[]): void {
+export function introduce(members: readonly TransportMember[]): void {
   for (const a of members) {
     for (const b of members) if (a !== b) a.transport.addPeer(b.host.memberId, [b.url]);
   }
 }
 
 /** Returns how many streams a member has with another one, in each direction. */
-export function streamsOf(member: TestMember, with_: MemberId): { served: number; dialed: number } {
+export function streamsOf(member: TransportMember, with_: MemberId): { served: number; dialed: number } {
   let served = 0;
   let dialed = 0;
   for (const { message, fields } of member.logger.lines) {
@@ -63,7 +63,7 @@ export function streamsOf(member: TestMember, with_: MemberId): { served: number
 }
 
 /** Waits until all streams between `members` are open. */
-export async function untilStreaming(members: readonly TestMember[], withinMs?: number): Promise<void> {
+export async function untilStreaming(members: readonly TransportMember[], withinMs?: number): Promise<void> {
   for (const a of members) {
     for (const b of members) {
       if (a === b) continue;

@@ -21,7 +21,7 @@ export class MemoryLogger implements Logger {
   }
 }
 
-export const testCluster: ClusterId = toClusterId(0x51da9f9d4a4bf362n);
+export const testClusterId: ClusterId = toClusterId(0x51da9f9d4a4bf362n);
 
 /** A fake member that stores the calls of the transport. */
 export class FakeHost implements PeerHost {
@@ -43,7 +43,7 @@ export class FakeHost implements PeerHost {
   promotion: PeerAnswer = { status: 200, body: "[]", contentType: "application/json" };
   readonly #watchers: Set<() => void> = new Set();
 
-  constructor(id: bigint, clusterId: ClusterId = testCluster) {
+  constructor(id: bigint, clusterId: ClusterId = testClusterId) {
     this.memberId = toMemberId(id);
     this.clusterId = clusterId;
   }

@@ -3,7 +3,7 @@ import { type Entry, type Message, MessageType } from "@quorate/raft";
 import { messageWith } from "./messages.ts";
 
 /** A simple Raft follower that receives the log of a leader. It stores nothing on disk and never votes. */
-export class LogReader {
+export class TestFollower {
   /** Entries by index. They start after `snapshotIndex`. */
   readonly log: Map<number, Entry> = new Map();
   snapshotIndex = 0;

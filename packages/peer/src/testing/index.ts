@@ -12,6 +12,6 @@ export { RefusalLog } from "../serving/refusal-log.ts";
 export { requestPath } from "../serving/request-path.ts";
 export { ResponseSplitter } from "../streams/response-splitter.ts";
 export { parseTarget } from "../dialing/urls.ts";
-export { parseVersion } from "../version.ts";
+export { parseServerVersion } from "../version.ts";
 export { FakeHost } from "./fake-host.ts";
 export { messageWith } from "./messages.ts";

@@ -1,6 +1,6 @@
 import { emptyBytes, noMember, toHex, utf8Encode } from "@quorate/base";
 import { encodeMessage, type Message, MessageType, newEntry } from "@quorate/raft";
-import type { TestMember } from "./cluster.ts";
+import type { TransportMember } from "./cluster.ts";
 
 /** Returns a message with these fields. The others are empty. */
 export function messageWith(fields: Partial<Message>): Message {
@@ -23,7 +23,7 @@ export function messageWith(fields: Partial<Message>): Message {
 }
 
 /** Returns one message of each type that members send, except snapshots. */
-export function everyMessage(from: TestMember, to: TestMember): Message[] {
+export function everyMessage(from: TransportMember, to: TransportMember): Message[] {
   const common = { from: from.host.memberId, to: to.host.memberId };
   const types = [2, 3, 4, 5, 6, 8, 9, 13, 14, 15, 16, 17, 18] as const;
   return types.map((type) =>
@@ -51,7 +51,7 @@ export function sortedBytes(messages: readonly Message[]): string[] {
 }
 
 /** Returns appends that follow each other and have `lengths` small entries. */
-export function appendsWith(from: TestMember, to: TestMember, lengths: readonly number[]): Message[] {
+export function appendsWith(from: TransportMember, to: TransportMember, lengths: readonly number[]): Message[] {
   let index = 0;
   return lengths.map((length) => {
     const entries = Array.from({ length }, (_, i) => newEntry(0, 3, index + 1 + i, utf8Encode("k=v")));

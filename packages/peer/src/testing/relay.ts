@@ -1,7 +1,7 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { StartedMembers } from "./started-members.ts";
 
-export interface Relay {
+export interface FreezableRelay {
   readonly port: number;
   cut(): void;
   /** Closes all connections and the port. */
@@ -11,7 +11,7 @@ export interface Relay {
 }
 
 /** Forwards connections to `port`. Can cut them, or stop forwarding. Closed with `scope`. */
-export async function relayTo(port: number, scope: StartedMembers): Promise<Relay> {
+export async function relayTo(port: number, scope: StartedMembers): Promise<FreezableRelay> {
   const pairs = new Set<Socket>();
   let frozen = false;
   const server: Server = createServer((inner) => {

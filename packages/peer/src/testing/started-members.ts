@@ -1,12 +1,12 @@
-import { startMember, type TestMember, type TestMemberOptions } from "./cluster.ts";
+import { startTransportMember, type TransportMember, type TestMemberOptions } from "./cluster.ts";
 
 /** The members that a test has started, and its cleanup. */
 export class StartedMembers {
-  readonly #members: TestMember[] = [];
+  readonly #members: TransportMember[] = [];
   readonly #cleanups: (() => void)[] = [];
 
-  async start(id: bigint, options?: TestMemberOptions): Promise<TestMember> {
-    const member = await startMember(id, options);
+  async start(id: bigint, options?: TestMemberOptions): Promise<TransportMember> {
+    const member = await startTransportMember(id, options);
     this.#members.push(member);
     return member;
   }

@@ -3,12 +3,12 @@ import "reflect-metadata";
 import { generateKeyPairSync, type KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
 import * as x509 from "@peculiar/x509";
 import { type CertificatePair, hostExtensions, randomSerial } from "../tls/self-signed.ts";
-import { type Authority, authorityName, type Generation, hasSigned, type Side } from "./key-file.ts";
+import { type CaKeyPair, caName, type Generation, hasSigned, type CaRole } from "./key-file.ts";
 
 const dayMs = 24 * 3_600_000;
 /** Machines with a clock that is behind accept a new authority too. */
 const backdatedMs = 365 * dayMs;
-const authorityMs = 100 * 365 * dayMs;
+const caLifetimeMs = 100 * 365 * dayMs;
 
 /** In the subject of each certificate that a cluster key issues. */
 export const holderOrganization = "Quorate";
@@ -33,7 +33,7 @@ interface Content {
 
 const spkiOf = (key: KeyObject): Uint8Array<ArrayBuffer> => new Uint8Array(key.export({ type: "spki", format: "der" }));
 const newKeys = (): Record<"publicKey" | "privateKey", KeyObject> => generateKeyPairSync("ec", { namedCurve: "P-256" });
-const opened = ({ certificate }: Authority): x509.X509Certificate => new x509.X509Certificate(certificate.toString());
+const opened = ({ certificate }: CaKeyPair): x509.X509Certificate => new x509.X509Certificate(certificate.toString());
 
 /** The explicit type keeps the library from reading escapes and hexadecimal values in a user's name. */
 const nameOf = (organization: string, commonName: string, units: readonly string[] = []): x509.Name =>
@@ -64,25 +64,25 @@ async function sign(
 }
 
 /** The certificate begins with its authority, so the clock of this machine does not matter. */
-function signBy(authority: Authority, content: Content): Promise<string> {
-  const issuer = opened(authority);
+function signBy(ca: CaKeyPair, content: Content): Promise<string> {
+  const issuer = opened(ca);
   const keyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const extensions = [...content.extensions, ...(keyId ? [new x509.AuthorityKeyIdentifierExtension(keyId)] : [])];
-  return sign({ ...content, extensions, issuer: issuer.subjectName, notBefore: issuer.notBefore }, authority.key);
+  return sign({ ...content, extensions, issuer: issuer.subjectName, notBefore: issuer.notBefore }, ca.key);
 }
 
-const authorityUsage = (): x509.Extension =>
+const caUsage = (): x509.Extension =>
   new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true);
-const hasUsage = (authority: Authority): boolean => opened(authority).getExtension(x509.KeyUsagesExtension) !== null;
+const hasUsage = (ca: CaKeyPair): boolean => opened(ca).getExtension(x509.KeyUsagesExtension) !== null;
 
-async function createAuthority(subject: x509.Name): Promise<Authority> {
+async function createCa(subject: x509.Name): Promise<CaKeyPair> {
   const { publicKey, privateKey: key } = newKeys();
   const extensions = [
     new x509.BasicConstraintsExtension(true, undefined, true),
-    authorityUsage(),
+    caUsage(),
     await x509.SubjectKeyIdentifierExtension.create(spkiOf(publicKey), false, webcrypto as never),
   ];
-  const validity = { notBefore: new Date(Date.now() - backdatedMs), notAfter: new Date(Date.now() + authorityMs) };
+  const validity = { notBefore: new Date(Date.now() - backdatedMs), notAfter: new Date(Date.now() + caLifetimeMs) };
   return {
     key,
     certificate: new X509Certificate(await sign({ subject, issuer: subject, publicKey, extensions, ...validity }, key)),
@@ -92,11 +92,11 @@ async function createAuthority(subject: x509.Name): Promise<Authority> {
 export async function createGeneration(number: number): Promise<Generation> {
   // With equal names, the key of another cluster would look like a damaged signature.
   const organization = `Quorate ${randomBytes(6).toString("hex")}`;
-  const create = (side: Side): Promise<Authority> => createAuthority(nameOf(organization, authorityName(side, number)));
+  const create = (role: CaRole): Promise<CaKeyPair> => createCa(nameOf(organization, caName(role, number)));
   return { number, members: await create("members"), clients: await create("clients"), revocations: [] };
 }
 
-export interface Holder {
+export interface CertificateSubject {
   /** Empty for none. */
   readonly commonName: string;
   readonly units?: readonly string[];
@@ -107,13 +107,13 @@ export interface Holder {
 }
 
 /** @throws Error if the authority has expired. */
-export async function issue(authority: Authority, holder: Holder): Promise<CertificatePair> {
+export async function issue(ca: CaKeyPair, holder: CertificateSubject): Promise<CertificatePair> {
   const { commonName, usages, hosts = [], validDays = Number.POSITIVE_INFINITY } = holder;
-  const endMs = Date.parse(authority.certificate.validTo);
+  const endMs = Date.parse(ca.certificate.validTo);
   if (endMs <= Date.now())
     throw new Error(`an authority of the cluster key has expired at ${new Date(endMs).toISOString()}; rotate the key`);
   const { publicKey, privateKey } = newKeys();
-  const cert = await signBy(authority, {
+  const cert = await signBy(ca, {
     subject: nameOf(holderOrganization, commonName, holder.units),
     publicKey,
     notAfter: new Date(Math.min(endMs, Date.now() + validDays * dayMs)),
@@ -128,10 +128,10 @@ export async function issue(authority: Authority, holder: Holder): Promise<Certi
 }
 
 /** Returns a certificate of `newer` that `older` has signed. With it in the chain, either one suffices for a client. */
-export function crossSign(newer: Authority, older: Authority): Promise<string> {
+export function crossSign(newer: CaKeyPair, older: CaKeyPair): Promise<string> {
   const { subjectName: subject, notAfter, extensions: all } = opened(newer);
   const extensions = all.filter((one) => !(one instanceof x509.AuthorityKeyIdentifierExtension));
-  if (!hasUsage(newer)) extensions.push(authorityUsage());
+  if (!hasUsage(newer)) extensions.push(caUsage());
   return signBy(older, { subject, notAfter, extensions, publicKey: newer.certificate.publicKey });
 }
 
@@ -139,7 +139,7 @@ export function crossSign(newer: Authority, older: Authority): Promise<string> {
  * Returns the certificate that clients trust. Many clients, such as grpc-js, need a self-signed one, and Python 3.13 needs
  * a key usage. So an authority without these signs itself again. Its own root would admit the servers of others too.
  */
-export async function anchorOf(authority: Authority): Promise<string> {
-  const isUsable = hasSigned(authority, authority.certificate) && hasUsage(authority);
-  return isUsable ? authority.certificate.toString() : await crossSign(authority, authority);
+export async function anchorOf(ca: CaKeyPair): Promise<string> {
+  const isUsable = hasSigned(ca, ca.certificate) && hasUsage(ca);
+  return isUsable ? ca.certificate.toString() : await crossSign(ca, ca);
 }

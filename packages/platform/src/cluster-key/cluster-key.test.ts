@@ -31,7 +31,7 @@ async function stagesOf(key) {
 
 const stages = await stagesOf([await createGeneration(1)]);
 const text = clusterKeyText(withRevocation(stages[0], userRevocation("Zoë")));
-const portOf = async (key, side) => (await materialFor(key, side, machine)).server;
+const portOf = async (key, role) => (await materialFor(key, role, machine)).server;
 
 async function connects(client, port) {
   const server = createServer({ ...port, requestCert: true }, (socket) =>
@@ -73,7 +73,7 @@ test("a file with its authorities in another order is refused", () => {
     ],
   ])
     expect(() => parse(clusterKeyText(key))).toThrow("wrong order");
-  for (const name of ["clients", "members"]) files.authority(name);
+  for (const name of ["clients", "members"]) files.createCa(name);
   expect(() => parse(pairOf("clients") + pairOf("members"))).toThrow("wrong order");
 });
 
@@ -83,9 +83,8 @@ const hasOpenSsl = String(spawnSync("openssl", ["version"]).stdout).startsWith("
 test.runIf(hasOpenSsl)(
   "with intermediate authorities, ca.pem passes the strict checks of OpenSSL without their root",
   async () => {
-    files.authority("root");
-    for (const name of ["one", "two"])
-      files.certificate(name, { ca: "root", isAuthority: true, names: "", purposes: "" });
+    files.createCa("root");
+    for (const name of ["one", "two"]) files.certificate(name, { ca: "root", isCa: true, names: "", purposes: "" });
     const own = await stagesOf(parse(pairOf("one") + pairOf("two")));
     const client = await clientCredentials(own[0], "app");
     writeFileSync(files.path("anchor.pem"), client.ca);
@@ -107,11 +106,11 @@ test("a file is refused wherever it is cut, also during a rotation", () => {
 });
 
 test("other files are refused with the cause", async () => {
-  files.authority("ca");
-  files.authority("other");
+  files.createCa("ca");
+  files.createCa("other");
   files.certificate("leaf");
-  files.certificate("below", { isAuthority: true });
-  files.certificate("expired", { isAuthority: true, days: -1 });
+  files.certificate("below", { isCa: true });
+  files.certificate("expired", { isCa: true, days: -1 });
   expect(() => parse("")).toThrow("it is empty");
   expect(() => parse(btoa(text))).toThrow("base64 -d");
   expect(() => parse(pairOf("leaf"))).toThrow("no certificate authority");
@@ -129,7 +128,7 @@ test("members of neighbouring steps accept each other, and the old key ends with
 });
 
 test.each(["rsa", "ed25519"])("an operator's own CAs with %s serve clients until they are dropped", async (type) => {
-  for (const name of ["peers", "users"]) files.authority(name, 30, type);
+  for (const name of ["peers", "users"]) files.createCa(name, 30, type);
   const own = await stagesOf(parse(pairOf("peers") + pairOf("users")));
   const client = await clientCredentials(own[0], "root");
   const served = await Promise.all(own.map(async (key) => connects(client, await portOf(key, "clients"))));

@@ -3,13 +3,13 @@ import type { X509Certificate } from "node:crypto";
 import { plainAddress } from "@quorate/base";
 import { dismiss } from "../tls/dismissal.ts";
 import type { SecureConnection } from "../tls/policy.ts";
-import { type ClusterKey, fingerprintOf, type Generation, hasSigned, type Side } from "./key-file.ts";
+import { type ClusterKey, fingerprintOf, type Generation, hasSigned, type CaRole } from "./key-file.ts";
 import { toRevocable } from "./revocations.ts";
 import { certificateRefusal } from "./trust.ts";
 import { Uses } from "./uses.ts";
 
 interface Link {
-  readonly side: Side;
+  readonly role: CaRole;
   readonly isDialled: boolean;
   readonly certificate: X509Certificate;
   /** It has signed the certificate. Undefined if there is another authority between them. */
@@ -18,16 +18,16 @@ interface Link {
 
 /** Tells whether a change of the key ends a connection. */
 export function mustEnd(
-  { side, isDialled, certificate, generation }: Link,
+  { role, isDialled, certificate, generation }: Link,
   before: ClusterKey,
   key: ClusterKey,
 ): boolean {
   const isTrusted = (old: Generation): boolean =>
-    key.some((one) => one[side].certificate.fingerprint256 === old[side].certificate.fingerprint256);
+    key.some((one) => one[role].certificate.fingerprint256 === old[role].certificate.fingerprint256);
   if (!(generation === undefined ? before.every(isTrusted) : isTrusted(generation))) return true;
   // The other member would cut this connection at its step `drop`. But only this side can end a stream without a loss.
-  if (side === "members" && !isDialled && fingerprintOf(before[0]) !== fingerprintOf(key[0])) return true;
-  return certificateRefusal(key, side, certificate) !== undefined;
+  if (role === "members" && !isDialled && fingerprintOf(before[0]) !== fingerprintOf(key[0])) return true;
+  return certificateRefusal(key, role, certificate) !== undefined;
 }
 
 export class Connections {
@@ -35,16 +35,16 @@ export class Connections {
   readonly #open: Set<Link & SecureConnection> = new Set();
 
   /** @param before the key at the start of the handshake, which the other side can delay. */
-  add(connection: SecureConnection, side: Side, before: ClusterKey, key: ClusterKey): void {
+  add(connection: SecureConnection, role: CaRole, before: ClusterKey, key: ClusterKey): void {
     const { socket, certificate } = connection;
-    const generation = before.find((one) => hasSigned(one[side], certificate));
-    const link = { ...connection, side, generation };
+    const generation = before.find((one) => hasSigned(one[role], certificate));
+    const link = { ...connection, role, generation };
     if (before !== key && mustEnd(link, before, key)) {
       socket.destroy();
       return;
     }
     this.#open.add(link);
-    const isClient = side === "clients" && generation !== undefined;
+    const isClient = role === "clients" && generation !== undefined;
     const endUse = isClient
       ? this.uses.begin(
           fingerprintOf(generation),

@@ -2,42 +2,50 @@
 import { createSecureContext } from "node:tls";
 import { contextDefaults, stampOf } from "../tls/files.ts";
 import type { TlsMaterial, TlsPolicy, TlsVersions } from "../tls/policy.ts";
-import { anchorOf, crossSign, type Holder, issue } from "./certificates.ts";
+import { anchorOf, crossSign, type CertificateSubject, issue } from "./certificates.ts";
 import { followFile } from "./following.ts";
-import { type ClusterKey, type Generation, newest, readClusterKey, revocationsOf, type Side } from "./key-file.ts";
+import { type ClusterKey, type Generation, newest, readClusterKey, revocationsOf, type CaRole } from "./key-file.ts";
 import { marksFor } from "./revocations.ts";
 import { certificateRefusal } from "./trust.ts";
 
 /** In PEM. */
-export type Credentials = Readonly<Record<"ca" | "cert" | "key", string>>;
+export type PemCredentials = Readonly<Record<"ca" | "cert" | "key", string>>;
 
-const anchorsOf = async (key: ClusterKey, side: Side): Promise<string> =>
-  (await Promise.all(key.map((one) => anchorOf(one[side])))).join("");
+const anchorsOf = async (key: ClusterKey, role: CaRole): Promise<string> =>
+  (await Promise.all(key.map((one) => anchorOf(one[role])))).join("");
 
 /** @param user empty for a client that logs in with a password. */
 export async function clientCredentials(
   key: ClusterKey,
   user: string,
   { generation = key[0], validDays }: { readonly generation?: Generation; readonly validDays?: number } = {},
-): Promise<Credentials> {
+): Promise<PemCredentials> {
   const units = marksFor(revocationsOf(key), user);
   const pair = await issue(generation.clients, { commonName: user, units, usages: ["clientAuth"], validDays });
   return { ...pair, ca: await anchorsOf(key, "clients") };
 }
 
 /** @param onRenewed receives new credentials when the file changes. A file that is half copied is ignored. */
-export function rootCredentials(path: string, onRenewed: (credentials: Credentials) => void): Promise<Credentials> {
-  const read = async (): Promise<Credentials> => await clientCredentials(readClusterKey(path), "root");
+export function rootCredentials(
+  path: string,
+  onRenewed: (credentials: PemCredentials) => void,
+): Promise<PemCredentials> {
+  const read = async (): Promise<PemCredentials> => await clientCredentials(readClusterKey(path), "root");
   followFile(path, stampOf(path), () => read().then(onRenewed));
   return read();
 }
 
 /** During a rotation, a certificate of the newer generation also satisfies those who trust only the older one. */
-async function portCredentials(key: ClusterKey, signing: Generation, side: Side, holder: Holder): Promise<Credentials> {
-  const pair = await issue(signing[side], holder);
+async function portCredentials(
+  key: ClusterKey,
+  signing: Generation,
+  role: CaRole,
+  holder: CertificateSubject,
+): Promise<PemCredentials> {
+  const pair = await issue(signing[role], holder);
   const older = key.find((one) => one !== signing && signing === newest(key));
-  const chain = older === undefined ? "" : await crossSign(signing[side], older[side]);
-  return { cert: pair.cert + chain, key: pair.key, ca: await anchorsOf(key, side) };
+  const chain = older === undefined ? "" : await crossSign(signing[role], older[role]);
+  return { cert: pair.cert + chain, key: pair.key, ca: await anchorsOf(key, role) };
 }
 
 /**
@@ -46,14 +54,14 @@ async function portCredentials(key: ClusterKey, signing: Generation, side: Side,
  */
 export async function memberCredentials(
   key: ClusterKey,
-  { name, ...terms }: Pick<Machine, "name" | "hosts"> & Pick<Holder, "validDays">,
-): Promise<Record<Side, Credentials>> {
-  const forSide = (side: Side, commonName: string): Promise<Credentials> =>
-    portCredentials(key, newest(key), side, { ...terms, commonName, usages: ["serverAuth", "clientAuth"] });
-  return { members: await forSide("members", name), clients: await forSide("clients", "") };
+  { name, ...terms }: Pick<CertifiedMachine, "name" | "hosts"> & Pick<CertificateSubject, "validDays">,
+): Promise<Record<CaRole, PemCredentials>> {
+  const forRole = (role: CaRole, commonName: string): Promise<PemCredentials> =>
+    portCredentials(key, newest(key), role, { ...terms, commonName, usages: ["serverAuth", "clientAuth"] });
+  return { members: await forRole("members", name), clients: await forRole("clients", "") };
 }
 
-export interface Machine {
+export interface CertifiedMachine {
   /** Of the cluster key. */
   readonly file: string;
   readonly name: string;
@@ -63,20 +71,20 @@ export interface Machine {
 }
 
 /** Issues the certificate of a machine's peer port or client port. It stays in memory. */
-export async function materialFor(key: ClusterKey, side: Side, machine: Machine): Promise<TlsMaterial> {
+export async function materialFor(key: ClusterKey, role: CaRole, machine: CertifiedMachine): Promise<TlsMaterial> {
   const { file, name, hosts, versions } = machine;
-  const usages = side === "members" ? (["serverAuth", "clientAuth"] as const) : (["serverAuth"] as const);
-  const own = await portCredentials(key, key[0], side, { commonName: name, usages, hosts });
-  const server = { ...contextDefaults(versions), ...own, ca: key.map((one) => one[side].certificate).join("") };
+  const usages = role === "members" ? (["serverAuth", "clientAuth"] as const) : (["serverAuth"] as const);
+  const own = await portCredentials(key, key[0], role, { commonName: name, usages, hosts });
+  const server = { ...contextDefaults(versions), ...own, ca: key.map((one) => one[role].certificate).join("") };
   const context = createSecureContext(server);
-  const certificates = key.map((one) => ({ file, certificate: one[side].certificate }));
+  const certificates = key.map((one) => ({ file, certificate: one[role].certificate }));
   return {
     server,
     serverContext: context,
     clientContext: context,
     revoked: new Set(),
     certificates,
-    refusalOf: (certificate) => certificateRefusal(key, side, certificate),
+    refusalOf: (certificate) => certificateRefusal(key, role, certificate),
   };
 }
 

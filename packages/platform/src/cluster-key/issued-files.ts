@@ -5,17 +5,17 @@ import { parsed } from "../tls/files.ts";
 import { subjectValues } from "../tls/names.ts";
 import { keyPairProblem, parseCertificates, pemText } from "../tls/pem.ts";
 import { holderOrganization } from "./certificates.ts";
-import type { Credentials } from "./credentials.ts";
-import { authoritiesOf, type ClusterKey, hasSigned, parseAuthorityName } from "./key-file.ts";
+import type { PemCredentials } from "./credentials.ts";
+import { casOf, type ClusterKey, hasSigned, parseCaName } from "./key-file.ts";
 import { userOf, withoutPassword } from "./revocations.ts";
 import { type CredentialPaths, credentialPaths } from "./saving.ts";
 
 const isFrom = (key: ClusterKey, certificate: X509Certificate): boolean =>
-  authoritiesOf(key).some((one) => hasSigned(one, certificate) || certificate.checkPrivateKey(one.key));
+  casOf(key).some((one) => hasSigned(one, certificate) || certificate.checkPrivateKey(one.key));
 
 /** A dropped generation has left no key to check with. An authority from another tool is the first generation. */
 const mayBeDropped = (key: ClusterKey, { issuer }: X509Certificate): boolean =>
-  key.every(({ number }) => number > (parseAuthorityName(issuer).number ?? 1));
+  key.every(({ number }) => number > (parseCaName(issuer).number ?? 1));
 
 /** Empty if the text has anything else that could be lost. */
 function certificatesIn(text: string): X509Certificate[] {
@@ -27,16 +27,16 @@ function certificatesIn(text: string): X509Certificate[] {
 }
 
 /** @param found the texts of the files, which are empty for missing ones. */
-function foreignPart(key: ClusterKey, found: Credentials): keyof Credentials | undefined {
+function foreignPart(key: ClusterKey, found: PemCredentials): keyof PemCredentials | undefined {
   const isOwn = (one: X509Certificate): boolean => isFrom(key, one) || mayBeDropped(key, one);
   const [own] = certificatesIn(found.cert);
-  const authorities = certificatesIn(found.ca);
+  const cas = certificatesIn(found.ca);
   const isIssued = own !== undefined && isOwn(own) && subjectValues(own, "O").includes(holderOrganization);
   if (found.cert !== "" && !isIssued) return "cert";
   if (found.key !== "" && keyPairProblem(found.cert, found.key) !== undefined) return "key";
   const belongs = (one: X509Certificate): boolean =>
-    isFrom(key, one) || (own !== undefined && authorities.length <= 2 && isOwn(one));
-  return found.ca === "" || (authorities.length > 0 && authorities.every(belongs)) ? undefined : "ca";
+    isFrom(key, one) || (own !== undefined && cas.length <= 2 && isOwn(one));
+  return found.ca === "" || (cas.length > 0 && cas.every(belongs)) ? undefined : "ca";
 }
 
 export interface Overwrite {

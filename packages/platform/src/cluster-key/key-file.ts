@@ -6,14 +6,14 @@ import { parsed } from "../tls/files.ts";
 import { parseCertificates, pemText } from "../tls/pem.ts";
 import { parseRevocations, type Revocation, revocationBlock } from "./revocations.ts";
 
-export interface Authority {
+export interface CaKeyPair {
   readonly certificate: X509Certificate;
   readonly key: KeyObject;
 }
 
-export type Side = "members" | "clients";
+export type CaRole = "members" | "clients";
 
-export interface Generation extends Readonly<Record<Side, Authority>> {
+export interface Generation extends Readonly<Record<CaRole, CaKeyPair>> {
   /** Rises with each rotation. */
   readonly number: number;
   /** Those that were made while this was the newest generation. They count for the older one too. */
@@ -23,15 +23,15 @@ export interface Generation extends Readonly<Record<Side, Authority>> {
 /** Members sign with the first generation, and trust both. */
 export type ClusterKey = readonly [signing: Generation] | readonly [signing: Generation, other: Generation];
 
-export const authorityName = (side: Side, number: number): string => `Quorate ${side} generation ${number}`;
+export const caName = (role: CaRole, number: number): string => `Quorate ${role} generation ${number}`;
 
 /** Reads the name of an authority from `authorityName`, or from the manual's recipe for OpenSSL, which has no number. */
-export function parseAuthorityName(name = ""): {
-  readonly side: string | undefined;
+export function parseCaName(name = ""): {
+  readonly role: string | undefined;
   readonly number: number | undefined;
 } {
-  const [, side, number] = /^CN=(?:Quorate )?(members|clients)(?: generation (\d+))?$/m.exec(name) ?? [];
-  return { side, number: number === undefined ? undefined : Number(number) };
+  const [, role, number] = /^CN=(?:Quorate )?(members|clients)(?: generation (\d+))?$/m.exec(name) ?? [];
+  return { role, number: number === undefined ? undefined : Number(number) };
 }
 
 /** Tells the generations of different keys apart. It is no secret. */
@@ -41,11 +41,10 @@ export const fingerprintOf = ({ members }: Generation): string =>
 export const newest = ([first, second]: ClusterKey): Generation =>
   second !== undefined && second.number > first.number ? second : first;
 
-export const authoritiesOf = (key: ClusterKey): Authority[] =>
-  key.flatMap(({ members, clients }) => [members, clients]);
+export const casOf = (key: ClusterKey): CaKeyPair[] => key.flatMap(({ members, clients }) => [members, clients]);
 
-export const hasSigned = (authority: Authority, certificate: X509Certificate): boolean =>
-  certificate.verify(authority.certificate.publicKey);
+export const hasSigned = (ca: CaKeyPair, certificate: X509Certificate): boolean =>
+  certificate.verify(ca.certificate.publicKey);
 
 export const revocationsOf = (key: ClusterKey): Revocation[] => key.flatMap(({ revocations }) => revocations);
 
@@ -72,7 +71,7 @@ function privateKeys(text: string): KeyObject[] {
 
 const subjectOf = ({ subject }: X509Certificate): string => JSON.stringify((subject ?? "").replaceAll("\n", ", "));
 
-function toAuthority(certificate: X509Certificate, keys: readonly KeyObject[]): Authority {
+function toCa(certificate: X509Certificate, keys: readonly KeyObject[]): CaKeyPair {
   const subject = subjectOf(certificate);
   if (!certificate.ca) throw new Error(`${subject} is no certificate authority, so this is no cluster key`);
   const key = keys.find((one) => certificate.checkPrivateKey(one));
@@ -80,11 +79,11 @@ function toAuthority(certificate: X509Certificate, keys: readonly KeyObject[]): 
   throw new Error(`the private key of ${subject} is missing; the file is cut short, or is no cluster key`);
 }
 
-function toGeneration([members, clients]: readonly Authority[], fallback: number): Generation[] {
+function toGeneration([members, clients]: readonly CaKeyPair[], fallback: number): Generation[] {
   if (members === undefined || clients === undefined) return [];
-  const first = parseAuthorityName(members.certificate.subject);
-  const second = parseAuthorityName(clients.certificate.subject);
-  if (first.side === "clients" || second.side === "members" || (first.number ?? 1) !== (second.number ?? 1)) {
+  const first = parseCaName(members.certificate.subject);
+  const second = parseCaName(clients.certificate.subject);
+  if (first.role === "clients" || second.role === "members" || (first.number ?? 1) !== (second.number ?? 1)) {
     const found = `${subjectOf(members.certificate)} stands before ${subjectOf(clients.certificate)}`;
     throw new Error(
       `the authorities are in the wrong order: ${found}; put that of the members first, and then that of the clients of the same generation`,
@@ -94,7 +93,7 @@ function toGeneration([members, clients]: readonly Authority[], fallback: number
 }
 
 /** Tells whether the certificates of `clients` would pass as those of members. */
-const opensPeerPort = ({ certificate }: Authority, { certificate: { publicKey } }: Authority): boolean =>
+const opensPeerPort = ({ certificate }: CaKeyPair, { certificate: { publicKey } }: CaKeyPair): boolean =>
   certificate.publicKey.equals(publicKey) || certificate.verify(publicKey);
 
 /** @throws Error that names the cause, and quotes no secret. */
@@ -103,7 +102,7 @@ export function parseClusterKey(bytes: Uint8Array): ClusterKey {
   if (text.match(/-----BEGIN /g)?.length !== text.match(/-----END [A-Z ]+-----/g)?.length)
     throw new Error("the file is cut short; copy it again");
   const keys = privateKeys(text);
-  const all = parseCertificates(text).map((certificate) => toAuthority(certificate, keys));
+  const all = parseCertificates(text).map((certificate) => toCa(certificate, keys));
   // Another tool writes no numbers.
   const [first = 0, , second = first] = all.map(({ certificate }) => Date.parse(certificate.validFrom));
   const isNumbered = all.some(({ certificate }) => /^CN=Quorate members /m.test(certificate.subject));
@@ -123,7 +122,7 @@ export function parseClusterKey(bytes: Uint8Array): ClusterKey {
 
 /** The keys are last, so that a file is refused wherever it is cut. */
 export function clusterKeyText(key: ClusterKey): string {
-  const all = authoritiesOf(key);
+  const all = casOf(key);
   const revoked = key.flatMap((one) => one.revocations.map((each) => ({ ...each, generation: fingerprintOf(one) })));
   const keys = all.map((one) => one.key.export({ type: "pkcs8", format: "pem" }));
   return [revocationBlock(revoked), ...all.map(({ certificate }) => certificate), ...keys].join("");

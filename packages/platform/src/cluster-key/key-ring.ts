@@ -3,14 +3,14 @@ import { errorText, type Logger } from "@quorate/base";
 import { stampOf } from "../tls/files.ts";
 import type { SecureConnection, TlsMaterial, TlsPolicy } from "../tls/policy.ts";
 import { Connections } from "./connections.ts";
-import { keyPolicy, type Machine, materialFor } from "./credentials.ts";
+import { keyPolicy, type CertifiedMachine, materialFor } from "./credentials.ts";
 import { followFile } from "./following.ts";
-import { type ClusterKey, exposureOf, fingerprintOf, readClusterKey, revocationsOf, type Side } from "./key-file.ts";
+import { type ClusterKey, exposureOf, fingerprintOf, readClusterKey, revocationsOf, type CaRole } from "./key-file.ts";
 import { revocationText } from "./revocations.ts";
 import { changeRefusal } from "./trust.ts";
 import type { Use } from "./uses.ts";
 
-interface Loaded extends Readonly<Record<Side, TlsMaterial>> {
+interface Loaded extends Readonly<Record<CaRole, TlsMaterial>> {
   readonly key: ClusterKey;
 }
 
@@ -26,7 +26,7 @@ export interface GenerationInUse {
 /** The key from which each material was issued. */
 const sources = new WeakMap<TlsMaterial, ClusterKey>();
 
-async function load(machine: Machine, key: ClusterKey = readClusterKey(machine.file)): Promise<Loaded> {
+async function load(machine: CertifiedMachine, key: ClusterKey = readClusterKey(machine.file)): Promise<Loaded> {
   const members = await materialFor(key, "members", machine);
   const clients = await materialFor(key, "clients", machine);
   sources.set(members, key).set(clients, key);
@@ -36,19 +36,19 @@ async function load(machine: Machine, key: ClusterKey = readClusterKey(machine.f
 export class KeyRing {
   /** The file has changed, but the previous key stays in force. */
   isFileRefused = false;
-  #machine: Machine;
+  #machine: CertifiedMachine;
   readonly #logger: Logger;
   readonly #connections: Connections = new Connections();
   #loaded: Loaded;
 
-  private constructor(machine: Machine, logger: Logger, loaded: Loaded) {
+  private constructor(machine: CertifiedMachine, logger: Logger, loaded: Loaded) {
     this.#machine = machine;
     this.#logger = logger;
     this.#loaded = loaded;
   }
 
   /** The ring lasts as long as its thread, and does not keep it alive. @throws Error if the file cannot be used. */
-  static async open(machine: Machine, logger: Logger): Promise<KeyRing> {
+  static async open(machine: CertifiedMachine, logger: Logger): Promise<KeyRing> {
     const stamp = stampOf(machine.file);
     const ring = new KeyRing(machine, logger, await load(machine));
     ring.#announce();
@@ -57,7 +57,7 @@ export class KeyRing {
   }
 
   /** Issues the certificates again, if the machine has another name or other hosts. */
-  async reissue({ name, hosts }: Pick<Machine, "name" | "hosts">): Promise<void> {
+  async reissue({ name, hosts }: Pick<CertifiedMachine, "name" | "hosts">): Promise<void> {
     if (name === this.#machine.name && hosts.join() === this.#machine.hosts.join()) return;
     this.#machine = { ...this.#machine, name, hosts };
     const before = this.#loaded;
@@ -66,12 +66,12 @@ export class KeyRing {
     this.#loaded = this.#loaded === before ? loaded : await load(this.#machine, this.#loaded.key);
   }
 
-  policy(side: Side): TlsPolicy {
+  policy(role: CaRole): TlsPolicy {
     const follow = (connection: SecureConnection): void => {
       const { key } = this.#loaded;
-      this.#connections.add(connection, side, sources.get(connection.material) ?? key, key);
+      this.#connections.add(connection, role, sources.get(connection.material) ?? key, key);
     };
-    return { ...keyPolicy(() => this.#loaded[side]), follow };
+    return { ...keyPolicy(() => this.#loaded[role]), follow };
   }
 
   generations(): GenerationInUse[] {

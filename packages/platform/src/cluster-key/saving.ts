@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../small-files.ts";
-import type { Credentials } from "./credentials.ts";
+import type { PemCredentials } from "./credentials.ts";
 import { type ClusterKey, clusterKeyText, isReadableByAll } from "./key-file.ts";
 
 /** @throws the system's error, with the code EEXIST if the file exists. */
@@ -14,7 +14,7 @@ export function saveKey(path: string, key: ClusterKey): void {
   replaceFile(path, clusterKeyText(key), 0o600);
 }
 
-export type CredentialPaths = Readonly<Record<keyof Credentials, string>>;
+export type CredentialPaths = Readonly<Record<keyof PemCredentials, string>>;
 
 /** @param prefix of the three names. */
 export const credentialPaths = (folder: string, prefix = ""): CredentialPaths => ({
@@ -23,7 +23,7 @@ export const credentialPaths = (folder: string, prefix = ""): CredentialPaths =>
   key: join(folder, `${prefix}key.pem`),
 });
 
-export function saveCredentials(folder: string, { ca, cert, key }: Credentials, prefix = ""): void {
+export function saveCredentials(folder: string, { ca, cert, key }: PemCredentials, prefix = ""): void {
   const paths = credentialPaths(folder, prefix);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   replaceFile(paths.ca, ca, 0o644);

@@ -92,11 +92,11 @@ test.each([
 });
 
 const links = {
-  client: { side: "clients", isDialled: false, certificate: certificates.second, generation: plain[0] },
-  renewed: { side: "clients", isDialled: false, certificate: certificates.newer, generation: sign[0] },
-  indirect: { side: "clients", isDialled: false, certificate: certificates.other, generation: undefined },
-  accepted: { side: "members", isDialled: false, certificate: member, generation: plain[0] },
-  dialled: { side: "members", isDialled: true, certificate: member, generation: plain[0] },
+  client: { role: "clients", isDialled: false, certificate: certificates.second, generation: plain[0] },
+  renewed: { role: "clients", isDialled: false, certificate: certificates.newer, generation: sign[0] },
+  indirect: { role: "clients", isDialled: false, certificate: certificates.other, generation: undefined },
+  accepted: { role: "members", isDialled: false, certificate: member, generation: plain[0] },
+  dialled: { role: "members", isDialled: true, certificate: member, generation: plain[0] },
 };
 
 test.each([

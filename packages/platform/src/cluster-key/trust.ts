@@ -2,7 +2,7 @@
 import type { X509Certificate } from "node:crypto";
 import { subjectValues } from "../tls/names.ts";
 import { holderOrganization } from "./certificates.ts";
-import { type ClusterKey, fingerprintOf, revocationsOf, type Side } from "./key-file.ts";
+import { type ClusterKey, fingerprintOf, revocationsOf, type CaRole } from "./key-file.ts";
 import { revocationOf, revocationText, toRevocable } from "./revocations.ts";
 
 const serverAuth = "1.3.6.1.5.5.7.3.1";
@@ -12,12 +12,12 @@ const isOfClient = (certificate: X509Certificate): boolean =>
   certificate.keyUsage?.includes(serverAuth) !== true && subjectValues(certificate, "O").includes(holderOrganization);
 
 /** Returns why a verified certificate is refused on one side. */
-export function certificateRefusal(key: ClusterKey, side: Side, certificate: X509Certificate): string | undefined {
+export function certificateRefusal(key: ClusterKey, role: CaRole, certificate: X509Certificate): string | undefined {
   // The names of authorities from another tool may not show that they are swapped.
-  if (side === "members" && isOfClient(certificate))
+  if (role === "members" && isOfClient(certificate))
     return "this is the certificate of a client; the authorities in one copy of the cluster key are in the wrong order";
   const all = revocationsOf(key);
-  const revocation = all.length === 0 ? undefined : revocationOf(all, toRevocable(certificate, side === "clients"));
+  const revocation = all.length === 0 ? undefined : revocationOf(all, toRevocable(certificate, role === "clients"));
   return revocation && `the certificate is revoked: the cluster key revokes ${revocationText(revocation)}`;
 }
 

@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { dirname } from "node:path";
 import type { FileLock } from "@quorate/base";
 import { flock } from "./flock.ts";
-import { hasLockSocket, lockInFolder, lockName } from "./sockets.ts";
+import { hasLockSocket, lockInFolder, lockByName } from "./sockets.ts";
 
 /**
  * Takes an exclusive lock that ends with this process.
@@ -36,7 +36,7 @@ async function takeParts(path: string, descriptor: number, parts: FileLock[], on
   if (locked !== "unavailable") parts.push(locked);
 
   // Also together with flock: the next process may have no flock command.
-  const named = await lockName(`${info.dev}-${info.ino}`);
+  const named = await lockByName(`${info.dev}-${info.ino}`);
   if (named === undefined) return false;
   parts.push(named);
 

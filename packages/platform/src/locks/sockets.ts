@@ -38,7 +38,7 @@ function machineAddress(name: string): string | undefined {
  *
  * @returns undefined if another lock has the name.
  */
-export async function lockName(name: string): Promise<FileLock | undefined> {
+export async function lockByName(name: string): Promise<FileLock | undefined> {
   const address = machineAddress(name);
   if (address === undefined) return { release: () => undefined };
   // Windows refuses a second pipe with the same name, but Wine does not.

@@ -33,7 +33,7 @@ export interface CertificateOptions {
   /** A negative number creates an expired certificate. */
   readonly days?: number;
   /** The certificate can sign others. */
-  readonly isAuthority?: boolean;
+  readonly isCa?: boolean;
   /** Default: `ec`. */
   readonly keyType?: "ec" | "rsa" | "ed25519";
 }
@@ -50,8 +50,8 @@ export class Certificates {
   readonly folder: string = mkdtempSync(join(tmpdir(), "quorate-tls-"));
 
   /** Creates a certificate authority. */
-  authority(name: string, days = 2, keyType: CertificateOptions["keyType"] = "ec"): void {
-    this.certificate(name, { ca: name, isAuthority: true, names: "", purposes: "", days, keyType });
+  createCa(name: string, days = 2, keyType: CertificateOptions["keyType"] = "ec"): void {
+    this.certificate(name, { ca: name, isCa: true, names: "", purposes: "", days, keyType });
   }
 
   /** Creates a certificate signed by an authority. */
@@ -63,14 +63,14 @@ export class Certificates {
       names = "IP:127.0.0.1",
       purposes = "serverAuth,clientAuth",
       days = 2,
-      isAuthority = false,
+      isCa = false,
       keyType = "ec",
     } = options;
     const usages = listOf(purposes).map((purpose) => x509.ExtendedKeyUsage[purpose as "serverAuth" | "clientAuth"]);
     const extensions = [
       ...hostExtensions(listOf(names).map((host) => host.replace(/^(IP|DNS):/, ""))),
       ...(usages.length > 0 ? [new x509.ExtendedKeyUsageExtension(usages)] : []),
-      ...(isAuthority ? [new x509.BasicConstraintsExtension(true, undefined, true)] : []),
+      ...(isCa ? [new x509.BasicConstraintsExtension(true, undefined, true)] : []),
     ];
     const own = { name: new x509.Name(subject.slice(1).replaceAll("/", ", ")), key: newKeyPair[keyType]().privateKey };
     const notAfter = new Date(Date.now() + days * dayMs);

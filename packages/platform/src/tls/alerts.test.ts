@@ -11,7 +11,7 @@ import { alerts } from "./handshake-errors.ts";
 let certificates: Certificates;
 beforeAll(() => {
   certificates = new Certificates();
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("own", { names: "DNS:localhost" });
 });
 afterAll(() => certificates.remove());

@@ -6,7 +6,7 @@ import { readBytes } from "../small-files.ts";
 import { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 import type { CertificateInUse, TlsMaterial, TlsVersions } from "./policy.ts";
 import { revokedSerials, type SerialNumbers } from "./revocation-list.ts";
-import { systemAuthorities } from "./system-authorities.ts";
+import { systemCaFile } from "./system-cas.ts";
 
 /** Paths of PEM files. An empty text means "not given". */
 export interface TlsFileNames {
@@ -115,7 +115,7 @@ export class TlsFiles {
   readonly #versions: TlsVersions;
   readonly #events: TlsFileEvents;
   readonly #paths: readonly string[];
-  readonly #authorities: string;
+  readonly #caFile: string;
   /** The state of the files at the last read, successful or not. */
   #stamp: string;
   #material: TlsMaterial;
@@ -134,9 +134,9 @@ export class TlsFiles {
     this.#names = names;
     this.#versions = options.versions;
     this.#events = options.events;
-    this.#authorities = names.trustedCaFile || ((options.verifies ? systemAuthorities() : undefined) ?? "");
+    this.#caFile = names.trustedCaFile || ((options.verifies ? systemCaFile() : undefined) ?? "");
     const { certFile, keyFile, clientCertFile, clientKeyFile, crlFile } = names;
-    const paths = [certFile, keyFile, clientCertFile, clientKeyFile, this.#authorities, crlFile];
+    const paths = [certFile, keyFile, clientCertFile, clientKeyFile, this.#caFile, crlFile];
     this.#paths = paths.filter((path) => path !== "");
     this.#stamp = this.#stampNow();
     this.#material = { ...this.#readCertificates(), revoked: this.#readList() };
@@ -200,7 +200,7 @@ export class TlsFiles {
     return {
       ...contextDefaults(this.#versions),
       ...(certFile === "" ? {} : readPair(certFile, keyFile)),
-      ...(this.#authorities === "" ? {} : { ca: pemText(read(this.#authorities)) }),
+      ...(this.#caFile === "" ? {} : { ca: pemText(read(this.#caFile)) }),
     };
   }
 }

@@ -7,6 +7,6 @@ export { isHost } from "./names.ts";
 export { type OwnCertificate, ownCertificate } from "./own-certificate.ts";
 export { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 export type { CertificateInUse, TlsMaterial, TlsPolicy, TlsVersions } from "./policy.ts";
-export { readSystemAuthorities, systemAuthorities } from "./system-authorities.ts";
+export { readSystemCas, systemCaFile } from "./system-cas.ts";
 export { temporaryPolicy } from "./temporary-policy.ts";
 export { commonName, revokedInChain } from "./policy.ts";

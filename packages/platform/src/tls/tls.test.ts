@@ -17,8 +17,8 @@ const servers: Server[] = [];
 
 beforeAll(() => {
   certificates = new Certificates();
-  certificates.authority("ca");
-  certificates.authority("other-ca");
+  certificates.createCa("ca");
+  certificates.createCa("other-ca");
   certificates.certificate("server", { names: "IP:127.0.0.1,DNS:localhost" });
   certificates.certificate("good", { names: "DNS:client.test,DNS:*.wild.test" });
   certificates.certificate("second");
@@ -147,7 +147,7 @@ describe("a port with TLS", () => {
   });
 
   test("a trusted authority need not be self-signed, for clients and for servers", async () => {
-    certificates.certificate("middle-ca", { isAuthority: true });
+    certificates.certificate("middle-ca", { isCa: true });
     certificates.certificate("below", { ca: "middle-ca" });
     const policy = certificates.policy("below", { ca: "middle-ca", checkClientAddress: false });
     const gate = await open(policy);

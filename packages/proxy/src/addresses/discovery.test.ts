@@ -6,7 +6,7 @@ import { type AddressInfo, createServer as createPlainServer, Socket } from "nod
 import { createServer } from "node:tls";
 import { afterAll, expect, test, vi } from "vitest";
 import { listening } from "../testing/sockets.ts";
-import { discover, type Discovery, verifyServer } from "./discovery.ts";
+import { discoverSrvEndpoints, type Discovery, verifyServer } from "./discovery.ts";
 
 const secureName = "_etcd-client-ssl._tcp.example.org";
 const plainName = "_etcd-client._tcp.example.org";
@@ -14,7 +14,7 @@ const record = (name: string, priority = 0, weight = 0): SrvRecord => ({ name, p
 
 /** Discovers the endpoints of example.org with these SRV records. Only the host `good` has a valid certificate. */
 async function discoverIn(records: Readonly<Record<string, readonly SrvRecord[]>>, more: Partial<Discovery> = {}) {
-  const found = await discover(
+  const found = await discoverSrvEndpoints(
     { domain: "example.org", serviceName: "", isInsecure: false, ...more },
     {
       resolveSrv: async (name) => {
@@ -59,7 +59,7 @@ const certificates = new Certificates();
 afterAll(() => certificates.remove());
 
 test("a server is verified by the domain in its certificate", async () => {
-  certificates.authority("ca");
+  certificates.createCa("ca");
   certificates.certificate("domain", { names: "DNS:example.org" });
   const server = createServer({ cert: certificates.read("domain.pem"), key: certificates.read("domain.key") });
   server.listen(0, "127.0.0.1");

@@ -1,7 +1,7 @@
 /** Finds the endpoints of a cluster in DNS. */
 import { errorText, type Logger } from "@quorate/base";
 import { toNodeTls } from "@quorate/client";
-import { hostLookups, readSystemAuthorities } from "@quorate/platform";
+import { hostLookups, readSystemCas } from "@quorate/platform";
 import type { SrvRecord } from "node:dns";
 import { connect } from "node:tls";
 import { type Address, addressText, type GivenEndpoint } from "./address.ts";
@@ -42,7 +42,7 @@ export function verifyServer({ host, port }: Address, domain: string, ca: string
       host,
       port,
       lookup: hostLookups.forSocket().lookup,
-      ...toNodeTls({ ca: ca ?? readSystemAuthorities(), serverName: domain }),
+      ...toNodeTls({ ca: ca ?? readSystemCas(), serverName: domain }),
       timeout: verifyTimeoutMs,
     });
     socket.once("timeout", () => socket.destroy(new Error("i/o timeout")));
@@ -96,7 +96,10 @@ async function refusal(found: FoundEndpoint, tools: DiscoveryTools): Promise<str
  *
  * @throws GatewayError if there is no record.
  */
-export async function discover(discovery: Discovery, tools: DiscoveryTools): Promise<readonly FoundEndpoint[]> {
+export async function discoverSrvEndpoints(
+  discovery: Discovery,
+  tools: DiscoveryTools,
+): Promise<readonly FoundEndpoint[]> {
   const found = await findAll(discovery, tools);
   const log = (level: "info" | "warn", message: string, list: readonly FoundEndpoint[], more = {}): void => {
     const endpoints = list.map(({ url }) => url);

@@ -5,7 +5,7 @@ import { type Address, addressText, type GivenEndpoint } from "../addresses/addr
 /** The addresses of one member at which it answers. Empty if there are none. */
 export type MemberAddresses = readonly Address[];
 
-export class Endpoint {
+export class GatewayEndpoint {
   readonly given: GivenEndpoint;
   /** `host:port` */
   readonly text: string;
@@ -34,7 +34,7 @@ function lowest<T>(list: readonly T[], measure: (element: T) => number): readonl
 }
 
 /** Former members are used only if no member works, and inactive endpoints only if nothing else is left. */
-function rank({ isActive, isMember }: Endpoint): number {
+function rank({ isActive, isMember }: GatewayEndpoint): number {
   if (!isActive) return 2;
   return isMember ? 0 : 1;
 }
@@ -44,23 +44,23 @@ const weightlessShare = 100;
 
 /** The given endpoints, and the members that the gateway has learnt from the cluster. */
 export class Endpoints {
-  readonly #given: readonly Endpoint[];
+  readonly #given: readonly GatewayEndpoint[];
   readonly #random: Random;
-  #learnt: readonly Endpoint[] = [];
+  #learnt: readonly GatewayEndpoint[] = [];
   #choices = 0;
 
   /** @param given at least one. */
   constructor(given: readonly GivenEndpoint[], random: Random) {
-    this.#given = given.map((endpoint) => new Endpoint(endpoint));
+    this.#given = given.map((endpoint) => new GatewayEndpoint(endpoint));
     this.#random = random;
   }
 
-  get all(): readonly Endpoint[] {
+  get all(): readonly GatewayEndpoint[] {
     return [...this.#given, ...this.#learnt];
   }
 
   /** The endpoints that new connections use while they work. */
-  get members(): readonly Endpoint[] {
+  get members(): readonly GatewayEndpoint[] {
     return this.all.filter((endpoint) => endpoint.isMember);
   }
 
@@ -70,7 +70,7 @@ export class Endpoints {
    * @param tried the endpoints that this connection has tried already.
    * @returns undefined if no endpoint is left.
    */
-  choose(tried: ReadonlySet<Endpoint>): Endpoint | undefined {
+  choose(tried: ReadonlySet<GatewayEndpoint>): GatewayEndpoint | undefined {
     const left = this.all.filter((endpoint) => !tried.has(endpoint));
     const chosen = this.#byWeight(lowest(lowest(left, rank), ({ given }) => given.priority));
     this.#choices += 1;
@@ -78,7 +78,7 @@ export class Endpoints {
     return chosen;
   }
 
-  #byWeight(equal: readonly Endpoint[]): Endpoint | undefined {
+  #byWeight(equal: readonly GatewayEndpoint[]): GatewayEndpoint | undefined {
     const weightless = equal.filter(({ given }) => given.weight === 0);
     const total = equal.reduce((sum, { given }) => sum + given.weight, 0);
     if (total === 0 || (weightless.length > 0 && this.#random.below(weightlessShare) === 0)) {
@@ -98,8 +98,8 @@ export class Endpoints {
    * @param members the members that can serve any request.
    */
   follow(members: readonly MemberAddresses[]): void {
-    const current = new Set<Endpoint>();
-    const learnt: Endpoint[] = [];
+    const current = new Set<GatewayEndpoint>();
+    const learnt: GatewayEndpoint[] = [];
     for (const addresses of members) {
       const known = this.#given.filter((endpoint) => addresses.some((address) => endpoint.isAt(address)));
       for (const endpoint of known) current.add(endpoint);
@@ -112,11 +112,11 @@ export class Endpoints {
   }
 
   /** A member without a SRV record gets the values of the record with the lowest rank. */
-  #learn(address: Address): Endpoint {
+  #learn(address: Address): GatewayEndpoint {
     const known = this.#learnt.find((endpoint) => endpoint.isAt(address));
     if (known !== undefined) return known;
     const records = this.#given.map(({ given }) => given);
     const { priority, weight } = records.reduce((last, next) => (next.priority > last.priority ? next : last));
-    return new Endpoint({ ...address, priority, weight });
+    return new GatewayEndpoint({ ...address, priority, weight });
   }
 }

@@ -1,7 +1,7 @@
 import { Duplex } from "node:stream";
 import type { Socket } from "node:net";
 import { expect, test } from "vitest";
-import { forward } from "./forward.ts";
+import { forwardBytes } from "./forward.ts";
 
 const chunk = Buffer.alloc(64 * 1024);
 
@@ -22,7 +22,7 @@ class StuckConnection extends Duplex {
 test("a receiver that reads nothing stops the sender", async () => {
   const sender = new StuckConnection();
   const receiver = new StuckConnection();
-  forward(sender as unknown as Socket, receiver as unknown as Socket);
+  forwardBytes(sender as unknown as Socket, receiver as unknown as Socket);
   for (let turn = 0; turn < 1000; turn++) await new Promise((resolve) => setImmediate(resolve));
   expect(sender.readBytes).toBeGreaterThan(0);
   expect(sender.readBytes).toBeLessThanOrEqual(4 * chunk.length);

@@ -13,7 +13,7 @@ function forwardTo(from: Socket, to: Socket): void {
  *
  * @param a needs `allowHalfOpen`, and so does `b`.
  */
-export function forward(a: Socket, b: Socket): void {
+export function forwardBytes(a: Socket, b: Socket): void {
   forwardTo(a, b);
   forwardTo(b, a);
 }

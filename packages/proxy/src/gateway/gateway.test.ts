@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { freePort } from "../../../../tests/support/ports.ts";
 import type { GivenEndpoint } from "../addresses/address.ts";
 import { dial as dialAddress, type StartConnection } from "./dial.ts";
-import { Gateway } from "./gateway.ts";
+import { TcpGateway } from "./gateway.ts";
 
 const host = "127.0.0.1";
 const cleanups: (() => void)[] = [];
@@ -55,7 +55,7 @@ async function openGateway(ports: readonly number[], start?: StartConnection) {
   const clock = new VirtualClock();
   const logger = new LogWatcher();
   let losses = 0;
-  const gateway = new Gateway({
+  const gateway = new TcpGateway({
     endpoints: ports.map((port): GivenEndpoint => ({ host, port, priority: 0, weight: 0 })),
     retryDelayMs: 60_000,
     retryDelayText: "1m0s",
@@ -289,7 +289,7 @@ test("a retry delay above the limit of Node's timers becomes this limit", async 
   const clock = new VirtualClock();
   const timers = vi.spyOn(clock, "startTimer");
   const endpoints = [{ host, port: await freePort(), priority: 0, weight: 0 }];
-  const gateway = new Gateway({
+  const gateway = new TcpGateway({
     endpoints,
     retryDelayMs: 2 ** 40,
     retryDelayText: "",

@@ -4,8 +4,8 @@ import { Port } from "@quorate/platform";
 import type { Socket } from "node:net";
 import type { Address, GivenEndpoint } from "../addresses/address.ts";
 import { dial, keepAliveMs, type StartConnection } from "./dial.ts";
-import { type Endpoint, Endpoints, type MemberAddresses } from "./endpoints.ts";
-import { forward } from "./forward.ts";
+import { type GatewayEndpoint, Endpoints, type MemberAddresses } from "./endpoints.ts";
+import { forwardBytes } from "./forward.ts";
 
 /** The longest delay of Node's timers, about 25 days. */
 const timerMsMax = 2 ** 31 - 1;
@@ -26,7 +26,7 @@ export interface GatewayOptions {
   readonly onLoss: () => void;
 }
 
-export class Gateway {
+export class TcpGateway {
   readonly #options: GatewayOptions;
   readonly #endpoints: Endpoints;
   readonly #port: Port = new Port({ plain: (socket) => this.#serve(socket) });
@@ -73,7 +73,7 @@ export class Gateway {
       if (!client.readableEnded) this.#options.onLoss();
     };
     server.once("end", onEnd).once("error", onEnd);
-    forward(client, server);
+    forwardBytes(client, server);
   }
 
   #keep(socket: Socket): void {
@@ -83,7 +83,7 @@ export class Gateway {
 
   /** Tries each endpoint once. Returns undefined if all fail, or if the client gives up before. */
   async #reachAny(client: Socket): Promise<Socket | undefined> {
-    const tried = new Set<Endpoint>();
+    const tried = new Set<GatewayEndpoint>();
     while (!client.destroyed) {
       const endpoint = this.#endpoints.choose(tried);
       if (endpoint === undefined) return undefined;
@@ -96,7 +96,7 @@ export class Gateway {
     return undefined;
   }
 
-  async #reach(endpoint: Endpoint): Promise<Socket | undefined> {
+  async #reach(endpoint: GatewayEndpoint): Promise<Socket | undefined> {
     try {
       const socket = await this.#dial(endpoint);
       this.#activate(endpoint);
@@ -107,26 +107,26 @@ export class Gateway {
     }
   }
 
-  async #dial({ given }: Endpoint): Promise<Socket> {
+  async #dial({ given }: GatewayEndpoint): Promise<Socket> {
     const socket = await dial(given, this.#options.clock, this.#options.connect);
     this.#keep(socket);
     return socket;
   }
 
-  #activate(endpoint: Endpoint): void {
+  #activate(endpoint: GatewayEndpoint): void {
     if (endpoint.isActive) return;
     endpoint.isActive = true;
     this.#options.logger.log("info", "activated", { address: endpoint.text });
   }
 
-  #deactivate(endpoint: Endpoint, error: unknown): void {
+  #deactivate(endpoint: GatewayEndpoint, error: unknown): void {
     if (!endpoint.isActive) return;
     endpoint.isActive = false;
     this.#warn("deactivated endpoint", endpoint, error);
     this.#options.onLoss();
   }
 
-  #warn(message: string, endpoint: Endpoint, error: unknown): void {
+  #warn(message: string, endpoint: GatewayEndpoint, error: unknown): void {
     const { logger, retryDelayText: interval } = this.#options;
     logger.log("warn", message, { address: endpoint.text, interval, error: errorText(error) });
   }
@@ -142,7 +142,7 @@ export class Gateway {
     });
   }
 
-  async #retry(endpoint: Endpoint): Promise<void> {
+  async #retry(endpoint: GatewayEndpoint): Promise<void> {
     try {
       (await this.#dial(endpoint)).destroy();
       this.#activate(endpoint);

@@ -3,7 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { ClientError } from "@quorate/client";
 import { expect, test, vi } from "vitest";
 import type { MemberAddresses } from "./endpoints.ts";
-import { MemberFollower, readMembers } from "./member-follower.ts";
+import { MemberFollower, readMemberAddresses } from "./member-follower.ts";
 
 /** Starts a follower of a cluster that the test can stop. Notes the times of all requests. */
 function startFollower() {
@@ -53,7 +53,7 @@ test("a cluster that does not answer causes one warning, and one more after it h
 function read(members: readonly Partial<Member>[], answering: readonly string[]): Promise<MemberAddresses[]> {
   const list: MemberListResponse = { header: undefined, members: members.map((one) => ({ ...newMember(), ...one })) };
   const client = { memberList: async () => list, findMembers: async () => answering };
-  return readMembers(client, async ({ host }) => host === "gw");
+  return readMemberAddresses(client, async ({ host }) => host === "gw");
 }
 
 test("only the addresses of started voting members that answer are used", async () => {

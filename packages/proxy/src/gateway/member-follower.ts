@@ -27,7 +27,7 @@ function addressOf(url: string): Address | undefined {
  * @returns for each member the addresses that belong to it alone and to the right cluster.
  * @throws the client's error if no member answers.
  */
-export async function readMembers(
+export async function readMemberAddresses(
   client: Pick<Client, "memberList" | "findMembers">,
   leadsHere: (address: Address) => Promise<boolean>,
 ): Promise<MemberAddresses[]> {

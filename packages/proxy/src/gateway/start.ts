@@ -2,11 +2,11 @@ import type { Clock, Logger, Random } from "@quorate/base";
 import { Client, type Connect, type TlsOptions, type User } from "@quorate/client";
 import { searchSrv } from "@quorate/platform";
 import { type Address, addressText, type GivenEndpoint, parseAddress, withoutScheme } from "../addresses/address.ts";
-import { discover, type Discovery, type FoundEndpoint, verifyServer } from "../addresses/discovery.ts";
+import { discoverSrvEndpoints, type Discovery, type FoundEndpoint, verifyServer } from "../addresses/discovery.ts";
 import { AddressError, GatewayError, networkText } from "../addresses/errors.ts";
-import { Gateway } from "./gateway.ts";
+import { TcpGateway } from "./gateway.ts";
 import { type HostTools, ListenAddress, lookUpHost } from "../addresses/listen-address.ts";
-import { MemberFollower, readMembers } from "./member-follower.ts";
+import { MemberFollower, readMemberAddresses } from "./member-follower.ts";
 
 export interface GatewaySettings {
   /** `host:port` */
@@ -54,7 +54,7 @@ async function findSource({ discovery, endpoints, ca, credentials }: GatewaySett
   if (discovery !== undefined) {
     const { domain, isInsecure } = discovery;
     const verify = (server: Address): Promise<void> => verifyServer(server, domain, ca);
-    const found = await discover(discovery, { resolveSrv: searchSrv, verify, logger });
+    const found = await discoverSrvEndpoints(discovery, { resolveSrv: searchSrv, verify, logger });
     // The certificates are valid for the domain. They may not name the hosts.
     if (found.length > 0) return { endpoints: found, tls: isInsecure ? tls : { ...tls, serverName: domain } };
   }
@@ -78,12 +78,12 @@ export async function startGateway(settings: GatewaySettings, ports: GatewayPort
   const client = new Client({ endpoints: source.endpoints.map(({ url }) => url), tls: source.tls, user, connect });
   const follower = new MemberFollower({
     ...ports,
-    read: () => readMembers(client, (address) => listen.isReachedAt(address)),
+    read: () => readMemberAddresses(client, (address) => listen.isReachedAt(address)),
     onMembers: (members) => gateway.follow(members),
   });
   const { retryDelayMs, retryDelayText } = settings;
   const onLoss = (): void => follower.readSoon();
-  const gateway = new Gateway({ ...ports, endpoints, retryDelayMs, retryDelayText, onLoss });
+  const gateway = new TcpGateway({ ...ports, endpoints, retryDelayMs, retryDelayText, onLoss });
   try {
     await gateway.open(listen);
   } catch (error) {

@@ -1,5 +1,5 @@
 import { EvictingMemoryBudget, textOfBytes } from "@quorate/base";
-import { type KeyRange, RangeSet } from "../key-range.ts";
+import { type RequestRange, RangeSet } from "../key-range.ts";
 
 /** A write of a range is compared with all of these. */
 const keysMax = 10_000;
@@ -132,7 +132,7 @@ export class LeasedKeys {
   // Writes through this proxy
 
   /** Call this before a write. Returns the keys that it may change. Their pairs are not used until `endWrite`. */
-  startWrite(writes: readonly KeyRange[]): LeasedKey[] {
+  startWrite(writes: readonly RequestRange[]): LeasedKey[] {
     const touched = new Set<LeasedKey>();
     for (const range of writes) {
       const single = range.rangeEnd.length === 0 ? this.find(range.key) : undefined;

@@ -23,7 +23,7 @@ import { ServedMember } from "@quorate/server/testing";
 import { expect, test } from "vitest";
 import { KvProxy } from "../kv.ts";
 import { contextFor } from "../testing/context.ts";
-import { type ClientCall, keyOf, type MemberCall, ProxyWorld, type WorldOptions } from "../testing/world.ts";
+import { type ProxiedCall, keyOfPair, type MemberCall, ProxyWorld, type ProxyWorldOptions } from "../testing/world.ts";
 import { Leasing } from "./leasing.ts";
 
 test("a proxy with leasing refuses a transaction that deletes very many ranges, and does not send it", async () => {
@@ -51,7 +51,7 @@ class LeasingProxy extends ProxyWorld {
   /** While this is set, the events of watches wait here. */
   lateEvents: (() => void)[] | undefined;
 
-  constructor(served: ServedMember, options: WorldOptions = {}) {
+  constructor(served: ServedMember, options: ProxyWorldOptions = {}) {
     super({ namespace: "app/", clock: served.clock, ...options });
     this.served = served;
     const { handlers } = this.members;
@@ -106,13 +106,13 @@ class LeasingProxy extends ProxyWorld {
     return [result, async () => (late.forEach((give) => give()), await this.clock.advance(10))];
   }
 
-  async finish(call: ClientCall): Promise<Uint8Array> {
+  async finish(call: ProxiedCall): Promise<Uint8Array> {
     await this.clock.until(() => call.answers.length > 0 || call.failure !== undefined, 100);
     await this.clock.advance(10);
     return call.answer;
   }
 
-  beginRead(key: string, more = {}, metadata = {}): ClientCall {
+  beginRead(key: string, more = {}, metadata = {}): ProxiedCall {
     return this.begin(KVMethods.range, encodeRangeRequest({ key: bytes(key), ...more }), { metadata });
   }
 
@@ -123,7 +123,7 @@ class LeasingProxy extends ProxyWorld {
     return `${valueIn(await this.finish(call))} from ${source}`;
   }
 
-  beginPut(key: string, value: string, more = {}): ClientCall {
+  beginPut(key: string, value: string, more = {}): ProxiedCall {
     return this.begin(KVMethods.put, encodePutRequest({ key: bytes(key), value: bytes(value), ...more }));
   }
 
@@ -161,7 +161,7 @@ function valueIn(answer: Uint8Array): string {
 const foreignLease = toLeaseId(7n);
 
 /** Starts a proxy in front of a cluster in which `a`, `b` and `c` have the value 1. */
-async function start(options?: WorldOptions): Promise<LeasingProxy> {
+async function start(options?: ProxyWorldOptions): Promise<LeasingProxy> {
   const served = await ServedMember.start();
   await served.call(LeaseMethods.leaseGrant, encodeLeaseGrantRequest({ id: foreignLease, ttl: 1000 }));
   const proxy = new LeasingProxy(served, options);
@@ -180,7 +180,7 @@ test("a proxy with leasing answers the second read of a key from memory, in each
   const forms = [{}, { keysOnly: true }, { countOnly: true }].map((more) => {
     const { answer } = proxy.beginRead("a", more);
     const { header, kvs, count, more: hasMore } = decodeRangeResponse(answer);
-    return [header?.revision, kvs.map(keyOf), valueIn(answer), count, hasMore];
+    return [header?.revision, kvs.map(keyOfPair), valueIn(answer), count, hasMore];
   });
   expect(forms).toEqual([
     [5, ["a"], "1", 1, false],
@@ -233,12 +233,12 @@ test("a proxy keeps a key that its own client writes, and answers from memory on
   expect([await proxy.read("a"), await proxy.read("b")]).toEqual(["2 from cluster", "1 from memory"]);
   await deliver();
   const { header, prevKv } = decodePutResponse(put.answer);
-  expect([header?.revision, keyOf(prevKv), proxy.txnCount, proxy.members.callsOf(KVMethods.txn)[2]?.isRead]).toEqual([
-    7,
-    "a",
-    3,
-    false,
-  ]);
+  expect([
+    header?.revision,
+    keyOfPair(prevKv),
+    proxy.txnCount,
+    proxy.members.callsOf(KVMethods.txn)[2]?.isRead,
+  ]).toEqual([7, "a", 3, false]);
   expect(decodeRangeResponse(proxy.beginRead("a").answer).header?.revision).toBe(7);
   const success = ["b", "a"].map((key) => ({
     ...newRequestOp(),

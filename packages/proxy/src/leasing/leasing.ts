@@ -15,7 +15,7 @@ import { emptyBytes, equalBytes, errorText, textOfBytes } from "@quorate/base";
 import { Session } from "@quorate/client";
 import { userAdvice } from "../cluster-check.ts";
 import type { ProxyContext } from "../context.ts";
-import { contains, type KeyRange, overlaps, RangeSet } from "../key-range.ts";
+import { contains, type RequestRange, overlaps, RangeSet } from "../key-range.ts";
 import { type LeasedKey, LeasedKeys } from "./leased-keys.ts";
 import { type LeasingKey, LeasingRequests, revokeValue } from "./leasing-requests.ts";
 
@@ -34,7 +34,7 @@ const batchSize = 50;
 /** Limit for one transaction. Its ranges are compared with all keys of the proxy, which would delay other clients. */
 const deletedRangesMax = 100;
 
-const allKeys: KeyRange = { key: emptyBytes, rangeEnd: new Uint8Array(1) };
+const allKeys: RequestRange = { key: emptyBytes, rangeEnd: new Uint8Array(1) };
 
 /** A write that waits until other proxies have deleted their leasing keys. */
 interface Waiter {
@@ -225,7 +225,7 @@ export class Leasing {
    *
    * @throws the error of the cluster, or KvError for a transaction that writes too much.
    */
-  async write(txn: TxnRequest, writes: readonly KeyRange[], send: Send): Promise<TxnResponse> {
+  async write(txn: TxnRequest, writes: readonly RequestRange[], send: Send): Promise<TxnResponse> {
     const deletedRanges = writes.filter(({ rangeEnd }) => rangeEnd.length > 0).length;
     if (deletedRanges > deletedRangesMax) throw new KvError("tooManyOps");
     for (let revision = 0; ; ) {
@@ -242,7 +242,12 @@ export class Leasing {
     }
   }
 
-  async #tryWrite(txn: TxnRequest, writes: readonly KeyRange[], send: Send, revision: number): Promise<TxnResponse> {
+  async #tryWrite(
+    txn: TxnRequest,
+    writes: readonly RequestRange[],
+    send: Send,
+    revision: number,
+  ): Promise<TxnResponse> {
     // A client that writes the leasing keys takes them from all proxies.
     const isForAll = writes.some((range) => overlaps(range, this.#requests.all));
     const ranges = new RangeSet(isForAll ? [allKeys] : writes);

@@ -32,7 +32,8 @@ export const headerAt = (revision: number): ResponseHeader => ({ ...newResponseH
 export const pairOf = (key: string, value = "", modRevision = 1): Uint8Array =>
   encodeKeyValue({ key: utf8Encode(key), value: utf8Encode(value), modRevision });
 
-export const keyOf = (pair: Uint8Array | undefined): string | undefined => pair && utf8Decode(decodeKeyValue(pair).key);
+export const keyOfPair = (pair: Uint8Array | undefined): string | undefined =>
+  pair && utf8Decode(decodeKeyValue(pair).key);
 
 const codecOf = (path: string): Method => methods.get(path) as Method;
 const encoded = (path: string, response: object): Uint8Array =>
@@ -86,7 +87,7 @@ export interface ClientOptions {
 }
 
 /** A call or a stream of a client at the proxy. */
-export class ClientCall {
+export class ProxiedCall {
   readonly answers: Uint8Array[] = [];
   failure: { readonly status: number; readonly message: string; readonly details: string | undefined } | undefined;
   isEnded = false;
@@ -220,7 +221,7 @@ export class ScriptedMembers {
   };
 }
 
-export interface WorldOptions {
+export interface ProxyWorldOptions {
   readonly namespace?: string;
   readonly endpoints?: readonly string[];
   readonly memory?: Partial<ProxyMemorySizes>;
@@ -237,7 +238,12 @@ export class ProxyWorld {
   readonly #unary: Map<string, (call: UnaryCall) => void> = new Map();
   readonly #streams: Map<string, (stream: StreamCall) => void> = new Map();
 
-  constructor({ namespace = "", endpoints = ["member:1"], memory, clock = new VirtualClock() }: WorldOptions = {}) {
+  constructor({
+    namespace = "",
+    endpoints = ["member:1"],
+    memory,
+    clock = new VirtualClock(),
+  }: ProxyWorldOptions = {}) {
     this.clock = clock;
     const pause = (ms: number, signal?: AbortSignal): Promise<void> =>
       new Promise((resolve) => {
@@ -265,26 +271,26 @@ export class ProxyWorld {
   }
 
   /** Starts a call, and lets the proxy work without passing time. */
-  async call(path: string, message: Uint8Array = new Uint8Array(0), options?: ClientOptions): Promise<ClientCall> {
+  async call(path: string, message: Uint8Array = new Uint8Array(0), options?: ClientOptions): Promise<ProxiedCall> {
     const call = this.begin(path, message, options);
     await this.clock.settle();
     return call;
   }
 
   /** Starts a call. @throws Error if the proxy has no such unary method. */
-  begin(path: string, message: Uint8Array, options?: ClientOptions): ClientCall {
+  begin(path: string, message: Uint8Array, options?: ClientOptions): ProxiedCall {
     const handle = this.#unary.get(path);
     if (handle === undefined) throw new Error(`the proxy has no unary method ${path}`);
-    const call = new ClientCall(path, message, options);
+    const call = new ProxiedCall(path, message, options);
     handle(call.atProxy);
     return call;
   }
 
   /** Opens a stream. @throws Error if the proxy has no such streaming method. */
-  open(path: string, options?: ClientOptions): ClientCall {
+  open(path: string, options?: ClientOptions): ProxiedCall {
     const handle = this.#streams.get(path);
     if (handle === undefined) throw new Error(`the proxy has no streaming method ${path}`);
-    const call = new ClientCall(path, new Uint8Array(0), options);
+    const call = new ProxiedCall(path, new Uint8Array(0), options);
     handle(call.atProxy);
     return call;
   }

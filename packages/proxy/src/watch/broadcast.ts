@@ -1,10 +1,10 @@
 import type { WatchBatch, WatchStream } from "@quorate/client";
 import type { ProxyContext } from "../context.ts";
-import type { KeyRange } from "../key-range.ts";
-import { EventBatch } from "./event-batch.ts";
+import type { RequestRange } from "../key-range.ts";
+import { SharedEventBatch } from "./event-batch.ts";
 
 /** Where a watch is in the history, and what it needs. */
-export interface Position {
+export interface WatchPosition {
   /** All events before this revision were delivered. */
   readonly nextRevision: number;
   /** False while the watch reads old events. */
@@ -13,19 +13,19 @@ export interface Position {
 }
 
 /** A watcher of a client. */
-export interface Receiver {
+export interface BroadcastReceiver {
   /** All events before this revision were sent to the client. */
   nextRevision: number;
   readonly withPrevious: boolean;
   /** Called with events, or without any for a progress notification. */
-  deliver(batch: EventBatch): void;
+  deliver(batch: SharedEventBatch): void;
   /** The watch has failed for good. */
   fail(error: unknown): void;
 }
 
 /** One watch at the cluster, shared by any number of receivers. */
-export class Broadcast implements Position {
-  readonly receivers: Set<Receiver> = new Set();
+export class Broadcast implements WatchPosition {
+  readonly receivers: Set<BroadcastReceiver> = new Set();
   nextRevision: number;
   isCurrent: boolean;
   readonly withPrevious: boolean;
@@ -36,7 +36,7 @@ export class Broadcast implements Position {
   #isClosed = false;
   readonly #context: ProxyContext;
 
-  constructor(context: ProxyContext, { nextRevision, isCurrent, withPrevious }: Position, newestRevision: number) {
+  constructor(context: ProxyContext, { nextRevision, isCurrent, withPrevious }: WatchPosition, newestRevision: number) {
     this.#context = context;
     this.nextRevision = nextRevision;
     this.isCurrent = isCurrent;
@@ -49,7 +49,7 @@ export class Broadcast implements Position {
   }
 
   /** Tells whether this watch can continue the other one: without a gap, and without a delay by old events. */
-  continues({ nextRevision, isCurrent, withPrevious }: Position): boolean {
+  continues({ nextRevision, isCurrent, withPrevious }: WatchPosition): boolean {
     if (this.isClosed || this.nextRevision > nextRevision) return false;
     return (this.isCurrent || !isCurrent) && (this.withPrevious || !withPrevious);
   }
@@ -60,13 +60,13 @@ export class Broadcast implements Position {
    * @param onAdvance called after each batch.
    * @throws CompactedError or another final error of the watch.
    */
-  async run(upstream: WatchStream, range: KeyRange, onAdvance: () => void): Promise<void> {
+  async run(upstream: WatchStream, range: RequestRange, onAdvance: () => void): Promise<void> {
     const { namespace, metrics } = this.#context;
     const { nextRevision: startRevision, withPrevious: prevKv } = this;
     const request = { ...range, startRevision, prevKv, progressNotify: true };
     this.#events = upstream.watch(request, {});
     for await (const answer of this.#events) {
-      const batch = new EventBatch(answer, namespace);
+      const batch = new SharedEventBatch(answer, namespace);
       if (answer.events.length > 0) metrics.eventsShared += Math.max(0, this.receivers.size - 1);
       this.nextRevision = Math.max(this.nextRevision, batch.lastRevision + 1);
       if (batch.isProgress || batch.lastRevision > this.#newestRevision) this.isCurrent = true;

@@ -14,7 +14,7 @@ import type { Outcome } from "@quorate/client";
 import type { FakeServerStream } from "@quorate/client/testing";
 import { expect, test, vi } from "vitest";
 import { contextFor } from "../testing/context.ts";
-import type { Receiver } from "./broadcast.ts";
+import type { BroadcastReceiver } from "./broadcast.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import { ProgressRequests } from "./progress-requests.ts";
 
@@ -58,7 +58,7 @@ class Cluster {
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-class TestReceiver implements Receiver {
+class TestReceiver implements BroadcastReceiver {
   nextRevision: number;
   readonly withPrevious: boolean;
   readonly seen: number[] = [];

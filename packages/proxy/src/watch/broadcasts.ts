@@ -2,13 +2,13 @@ import { textOfBytes } from "@quorate/base";
 import { CompactedError, type Fields, WatchStream } from "@quorate/client";
 import { mapKeyOf } from "@quorate/platform";
 import type { ProxyContext } from "../context.ts";
-import type { KeyRange } from "../key-range.ts";
-import { Broadcast, type Receiver } from "./broadcast.ts";
+import type { RequestRange } from "../key-range.ts";
+import { Broadcast, type BroadcastReceiver } from "./broadcast.ts";
 import { ProgressRequests } from "./progress-requests.ts";
 
 /** The watches of one range. */
 interface Shared {
-  readonly range: KeyRange;
+  readonly range: RequestRange;
   readonly all: Set<Broadcast>;
 }
 
@@ -21,7 +21,7 @@ export class Broadcasts {
   readonly #context: ProxyContext;
   readonly #upstream: WatchStream;
   readonly #ranges: Map<string, Shared> = new Map();
-  readonly #broadcastOf: Map<Receiver, Broadcast> = new Map();
+  readonly #broadcastOf: Map<BroadcastReceiver, Broadcast> = new Map();
 
   constructor(context: ProxyContext, credentials: Fields) {
     this.#context = context;
@@ -34,7 +34,7 @@ export class Broadcasts {
    *
    * @param newestRevision of the cluster. Without it, the receiver may have to read old events first.
    */
-  add(range: KeyRange, receiver: Receiver, newestRevision: number = Number.POSITIVE_INFINITY): void {
+  add(range: RequestRange, receiver: BroadcastReceiver, newestRevision: number = Number.POSITIVE_INFINITY): void {
     const id = mapKeyOf(`${range.key.length}-${textOfBytes(range.key)}${textOfBytes(range.rangeEnd)}`);
     let shared = this.#ranges.get(id);
     if (shared === undefined) {
@@ -54,14 +54,14 @@ export class Broadcasts {
     if (shared.all.size > 1) this.progress.start(shared);
   }
 
-  #join(receiver: Receiver, broadcast: Broadcast): void {
+  #join(receiver: BroadcastReceiver, broadcast: Broadcast): void {
     if (broadcast.receivers.size > 0) this.#context.metrics.watchersShared += 1;
     broadcast.receivers.add(receiver);
     this.#broadcastOf.set(receiver, broadcast);
   }
 
   /** Stops the delivery. */
-  remove(receiver: Receiver): void {
+  remove(receiver: BroadcastReceiver): void {
     const broadcast = this.#broadcastOf.get(receiver);
     if (broadcast === undefined) return;
     this.#broadcastOf.delete(receiver);

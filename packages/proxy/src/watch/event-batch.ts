@@ -10,7 +10,7 @@ export interface EventFilter {
 }
 
 /** Events of one watch of the cluster, which are sent to many watchers. Each form is encoded once. */
-export class EventBatch {
+export class SharedEventBatch {
   readonly header: ResponseHeader;
   readonly firstRevision: number;
   readonly lastRevision: number;

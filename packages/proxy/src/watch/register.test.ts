@@ -14,19 +14,19 @@ import {
 import { utf8Encode as bytes } from "@quorate/base";
 import { failed } from "@quorate/client/testing";
 import { expect, test, vi } from "vitest";
-import { LeaderMonitor } from "../leader-monitor.ts";
+import { ClusterLeaderMonitor } from "../leader-monitor.ts";
 import {
-  type ClientCall,
+  type ProxiedCall,
   headerAt,
-  keyOf,
+  keyOfPair,
   type MemberStream,
   pairOf,
   ProxyWorld,
-  type WorldOptions,
+  type ProxyWorldOptions,
 } from "../testing/world.ts";
 import { Broadcasts } from "./broadcasts.ts";
-import { registerWatch } from "./register.ts";
-import { Users } from "./users.ts";
+import { registerProxyWatch } from "./register.ts";
+import { UserWatches } from "./user-watches.ts";
 
 /** A watch of the proxy at a member. */
 interface MemberWatch {
@@ -47,13 +47,14 @@ function textOf({ watchId, created, canceled, cancelReason, compactRevision, eve
   if (events.length === 0) return `${watchId} progress ${header?.revision}`;
   const texts = events.map(({ type, kv, prevKv }) => {
     const revision = kv && decodeKeyValue(kv).modRevision;
-    return `${type === EventType.DELETE ? "-" : "+"}${keyOf(kv)}@${revision}${prevKv ? `<${keyOf(prevKv)}` : ""}`;
+    return `${type === EventType.DELETE ? "-" : "+"}${keyOfPair(kv)}@${revision}${prevKv ? `<${keyOfPair(prevKv)}` : ""}`;
   });
   return `${watchId} ${texts.join(" ")}`;
 }
 
 /** Takes the responses that a client has received since the last time. */
-const taken = (client: ClientCall): string[] => client.answers.splice(0).map((one) => textOf(decodeWatchResponse(one)));
+const taken = (client: ProxiedCall): string[] =>
+  client.answers.splice(0).map((one) => textOf(decodeWatchResponse(one)));
 
 /** A proxy in front of a cluster at revision 10, which creates all watches. The test sends their events. */
 class Watching extends ProxyWorld {
@@ -61,9 +62,9 @@ class Watching extends ProxyWorld {
   readonly watches: MemberWatch[] = [];
   progressRequests = 0;
 
-  constructor(options?: WorldOptions) {
+  constructor(options?: ProxyWorldOptions) {
     super(options);
-    registerWatch(this.routes, this.context, new LeaderMonitor(this.context));
+    registerProxyWatch(this.routes, this.context, new ClusterLeaderMonitor(this.context));
     this.members.handlers[KVMethods.range] = (call) => call.answer({ header: headerAt(this.revision) });
     this.members.handlers[MaintenanceMethods.status] = (call) => call.answer({ version: "3.6.0" });
     this.members.onStream = (stream) => {
@@ -91,21 +92,21 @@ class Watching extends ProxyWorld {
     return this.watches.map(({ request }) => request.startRevision);
   }
 
-  client(metadata = {}): ClientCall {
+  client(metadata = {}): ProxiedCall {
     return this.open(WatchMethods.watch, { metadata });
   }
 
-  async request(client: ClientCall, request: object): Promise<void> {
+  async request(client: ProxiedCall, request: object): Promise<void> {
     client.send(encodeWatchRequest(request));
     await this.clock.settle();
   }
 
-  create(client: ClientCall, more: Partial<WatchCreateRequest> = {}): Promise<void> {
+  create(client: ProxiedCall, more: Partial<WatchCreateRequest> = {}): Promise<void> {
     return this.request(client, { createRequest: { ...newWatchCreateRequest(), key: bytes("k"), ...more } });
   }
 
   /** Opens a stream with these watches, and drops the responses that confirm them. */
-  async watching(...requests: Partial<WatchCreateRequest>[]): Promise<ClientCall> {
+  async watching(...requests: Partial<WatchCreateRequest>[]): Promise<ProxiedCall> {
     const client = this.client();
     for (const request of requests) await this.create(client, request);
     taken(client);
@@ -181,7 +182,7 @@ test("a watcher whose permission the cluster does not tell joins no shared watch
 
 test("a proxy forgets a user when the last stream has ended, also if an end is reported twice", () => {
   const world = new Watching();
-  const users = new Users(world.context);
+  const users = new UserWatches(world.context);
   const open = () => users.open(world.client({ token: "t" }).atProxy);
   const first = open();
   const second = open();

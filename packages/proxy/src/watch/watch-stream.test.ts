@@ -13,11 +13,11 @@ import { VirtualClock } from "@quorate/base/testing";
 import type { ServerStream } from "@quorate/grpc";
 import { expect, test } from "vitest";
 import type { ProxyContext } from "../context.ts";
-import type { KeyRange } from "../key-range.ts";
+import type { RequestRange } from "../key-range.ts";
 import { contextFor } from "../testing/context.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import { CurrentRevision } from "./current-revision.ts";
-import { type WatchParts, WatchStream } from "./watch-stream.ts";
+import { type WatchParts, ProxyWatchStream } from "./watch-stream.ts";
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -47,7 +47,7 @@ test("requests for progress that arrive together get one answer, after the watch
     write: ([message]: readonly [Uint8Array]) => responses.push(decodeWatchResponse(message)) > 0,
   };
   const parts = partsOf(context);
-  const stream = new WatchStream(client as unknown as ServerStream, parts);
+  const stream = new ProxyWatchStream(client as unknown as ServerStream, parts);
   const createRequest = { ...newWatchCreateRequest(), key: Buffer.from("k") };
   stream.take({ ...newWatchRequest(), createRequest });
   await settled();
@@ -70,7 +70,7 @@ test("the answer to a progress request waits for the old events of a watch that 
     resume: () => undefined,
     write: ([message]: readonly [Uint8Array]) => ids.push(decodeWatchResponse(message).watchId) > 0,
   };
-  const stream = new WatchStream(client as unknown as ServerStream, partsOf(context));
+  const stream = new ProxyWatchStream(client as unknown as ServerStream, partsOf(context));
   const createRequest = { ...newWatchCreateRequest(), key: Buffer.from("k"), startRevision: 2 };
   for (const request of [
     { createRequest },
@@ -99,8 +99,8 @@ test("a cancelled watch of a proxy uses no memory while no member can be reached
   };
   const client = { onDrain: () => undefined, holdRequest: () => undefined } as unknown as ServerStream;
   const createRequest = { ...newWatchCreateRequest(), key: Buffer.from("k") };
-  const open = (): WatchStream => {
-    const stream = new WatchStream(client, parts);
+  const open = (): ProxyWatchStream => {
+    const stream = new ProxyWatchStream(client, parts);
     stream.take({ ...newWatchRequest(), createRequest });
     return stream;
   };
@@ -118,8 +118,12 @@ test("a cancelled watch of a proxy uses no memory while no member can be reached
 test("watches of a proxy keep only their keys in memory, and are refused when there are too many", async () => {
   const header = { ...newResponseHeader(), revision: 9 };
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
-  const ranges: KeyRange[] = [];
-  const broadcasts = { add: (range: KeyRange) => ranges.push(range), remove: () => undefined, progress: { stop() {} } };
+  const ranges: RequestRange[] = [];
+  const broadcasts = {
+    add: (range: RequestRange) => ranges.push(range),
+    remove: () => undefined,
+    progress: { stop() {} },
+  };
   const memory = new MemoryBudget(250_000);
   const parts = { ...partsOf(context), broadcasts: broadcasts as unknown as Broadcasts, memory };
   const responses: WatchResponse[] = [];
@@ -130,7 +134,7 @@ test("watches of a proxy keep only their keys in memory, and are refused when th
     resume: () => undefined,
     write: ([message]: readonly [Uint8Array]) => responses.push(decodeWatchResponse(message)) > 0,
   };
-  const stream = new WatchStream(client as unknown as ServerStream, parts);
+  const stream = new ProxyWatchStream(client as unknown as ServerStream, parts);
   const chunk = new Uint8Array(1_000_000);
   const create = async (): Promise<void> => {
     stream.take({
@@ -158,7 +162,7 @@ test("the watches of a client that has left end in several turns, so that a prox
   const parts = { ...partsOf(context), broadcasts: broadcasts as unknown as Broadcasts };
   const ignored = (): void => undefined;
   const client = { onDrain: ignored, holdRequest: ignored, resume: ignored, pause: ignored, write: () => true };
-  const stream = new WatchStream(client as unknown as ServerStream, parts);
+  const stream = new ProxyWatchStream(client as unknown as ServerStream, parts);
   const createRequest = { ...newWatchCreateRequest(), key: Buffer.from("k") };
   for (let i = 0; i < 2000; i++) stream.take({ ...newWatchRequest(), createRequest });
   for (let turn = 0; turn < 10; turn++) await settled();
@@ -171,11 +175,11 @@ test("the watches of a client that has left end in several turns, so that a prox
 test("a stream that ends while it takes the next requests creates no watches any more", async () => {
   const header = { ...newResponseHeader(), revision: 9 };
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
-  const added: KeyRange[] = [];
-  const broadcasts = { add: (range: KeyRange) => added.push(range), progress: { stop: () => undefined } };
+  const added: RequestRange[] = [];
+  const broadcasts = { add: (range: RequestRange) => added.push(range), progress: { stop: () => undefined } };
   const parts = { ...partsOf(context), broadcasts: broadcasts as unknown as Broadcasts };
   const client = { onDrain: () => undefined, holdRequest: () => undefined, resume: () => stream.close() };
-  const stream = new WatchStream(client as unknown as ServerStream, parts);
+  const stream = new ProxyWatchStream(client as unknown as ServerStream, parts);
   stream.take({ ...newWatchRequest(), createRequest: { ...newWatchCreateRequest(), key: Buffer.from("k") } });
   for (let turn = 0; turn < 3; turn++) await settled();
   expect(added).toEqual([]);

@@ -8,18 +8,18 @@ import {
 import { concatBytes, emptyBytes, SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
 import { contextFor } from "../testing/context.ts";
-import { EventBatch } from "./event-batch.ts";
+import { SharedEventBatch } from "./event-batch.ts";
 import { Watcher } from "./watcher.ts";
 
 const key = Buffer.from("k");
 const { namespace } = contextFor({});
 
-function batchOf(first: number, last: number): EventBatch {
+function batchOf(first: number, last: number): SharedEventBatch {
   const events = Array.from({ length: last - first + 1 }, (_, i) => ({
     type: "put",
     kv: { ...newKeyValue(), key, modRevision: first + i },
   }));
-  return new EventBatch({ header: { ...newResponseHeader(), revision: last }, events } as never, namespace);
+  return new SharedEventBatch({ header: { ...newResponseHeader(), revision: last }, events } as never, namespace);
 }
 
 test("a client that stops reading again and again gets each event once, if its watcher resumes where it says", () => {

@@ -1,10 +1,10 @@
 import { encodeWatchResponse, newResponseHeader, type WatchCreateRequest } from "@quorate/api";
 import { errorText } from "@quorate/base";
 import { CompactedError } from "@quorate/client";
-import type { KeyRange } from "../key-range.ts";
-import type { Receiver } from "./broadcast.ts";
-import type { EventBatch, EventFilter } from "./event-batch.ts";
-import { isDenial } from "../permissions.ts";
+import type { RequestRange } from "../key-range.ts";
+import type { BroadcastReceiver } from "./broadcast.ts";
+import type { SharedEventBatch, EventFilter } from "./event-batch.ts";
+import { isPermissionDenial } from "../permissions.ts";
 
 /** Event filters of a request, by number. */
 const Filter = { noPut: 0, noDelete: 1 } as const;
@@ -27,9 +27,9 @@ export interface WatcherOwner {
 }
 
 /** One watcher of a client. */
-export class Watcher implements Receiver {
+export class Watcher implements BroadcastReceiver {
   readonly id: number;
-  readonly range: KeyRange;
+  readonly range: RequestRange;
   readonly #startRevision: number;
   nextRevision: number;
   isCompacted = false;
@@ -38,7 +38,13 @@ export class Watcher implements Receiver {
   readonly #allowsFragments: boolean;
   readonly #owner: WatcherOwner;
 
-  constructor(id: number, request: WatchCreateRequest, range: KeyRange, startRevision: number, owner: WatcherOwner) {
+  constructor(
+    id: number,
+    request: WatchCreateRequest,
+    range: RequestRange,
+    startRevision: number,
+    owner: WatcherOwner,
+  ) {
     this.id = id;
     this.range = range;
     this.#startRevision = startRevision;
@@ -62,7 +68,7 @@ export class Watcher implements Receiver {
     return this.#startRevision > revision + 1 && this.nextRevision === this.#startRevision;
   }
 
-  deliver(batch: EventBatch): void {
+  deliver(batch: SharedEventBatch): void {
     if (batch.lastRevision + 1 < this.nextRevision) return;
     if (batch.isProgress) {
       this.nextRevision = batch.lastRevision + 1;
@@ -79,7 +85,7 @@ export class Watcher implements Receiver {
     if (fields.length > 0) this.#send(encodeWatchResponse({ header: batch.header, watchId: this.id }), fields);
   }
 
-  #progress(batch: EventBatch): void {
+  #progress(batch: SharedEventBatch): void {
     if (this.#wantsProgress && this.#owner.isReading) {
       this.#owner.send([encodeWatchResponse({ header: batch.header, watchId: this.id })]);
     }
@@ -109,7 +115,7 @@ export class Watcher implements Receiver {
 
   fail(error: unknown): void {
     // The token has ended, for example with the restart of a member. Only the client can get a new one.
-    if (isDenial(error) && error.code !== "permissionDenied") return this.#owner.interrupt(error.message);
+    if (isPermissionDenial(error) && error.code !== "permissionDenied") return this.#owner.interrupt(error.message);
     const canceled = { watchId: this.id, canceled: true };
     if (error instanceof CompactedError) {
       const { header, compactRevision } = error;

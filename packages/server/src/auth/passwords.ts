@@ -59,7 +59,7 @@ export async function servePasswords(): Promise<void> {
 /** Hashes and compares passwords in other threads, so that logins delay no heartbeat. */
 export class Passwords {
   /** Each waiting job counts as 1. */
-  readonly places: SharedMemoryBudget = new SharedMemoryBudget(waitingMax);
+  readonly queueBudget: SharedMemoryBudget = new SharedMemoryBudget(waitingMax);
   readonly #clock: Clock;
   readonly #cost: number;
   readonly #threadsMax: number;
@@ -99,9 +99,9 @@ export class Passwords {
   }
 
   #add(job: PasswordJob, signal: Signal, peer?: CallPeer): Task {
-    if (!this.places.tryAdd(1, peer)) {
+    if (!this.queueBudget.tryAdd(1, peer)) {
       throw new KvError("tooManyRequests", {
-        explanation: `${this.places.bytes} passwords wait for their check. Try again later, and keep the token.`,
+        explanation: `${this.queueBudget.bytes} passwords wait for their check. Try again later, and keep the token.`,
       });
     }
     let settle: Task["settle"] = () => undefined;
@@ -118,7 +118,7 @@ export class Passwords {
     while (this.#busy < this.#threadsMax) {
       const task = this.#waiting.shift();
       if (task === undefined) return;
-      this.places.add(-1, task.peer);
+      this.queueBudget.add(-1, task.peer);
       const isWanted = task.signals.some(({ aborted }) => !aborted);
       task.settle(isWanted ? this.#run(task.job) : Promise.reject(new AbortError("the caller gave up")));
     }

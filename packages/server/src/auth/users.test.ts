@@ -11,15 +11,15 @@ import { Metadata } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import { anonymous, type AuthStore, RequestKind, type Requester } from "@quorate/state";
 import { describe, expect, test, vi } from "vitest";
-import { fromJson } from "../gateway/from-json.ts";
+import { requestFromJson } from "../gateway/from-json.ts";
 import { schemaOf } from "../gateway/schema.ts";
-import { toJson } from "../gateway/to-json.ts";
+import { responseToJson } from "../gateway/to-json.ts";
 import { ServedMember } from "../testing/served-member.ts";
 import { hashPassword, runJob } from "./bcrypt.ts";
 import { type JwtTokens, openJwt } from "./jwt.ts";
 import { admitHttpAdmin } from "./login.ts";
 import type { Passwords } from "./passwords.ts";
-import { type Credentials, Users } from "./users.ts";
+import { type CallCredentials, Users } from "./users.ts";
 
 const hash = hashPassword("p:w", 4);
 const newJwt = (): Promise<JwtTokens> =>
@@ -45,10 +45,10 @@ async function started(jwt?: JwtTokens) {
   const ask = async (method: keyof typeof AuthMethods, request: object = {}, token = "root.1") => {
     const [from = "", to = ""] = methodSchemas[AuthMethods[method]] ?? [];
     const metadata = token === "" ? new Metadata() : new Metadata().add("token", token);
-    const call = served.begin(AuthMethods[method], fromJson(schemaOf(from), request), metadata);
+    const call = served.begin(AuthMethods[method], requestFromJson(schemaOf(from), request), metadata);
     await served.clock.runUntil(() => call.answer !== undefined, "an answer");
     if (call.answer instanceof Error) return call.answer.message.replace("etcdserver: ", "");
-    const { header, ...rest } = JSON.parse(toJson(schemaOf(to), call.answer as Uint8Array));
+    const { header, ...rest } = JSON.parse(responseToJson(schemaOf(to), call.answer as Uint8Array));
     expect(header.revision).toBe("1");
     return rest;
   };
@@ -56,7 +56,7 @@ async function started(jwt?: JwtTokens) {
 }
 
 describe("identifying the user of a call", () => {
-  const callWith = (headers: Record<string, string>, commonName?: string): Credentials => ({
+  const callWith = (headers: Record<string, string>, commonName?: string): CallCredentials => ({
     peer: { address: "10.0.0.9", commonName },
     metadata: { get: (name) => headers[name] },
   });
@@ -72,7 +72,7 @@ describe("identifying the user of a call", () => {
     };
     const member = { machine: { auth }, lead: 1n, applied: 10, whenLinearizable };
     const users = new Users(member as unknown as Member, jwt, usesCertificates);
-    const admitted = (call: Credentials, access: Access) =>
+    const admitted = (call: CallCredentials, access: Access) =>
       Promise.resolve(users.admit(call, access)).then(({ username }) => username, codeOf);
     return { auth, state, member, users, admitted };
   }
@@ -91,7 +91,7 @@ describe("identifying the user of a call", () => {
     expect(new Users(member as unknown as Member, undefined, false).identify(callWith({}, "root"))).toEqual(anonymous);
     expect(() => users.identify(callWith({ token: "none.1" }, "root"))).toThrow("invalid auth token");
     auth.setEnabled(false);
-    expect([calls[0], callWith({ token: "none.1" })].map((call) => users.identify(call as Credentials))).toEqual([
+    expect([calls[0], callWith({ token: "none.1" })].map((call) => users.identify(call as CallCredentials))).toEqual([
       anonymous,
       anonymous,
     ]);
@@ -351,7 +351,7 @@ describe("the service Auth", () => {
     const token = await jwt.sign({ username: "ann", authRevision: 1 });
     const sign = vi.spyOn(jwt, "sign").mockResolvedValue(token);
     const proposals = vi.spyOn(member, "whenProposed");
-    const request = fromJson(schemaOf("AuthenticateRequest"), { name: "ann", password: "p:w" });
+    const request = requestFromJson(schemaOf("AuthenticateRequest"), { name: "ann", password: "p:w" });
     expect(decodeAuthenticateResponse(await served.call(AuthMethods.authenticate, request)).token).toBe(token);
     expect(sign.mock.calls).toEqual([[{ username: "ann", authRevision: 1 }, expect.stringMatching(/^\$2a\$/)]]);
     expect(proposals.mock.calls.filter(([kind]) => kind === RequestKind.authenticate)).toEqual([]);

@@ -7,12 +7,12 @@ import type { JwtTokens } from "./jwt.ts";
 import type { OpenedTokens } from "./token-opening.ts";
 
 /** What tells the user of a call. */
-export type Credentials = Pick<Call, "peer"> & { readonly metadata: Pick<Call["metadata"], "get"> };
+export type CallCredentials = Pick<Call, "peer"> & { readonly metadata: Pick<Call["metadata"], "get"> };
 
 /** Converts a name to the form in which the state has it: one character for each byte. */
 export const storedName = (name: string): string => textOfBytes(utf8Encode(name));
 
-export function tokenOf({ metadata }: Credentials): string | undefined {
+export function tokenOf({ metadata }: CallCredentials): string | undefined {
   const token = metadata.get("token") ?? metadata.get("authorization");
   return token?.startsWith("Bearer ") === true ? token.slice("Bearer ".length) : token;
 }
@@ -42,7 +42,7 @@ export class Users {
   }
 
   /** Returns undefined for a token that is invalid, or that `admit` has not seen. */
-  #find(call: Credentials): Requester | undefined {
+  #find(call: CallCredentials): Requester | undefined {
     const { auth } = this;
     if (!auth.isEnabled) return anonymous;
     const token = tokenOf(call);
@@ -59,7 +59,7 @@ export class Users {
   }
 
   /** An administrator may use a token after other changes of users, but not after a change of the own password. */
-  #findByJwt(jwt: JwtTokens, token: string, call: Credentials): Requester | undefined {
+  #findByJwt(jwt: JwtTokens, token: string, call: CallCredentials): Requester | undefined {
     const who = jwt.known(token, call);
     if (who === undefined || who.authRevision >= this.auth.revision) return who;
     const user = this.auth.users.get(who.username);
@@ -75,14 +75,14 @@ export class Users {
   }
 
   /** Returns the user of an admitted call as it is now. @throws KvError if its token is not valid any more. */
-  identify(call: Credentials): Requester {
+  identify(call: CallCredentials): Requester {
     const who = this.#find(call);
     if (who === undefined) throw new KvError("invalidAuthToken");
     return who;
   }
 
   /** Identifies the user again if users or roles have changed since `who` was found. */
-  current(call: Credentials, who: Requester): Requester {
+  current(call: CallCredentials, who: Requester): Requester {
     return who.authRevision === this.auth.revision ? who : this.identify(call);
   }
 
@@ -92,13 +92,13 @@ export class Users {
   }
 
   /** Returns the user of a new call. @throws KvError, or rejects with it, if the user may not make such a call. */
-  admit(call: Credentials, access: Access): Requester | Promise<Requester> {
+  admit(call: CallCredentials, access: Access): Requester | Promise<Requester> {
     if (access === "anybody") return anonymous;
     const who = this.#find(call);
     return who !== undefined && this.#denial(who, access) === undefined ? who : this.#admitLater(call, access);
   }
 
-  async #admitLater(call: Credentials, access: Access): Promise<Requester> {
+  async #admitLater(call: CallCredentials, access: Access): Promise<Requester> {
     const token = tokenOf(call);
     if (token !== undefined) await this.jwt?.verify(token, call);
     let who = this.#find(call);
@@ -121,7 +121,7 @@ export class Users {
   }
 
   /** Returns the user of an admitted call if `check` permits it, at the latest after `catchUp`. Rejects with `KvError`. */
-  async permitted(call: Credentials, check: (auth: AuthStore, who: Requester) => Denial): Promise<Requester> {
+  async permitted(call: CallCredentials, check: (auth: AuthStore, who: Requester) => Denial): Promise<Requester> {
     const first = this.identify(call);
     if (check(this.auth, first) === undefined) return first;
     await this.catchUp();

@@ -18,7 +18,7 @@ const textsOf = (urls: readonly MemberUrl[]): string[] => urls.map((url) => url.
  *
  * @throws BootError if this process may not read the directory.
  */
-export function hasLog(config: Pick<ServerConfig, "dataDir" | "walDir">, disk: Disk): boolean {
+export function hasWal(config: Pick<ServerConfig, "dataDir" | "walDir">, disk: Disk): boolean {
   const walDir = config.walDir === "" ? `${config.dataDir}/member/wal` : config.walDir;
   try {
     return disk.info(walDir)?.kind === "directory" && disk.list(walDir).some((name) => name.endsWith(".wal"));
@@ -27,13 +27,13 @@ export function hasLog(config: Pick<ServerConfig, "dataDir" | "walDir">, disk: D
   }
 }
 
-function initialCluster(text: string, isFounded: () => boolean): Map<string, readonly string[]> {
+function initialCluster(text: string, isBootstrapped: () => boolean): Map<string, readonly string[]> {
   const cluster = new Map<string, readonly string[]>();
   try {
     for (const [name, urls] of parseInitialCluster(text)) cluster.set(name, textsOf(urls));
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
-    if (!isFounded()) {
+    if (!isBootstrapped()) {
       const message = `error setting up initial cluster: ${error.message} (--initial-cluster)`;
       throw new BootError(message, { cause: error });
     }
@@ -56,7 +56,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     walDir,
     advertisePeerUrls: textsOf(config.initialAdvertisePeerUrls),
     advertiseClientUrls: textsOf(config.advertiseClientUrls),
-    initialCluster: initialCluster(config.initialCluster, () => hasLog(config, disk)),
+    initialCluster: initialCluster(config.initialCluster, () => hasWal(config, disk)),
     initialClusterState: config.initialClusterState,
     initialClusterToken: config.initialClusterToken,
     heartbeatMs: config.heartbeatIntervalMs,

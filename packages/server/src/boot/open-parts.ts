@@ -18,14 +18,14 @@ import { ServerMetrics } from "../metrics/server-metrics.ts";
 import { slowCallLog, slowRequestLog } from "../metrics/slow-requests.ts";
 import { checkAddresses } from "../network/listen-addresses.ts";
 import { localAddress, logLocalAddress } from "../network/local-address.ts";
-import { createDirectory } from "../network/peer-queries.ts";
+import { createPeerQueries } from "../network/peer-queries.ts";
 import { openTlsPolicies, type TlsPolicies } from "../tls/policies.ts";
 import { PortAccess } from "../tls/port-access.ts";
 import { checkInitialData, defragmentAtStart } from "../upkeep/upkeep.ts";
 import { warnOfMode, warnOfNoFlock } from "./directory-warnings.ts";
-import { hasLog, memberOptions } from "./member-options.ts";
-import type { Surroundings } from "./overrides.ts";
-import type { Attempt, ServerJoiner } from "./start-mode.ts";
+import { hasWal, memberOptions } from "./member-options.ts";
+import type { ServerOverrides } from "./overrides.ts";
+import type { StartAttempt, ServerJoiner } from "./start-hooks.ts";
 
 /** What a server needs before it can be created. */
 export interface ServerParts {
@@ -37,7 +37,7 @@ export interface ServerParts {
   readonly dial: DialSettings;
   readonly metrics: ServerMetrics;
   readonly jwt: OpenedTokens;
-  readonly around: Surroundings;
+  readonly overrides: ServerOverrides;
   readonly joiner: ServerJoiner | undefined;
 }
 
@@ -49,12 +49,12 @@ export interface ServerParts {
 export async function openServerParts(
   config: ServerConfig,
   logger: ZapLogger,
-  around: Surroundings,
-  hold?: Attempt["hold"],
+  overrides: ServerOverrides,
+  hold?: StartAttempt["hold"],
 ): Promise<ServerParts> {
-  const { joining, portFor, clock = new NodeClock() } = around;
+  const { hooks, portFor, clock = new NodeClock() } = overrides;
   await checkAddresses(config);
-  const tls = around.tls ?? (await (joining?.tls?.(config, logger) ?? openTlsPolicies(config, logger)));
+  const tls = overrides.tls ?? (await (hooks?.tls?.(config, logger) ?? openTlsPolicies(config, logger)));
   const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
   logLocalAddress(config, logger);
   const slowMs = config.warningApplyDurationMs;
@@ -69,32 +69,32 @@ export async function openServerParts(
     clock,
     scheduler,
     random: new NodeRandom(),
-    disk: around.disk ?? new NodeDisk(() => warnOfNoFlock(logger)),
+    disk: overrides.disk ?? new NodeDisk(() => warnOfNoFlock(logger)),
     logger: logger.for("etcdserver/server.go:1", "raft"),
-    directory: createDirectory(scheduler, logger, dial) satisfies ClusterDirectory,
+    directory: createPeerQueries(scheduler, logger, dial) satisfies ClusterDirectory,
     observer: metrics.store.observer,
-    ...(joining?.peers && { peers: joining.peers(config) }),
+    ...(hooks?.peers && { peers: hooks.peers(config) }),
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
-      joining?.onWaiting?.();
+      hooks?.onWaiting?.();
       return listening;
     },
   };
   await hold?.(ports);
   warnOfMode(config.dataDir, ports.disk, logger);
-  const isNew = !hasLog(config, ports.disk);
+  const isNew = !hasWal(config, ports.disk);
   const discovers =
-    isNew && joining === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
+    isNew && hooks === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
   const complete = discovers
     ? await (await import("../discovery/discover.ts")).discover(config, ports.directory, logger)
     : config;
   const access = new PortAccess(config, tls);
-  const options = { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring, ...around.once };
-  const joiner = joining?.joiner?.({ config, logger });
+  const options = { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring, ...overrides.once };
+  const joiner = hooks?.joiner?.({ config, logger });
   const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
   try {
     checkTokens(jwt, storage.machine.auth, logger);
-    const quiet = { ...ports, directory: createDirectory(scheduler, silentLogger, dial) };
+    const quiet = { ...ports, directory: createPeerQueries(scheduler, silentLogger, dial) };
     // This process has just run the member, and the lost ones would only delay it.
     if (options.isRecovering !== true) {
       await awaitCurrentKey(options, quiet, storage);
@@ -106,5 +106,5 @@ export async function openServerParts(
     await storage.close();
     throw error;
   }
-  return { options, ports, storage, tls, access, dial, metrics, jwt, around, joiner };
+  return { options, ports, storage, tls, access, dial, metrics, jwt, overrides, joiner };
 }

@@ -6,10 +6,10 @@ import type { NodeClock } from "@quorate/platform";
 import type { AuditOutput } from "../audit/audit-output.ts";
 import type { PasswordThread } from "../auth/passwords.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
-import type { Joining } from "./start-mode.ts";
+import type { StartHooks } from "./start-hooks.ts";
 
-export interface Surroundings extends Pick<DialSettings, "portFor"> {
-  readonly joining?: Joining | undefined;
+export interface ServerOverrides extends Pick<DialSettings, "portFor"> {
+  readonly hooks?: StartHooks | undefined;
   /** Options for this start only, which the member has asked for when it stopped. */
   readonly once?: Partial<MemberOptions> | undefined;
   /** The target of `--audit-log`. It belongs to the process, which may run several members one after the other. */

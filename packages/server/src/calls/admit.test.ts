@@ -6,7 +6,7 @@ import { anonymous } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import { ApplyMetrics } from "../metrics/applies.ts";
 import { RequestMetrics } from "../metrics/requests.ts";
-import { alarmText } from "../status/alarm-text.ts";
+import { statusAlarmText } from "../status/alarm-text.ts";
 import { ServedMember, TestCall } from "../testing/served-member.ts";
 import { admit, clientName } from "./admit.ts";
 import type { CallContext } from "./context.ts";
@@ -142,7 +142,7 @@ test("a RangeError of a handler is logged as an internal error with its stack, a
 });
 
 test("the text of an alarm leaves out member 0, and has the number of an unknown type", () => {
-  expect(alarmText({ memberId: toMemberId(5n), alarm: 1 })).toBe("memberID:5 alarm:NOSPACE ");
-  expect(alarmText({ memberId: noMember, alarm: 2 })).toBe("alarm:CORRUPT ");
-  expect(alarmText({ memberId: toMemberId(5n), alarm: 7 })).toBe("memberID:5 alarm:7 ");
+  expect(statusAlarmText({ memberId: toMemberId(5n), alarm: 1 })).toBe("memberID:5 alarm:NOSPACE ");
+  expect(statusAlarmText({ memberId: noMember, alarm: 2 })).toBe("alarm:CORRUPT ");
+  expect(statusAlarmText({ memberId: toMemberId(5n), alarm: 7 })).toBe("memberID:5 alarm:7 ");
 });

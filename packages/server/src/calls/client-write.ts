@@ -49,17 +49,17 @@ class ClientWrite implements Write, Waiter<Outcome> {
   }
 
   settle(outcome: Outcome): void {
-    this.#context.turns.end(this, true);
+    this.#context.writeQueue.end(this, true);
     this.#answer(this.#call, outcome);
   }
 
   fail(error: unknown): void {
-    this.#context.turns.end(this, false);
+    this.#context.writeQueue.end(this, false);
     failCall(this.#context, this.#call, error);
   }
 }
 
 /** Proposes a write in the turn of its connection, unless the client has given up by then. */
-export function proposeInTurn(context: CallContext, request: WriteRequest): void {
-  context.turns.add(new ClientWrite(context, request));
+export function queueWrite(context: CallContext, request: WriteRequest): void {
+  context.writeQueue.add(new ClientWrite(context, request));
 }

@@ -1,5 +1,5 @@
 import type { Call, Clock, Scheduler } from "@quorate/base";
-import type { FailContext, Routes, WriteTurns } from "@quorate/calls";
+import type { FailContext, Routes, FairWriteQueue } from "@quorate/calls";
 import type { Member, Requester } from "@quorate/member";
 import type { AuditLog } from "../audit/audit-log.ts";
 import type { Users } from "../auth/users.ts";
@@ -20,7 +20,7 @@ export interface CallContext extends FailContext {
   readonly users: Users;
   whenElected(): Promise<void>;
   readonly headers: Headers;
-  readonly turns: WriteTurns;
+  readonly writeQueue: FairWriteQueue;
   readonly traffic: Traffic;
   /** Undefined without `--audit-log`. */
   readonly audit?: AuditLog | undefined;

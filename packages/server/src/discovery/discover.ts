@@ -4,7 +4,7 @@ import { KvError } from "@quorate/api";
 import { errorText, hexId, type Logger } from "@quorate/base";
 import { Client, CompactedError, isTemporary, type TlsOptions, type User } from "@quorate/client";
 import { BootError, type ClusterDirectory, newCluster } from "@quorate/member";
-import { pemText, readBytes, readSystemAuthorities, searchSrv } from "@quorate/platform";
+import { pemText, readBytes, readSystemCas, searchSrv } from "@quorate/platform";
 import type { DiscoveryConfig, ServerConfig } from "../flags/config.ts";
 import { clusterFromRegistry } from "./registry.ts";
 import { clusterFromSrv } from "./srv.ts";
@@ -24,7 +24,7 @@ function tlsOf({
   );
   const isSecure = !insecureTransport || insecureSkipTlsVerify || endpoints.some((url) => url.startsWith("https:"));
   if (!isSecure && (cert ?? key ?? ca) === undefined) return undefined;
-  return { cert, key, ca: ca ?? readSystemAuthorities(), insecureSkipVerify: insecureSkipTlsVerify };
+  return { cert, key, ca: ca ?? readSystemCas(), insecureSkipVerify: insecureSkipTlsVerify };
 }
 
 function userOf({ user, password }: DiscoveryConfig): User | undefined {

@@ -7,7 +7,7 @@ import { type Logger, utf8Decode, utf8Encode } from "@quorate/base";
 import { type Client, prefixEnd } from "@quorate/client";
 import { BootError } from "@quorate/member";
 
-export interface Applicant {
+export interface Registrant {
   readonly token: string;
   /** In hexadecimal. */
   readonly id: string;
@@ -30,7 +30,7 @@ async function readSize(client: Registry, key: string): Promise<number> {
 /** Registers this member, and waits for the others. Returns the text for `--initial-cluster`. May be repeated. */
 export async function clusterFromRegistry(
   client: Registry,
-  { token, id, name, peerUrls }: Applicant,
+  { token, id, name, peerUrls }: Registrant,
   logger: Logger,
 ): Promise<string> {
   const root = `/_etcd/registry/${token}/`.replace(/\/+/g, "/");

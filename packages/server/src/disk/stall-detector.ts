@@ -38,7 +38,7 @@ export class StallDetector {
   readonly #sampleMsMax: number;
   #last: DiskSample | undefined;
   #stuckMs = 0;
-  #calmMs = 0;
+  #healthyMs = 0;
 
   constructor({ electionMs, heartbeatMs }: Pick<MemberOptions, "electionMs" | "heartbeatMs">) {
     this.timeoutMs = Math.max(timeoutMsMin, electionMs);
@@ -53,13 +53,14 @@ export class StallDetector {
     this.#last = sample;
     this.waitedMs = oldest !== undefined && oldest === last.oldest ? this.waitedMs + passedMs : 0;
     this.#stuckMs = applied < known && applied === last.applied ? this.#stuckMs + passedMs : 0;
-    this.#calmMs = this.waitedMs < this.timeoutMs ? this.#calmMs + passedMs : 0;
+    this.#healthyMs = this.waitedMs < this.timeoutMs ? this.#healthyMs + passedMs : 0;
     this.state = this.#next(oldest);
   }
 
   #next(oldest: DiskOperation | undefined): DiskState {
     const { state, timeoutMs, waitedMs } = this;
-    if (oldest === undefined || waitedMs < timeoutMs) return this.#calmMs >= workingAfter * timeoutMs ? working : state;
+    if (oldest === undefined || waitedMs < timeoutMs)
+      return this.#healthyMs >= workingAfter * timeoutMs ? working : state;
     if (waitedMs >= stalledAfter * timeoutMs && this.#stuckMs >= timeoutMs) {
       const seconds = Math.round(waitedMs / 1000);
       // An open file keeps the temporary name with which it was created.

@@ -4,7 +4,7 @@ import type { Member } from "@quorate/member";
 import type { HttpCall } from "../http/http-call.ts";
 import { allowMethods, sendError, sendText } from "../http/responses.ts";
 import type { HealthCounters } from "../metrics/health-counters.ts";
-import { alarmName } from "../status/alarm-text.ts";
+import { healthAlarmName } from "../status/alarm-text.ts";
 
 /** Reads a key that does not exist. This uses only the index. */
 function localRead(member: Member): void {
@@ -48,7 +48,7 @@ export async function handleHealth(
 async function unhealthyReason(member: Member, query: URLSearchParams): Promise<string> {
   const excluded = new Set(query.getAll("exclude"));
   for (const { alarm } of member.machine.alarms.list()) {
-    const name = alarmName(alarm);
+    const name = healthAlarmName(alarm);
     if (!excluded.has(name)) return `ALARM ${name}`;
   }
   if (member.isPendingVoter) return "PENDING VOTER";

@@ -3,7 +3,7 @@ import { TLSSocket } from "node:tls";
 import { type Logger, noMember } from "@quorate/base";
 import type { HttpExchange } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
-import { type Gateway, gatewayPath } from "../gateway/gateway.ts";
+import { type JsonGateway, gatewayPath } from "../gateway/gateway.ts";
 import { metricsPath } from "../http/extra-listener.ts";
 import { type HttpCall, Http2Call, NodeHttpCall } from "../http/http-call.ts";
 import { requestUrl } from "../http/request-url.ts";
@@ -26,7 +26,7 @@ export interface RouterParts {
   versionJson(): string;
   metricsText(): string;
   /** Undefined with `--enable-grpc-gateway=false`. */
-  gateway?(): Gateway | undefined;
+  gateway?(): JsonGateway | undefined;
   /** Rejects with `KvError` unless the request comes from an administrator, or authentication is off. */
   admitAdmin(call: HttpCall): Promise<void>;
   /** Returns why the member is fenced, or has not begun to serve clients. Undefined if it serves them. */

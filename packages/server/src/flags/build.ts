@@ -66,8 +66,8 @@ function gates(v: FlagValues): Record<FeatureGate, boolean> {
   return Object.fromEntries(result) as Record<FeatureGate, boolean>;
 }
 
-function tls(v: FlagValues, side: "client" | "peer"): TlsConfig {
-  const prefix = side === "client" ? "" : "peer-";
+function tls(v: FlagValues, portKind: "client" | "peer"): TlsConfig {
+  const prefix = portKind === "client" ? "" : "peer-";
   return {
     certFile: v.string(`${prefix}cert-file`),
     keyFile: v.string(`${prefix}key-file`),
@@ -75,11 +75,11 @@ function tls(v: FlagValues, side: "client" | "peer"): TlsConfig {
     clientKeyFile: v.string(`${prefix}client-key-file`),
     clientCertAuth: v.bool(`${prefix}client-cert-auth`) || v.string("cluster-key") !== "",
     trustedCaFile: v.string(`${prefix}trusted-ca-file`),
-    crlFile: v.string(side === "client" ? "client-crl-file" : "peer-crl-file"),
-    allowedCommonNames: v.strings(`${side}-cert-allowed-cn`),
-    allowedHostnames: v.strings(`${side}-cert-allowed-hostname`),
+    crlFile: v.string(portKind === "client" ? "client-crl-file" : "peer-crl-file"),
+    allowedCommonNames: v.strings(`${portKind}-cert-allowed-cn`),
+    allowedHostnames: v.strings(`${portKind}-cert-allowed-hostname`),
     autoTls: v.bool(`${prefix}auto-tls`),
-    skipClientSanVerification: side === "peer" && v.bool("peer-skip-client-san-verification"),
+    skipClientSanVerification: portKind === "peer" && v.bool("peer-skip-client-san-verification"),
   };
 }
 

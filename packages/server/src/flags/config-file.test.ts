@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { config, load, refusal } from "../testing/flags.ts";
+import { config, load, flagRefusal } from "../testing/flags.ts";
 
 describe("the configuration file", () => {
   const file = `# a comment
@@ -97,23 +97,23 @@ socket-options: {reuse-port: true}
     ["name: [a", expect.stringMatching(/^f: line 1: Flow sequence .* must .* end with a \]$/)],
     ["a:\n  b: 1\n c: 2", "f: line 3: All mapping items must start at the same column"],
   ])("the configuration file %j is refused", (text, message) => {
-    expect(refusal(["--config-file=f"], {}, { f: text }).slice(0, 2)).toEqual([message, 1]);
+    expect(flagRefusal(["--config-file=f"], {}, { f: text }).slice(0, 2)).toEqual([message, 1]);
   });
 
   test("a configuration file with a value that contains itself is refused with one line", () => {
     const message = "f: a value contains itself, or has more than 100 levels";
     for (const f of ["cors: &a [*a]", "socket-options: &a {b: *a}"]) {
-      expect(refusal(["--config-file=f"], {}, { f }).slice(0, 2)).toEqual([message, 1]);
+      expect(flagRefusal(["--config-file=f"], {}, { f }).slice(0, 2)).toEqual([message, 1]);
     }
   });
 
   test("a configuration file with an error after a million carriage returns is refused before the test times out", () => {
     const f = `a: b${"\r".repeat(1_000_000)}c: d: e`;
-    expect(refusal(["--config-file=f"], {}, { f })[0]).toMatch(/^f: line 1: Nested mappings/);
+    expect(flagRefusal(["--config-file=f"], {}, { f })[0]).toMatch(/^f: line 1: Nested mappings/);
   });
 
   test("a configuration file with a wrong merge key is refused with one line", () => {
     const message = "f: Merge sources must be maps or map aliases";
-    expect(refusal(["--config-file=f"], {}, { f: "<<: name" }).slice(0, 2)).toEqual([message, 1]);
+    expect(flagRefusal(["--config-file=f"], {}, { f: "<<: name" }).slice(0, 2)).toEqual([message, 1]);
   });
 });

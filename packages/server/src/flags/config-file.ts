@@ -27,11 +27,11 @@ const groups: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
 function security(prefix: string): ReadonlyMap<string, string> {
   const keys = ["cert-file", "key-file", "client-cert-file", "client-key-file", "client-cert-auth"];
   const flags = new Map([...keys, "trusted-ca-file", "auto-tls"].map((key) => [key, prefix + key]));
-  const side = prefix === "" ? "client" : "peer";
-  flags.set("allowed-hostname", `${side}-cert-allowed-hostname`);
-  flags.set("crl-file", `${side}-crl-file`);
-  flags.set("allowed-cn", `${side}-cert-allowed-cn`);
-  if (side === "peer") flags.set("skip-client-san-verification", "peer-skip-client-san-verification");
+  const portKind = prefix === "" ? "client" : "peer";
+  flags.set("allowed-hostname", `${portKind}-cert-allowed-hostname`);
+  flags.set("crl-file", `${portKind}-crl-file`);
+  flags.set("allowed-cn", `${portKind}-cert-allowed-cn`);
+  if (portKind === "peer") flags.set("skip-client-san-verification", "peer-skip-client-san-verification");
   return flags;
 }
 

@@ -12,17 +12,17 @@ interface Restriction {
   readonly dials: boolean;
 }
 
-function restrictions(side: "client" | "peer", tls: TlsConfig): Restriction[] {
-  const prefix = side === "client" ? "--" : "--peer-";
+function restrictions(portKind: "client" | "peer", tls: TlsConfig): Restriction[] {
+  const prefix = portKind === "client" ? "--" : "--peer-";
   const one = (flag: string, isGiven: boolean, asks: boolean, dials: boolean): Restriction => {
-    return { flag, isGiven, asks, dials: dials && side === "peer" };
+    return { flag, isGiven, asks, dials: dials && portKind === "peer" };
   };
   return [
     one(`${prefix}client-cert-auth`, tls.clientCertAuth, true, false),
     one(`${prefix}trusted-ca-file`, tls.trustedCaFile !== "", true, true),
-    one(`--${side}-crl-file`, tls.crlFile !== "", false, true),
-    one(side === "peer" ? "--peer-cert-allowed-cn" : "allowed-cn", tls.allowedCommonNames.length > 0, false, false),
-    one(`--${side}-cert-allowed-hostname`, tls.allowedHostnames.length > 0, false, false),
+    one(`--${portKind}-crl-file`, tls.crlFile !== "", false, true),
+    one(portKind === "peer" ? "--peer-cert-allowed-cn" : "allowed-cn", tls.allowedCommonNames.length > 0, false, false),
+    one(`--${portKind}-cert-allowed-hostname`, tls.allowedHostnames.length > 0, false, false),
   ].filter(({ isGiven }) => isGiven);
 }
 
@@ -30,19 +30,19 @@ function restrictions(side: "client" | "peer", tls: TlsConfig): Restriction[] {
 export const isSelfSigned = (tls: TlsConfig): boolean => tls.autoTls && tls.certFile === "" && tls.keyFile === "";
 
 /** Tells whether a listener for clients, or for peers, uses TLS. */
-export function listensWithTls(config: ServerConfig, side: "client" | "peer"): boolean {
+export function listensWithTls(config: ServerConfig, portKind: "client" | "peer"): boolean {
   const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls, ...config.listenMetricsUrls];
-  return securedUrls(side === "client" ? clientUrls : config.listenPeerUrls).length > 0;
+  return securedUrls(portKind === "client" ? clientUrls : config.listenPeerUrls).length > 0;
 }
 
 /** Refuses a restriction on a port with a self-signed certificate. Such a port looks protected, but accepts everyone. */
 export function selfSignedProblem(config: ServerConfig): FlagProblem | undefined {
-  for (const [side, tls, prefix] of [
+  for (const [portKind, tls, prefix] of [
     ["client", config.clientTls, "--"],
     ["peer", config.peerTls, "--peer-"],
   ] as const) {
-    const flag = restrictions(side, tls)[0]?.flag;
-    if (flag === undefined || !isSelfSigned(tls) || !listensWithTls(config, side)) continue;
+    const flag = restrictions(portKind, tls)[0]?.flag;
+    if (flag === undefined || !isSelfSigned(tls) || !listensWithTls(config, portKind)) continue;
     const why = `${prefix}auto-tls accepts every client certificate; set ${prefix}cert-file instead of ${prefix}auto-tls`;
     return { stage: "start", flag, message: `${flag} cannot be enforced: ${why}` };
   }
@@ -52,24 +52,24 @@ export function selfSignedProblem(config: ServerConfig): FlagProblem | undefined
 /** Returns a warning for each restriction that has no effect. etcd starts with them too. */
 export function unenforcedNotices(config: ServerConfig): Notice[] {
   const notices: Notice[] = [];
-  for (const [side, tls, prefix] of [
+  for (const [portKind, tls, prefix] of [
     ["client", config.clientTls, "--"],
     ["peer", config.peerTls, "--peer-"],
   ] as const) {
-    const given = restrictions(side, tls);
+    const given = restrictions(portKind, tls);
     const isAsking = given.some(({ asks }) => asks);
     for (const { flag, dials } of given) {
       const warn = (why: string): void => {
         const rest = dials ? "; it applies only to this member's connections to https:// URLs" : "";
         notices.push({ level: "warn", message: `${flag} is not enforced: ${why}${rest}`, fields: { flag } });
       };
-      if (!listensWithTls(config, side)) {
+      if (!listensWithTls(config, portKind)) {
         warn(
-          `no ${side} URL uses TLS, so everyone can connect without a certificate; use https:// in --listen-${side}-urls`,
+          `no ${portKind} URL uses TLS, so everyone can connect without a certificate; use https:// in --listen-${portKind}-urls`,
         );
       } else if (!isAsking) {
         warn(
-          `the server does not request certificates from ${side}s, so everyone can connect; set ${prefix}trusted-ca-file`,
+          `the server does not request certificates from ${portKind}s, so everyone can connect; set ${prefix}trusted-ca-file`,
         );
       }
     }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { config, load, refusal } from "../testing/flags.ts";
+import { config, load, flagRefusal } from "../testing/flags.ts";
 
 describe("the configuration", () => {
   test("the default configuration equals that of etcd 3.6", () => {
@@ -71,7 +71,7 @@ describe("the configuration", () => {
     ["a.log", '{"maxsize": "1"}', '"maxsize" must be a whole number'],
     ["a.log", '{"max_size": 1}', 'unknown setting "max_size"'],
   ])("the rotation of %s with the settings %s is refused", (output, settings, text) => {
-    const [message] = refusal([
+    const [message] = flagRefusal([
       "--enable-log-rotation",
       `--log-outputs=${output}`,
       `--log-rotation-config-json=${settings}`,

@@ -1,7 +1,7 @@
 import { NodeDisk } from "@quorate/platform";
 import { describe, expect, test } from "vitest";
 import { memberOptions } from "../boot/member-options.ts";
-import { config, load, refusal } from "../testing/flags.ts";
+import { config, load, flagRefusal } from "../testing/flags.ts";
 
 const cluster = "default=http://localhost:2380,b=http://b:2380";
 
@@ -75,7 +75,7 @@ describe("flags for safe membership", () => {
     [["--addresses-changed", "--name=c", `--initial-cluster=${cluster}`], "does not name this member"],
     [["--addresses-changed", `--initial-cluster=${cluster},c=http://b:2380`], "http://b:2380 twice"],
   ])("the server refuses %j", (args, text) => {
-    expect(refusal(args)[0]).toContain(text);
+    expect(flagRefusal(args)[0]).toContain(text);
   });
 
   test.each([

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { config, load, refusal } from "../testing/flags.ts";
+import { config, load, flagRefusal } from "../testing/flags.ts";
 import { serverFlags, variableOf } from "./table.ts";
 
 /** Invalid command lines, with the first line that etcd 3.6.14 prints. */
@@ -81,12 +81,12 @@ describe("Go's flag syntax", () => {
   test("a boolean flag takes a value only after =", () => {
     expect(config(["--pre-vote=false"]).preVote).toBe(false);
     expect(config(["--pre-vote=F"]).preVote).toBe(false);
-    expect(refusal(["--pre-vote", "false"])).toEqual(['"false" is not a valid flag', 1, "false"]);
+    expect(flagRefusal(["--pre-vote", "false"])).toEqual(['"false" is not a valid flag', 1, "false"]);
   });
 
   test.each(unreadable)("the invalid command line %j exits with 2 and prints the usage", (args, message) => {
     const command = load(args);
-    expect(refusal(args).slice(0, 2)).toEqual([message, 2]);
+    expect(flagRefusal(args).slice(0, 2)).toEqual([message, 2]);
     expect(command.kind === "refused" && command.stderr.startsWith(`${message}\nUsage:\n\n  quorate start `)).toBe(
       true,
     );
@@ -152,7 +152,7 @@ describe("variables", () => {
   );
 
   test("a flag and its variable cannot both be set", () => {
-    const [message, exitCode] = refusal(["--name", "y"], { ETCD_NAME: "x" });
+    const [message, exitCode] = flagRefusal(["--name", "y"], { ETCD_NAME: "x" });
     expect(message).toContain("conflicting environment variable is shadowed by corresponding command-line flag");
     expect(message).toContain("ETCD_NAME");
     expect(exitCode).toBe(1);
@@ -160,7 +160,7 @@ describe("variables", () => {
 
   test("the error for an invalid variable names the variable", () => {
     const expected = ['invalid value "z" for ETCD_HEARTBEAT_INTERVAL: parse error', 1, "ETCD_HEARTBEAT_INTERVAL"];
-    expect(refusal([], { ETCD_HEARTBEAT_INTERVAL: "z" })).toEqual(expected);
+    expect(flagRefusal([], { ETCD_HEARTBEAT_INTERVAL: "z" })).toEqual(expected);
   });
 
   test("every flag has its own variable", () => {

@@ -4,7 +4,7 @@ import { decodeText, readBytes } from "@quorate/platform";
 import { findMember, type FlagEnvironment, loadServerConfig, type ServerCommand } from "./index.ts";
 
 /** Returns the text of a system error, as Go has it. */
-export function systemText(error: unknown): string {
+export function goErrorText(error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code;
   if (code === "ENOENT") return "no such file or directory";
   if (code === "EACCES") return "permission denied";
@@ -16,7 +16,7 @@ function readFile(path: string): string {
   try {
     return decodeText(readBytes(path));
   } catch (error) {
-    throw new Error(`open ${path}: ${systemText(error)}`, { cause: error });
+    throw new Error(`open ${path}: ${goErrorText(error)}`, { cause: error });
   }
 }
 
@@ -25,7 +25,7 @@ function fileProblem(path: string): string | undefined {
     readBytes(path);
     return undefined;
   } catch (error) {
-    return `open ${path}: ${systemText(error)}`;
+    return `open ${path}: ${goErrorText(error)}`;
   }
 }
 

@@ -123,7 +123,7 @@ const withoutEffect: readonly (readonly [name: string, kind: FlagKind])[] = [
   ["next-cluster-version-compatible", "bool"],
 ];
 
-const relics: FlagDefinition[] = withoutEffect.map(([name, kind]) => ({
+const ignoredFlags: FlagDefinition[] = withoutEffect.map(([name, kind]) => ({
   name,
   kind,
   fallback: kind === "bool" ? "false" : kind === "uint" ? "0" : "",
@@ -155,6 +155,6 @@ export const olderFlags: readonly FlagDefinition[] = [
   ...renamedFlags,
   ...gatedFlags,
   ...others,
-  ...relics,
+  ...ignoredFlags,
   ...neverLookedAt,
 ];

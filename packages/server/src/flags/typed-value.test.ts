@@ -1,6 +1,6 @@
 /** Settings as people type them: each gives the result of the clean form, or a message that names the cause. */
 import { describe, expect, test } from "vitest";
-import { config, load, refusal } from "../testing/flags.ts";
+import { config, load, flagRefusal } from "../testing/flags.ts";
 import { serverFlags, variableOf } from "./table.ts";
 import { parseInitialCluster } from "./urls.ts";
 
@@ -58,7 +58,7 @@ describe("flags and variables", () => {
     [["--listen-peer-urls=http://[::1]:1 http://[::1]:2"], "separate URLs with commas"],
     [["--peer-cert-allowed-cn=,"], "the list has only commas"],
   ])("the error for %j names the cause", (args, message) => {
-    expect(refusal(args)[0]).toContain(message);
+    expect(flagRefusal(args)[0]).toContain(message);
   });
 
   test("a token keeps all its characters, because the IDs depend on it, and gets a warning", () => {
@@ -95,7 +95,7 @@ describe("the configuration file", () => {
     ["name:\u00a0a\ndata-dir: d\n", "no-break spaces"],
     ["```yaml\nname: a\n```\n", "code fence of Markdown"],
   ])("the error for the configuration file %j names the cause", (f, cause) => {
-    expect(refusal(fromFile, {}, { f })[0]).toContain(cause);
+    expect(flagRefusal(fromFile, {}, { f })[0]).toContain(cause);
   });
 
   test("numbers in a configuration file can have an exponent", () => {
@@ -149,7 +149,7 @@ describe("a member that has run with an odd setting", () => {
     expect([dataDir({}), dataDir({ [fresh]: "b" }), dataDir({ [old]: "a" })]).toEqual([meant, meant, earlier]);
     expect(warnings(args, variables, { f, [old]: "a" })).toContain("the member keeps using its data there");
     expect(dataDir({ [old]: "linked", [fresh]: "linked" })).toBe(meant);
-    expect(refusal(args, variables, { f, [old]: "a", [fresh]: "b" })[0]).toContain("both contain a member");
+    expect(flagRefusal(args, variables, { f, [old]: "a", [fresh]: "b" })[0]).toContain("both contain a member");
   });
 
   test("a member keeps its log if an earlier version ignored the key Wal-Dir", () => {

@@ -15,14 +15,18 @@ function problem(flag: string, message: string): FlagProblem {
   return { stage: "start", flag, message };
 }
 
-function certificateProblem(side: "client" | "peer", tls: TlsConfig, readable: FileProblem): FlagProblem | undefined {
-  const prefix = side === "client" ? "" : "peer-";
+function certificateProblem(
+  portKind: "client" | "peer",
+  tls: TlsConfig,
+  readable: FileProblem,
+): FlagProblem | undefined {
+  const prefix = portKind === "client" ? "" : "peer-";
   if ((tls.certFile === "") !== (tls.keyFile === "")) {
     const missing = tls.certFile === "" ? `--${prefix}cert-file` : `--${prefix}key-file`;
     const message = `KeyFile and CertFile must both be present[key: ${tls.keyFile}, cert: ${tls.certFile}]`;
     return problem(missing, message);
   }
-  if (side === "peer" && tls.allowedCommonNames.length > 0 && tls.allowedHostnames.length > 0) {
+  if (portKind === "peer" && tls.allowedCommonNames.length > 0 && tls.allowedHostnames.length > 0) {
     const flags = "--peer-cert-allowed-cn and --peer-cert-allowed-hostname";
     return problem("--peer-cert-allowed-cn", `${flags} are mutually exclusive`);
   }
@@ -30,7 +34,7 @@ function certificateProblem(side: "client" | "peer", tls: TlsConfig, readable: F
     [`--${prefix}cert-file`, tls.certFile],
     [`--${prefix}key-file`, tls.keyFile],
     [`--${prefix}trusted-ca-file`, tls.trustedCaFile],
-    [side === "client" ? "--client-crl-file" : "--peer-crl-file", tls.crlFile],
+    [portKind === "client" ? "--client-crl-file" : "--peer-crl-file", tls.crlFile],
     [`--${prefix}client-cert-file`, tls.clientCertFile],
     [`--${prefix}client-key-file`, tls.clientKeyFile],
   ];
@@ -108,21 +112,21 @@ export function tlsNotices(config: ServerConfig): Notice[] {
   const warn = (message: string, fields: Notice["fields"]): void => {
     notices.push({ level: "warn", message, fields });
   };
-  const look = (side: "peer" | "client", tls: TlsConfig, urls: readonly MemberUrl[]): void => {
-    const scheme = side === "peer" ? "scheme is HTTP" : "scheme is http or unix";
-    const flag = side === "peer" ? "--peer-client-cert-auth" : "--client-cert-auth";
+  const look = (portKind: "peer" | "client", tls: TlsConfig, urls: readonly MemberUrl[]): void => {
+    const scheme = portKind === "peer" ? "scheme is HTTP" : "scheme is http or unix";
+    const flag = portKind === "peer" ? "--peer-client-cert-auth" : "--client-cert-auth";
     if ((tls.clientCertFile === "") !== (tls.clientKeyFile === "")) {
-      const prefix = side === "peer" ? "--peer-client-" : "--client-";
+      const prefix = portKind === "peer" ? "--peer-client-" : "--client-";
       const [given, missing] = tls.clientCertFile === "" ? ["key-file", "cert-file"] : ["cert-file", "key-file"];
       const effect =
-        side === "peer" && tls.certFile !== ""
+        portKind === "peer" && tls.certFile !== ""
           ? `connections to other members use it together with --peer-${missing}`
-          : `it has no effect and enforces nothing; to require certificates, set --${side === "peer" ? "peer-" : ""}trusted-ca-file`;
+          : `it has no effect and enforces nothing; to require certificates, set --${portKind === "peer" ? "peer-" : ""}trusted-ca-file`;
       warn(`${prefix}${given} is given without ${prefix}${missing}; ${effect}`, { flag: prefix + given });
     }
-    const fields = (url: MemberUrl): Notice["fields"] => ({ [`${side}-url`]: url.text });
+    const fields = (url: MemberUrl): Notice["fields"] => ({ [`${portKind}-url`]: url.text });
     for (const url of urls) {
-      if (url.scheme !== "http" && (side === "peer" || url.scheme !== "unix")) continue;
+      if (url.scheme !== "http" && (portKind === "peer" || url.scheme !== "unix")) continue;
       if (tls.certFile !== "" || tls.keyFile !== "") {
         warn(`${scheme} while key and cert files are present; ignoring key and cert files`, fields(url));
       }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { load, refusal } from "../testing/flags.ts";
+import { load, flagRefusal } from "../testing/flags.ts";
 
 describe("checks before anything starts", () => {
   // Messages as logged by etcd 3.6.14 under "failed to verify flags" or "discovery failed".
@@ -72,7 +72,7 @@ describe("checks before anything starts", () => {
     ],
     [["--config-file", "/nonexistent"], "open /nonexistent: no such file or directory"],
   ])("the command line %j ends with status 1", (args, message) => {
-    expect(refusal(args).slice(0, 2)).toEqual([message, 1]);
+    expect(flagRefusal(args).slice(0, 2)).toEqual([message, 1]);
   });
 
   const files = { c: "", k: "", ca: "", crl: "" };
@@ -122,7 +122,7 @@ describe("checks before anything starts", () => {
       /supports none of these cipher suites/,
     ],
   ])("%j is refused, because the flag could not restrict any client or peer", (args, message) => {
-    const [text, code] = refusal(args, {}, files);
+    const [text, code] = flagRefusal(args, {}, files);
     expect([text, code]).toEqual([expect.stringMatching(message), 1]);
   });
 
@@ -139,7 +139,11 @@ describe("checks before anything starts", () => {
   });
 
   test("an empty --log-outputs is refused, because the member would run without a log", () => {
-    expect(refusal(["--log-outputs="])).toEqual(['open sink "": open : no such file or directory', 1, "--log-outputs"]);
+    expect(flagRefusal(["--log-outputs="])).toEqual([
+      'open sink "": open : no such file or directory',
+      1,
+      "--log-outputs",
+    ]);
   });
 
   test("the error for every refused command line names a flag", () => {

@@ -82,8 +82,10 @@ function writeFields(w: Writer, schema: Schema, message: object): void {
   for (const [name, value] of Object.entries(message).reverse() as [string, unknown][]) {
     const field = schema.byName.get(name);
     if (field === undefined || value === null) continue;
-    const rival = given.find((other) => other === field || (field.oneof !== undefined && other.oneof === field.oneof));
-    if (rival !== undefined) throw new JsonError(`the fields ${name} and ${rival.name} exclude each other`);
+    const conflicting = given.find(
+      (other) => other === field || (field.oneof !== undefined && other.oneof === field.oneof),
+    );
+    if (conflicting !== undefined) throw new JsonError(`the fields ${name} and ${conflicting.name} exclude each other`);
     given.push(field);
     if (field.isRepeated === undefined) writeValue(w, field, value);
     else if (Array.isArray(value)) for (const item of value.toReversed()) writeValue(w, field, item);
@@ -92,7 +94,7 @@ function writeFields(w: Writer, schema: Schema, message: object): void {
 }
 
 /** @throws JsonError that names the field. */
-export function fromJson(schema: Schema, message: object): Uint8Array {
+export function requestFromJson(schema: Schema, message: object): Uint8Array {
   const writer = startWriter();
   writeFields(writer, schema, message);
   return writer.finish();

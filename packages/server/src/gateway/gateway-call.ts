@@ -14,7 +14,7 @@ import {
 import type { Method } from "@quorate/calls";
 import type { GrpcServerObserver, IncompleteRequest } from "@quorate/grpc";
 import type { HttpStream, HttpStreamListener } from "../http/http-stream.ts";
-import { fromJson } from "./from-json.ts";
+import { requestFromJson } from "./from-json.ts";
 import { jsonFailure } from "./json-errors.ts";
 import { JsonError, JsonValues } from "./json-values.ts";
 import { Responder, type ResponderParts } from "./responder.ts";
@@ -163,7 +163,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
     // Only the first value counts, and an empty body is an empty request.
     const isLast = kind !== "bidi_stream" || value === undefined;
     if (isLast) this.#values = undefined;
-    if (value !== undefined || kind !== "bidi_stream") this.#take(fromJson(this.#route.request, value ?? {}));
+    if (value !== undefined || kind !== "bidi_stream") this.#take(requestFromJson(this.#route.request, value ?? {}));
     if (isLast && !this.#isOver) this.#onHalfClose?.();
     return !isLast;
   }

@@ -9,15 +9,15 @@ import {
 } from "@quorate/api";
 import { describe, expect, test } from "vitest";
 import {
-  Connection,
+  ScriptedConnection,
   type Handled,
-  type RequestHead,
-  setUp,
-  put,
-  keepAlive,
-  failed,
+  type ScriptedRequest,
+  setUpGateway,
+  putPath,
+  keepAlivePath,
+  failureText,
   renewed,
-  result,
+  resultLine,
   okHeaders,
 } from "../testing/gateway-rig.ts";
 import { gatewayPath } from "./gateway.ts";
@@ -30,8 +30,8 @@ describe("routes", () => {
   });
 
   test("a method answers at each of its paths, also the second time", async () => {
-    const { open, calls } = setUp();
-    for (const path of ["lease/revoke", "kv/lease/revoke", put, put]) await open(path, "{}");
+    const { open, calls } = setUpGateway();
+    for (const path of ["lease/revoke", "kv/lease/revoke", putPath, putPath]) await open(path, "{}");
     expect(calls.map(({ path }) => path)).toEqual([
       LeaseMethods.leaseRevoke,
       LeaseMethods.leaseRevoke,
@@ -41,30 +41,35 @@ describe("routes", () => {
   });
 
   const webSocket = () => Promise.resolve(undefined);
-  test.each<[string, string, RequestHead, string[]]>([
-    ["an unknown path", "kv/none", {}, [failed(404, 5, "Not Found")]],
-    ["a GET", put, { method: "GET", webSocket }, [failed(501, 12, "Method Not Allowed")]],
+  test.each<[string, string, ScriptedRequest, string[]]>([
+    ["an unknown path", "kv/none", {}, [failureText(404, 5, "Not Found")]],
+    ["a GET", putPath, { method: "GET", webSocket }, [failureText(501, 12, "Method Not Allowed")]],
     [
       "an upgrade over HTTP/2",
-      put,
+      putPath,
       { method: "GET", headers: { upgrade: "websocket" } },
-      [failed(501, 12, "Method Not Allowed")],
+      [failureText(501, 12, "Method Not Allowed")],
     ],
-    ["a malformed time limit", put, { headers: { "grpc-timeout": "5" } }, [failed(400, 3, "invalid grpc-timeout: 5")]],
+    [
+      "a malformed time limit",
+      putPath,
+      { headers: { "grpc-timeout": "5" } },
+      [failureText(400, 3, "invalid grpc-timeout: 5")],
+    ],
     [
       "a failed handshake of a WebSocket",
-      keepAlive,
+      keepAlivePath,
       { method: "GET", headers: { upgrade: "websocket" }, webSocket },
       [],
     ],
   ])("%s starts no call", async (_what, path, head, sent) => {
-    const { open, observed } = setUp();
+    const { open, observed } = setUpGateway();
     expect([(await open(path, undefined, head)).http.sent, observed]).toEqual([sent, []]);
   });
 
   test("a client certificate names no user, and is refused if it would name one over gRPC", async () => {
-    const { open, state, calls } = setUp();
-    const from = (commonName?: string) => open(put, undefined, { peer: { address: "10.0.0.9", commonName } });
+    const { open, state, calls } = setUpGateway();
+    const from = (commonName?: string) => open(putPath, undefined, { peer: { address: "10.0.0.9", commonName } });
     (await from("root")).send("{}");
     expect(calls.map(({ peer }) => peer)).toEqual([{ address: "10.0.0.9", shownName: "root" }]);
     state.namesUsers = true;
@@ -73,9 +78,9 @@ describe("routes", () => {
   });
 
   test("a handler gets the header Authorization and the headers Grpc-Metadata-* as metadata", async () => {
-    const { open } = setUp();
+    const { open } = setUpGateway();
     const read = async (headers: Record<string, string>) => {
-      const { metadata } = (await open(put, "{}", { headers })).call;
+      const { metadata } = (await open(putPath, "{}", { headers })).call;
       return [...["authorization", "hasleader", "token"].map((name) => metadata.get(name)), metadata.pairs()];
     };
     expect(
@@ -101,25 +106,25 @@ describe("routes", () => {
     [{ "sec-websocket-protocol": "chat", cookie: "mytoken=x; token=c; y=z" }, "c"],
     [{}, undefined],
   ])("a WebSocket with the headers %j has the token %s", async (more, token) => {
-    const { open } = setUp({ receiveMessageBytesMax: 101 });
-    const socket = new Connection();
+    const { open } = setUpGateway({ receiveMessageBytesMax: 101 });
+    const socket = new ScriptedConnection();
     const limits = [] as number[];
     const accept = (bytesMax: number) => Promise.resolve(limits.push(bytesMax) > 0 ? socket : undefined);
-    const { call } = await open(keepAlive, undefined, {
+    const { call } = await open(keepAlivePath, undefined, {
       method: "GET",
       headers: { upgrade: "WebSocket", ...more },
       webSocket: accept,
     });
     call.write(renewed(1));
-    expect([call.metadata.get("authorization"), limits, socket.sent]).toEqual([token, [152], ["200", result(1)]]);
+    expect([call.metadata.get("authorization"), limits, socket.sent]).toEqual([token, [152], ["200", resultLine(1)]]);
   });
 });
 
 describe("unary calls", () => {
   test("a call reaches its handler when its first object is complete, and gets one response", async () => {
-    const { open, calls, clock, observed, grpc, events } = setUp();
+    const { open, calls, clock, observed, grpc, events } = setUpGateway();
     await clock.advance(100);
-    const { http, send } = await open(put, '{"key":');
+    const { http, send } = await open(putPath, '{"key":');
     expect([calls, http.isKeptOpen, http.isPaused, grpc.incoming.bytes]).toEqual([[], false, false, 7]);
     send('"YQ=="} {"key":"Yg=="} junk');
     send("more junk");
@@ -150,51 +155,51 @@ describe("unary calls", () => {
   });
 
   test("an empty body is an empty request", async () => {
-    const { open, calls } = setUp();
-    (await open(put)).http.listener.onEnd();
+    const { open, calls } = setUpGateway();
+    (await open(putPath)).http.listener.onEnd();
     expect(calls.map(({ message }) => message.length)).toEqual([0]);
   });
 
   test.each([
-    ['{"key":5}', failed(400, 3, "invalid value for field key: it must be a text in base64")],
-    ['{"key"', failed(400, 3, "unexpected EOF: the JSON object is incomplete")],
+    ['{"key":5}', failureText(400, 3, "invalid value for field key: it must be a text in base64")],
+    ['{"key"', failureText(400, 3, "unexpected EOF: the JSON object is incomplete")],
     [
       `{"key":"${btoa("k".repeat(39))}"}`,
-      failed(429, 8, "grpc: received message larger than max (more than 60 bytes of JSON)"),
+      failureText(429, 8, "grpc: received message larger than max (more than 60 bytes of JSON)"),
     ],
   ])("the body %s is refused before the handler runs", async (body, response) => {
-    const { open, calls, grpc } = setUp({ receiveMessageBytesMax: 40 });
-    const { http } = await open(put, body);
+    const { open, calls, grpc } = setUpGateway({ receiveMessageBytesMax: 40 });
+    const { http } = await open(putPath, body);
     http.listener.onEnd();
     expect([http.sent, calls, grpc.incoming.bytes]).toEqual([[response], [], 0]);
   });
 
   test("a message can have the size that gRPC allows, and no byte more", async () => {
-    const { open, calls } = setUp({ receiveMessageBytesMax: 101 });
-    const withKey = (bytes: number) => open(put, `{"key":"${btoa("k".repeat(bytes))}"}`);
+    const { open, calls } = setUpGateway({ receiveMessageBytesMax: 101 });
+    const withKey = (bytes: number) => open(putPath, `{"key":"${btoa("k".repeat(bytes))}"}`);
     expect((await withKey(99)).http.sent).toEqual([]);
     expect((await withKey(100)).http.sent).toEqual([
-      failed(429, 8, "grpc: received message larger than max (102 vs. 101)"),
+      failureText(429, 8, "grpc: received message larger than max (102 vs. 101)"),
     ]);
     expect(calls).toHaveLength(1);
   });
 
   test("a request is refused while others use the memory for requests, and passes when they free it", async () => {
-    const { open, calls, grpc } = setUp({ requestBytesMax: 5 });
-    const first = await open(put, '{"key":"YQ=="}');
-    expect((await open(put, '{"key":"YQ=="}')).http.sent).toEqual([
+    const { open, calls, grpc } = setUpGateway({ requestBytesMax: 5 });
+    const first = await open(putPath, '{"key":"YQ=="}');
+    expect((await open(putPath, '{"key":"YQ=="}')).http.sent).toEqual([
       expect.stringMatching(/^429 .*too many large requests/),
     ]);
     first.call.forgetMessage();
-    await open(put, '{"key":"YQ=="}');
+    await open(putPath, '{"key":"YQ=="}');
     first.call.respond(new Uint8Array());
     expect([calls.length, grpc.requests.bytes]).toEqual([2, 3]);
   });
 
   test("the oldest incomplete request is refused when incomplete requests need too much memory", async () => {
-    const { open, grpc, calls } = setUp({ incomingBytesMax: 10 });
-    const first = await open(put, '{"key":');
-    const second = await open(put, '{"key"');
+    const { open, grpc, calls } = setUpGateway({ incomingBytesMax: 10 });
+    const first = await open(putPath, '{"key":');
+    const second = await open(putPath, '{"key"');
     expect([first.http.sent, second.http.sent]).toEqual([[expect.stringMatching(/^429 .*incomplete requests/)], []]);
     first.send('"YQ=="}');
     second.http.listener.onClose();
@@ -205,25 +210,25 @@ describe("unary calls", () => {
     ["50m", 50],
     ["0m", 0],
   ])("a call with the time limit %s fails at its deadline", async (timeout, ms) => {
-    const { open, clock, events } = setUp();
+    const { open, clock, events } = setUpGateway();
     await clock.advance(100);
-    const { http, call } = await open(put, "{}", { headers: { "grpc-timeout": timeout } });
+    const { http, call } = await open(putPath, "{}", { headers: { "grpc-timeout": timeout } });
     expect([call.deadlineMs, call.cancelled]).toEqual([100 + ms, false]);
     await clock.advance(ms);
     call.onCancel((reason) => events.push(`late listener: ${reason}`));
-    expect([http.sent, call.cancelled]).toEqual([[failed(504, 4, "context deadline exceeded")], true]);
+    expect([http.sent, call.cancelled]).toEqual([[failureText(504, 4, "context deadline exceeded")], true]);
     expect(events.slice(-2)).toEqual(["deadline", "late listener: deadline"]);
   });
 
   test("a call that is answered before its deadline leaves no timer", async () => {
-    const { open, clock } = setUp();
-    (await open(put, "{}", { headers: { "grpc-timeout": "1S" } })).call.respond(new Uint8Array());
+    const { open, clock } = setUpGateway();
+    (await open(putPath, "{}", { headers: { "grpc-timeout": "1S" } })).call.respond(new Uint8Array());
     await expect(clock.runUntil(() => clock.nowMs() > 0, "a timer fires")).rejects.toThrow("did not happen");
   });
 
   test("a handler learns that its client is gone, and sends nothing", async () => {
-    const { open, events, observed } = setUp();
-    const { http, call } = await open(put, "{}");
+    const { open, events, observed } = setUpGateway();
+    const { http, call } = await open(putPath, "{}");
     http.listener.onClose();
     call.respond(new Uint8Array());
     expect([events.at(-1), call.cancelled, http.sent, observed[1]?.[2]]).toEqual([
@@ -235,7 +240,7 @@ describe("unary calls", () => {
   });
 
   test("an error of a handler is not reported as a fault of the request", async () => {
-    const { open, gateway } = setUp();
+    const { open, gateway } = setUpGateway();
     gateway.unary(KVMethods.range, () => {
       throw new RangeError("a bug");
     });
@@ -243,8 +248,8 @@ describe("unary calls", () => {
   });
 
   test("a long response in several pieces is converted in several turns", async () => {
-    const { open, clock, state, gateway } = setUp();
-    const { http, call } = await open(put, "{}");
+    const { open, clock, state, gateway } = setUpGateway();
+    const { http, call } = await open(putPath, "{}");
     const value = Buffer.alloc(1024 * 1024, "v");
     const message = encodePutResponse({ prevKv: encodeKeyValue({ value }) });
     call.respond([message.subarray(0, 5), message.subarray(5, 9), message.subarray(9)]);
@@ -272,9 +277,9 @@ describe("errors", () => {
   });
 
   test("a refusal has its explanation and a demand for a login in headers, as short ASCII", async () => {
-    const { open } = setUp();
+    const { open } = setUpGateway();
     const headersOf = async (...failure: Parameters<Handled["fail"]>) => {
-      const { http, call } = await open(put, "{}");
+      const { http, call } = await open(putPath, "{}");
       call.fail(...failure);
       return http.headers;
     };

@@ -35,7 +35,7 @@ function webSocketToken(call: HttpCall): string | undefined {
 }
 
 /** Serves the methods as JSON over HTTP, with the handlers and the limits of the gRPC server. */
-export class Gateway implements CallServer {
+export class JsonGateway implements CallServer {
   readonly #handlers: Map<string, Pick<GatewayRoute, "method" | "handler">> = new Map();
   readonly #routes: Map<string, GatewayRoute> = new Map();
   readonly #peers: WeakMap<CallPeer, CallPeer> = new WeakMap();

@@ -1,10 +1,10 @@
 import * as api from "@quorate/api";
 import { concatBytes, runAtOnce, utf8Encode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
-import { fromJson } from "./from-json.ts";
+import { requestFromJson } from "./from-json.ts";
 import { JsonError, JsonValues } from "./json-values.ts";
 import { schemaOf } from "./schema.ts";
-import { partBytes, toJson, toJsonInParts } from "./to-json.ts";
+import { partBytes, responseToJson, toJsonInParts } from "./to-json.ts";
 
 const b = utf8Encode;
 
@@ -101,7 +101,7 @@ describe("cutting a stream into JSON objects", () => {
 });
 
 describe("requests in JSON", () => {
-  const encoded = (name: string, json: object): Uint8Array => fromJson(schemaOf(name), json);
+  const encoded = (name: string, json: object): Uint8Array => requestFromJson(schemaOf(name), json);
 
   test.each<[string, object, Uint8Array]>([
     [
@@ -183,9 +183,11 @@ describe("requests in JSON", () => {
     const field = { no: 1, name: "n", type, inner: undefined, labels: new Map() };
     const schema = { byNumber: [undefined, field], byName: new Map([["n", field]]) };
     for (const n of [least, most]) {
-      expect(toJson(schema, fromJson(schema, { n: `${n}` }))).toBe(type.endsWith("64") ? `{"n":"${n}"}` : `{"n":${n}}`);
+      expect(responseToJson(schema, requestFromJson(schema, { n: `${n}` }))).toBe(
+        type.endsWith("64") ? `{"n":"${n}"}` : `{"n":${n}}`,
+      );
     }
-    for (const n of [least - 1n, most + 1n]) expect(() => fromJson(schema, { n: `${n}` })).toThrow(JsonError);
+    for (const n of [least - 1n, most + 1n]) expect(() => requestFromJson(schema, { n: `${n}` })).toThrow(JsonError);
   });
 
   test("a field in both spellings, or two alternatives of one field, exclude each other", () => {
@@ -225,7 +227,7 @@ describe("responses in JSON", () => {
     ],
     ["HashResponse", concatBytes([Uint8Array.of(0x7a, 2, 0x10, 1), api.encodeHashResponse({ hash: 5 })]), '{"hash":5}'],
   ])("a %s has etcd's names, no zero values and no unknown fields (%#)", (name, message, json) => {
-    expect(toJson(schemaOf(name), message)).toBe(json);
+    expect(responseToJson(schemaOf(name), message)).toBe(json);
     expect(inParts(name, message).map(String)).toEqual([json]);
   });
 
@@ -236,7 +238,7 @@ describe("responses in JSON", () => {
       responses: [{ responseRange: { kvs, count: 100 } }, { responsePut: {} }],
     });
     const parts = inParts("TxnResponse", message);
-    expect(Buffer.concat(parts).toString()).toBe(toJson(schemaOf("TxnResponse"), message));
+    expect(Buffer.concat(parts).toString()).toBe(responseToJson(schemaOf("TxnResponse"), message));
     expect(parts.map(({ length }) => length >= partBytes && length < partBytes + 1500)).toEqual([
       true,
       true,

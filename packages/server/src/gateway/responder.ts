@@ -12,7 +12,7 @@ import { AnswerMemory } from "@quorate/grpc";
 import type { Body, HttpStream } from "../http/http-stream.ts";
 import { type JsonFailure, jsonType } from "./json-errors.ts";
 import type { Schema } from "./schema.ts";
-import { partBytes, toJson, toJsonInParts } from "./to-json.ts";
+import { partBytes, responseToJson, toJsonInParts } from "./to-json.ts";
 
 const okHeaders = { ...jsonType, "Grpc-Metadata-Content-Type": "application/grpc" };
 const resultStart = '{"result":';
@@ -136,7 +136,7 @@ export class Responder {
     const parts = message instanceof Uint8Array ? [message] : message;
     const bytes = parts.reduce((sum, part) => sum + part.length, 0);
     if (bytes <= partBytes && this.#last === undefined) {
-      send(toJson(this.#schema, message instanceof Uint8Array ? message : concatBytes(parts)));
+      send(responseToJson(this.#schema, message instanceof Uint8Array ? message : concatBytes(parts)));
       if (this.#http.unreadBytes > partBytes) this.#count(0);
       return;
     }

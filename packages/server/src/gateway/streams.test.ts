@@ -1,14 +1,23 @@
 import { encodePutResponse, encodeSnapshotResponse, LeaseMethods, Status } from "@quorate/api";
 import { describe, expect, test } from "vitest";
-import { setUp, put, keepAlive, renewal, renewed, result, padded, okHeaders } from "../testing/gateway-rig.ts";
+import {
+  setUpGateway,
+  putPath,
+  keepAlivePath,
+  renewal,
+  renewed,
+  resultLine,
+  padded,
+  okHeaders,
+} from "../testing/gateway-rig.ts";
 
 describe("streams", () => {
   const streamError =
     '{"error":{"grpc_code":14,"http_code":503,"code":14,"message":"no leader","http_status":"Service Unavailable"}}\n';
 
   test("a stream takes each request, sends each response in a line, and ends once", async () => {
-    const { open, events, observed, grpc, calls } = setUp();
-    const { http, call, send } = await open(keepAlive);
+    const { open, events, observed, grpc, calls } = setUpGateway();
+    const { http, call, send } = await open(keepAlivePath);
     send('{"ID":1}\n{"ID":');
     send("2}");
     expect([events, grpc.requests.bytes, calls.length]).toEqual([[renewal(1), renewal(2)], 0, 1]);
@@ -21,7 +30,7 @@ describe("streams", () => {
     call.end();
     call.end();
     expect(call.write(renewed(3))).toBe(true);
-    expect([http.sent, http.headers]).toEqual([["200", result(1), result(2), "end"], okHeaders]);
+    expect([http.sent, http.headers]).toEqual([["200", resultLine(1), resultLine(2), "end"], okHeaders]);
     expect(observed).toEqual([
       [LeaseMethods.leaseKeepAlive, true],
       [LeaseMethods.leaseKeepAlive, true, Status.ok, 0],
@@ -29,15 +38,15 @@ describe("streams", () => {
   });
 
   test("a stream without requests and responses ends with status 200", async () => {
-    const { open, events } = setUp();
-    const { http, call } = await open(keepAlive);
+    const { open, events } = setUpGateway();
+    const { http, call } = await open(keepAlivePath);
     http.listener.onEnd();
     call.end();
     expect([events, http.sent]).toEqual([["half close"], ["200", "end"]]);
   });
 
   test("a stream of only the server takes one request, and is not half closed after its end", async () => {
-    const { open, events } = setUp();
+    const { open, events } = setUpGateway();
     await open("maintenance/snapshot", "{}{}");
     expect(events.splice(0)).toEqual([new Uint8Array(), "half close"]);
     const { call, send } = await open("maintenance/snapshot");
@@ -47,24 +56,27 @@ describe("streams", () => {
   });
 
   test("the failure of a stream is its HTTP status before the first response, and its last line afterwards", async () => {
-    const { open } = setUp();
-    const early = await open(keepAlive);
-    const late = await open(keepAlive);
+    const { open } = setUpGateway();
+    const early = await open(keepAlivePath);
+    const late = await open(keepAlivePath);
     late.call.write(renewed(1));
     for (const { call } of [early, late]) call.fail(Status.unavailable, "no leader");
-    expect([early.http.sent, late.http.sent]).toEqual([[`503 ${streamError}`], ["200", result(1), streamError, "end"]]);
+    expect([early.http.sent, late.http.sent]).toEqual([
+      [`503 ${streamError}`],
+      ["200", resultLine(1), streamError, "end"],
+    ]);
   });
 
   test("a malformed request cancels its stream, and later requests are dropped", async () => {
-    const { open, events } = setUp();
-    const { http, send } = await open(keepAlive, '{"ID":1}{"ID":[]}{"ID":3}');
+    const { open, events } = setUpGateway();
+    const { http, send } = await open(keepAlivePath, '{"ID":1}{"ID":[]}{"ID":3}');
     send('{"ID":4}');
     expect([events, http.sent]).toEqual([[renewal(1), "cancelled"], [expect.stringMatching(/^400 .*field ID/)]]);
   });
 
   test("a stream delivers 64 requests in a turn, and reads no more input until it has delivered all", async () => {
-    const { open, events, clock } = setUp();
-    const { http, send } = await open(keepAlive, "{}".repeat(130));
+    const { open, events, clock } = setUpGateway();
+    const { http, send } = await open(keepAlivePath, "{}".repeat(130));
     send("{}");
     expect([events.length, http.isPaused]).toEqual([64, true]);
     await clock.settle();
@@ -74,8 +86,8 @@ describe("streams", () => {
   });
 
   test("a handler that pauses gets no request until it resumes, and its end drops the rest of the body", async () => {
-    const { open, events, grpc } = setUp();
-    const { http, call, send } = await open(keepAlive);
+    const { open, events, grpc } = setUpGateway();
+    const { http, call, send } = await open(keepAlivePath);
     call.onMessage((message) => {
       events.push(message);
       call.pause();
@@ -91,8 +103,8 @@ describe("streams", () => {
   });
 
   test("a handler that resumes while it takes a request gets the next one only afterwards", async () => {
-    const { open, events } = setUp();
-    const { call, send } = await open(keepAlive);
+    const { open, events } = setUpGateway();
+    const { call, send } = await open(keepAlivePath);
     call.onMessage((message) => {
       call.resume();
       events.push(message);
@@ -102,8 +114,8 @@ describe("streams", () => {
   });
 
   test("a handler waits while its client does not read, each time", async () => {
-    const { open, events } = setUp();
-    const { http, call } = await open(keepAlive);
+    const { open, events } = setUpGateway();
+    const { http, call } = await open(keepAlivePath);
     for (const round of [1, 2]) {
       http.reads = false;
       expect(call.write(renewed(round))).toBe(false);
@@ -113,25 +125,25 @@ describe("streams", () => {
   });
 
   test("a response above 32 KiB is sent later, and short responses and the end keep their order", async () => {
-    const { open, events, clock, gateway } = setUp();
-    const { http, call } = await open(keepAlive);
+    const { open, events, clock, gateway } = setUpGateway();
+    const { http, call } = await open(keepAlivePath);
     expect([call.write(padded(1, 32_768)), call.write(padded(2, 32_769)), call.write(renewed(3))]).toEqual([
       true,
       false,
       false,
     ]);
     http.listener.onDrained();
-    expect([http.sent, events, gateway.unreadBytes]).toEqual([["200", result(1)], [], 32_771]);
+    expect([http.sent, events, gateway.unreadBytes]).toEqual([["200", resultLine(1)], [], 32_771]);
     await clock.settle();
     expect([events, gateway.unreadBytes, call.write(renewed(4))]).toEqual([["drain"], 0, true]);
     call.write(padded(5, 40_000));
     call.end();
     await clock.settle();
-    expect(http.sent).toEqual(["200", ...[1, 2, 3, 4, 5].map(result), "end"]);
+    expect(http.sent).toEqual(["200", ...[1, 2, 3, 4, 5].map(resultLine), "end"]);
   });
 
   test("a long response of a stream is one line, although it is converted in parts", async () => {
-    const { open, clock } = setUp();
+    const { open, clock } = setUpGateway();
     const { http, call } = await open("maintenance/snapshot", "{}");
     const blob = Buffer.alloc(40_000, "b");
     call.write(encodeSnapshotResponse({ blob, version: "3" }));
@@ -140,8 +152,8 @@ describe("streams", () => {
   });
 
   test("after a long response, a handler goes on only when the conversion is over and its client has read", async () => {
-    const { open, events, clock } = setUp();
-    const { http, call } = await open(keepAlive);
+    const { open, events, clock } = setUpGateway();
+    const { http, call } = await open(keepAlivePath);
     http.reads = false;
     call.write(padded(1, 40_000));
     await clock.settle();
@@ -151,8 +163,8 @@ describe("streams", () => {
   });
 
   test("reserved responses hold other reads back, and displace each other only after five seconds", async () => {
-    const { open, clock, gateway } = setUp({ answerBytesMax: 70_000 });
-    const both = [await open(put, "{}"), await open(put, "{}")];
+    const { open, clock, gateway } = setUpGateway({ answerBytesMax: 70_000 });
+    const both = [await open(putPath, "{}"), await open(putPath, "{}")];
     const destroyed = () => both.map(({ http }) => http.sent.includes("destroyed"));
     for (const { http, call } of both) {
       http.unreadBytes = 40_000;
@@ -168,9 +180,9 @@ describe("streams", () => {
   });
 
   test("unread responses count from 32 KiB on, and the oldest one loses its connection above the limit", async () => {
-    const { open, gateway } = setUp({ answerBytesMax: 70_000 });
-    const first = await open(keepAlive);
-    const second = await open(keepAlive);
+    const { open, gateway } = setUpGateway({ answerBytesMax: 70_000 });
+    const first = await open(keepAlivePath);
+    const second = await open(keepAlivePath);
     const countAfter = ({ http, call }: typeof first, unreadBytes: number): number => {
       http.unreadBytes = unreadBytes;
       call.write(renewed(1));
@@ -179,7 +191,7 @@ describe("streams", () => {
     expect([countAfter(first, 32_768), countAfter(first, 32_769), countAfter(second, 40_000)]).toEqual([
       0, 32_769, 40_000,
     ]);
-    expect([first.http.sent.at(-1), second.http.sent.at(-1)]).toEqual(["destroyed", result(1)]);
+    expect([first.http.sent.at(-1), second.http.sent.at(-1)]).toEqual(["destroyed", resultLine(1)]);
     second.http.unreadBytes = 0;
     second.http.listener.onDrained();
     expect(gateway.unreadBytes).toBe(0);
@@ -188,8 +200,8 @@ describe("streams", () => {
   test.each([0, 1])(
     "a client that leaves during a conversion gets nothing, and its responses do not count (%i)",
     async (turns) => {
-      const { open, gateway, clock, state } = setUp();
-      const { http, call } = await open(keepAlive);
+      const { open, gateway, clock, state } = setUpGateway();
+      const { http, call } = await open(keepAlivePath);
       call.write(padded(1, 2_000_000));
       call.write(padded(2, 40_000));
       call.end();
@@ -203,8 +215,8 @@ describe("streams", () => {
   );
 
   test("a long response that cannot be converted closes the connection", async () => {
-    const { open, clock } = setUp();
-    const { http, call } = await open(keepAlive);
+    const { open, clock } = setUpGateway();
+    const { http, call } = await open(keepAlivePath);
     call.write(padded(1, 40_000).subarray(0, 39_000));
     await clock.settle();
     expect(http.sent).toEqual(["destroyed"]);

@@ -61,7 +61,7 @@ function messageOf(reader: Reader, schema: Schema, end: number): string {
   return text + after(last);
 }
 
-export const toJson = (schema: Schema, message: Uint8Array): string =>
+export const responseToJson = (schema: Schema, message: Uint8Array): string =>
   messageOf(new Reader(message), schema, message.length);
 
 /** Like `toJson`, for a long message. Returns the bytes of the text, because it may not fit into one string. */

@@ -1,7 +1,7 @@
 import type { Call } from "@quorate/base";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type HttpExchange, RemoteEnd } from "@quorate/grpc";
-import { Http1Stream, Http2Stream, type HttpStream } from "./http-stream.ts";
+import { Http1BodyStream, Http2BodyStream, type HttpStream } from "./http-stream.ts";
 
 /** The clients of HTTP/1.1, by their sockets. */
 const peers: WeakMap<object, RemoteEnd> = new WeakMap();
@@ -70,7 +70,7 @@ export class NodeHttpCall implements HttpCall {
   }
 
   stream(): HttpStream {
-    return new Http1Stream(this.#req, this.#res, this.#headers);
+    return new Http1BodyStream(this.#req, this.#res, this.#headers);
   }
 
   async webSocket(messageBytesMax: number): Promise<HttpStream | undefined> {
@@ -151,7 +151,7 @@ export class Http2Call implements HttpCall {
   }
 
   stream(): HttpStream {
-    return new Http2Stream(this.#exchange, this.#headers);
+    return new Http2BodyStream(this.#exchange, this.#headers);
   }
 
   header(name: string): string | undefined {

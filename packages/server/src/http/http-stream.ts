@@ -35,7 +35,7 @@ export interface HttpStream {
 
 export const joined = (body: Body): string | Buffer => (typeof body === "string" ? body : Buffer.concat(body));
 
-export class Http1Stream implements HttpStream {
+export class Http1BodyStream implements HttpStream {
   readonly #req: IncomingMessage;
   readonly #res: ServerResponse;
   readonly #headers: string[];
@@ -98,7 +98,7 @@ export class Http1Stream implements HttpStream {
 }
 
 /** The whole body has arrived before. */
-export class Http2Stream implements HttpStream {
+export class Http2BodyStream implements HttpStream {
   readonly unreadBytes: number = 0;
   readonly #exchange: HttpExchange;
   readonly #headers: readonly (readonly [string, string])[];

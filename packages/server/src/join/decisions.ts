@@ -1,7 +1,7 @@
 /** Decides what a line of `quorate join` may do. Such a line stays in a service file, so it can be years old. */
 import { isAddition, isRunning, knownEditsOf, type MemberHealth, type Operation } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
-import type { RemovedMember } from "../boot/start-mode.ts";
+import type { RemovedMember } from "../boot/start-hooks.ts";
 
 export interface JoinFacts {
   /** The name and the sorted peer URLs of this machine. */
@@ -12,9 +12,10 @@ export interface JoinFacts {
   readonly history: readonly Operation[];
 }
 
-type Place = Pick<JoinFacts, "peerUrls">;
+type HasPeerUrls = Pick<JoinFacts, "peerUrls">;
 
-export const sharesUrl = (a: Place, b: Place): boolean => a.peerUrls.some((url) => b.peerUrls.includes(url));
+export const sharesUrl = (a: HasPeerUrls, b: HasPeerUrls): boolean =>
+  a.peerUrls.some((url) => b.peerUrls.includes(url));
 
 /** Returns the member that `--replace NAME` would remove, if this machine has already replaced an earlier one of that name. */
 export function laterNamesake(facts: JoinFacts, replace: string): MemberId | undefined {
@@ -39,7 +40,7 @@ export function laterNamesake(facts: JoinFacts, replace: string): MemberId | und
  */
 export function isAddedAgain(facts: JoinFacts, removed: RemovedMember): boolean {
   const { history, members, name, peerUrls } = facts;
-  const isHere = (other: Place): boolean => other.peerUrls.join() === peerUrls.join();
+  const isHere = (other: HasPeerUrls): boolean => other.peerUrls.join() === peerUrls.join();
   const holder = members.find((member) => sharesUrl(member, facts));
   if (members.some(({ id }) => id === removed.id) || (holder?.clientUrls.length ?? 0) > 0) return false;
   const running = history.find(isRunning);

@@ -14,8 +14,8 @@ export function completeJoinFlags(
       message: "quorate join needs --name; give the new member a name that no other member has",
     };
   }
-  const place = localAddress === undefined ? undefined : { host: localAddress, port: 2380 };
-  const problem = withoutStart(flags) ?? completeUrls(flags, place, isTls);
+  const address = localAddress === undefined ? undefined : { host: localAddress, port: 2380 };
+  const problem = withoutStart(flags) ?? completeUrls(flags, address, isTls);
   if (problem !== undefined) return problem;
   const peerUrls = flags.urls("initial-advertise-peer-urls");
   if (!flags.isGiven("addresses-changed")) {

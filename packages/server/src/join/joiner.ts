@@ -29,11 +29,11 @@ import {
 } from "@quorate/client";
 import { BootError, type Joiner, type RemoteCluster, type RemoteMember } from "@quorate/member";
 import { pemText, readBytes } from "@quorate/platform";
-import type { JoinParts, RemovedMember, ServerJoiner } from "../boot/start-mode.ts";
+import type { JoinParts, RemovedMember, ServerJoiner } from "../boot/start-hooks.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { isAddedAgain, type JoinFacts, laterNamesake, sharesUrl } from "./decisions.ts";
 
-export interface JoinWish {
+export interface ClusterJoinRequest {
   readonly endpoints: readonly string[];
   readonly replace: string | undefined;
   readonly isLearner: boolean;
@@ -83,7 +83,7 @@ const mayPass = (error: unknown): error is KvError | ClientError =>
   (isTemporary(error) && error.reason !== "PLAN_TAKES_QUORUM" && error.reason !== "LAST_VOTER");
 
 export class ClusterJoiner implements ServerJoiner {
-  readonly #wish: JoinWish;
+  readonly #request: ClusterJoinRequest;
   readonly #parts: JoinParts;
   readonly #peerUrls: readonly string[];
   /** Kept from one attempt to the next. */
@@ -92,14 +92,14 @@ export class ClusterJoiner implements ServerJoiner {
   #isReached = false;
   #members: readonly MemberHealth[] = [];
 
-  constructor(wish: JoinWish, parts: JoinParts) {
-    this.#wish = wish;
+  constructor(request: ClusterJoinRequest, parts: JoinParts) {
+    this.#request = request;
     this.#parts = parts;
     this.#peerUrls = parts.config.initialAdvertisePeerUrls.map((url) => url.text).sort();
   }
 
   #connect(): Client {
-    const { endpoints, user } = this.#wish;
+    const { endpoints, user } = this.#request;
     return new Client({ endpoints, user, tls: tlsOf(this.#parts.config, endpoints) });
   }
 
@@ -160,7 +160,7 @@ export class ClusterJoiner implements ServerJoiner {
       await client.close();
       if (!(error instanceof KvError || error instanceof ClientError)) throw error;
       const text = this.#explain(error);
-      throw new BootError(`cannot join the cluster at ${this.#wish.endpoints.join()}: ${text}`, { cause: error });
+      throw new BootError(`cannot join the cluster at ${this.#request.endpoints.join()}: ${text}`, { cause: error });
     }
   }
 
@@ -177,7 +177,7 @@ export class ClusterJoiner implements ServerJoiner {
     }
     if (reason !== "LOWERS_TOLERANCE") return explanation ?? message;
     const fall = (what: string): string => `from ${details[`${what}Before`]} to ${details[`${what}After`]}`;
-    return `The members that the cluster can lose would go ${fall("members")}, and the zones ${fall("zones")}. Check --zone. To go on anyway, run \`quoratectl member apply ${this.#editsText(this.#wish.replace)} --allow-lower-tolerance --no-wait\`, and then this line again.`;
+    return `The members that the cluster can lose would go ${fall("members")}, and the zones ${fall("zones")}. Check --zone. To go on anyway, run \`quoratectl member apply ${this.#editsText(this.#request.replace)} --allow-lower-tolerance --no-wait\`, and then this line again.`;
   }
 
   #editsText(replace: string | undefined): string {
@@ -209,7 +209,7 @@ export class ClusterJoiner implements ServerJoiner {
   /** @param awaited a learner that was added for this machine, and has never run. */
   #edits(replace: string | undefined, awaited: MemberHealth | undefined): Edit[] {
     const { name: member, zone } = this.#parts.config;
-    const { isLearner } = this.#wish;
+    const { isLearner } = this.#request;
     const removal: Edit[] = replace === undefined ? [] : [{ action: "remove", member: replace }];
     if (awaited === undefined)
       return [{ action: isLearner ? "add-learner" : "add", member, peerUrls: this.#peerUrls, zone }, ...removal];
@@ -236,10 +236,11 @@ export class ClusterJoiner implements ServerJoiner {
       return await this.#whenAdded(client, client.membership.watch(running.id));
     }
     const here = members.find((member) => this.#isHere(member));
-    const awaited = here !== undefined && !hasRun(here.id) && this.#wish.replace !== hexId(here.id) ? here : undefined;
+    const awaited =
+      here !== undefined && !hasRun(here.id) && this.#request.replace !== hexId(here.id) ? here : undefined;
     // This process holds the peer port, so the old member does not run there.
     const lost = config.rejoin && here !== undefined && awaited === undefined ? hexId(here.id) : undefined;
-    const replace = lost ?? this.#wish.replace;
+    const replace = lost ?? this.#request.replace;
     const edits = this.#edits(replace, awaited);
     if (awaited !== undefined && (awaited.role !== "learner" || edits.length === 0)) {
       if (replace !== undefined)
@@ -250,12 +251,12 @@ export class ClusterJoiner implements ServerJoiner {
       return admissionOf(facts, awaited.id);
     }
     if (replace !== undefined) this.#checkReplace(facts, replace, awaited === undefined ? here : undefined);
-    const request = {
+    const change = {
       edits,
       requestedBy: `quorate join of ${config.name}`,
       allowLowerTolerance: replace === undefined,
     };
-    return await this.#whenAdded(client, client.membership.change(request), awaited?.id);
+    return await this.#whenAdded(client, client.membership.change(change), awaited?.id);
   }
 
   /** @param own the member that has run on this machine, if the cluster still has it. */

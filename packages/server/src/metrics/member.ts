@@ -1,7 +1,7 @@
 import { hexId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { etcdVersion, type FeatureGate, type ServerConfig, stageGates } from "../flags/index.ts";
-import { alarmName } from "../status/alarm-text.ts";
+import { healthAlarmName } from "../status/alarm-text.ts";
 import { flag, type MetricsWriter } from "./exposition.ts";
 
 /** Leadership, proposals, versions and alarms. */
@@ -84,7 +84,7 @@ export function serverMetrics(w: MetricsWriter, member: Member, config: ServerCo
   w.gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", config.quotaBackendBytes);
   const alarms = member.machine.alarms
     .list()
-    .map(({ memberId, alarm }) => [{ server_id: hexId(memberId), alarm_type: alarmName(alarm) }, 1] as const);
+    .map(({ memberId, alarm }) => [{ server_id: hexId(memberId), alarm_type: healthAlarmName(alarm) }, 1] as const);
   w.metric("etcd_debugging_server_alarms", "gauge", "Alarms for every member in cluster.", alarms);
   featureMetrics(w, config.featureGates);
 }

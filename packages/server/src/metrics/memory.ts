@@ -19,12 +19,12 @@ export function memoryMetrics(
 const nearlyFull = 0.8;
 
 /** Names only addresses, because the metrics need no login. */
-export function holderMetrics(w: MetricsWriter, accounts: Readonly<Record<string, SharedMemoryBudget>>): void {
-  const holders = Object.entries(accounts).flatMap(([name, account]): Sample[] => {
-    const largest = account.bytes >= nearlyFull * account.bytesMax ? account.largest() : undefined;
+export function holderMetrics(w: MetricsWriter, budgets: Readonly<Record<string, SharedMemoryBudget>>): void {
+  const holders = Object.entries(budgets).flatMap(([name, budget]): Sample[] => {
+    const largest = budget.bytes >= nearlyFull * budget.bytesMax ? budget.largest() : undefined;
     return largest === undefined
       ? []
-      : [[{ account: name, remote: remoteOf(largest.peer) }, largest.bytes / account.bytes]];
+      : [[{ account: name, remote: remoteOf(largest.peer) }, largest.bytes / budget.bytes]];
   });
   w.own("quorate_memory_account_largest_holder_ratio", holders);
 }

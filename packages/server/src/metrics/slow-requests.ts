@@ -1,6 +1,6 @@
 import { type Clock, durationText, type LogFields, type Logger, LogLimit, type UnaryCall } from "@quorate/base";
 import { clientFields, methods } from "@quorate/calls";
-import { contentOf } from "../traffic/request-content.ts";
+import { requestContentOf } from "../traffic/request-content.ts";
 import type { SlowListener, SlowSource } from "./applies.ts";
 
 /** Logs requests that took longer than `slowMs`, with a limit, because clients can cause any number of them. */
@@ -17,7 +17,7 @@ export function slowRequestLog(logger: Logger, clock: Clock, slowMs: number): Sl
 }
 
 function sourceFields({ path, message, peer, user }: SlowSource): LogFields {
-  const { count, bytes, text } = contentOf(path, message);
+  const { count, bytes, text } = requestContentOf(path, message);
   return { ...clientFields(peer, user), "request count": count, "request size": bytes, "request content": text };
 }
 

@@ -18,7 +18,7 @@ import { etcdVersion } from "../flags/index.ts";
 const resolveMs = 5000;
 
 /** Sends queries to other members over their peer URLs. */
-export function createDirectory(scheduler: Scheduler, logger: Logger, dial: DialSettings): ClusterDirectory {
+export function createPeerQueries(scheduler: Scheduler, logger: Logger, dial: DialSettings): ClusterDirectory {
   const options = (timeoutMs: number): QueryOptions => ({ timeoutMs, logger, ...dial });
   const leaseQueries = new LeaseQueries(dial);
   const kept = keptConnections(dial);

@@ -35,7 +35,7 @@ const isSocketFile = ({ scheme }: MemberUrl): boolean => scheme.startsWith("unix
 const isWildcard = ({ host }: MemberUrl): boolean => host === "0.0.0.0" || host === "::" || host === "";
 
 /** Returns the stored URLs that have a host and a port. */
-export function placesOf(urls: readonly string[] = []): MemberUrl[] {
+export function tcpUrlsOf(urls: readonly string[] = []): MemberUrl[] {
   try {
     const parsed = urls.flatMap((url) => parseInitialCluster(`own=${url}`).get("own") ?? []);
     return parsed.filter((url) => !isSocketFile(url));
@@ -45,9 +45,9 @@ export function placesOf(urls: readonly string[] = []): MemberUrl[] {
 }
 
 /** Returns a peer URL of the member in the data directory. Undefined if the directory is empty or cannot be read. */
-export async function storedPlace({ dataDir, walDir }: ServerConfig): Promise<MemberUrl | undefined> {
+export async function storedPeerUrl({ dataDir, walDir }: ServerConfig): Promise<MemberUrl | undefined> {
   const ports = { disk: new NodeDisk(), clock: new NodeClock() };
-  return placesOf((await storedMember({ dataDir, walDir: walDir || undefined }, ports))?.peerUrls)[0];
+  return tcpUrlsOf((await storedMember({ dataDir, walDir: walDir || undefined }, ports))?.peerUrls)[0];
 }
 
 /** A server listens only at IP addresses. */
@@ -84,11 +84,11 @@ export function listenAsAdvertised(flags: GivenFlags): ReturnType<CompleteFlags>
 /**
  * Sets the URL flags that are not given.
  *
- * @param place of the peer URL, if it is known.
+ * @param address of the peer URL, if it is known.
  */
 export function completeUrls(
   flags: GivenFlags,
-  place: { readonly host: string; readonly port: number } | undefined,
+  address: { readonly host: string; readonly port: number } | undefined,
   isClientTls: boolean,
 ): ReturnType<CompleteFlags> {
   const missing = (flag: string): ReturnType<CompleteFlags> => ({
@@ -100,8 +100,8 @@ export function completeUrls(
   if (
     !completePair(flags, ["initial-advertise-peer-urls", "listen-peer-urls"], {
       scheme,
-      host: place?.host,
-      port: place?.port ?? 2380,
+      host: address?.host,
+      port: address?.port ?? 2380,
     })
   ) {
     return missing("initial-advertise-peer-urls");

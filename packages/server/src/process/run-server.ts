@@ -2,9 +2,9 @@ import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, diskErrorText, type StopReason } from "@quorate/member";
 import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
 import { AuditOutput } from "../audit/audit-output.ts";
-import { hasLog } from "../boot/member-options.ts";
-import type { Surroundings } from "../boot/overrides.ts";
-import type { Joining } from "../boot/start-mode.ts";
+import { hasWal } from "../boot/member-options.ts";
+import type { ServerOverrides } from "../boot/overrides.ts";
+import type { StartHooks } from "../boot/start-hooks.ts";
 import {
   type CompleteFlags,
   type FlagProblem,
@@ -12,7 +12,7 @@ import {
   type ServerConfig,
   versionText,
 } from "../flags/index.ts";
-import { readCommand, systemText } from "../flags/read-command.ts";
+import { readCommand, goErrorText } from "../flags/read-command.ts";
 import { QuorateServer } from "../server.ts";
 import { startFields } from "./settings-log.ts";
 
@@ -24,13 +24,13 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * @param args the command line without the program's name.
  * @returns the exit code. After a signal, the process ends with that signal instead.
  */
-export async function runServer(args: readonly string[], env: Environment, joining?: Joining): Promise<number> {
+export async function runServer(args: readonly string[], env: Environment, hooks?: StartHooks): Promise<number> {
   // The YAML library takes time to load, so it is loaded only when needed.
   const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
   const parseYaml = namesFile ? (await import("../flags/yaml.ts")).parseYaml : undefined;
   const read = (completeFlags?: CompleteFlags): ServerCommand =>
     readCommand(args, { variables: env, parseYaml, completeFlags });
-  const command = joining === undefined ? read() : await joining.readCommand(read);
+  const command = hooks === undefined ? read() : await hooks.readCommand(read);
   switch (command.kind) {
     case "version":
       process.stdout.write(
@@ -56,7 +56,7 @@ export async function runServer(args: readonly string[], env: Environment, joini
       logger.log("info", "Running: ", { args: ["quorate", ...hideSecrets(args)] });
       for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
       tuneV8(command.config.memoryLimitBytes);
-      return await serve(command.config, logger, env, joining);
+      return await serve(command.config, logger, env, hooks);
     }
   }
 }
@@ -72,7 +72,7 @@ function openLogger(config: ServerConfig): ZapLogger | string {
   try {
     return new ZapLogger(new LogOutputs(config.log.outputs, config.log.rotation), config.log, "etcdmain/etcd.go:1");
   } catch (error) {
-    return `--log-outputs ${config.log.outputs.join(",")}: ${systemText(error)}`;
+    return `--log-outputs ${config.log.outputs.join(",")}: ${goErrorText(error)}`;
   }
 }
 
@@ -84,7 +84,7 @@ async function serve(
   config: ServerConfig,
   logger: ZapLogger,
   env: Environment,
-  joining: Joining | undefined,
+  hooks: StartHooks | undefined,
 ): Promise<number> {
   for (const name of signalsWithoutMeaning) process.on(name, () => undefined);
   const { auditLog, rotation } = config.log;
@@ -92,11 +92,11 @@ async function serve(
   try {
     if (auditLog !== "") audit = await AuditOutput.open({ auditLog, rotation }, logger);
   } catch (error) {
-    logger.log("fatal", "cannot open the audit log", { error: `--audit-log ${auditLog}: ${systemText(error)}` });
+    logger.log("fatal", "cannot open the audit log", { error: `--audit-log ${auditLog}: ${goErrorText(error)}` });
     return 1;
   }
   for (let once: Restart["once"]; ; ) {
-    const end = await serveOnce(config, logger, env, { joining, once, audit });
+    const end = await serveOnce(config, logger, env, { hooks, once, audit });
     if (typeof end === "number") {
       await audit?.drain();
       return end;
@@ -112,7 +112,7 @@ async function serveOnce(
   config: ServerConfig,
   logger: ZapLogger,
   env: Environment,
-  around: Surroundings,
+  overrides: ServerOverrides,
 ): Promise<number | Restart> {
   let stopped: (end: number | Restart) => void = () => undefined;
   const exit = new Promise<number | Restart>((resolve) => {
@@ -120,14 +120,14 @@ async function serveOnce(
   });
   let server: QuorateServer;
   try {
-    logger.log("info", "starting an etcd server", startFields(config, hasLog(config, new NodeDisk())));
+    logger.log("info", "starting an etcd server", startFields(config, hasWal(config, new NodeDisk())));
     server = await QuorateServer.start(
       config,
       logger,
       (reason) => {
         stopped(reason.kind === "rejoin" ? reason : report(logger, reason));
       },
-      around,
+      overrides,
     );
   } catch (error) {
     logger.log("fatal", "discovery failed", { error: errorText(error) });
@@ -144,12 +144,12 @@ async function serveOnce(
   const onFirst = (signal: NodeJS.Signals): void => {
     if (stopping) return;
     stopping = true;
-    onSignal(signal, server, logger, around.audit, stopListening).catch(() => process.exit(1));
+    onSignal(signal, server, logger, overrides.audit, stopListening).catch(() => process.exit(1));
   };
   for (const name of signals) process.on(name, onFirst);
   server.serveClients().then(
     () => {
-      around.joining?.onServing?.();
+      overrides.hooks?.onServing?.();
       return notifyReady(env, logger);
     },
     (error: unknown) => {

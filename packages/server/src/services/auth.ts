@@ -1,4 +1,4 @@
-import type { PathOf, RequestOf } from "@quorate/calls";
+import type { PathOf, MethodRequest } from "@quorate/calls";
 import { randomInt } from "node:crypto";
 import {
   AuthMethods,
@@ -96,7 +96,7 @@ function registerReads(routes: ServiceRoutes, context: CallContext): void {
   const { member, headers, users } = context;
   const serve = <Path extends PathOf<"unary">>(
     path: Path,
-    read: (auth: AuthStore, who: Requester, request: RequestOf<Path>) => object,
+    read: (auth: AuthStore, who: Requester, request: MethodRequest<Path>) => object,
   ): void =>
     routes.async(path, async (request, { call }) => {
       await member.whenLinearizable();

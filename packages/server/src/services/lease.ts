@@ -10,12 +10,12 @@ import {
   LeaseMethods,
 } from "@quorate/api";
 import type { Call, LeaseId, Steps, StreamCall, UnaryCall } from "@quorate/base";
-import { failCall, type StreamListener } from "@quorate/calls";
+import { failCall, type StreamHandler } from "@quorate/calls";
 import type { Requester, Waiter } from "@quorate/member";
 import { type Outcome, RequestKind } from "@quorate/state";
 import { refuse } from "../auth/users.ts";
 import { authorOf } from "../calls/author.ts";
-import { proposeInTurn } from "../calls/client-write.ts";
+import { queueWrite } from "../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 
 const noLease = 0n as LeaseId;
@@ -57,7 +57,7 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
       const granted = outcome.kind === "leaseGrant" ? (outcome.response.ttl ?? ttl) : ttl;
       call.respond(encodeLeaseGrantResponse({ header: headers.now(), id, ttl: granted }));
     };
-    proposeInTurn(context, {
+    queueWrite(context, {
       call,
       who,
       kind: RequestKind.leaseGrant,
@@ -85,7 +85,7 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
 }
 
 /** A keep-alive stream. It answers renewals in the order of the requests. */
-class KeepAliveStream implements StreamListener<LeaseKeepAliveRequest> {
+class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
   readonly #stream: StreamCall;
   readonly #context: CallContext;
   readonly #controller = new AbortController();

@@ -1,5 +1,5 @@
 import type { Answers, CallServer, Random } from "@quorate/base";
-import { Routes, WriteTurns } from "@quorate/calls";
+import { Routes, FairWriteQueue } from "@quorate/calls";
 import { LockQueue } from "@quorate/locks";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 import type { Passwords } from "../auth/passwords.ts";
@@ -31,7 +31,8 @@ import { watchOptions } from "./watch/watch-options.ts";
 import { registerWatch } from "./watch/watch.ts";
 
 /** What the services need of their server. */
-export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "streams" | "turns" | "whenElected"> {
+export interface ServiceParts
+  extends Omit<CallContext, "headers" | "quota" | "streams" | "writeQueue" | "whenElected"> {
   readonly config: ServerConfig;
   readonly random: Random;
   readonly answers: Answers;
@@ -53,7 +54,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
     headers: new Headers(member),
     quota: new Quota(member),
     streams,
-    turns: new WriteTurns(parts.scheduler),
+    writeQueue: new FairWriteQueue(parts.scheduler),
     whenElected: electionWait(member),
   };
   member.storage.events.onQuotaExceeded = () => context.quota.raiseNoSpace();

@@ -4,37 +4,37 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { findFastest } from "@quorate/base";
 import { localNetworks } from "@quorate/platform";
 import { localAddressTo } from "../network/url-defaults.ts";
-import { addressIn, isLoopback, ownAddress, type Place, type ResolvedPlace } from "./own-address.ts";
+import { addressIn, isLoopback, ownAddress, type HostPort, type ResolvedHost } from "./own-address.ts";
 import { addressesOf } from "./seed-peers.ts";
 
 /** A round waits this long. A later answer counts in the next one. */
 const roundMs = 1000;
 const connectMs = 10_000;
 
-export const resolved = async ({ host, port }: Place): Promise<ResolvedPlace> => ({
+export const resolved = async ({ host, port }: HostPort): Promise<ResolvedHost> => ({
   host,
   port,
   addresses: isIP(host) === 0 ? await addressesOf(host) : [host],
 });
 
 /** Returns the local address of a connection that was accepted or refused. Either shows that packets return to it. */
-function answeredFrom(place: Place): Promise<string | undefined> {
-  const socket = connect({ ...place, timeout: connectMs });
+function answeredFrom(target: HostPort): Promise<string | undefined> {
+  const socket = connect({ ...target, timeout: connectMs });
   return new Promise<string | undefined>((resolve) => {
     socket.once("connect", () => resolve(socket.localAddress));
     socket.once("timeout", () => resolve(undefined));
     socket.on("error", ({ code }: NodeJS.ErrnoException) =>
-      resolve(code === "ECONNREFUSED" ? localAddressTo({ ...place, unix: false }) : undefined),
+      resolve(code === "ECONNREFUSED" ? localAddressTo({ ...target, unix: false }) : undefined),
     );
   }).finally(() => socket.destroy());
 }
 
 export interface AddressQuestion {
   readonly names: readonly string[];
-  readonly contacts: readonly Place[];
-  readonly stored: Place | undefined;
+  readonly seedPeers: readonly HostPort[];
+  readonly stored: HostPort | undefined;
   /** The other stored members. Undefined if they are unknown. */
-  readonly others: readonly Place[] | undefined;
+  readonly others: readonly HostPort[] | undefined;
 }
 
 export class AddressSearch {
@@ -42,35 +42,35 @@ export class AddressSearch {
   /** The answers since the addresses of this machine have last changed. */
   #routes: Set<string> = new Set();
 
-  async find(question: AddressQuestion): Promise<Place | undefined> {
+  async find(question: AddressQuestion): Promise<HostPort | undefined> {
     const networks = localNetworks();
     if (networks.join() !== this.#networks) {
       this.#networks = networks.join();
       this.#routes = new Set();
     }
     const stored = question.stored && (await resolved(question.stored));
-    const decide = (contacts: readonly ResolvedPlace[]): Place | undefined =>
+    const decide = (seedPeers: readonly ResolvedHost[]): HostPort | undefined =>
       ownAddress({
         names: question.names,
         networks,
-        contacts,
+        seedPeers,
         stored,
         isAlone: question.others?.length === 0,
         routes: [...this.#routes],
       });
     // A member that is at its place does not wait for the names of its contacts.
-    const typed = question.contacts.map((one) => ({ ...one, addresses: isIP(one.host) === 0 ? [] : [one.host] }));
+    const typed = question.seedPeers.map((one) => ({ ...one, addresses: isIP(one.host) === 0 ? [] : [one.host] }));
     const isHere = stored?.addresses.every((one) => isLoopback(one) || networks.map(addressIn).includes(one));
     if (isHere === true && decide(typed) === stored) return stored;
-    const contacts = await Promise.all(question.contacts.map(resolved));
-    if (decide(contacts) === undefined && this.#routes.size === 0)
-      await this.#call([...contacts, ...(await Promise.all((question.others ?? []).map(resolved)))]);
-    return decide(contacts);
+    const seedPeers = await Promise.all(question.seedPeers.map(resolved));
+    if (decide(seedPeers) === undefined && this.#routes.size === 0)
+      await this.#call([...seedPeers, ...(await Promise.all((question.others ?? []).map(resolved)))]);
+    return decide(seedPeers);
   }
 
-  async #call(places: readonly ResolvedPlace[]): Promise<void> {
+  async #call(hosts: readonly ResolvedHost[]): Promise<void> {
     const routes = this.#routes;
-    const targets = places.flatMap(({ addresses, port }) => addresses.map((host) => ({ host, port })));
+    const targets = hosts.flatMap(({ addresses, port }) => addresses.map((host) => ({ host, port })));
     // A name of this machine may resolve to a loopback address, which the others cannot use.
     const remote = targets.filter(({ host }) => !isLoopback(host));
     const first = findFastest(remote.length > 0 ? remote : targets, async (target) => {

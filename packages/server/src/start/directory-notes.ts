@@ -11,9 +11,9 @@ import { createHash } from "node:crypto";
 import { basename, join, resolve } from "node:path";
 import { errorText, type Logger, utf8Decode, utf8Encode } from "@quorate/base";
 import { NodeDisk, readBytes, stateHome } from "@quorate/platform";
-import { isSameHost, type Place } from "./own-address.ts";
+import { isSameHost, type HostPort } from "./own-address.ts";
 
-export interface Note {
+export interface DirectoryNote {
   readonly file: string;
   readonly path: string;
   readonly name: string;
@@ -22,16 +22,16 @@ export interface Note {
   readonly modifiedMs: number;
 }
 
-interface Line {
-  readonly contacts: readonly Place[];
+interface CommandLine {
+  readonly seedPeers: readonly HostPort[];
   readonly isNameDefault: boolean;
 }
 
 const disk = new NodeDisk();
 const folder = (): string => join(stateHome(), "quorate");
-const wordOf = ({ host, port }: Place): string => `${host}:${port}`;
+const wordOf = ({ host, port }: HostPort): string => `${host}:${port}`;
 
-export const isSameName = ({ isNameDefault }: Line, a: string, b: string): boolean =>
+export const isSameName = ({ isNameDefault }: CommandLine, a: string, b: string): boolean =>
   isNameDefault ? isSameHost(a, b) : a === b;
 
 /** `noteDirectory` warns of a home that cannot be used. */
@@ -44,10 +44,10 @@ function orNone<T>(read: () => T[]): T[] {
 }
 
 /** Returns the notes of starts that had one of these contacts, newest first. Other lines belong to other clusters. */
-function readNotes({ contacts }: Line): Note[] {
-  const read = (file: string): Note[] => {
+function readNotes({ seedPeers }: CommandLine): DirectoryNote[] {
+  const read = (file: string): DirectoryNote[] => {
     const [words = "", path = "", name = ""] = utf8Decode(readBytes(file)).split("\n");
-    if (path === "" || !contacts.some((one) => words.split(",").includes(wordOf(one)))) return [];
+    if (path === "" || !seedPeers.some((one) => words.split(",").includes(wordOf(one)))) return [];
     const modifiedMs = disk.info(file)?.modifiedMs ?? 0;
     return [{ file, path, name: name || basename(path, ".etcd"), isLegacy: name === "", modifiedMs }];
   };
@@ -57,8 +57,10 @@ function readNotes({ contacts }: Line): Note[] {
 }
 
 /** Returns the note of the last start of each member, newest first. */
-export const lastNotes = (line: Line): Note[] =>
-  readNotes(line).filter((note, _, all) => all.find(({ name }) => isSameName(line, name, note.name)) === note);
+export const lastNotes = (commandLine: CommandLine): DirectoryNote[] =>
+  readNotes(commandLine).filter(
+    (note, _, all) => all.find(({ name }) => isSameName(commandLine, name, note.name)) === note,
+  );
 
 async function overwrite(path: string, bytes: Uint8Array): Promise<void> {
   const file = disk.open(path, "create");
@@ -77,15 +79,15 @@ async function overwrite(path: string, bytes: Uint8Array): Promise<void> {
  */
 export async function noteDirectory(
   { dataDir, name }: { readonly dataDir: string; readonly name: string },
-  line: Line & { readonly isDirectoryDefault: boolean },
+  commandLine: CommandLine & { readonly isDirectoryDefault: boolean },
   logger: Logger,
 ): Promise<void> {
   const path = resolve(dataDir);
-  const earlier = readNotes(line).filter((note) => isSameName(line, note.name, name));
-  if (earlier.length === 0 && !line.isDirectoryDefault) return;
+  const earlier = readNotes(commandLine).filter((note) => isSameName(commandLine, note.name, name));
+  if (earlier.length === 0 && !commandLine.isDirectoryDefault) return;
   try {
     disk.makeDirectory(folder());
-    const bytes = utf8Encode(`${line.contacts.map(wordOf).join()}\n${path}\n${name}\n`);
+    const bytes = utf8Encode(`${commandLine.seedPeers.map(wordOf).join()}\n${path}\n${name}\n`);
     const own = join(folder(), createHash("sha256").update(bytes).digest("hex").slice(0, 16));
     for (const target of earlier.length > 0 ? earlier.map(({ file }) => file) : [own]) await overwrite(target, bytes);
   } catch (error) {

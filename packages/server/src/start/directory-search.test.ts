@@ -4,16 +4,16 @@ import { NodeDisk, stateHome } from "@quorate/platform";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { goldenManifest, Scope, unpackGolden } from "../../../../tests/support/index.ts";
 import { readCommand } from "../flags/read-command.ts";
-import { placesOf } from "../network/url-defaults.ts";
+import { tcpUrlsOf } from "../network/url-defaults.ts";
 import { noteDirectory } from "./directory-notes.ts";
 import { DirectorySearch } from "./directory-search.ts";
-import { Choice } from "./machine-settings.ts";
+import { MachineSettings } from "./machine-settings.ts";
 
 const scope = new Scope();
-const contacts = placesOf(goldenManifest("etcd-3.6", "single").member_list.members[0].peerURLs);
-const question = { name: "renamed", isNameDefault: true, walDir: undefined, contacts, typedPlaces: undefined };
+const seedPeers = tcpUrlsOf(goldenManifest("etcd-3.6", "single").member_list.members[0].peerURLs);
+const question = { name: "renamed", isNameDefault: true, walDir: undefined, seedPeers, typedUrls: undefined };
 /** Two entries of `--peers` lead to this machine, so a second member could run on it. */
-const twoPlaces = { ...question, contacts: [...contacts, { host: "127.0.0.1", port: 1 }] };
+const twoSeedPeers = { ...question, seedPeers: [...seedPeers, { host: "127.0.0.1", port: 1 }] };
 let dataDir = "";
 const note = (path: string, isDirectoryDefault = true, name = "a") =>
   noteDirectory({ dataDir: path, name }, { ...question, isDirectoryDefault }, silentLogger);
@@ -32,12 +32,12 @@ afterEach(async () => {
 
 test("the search finds the own directory although another reader has its lock for a moment", async () => {
   vi.spyOn(NodeDisk.prototype, "lock").mockResolvedValueOnce(undefined);
-  expect(await new DirectorySearch().find(twoPlaces)).toMatchObject([{ path: dataDir }]);
+  expect(await new DirectorySearch().find(twoSeedPeers)).toMatchObject([{ path: dataDir }]);
 });
 
 test.each([
-  ["its only entry in --peers", { contacts: [...contacts, { host: "192.0.2.1", port: 2380 }] }],
-  ["its peer URL", { ...twoPlaces, typedPlaces: contacts }],
+  ["its only entry in --peers", { seedPeers: [...seedPeers, { host: "192.0.2.1", port: 2380 }] }],
+  ["its peer URL", { ...twoSeedPeers, typedUrls: seedPeers }],
 ])("a machine whose stored place is %s finds its directory although a process keeps the lock", async (_, line) => {
   vi.spyOn(NodeDisk.prototype, "lock").mockResolvedValue(undefined);
   expect(await new DirectorySearch().find({ ...question, ...line })).toMatchObject([{ path: dataDir }]);
@@ -45,7 +45,7 @@ test.each([
 
 test("the search takes no lock on the directory of a member that runs elsewhere", async () => {
   const lock = vi.spyOn(NodeDisk.prototype, "lock");
-  expect(await new DirectorySearch().find({ ...question, typedPlaces: [{ host: "127.0.0.1", port: 1 }] })).toEqual([]);
+  expect(await new DirectorySearch().find({ ...question, typedUrls: [{ host: "127.0.0.1", port: 1 }] })).toEqual([]);
   expect(lock).not.toHaveBeenCalled();
 });
 
@@ -54,18 +54,18 @@ test("the search leaves the directory of a running member alone, also while that
   const search = new DirectorySearch();
   const file = disk.open(`${dataDir}/member/snap/db`, "write");
   const lock = await disk.lock(file);
-  expect(await search.find(twoPlaces)).toEqual([]);
+  expect(await search.find(twoSeedPeers)).toEqual([]);
   lock.release();
   file.close();
-  expect(await search.find(twoPlaces)).toEqual([]);
-  expect(await new DirectorySearch().find(twoPlaces)).toMatchObject([{ path: dataDir }]);
+  expect(await search.find(twoSeedPeers)).toEqual([]);
+  expect(await new DirectorySearch().find(twoSeedPeers)).toMatchObject([{ path: dataDir }]);
 });
 
-const peer = `${contacts[0].host}:${contacts[0].port}`;
+const peer = `${seedPeers[0].host}:${seedPeers[0].port}`;
 
 function start(...flags: string[]) {
   const args = ["--name=a", "--insecure", `--peers=${peer}`, `--listen-peer-urls=http://${peer}`, ...flags];
-  return Choice.make((completeFlags) => readCommand(args, { completeFlags }));
+  return MachineSettings.make((completeFlags) => readCommand(args, { completeFlags }));
 }
 
 test("a note stops a start in another working directory, and the advised flag leads to the data", async () => {

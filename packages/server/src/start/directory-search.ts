@@ -4,10 +4,10 @@ import { basename, resolve } from "node:path";
 import { DiskError, InvariantError } from "@quorate/base";
 import { storedMember } from "@quorate/member";
 import { localAddresses, NodeClock, NodeDisk, realPath } from "@quorate/platform";
-import { placesOf } from "../network/url-defaults.ts";
+import { tcpUrlsOf } from "../network/url-defaults.ts";
 import { resolved } from "./address-search.ts";
 import { isSameName, lastNotes } from "./directory-notes.ts";
-import { isLoopback, type Place, type ResolvedPlace } from "./own-address.ts";
+import { isLoopback, type HostPort, type ResolvedHost } from "./own-address.ts";
 import { type Candidate, ownDirectories } from "./own-directory.ts";
 
 const suffix = ".etcd";
@@ -30,35 +30,35 @@ export interface DirectoryQuestion {
   readonly name: string;
   readonly isNameDefault: boolean;
   readonly walDir: string | undefined;
-  readonly contacts: readonly Place[];
+  readonly seedPeers: readonly HostPort[];
   /** The peer URLs of this machine, if its flags have them. */
-  readonly typedPlaces: readonly Place[] | undefined;
+  readonly typedUrls: readonly HostPort[] | undefined;
 }
 
 const isLocal = (address: string): boolean => isLoopback(address) || localAddresses().includes(address);
 
 /** Tells whether the flags give this process exactly the stored host and port. Then no other member can use them. */
-async function isOwnPlace(stored: Place, { contacts, typedPlaces }: DirectoryQuestion): Promise<boolean> {
-  const isStored = ({ host, port }: Place): boolean => host === stored.host && port === stored.port;
-  if (typedPlaces !== undefined) return typedPlaces.some(isStored);
-  const here = (await Promise.all(contacts.map(resolved))).filter(({ addresses }) => addresses.some(isLocal));
-  const leadsThere = ({ host, port, addresses }: ResolvedPlace): boolean =>
+async function isOwnAddress(stored: HostPort, { seedPeers, typedUrls }: DirectoryQuestion): Promise<boolean> {
+  const isStored = ({ host, port }: HostPort): boolean => host === stored.host && port === stored.port;
+  if (typedUrls !== undefined) return typedUrls.some(isStored);
+  const here = (await Promise.all(seedPeers.map(resolved))).filter(({ addresses }) => addresses.some(isLocal));
+  const leadsThere = ({ host, port, addresses }: ResolvedHost): boolean =>
     port === stored.port && (host === stored.host || addresses.filter(isLocal).every((one) => one === stored.host));
   return here.length > 0 && here.every(leadsThere);
 }
 
 async function whereItRan(
-  stored: Place | undefined,
-  { contacts, typedPlaces }: DirectoryQuestion,
+  stored: HostPort | undefined,
+  { seedPeers, typedUrls }: DirectoryQuestion,
 ): Promise<Candidate["ran"]> {
   if (stored === undefined) return "elsewhere";
   if (isLoopback(stored.host))
-    return (typedPlaces ?? contacts).some(({ host, port }) => isLoopback(host) && port === stored.port)
+    return (typedUrls ?? seedPeers).some(({ host, port }) => isLoopback(host) && port === stored.port)
       ? "here"
       : "elsewhere";
   const { addresses } = await resolved(stored);
   if (addresses.some(isLocal))
-    return (typedPlaces ?? [stored]).some(({ port }) => port === stored.port) ? "here" : "elsewhere";
+    return (typedUrls ?? [stored]).some(({ port }) => port === stored.port) ? "here" : "elsewhere";
   return isIP(stored.host) === 0 && addresses.length > 0 ? "elsewhere" : "unknown";
 }
 
@@ -66,13 +66,13 @@ async function whereItRan(
 const lockWaitMs = 2000;
 
 /** Undefined if no file names the member, or if `lock` is given and another process keeps the database. */
-async function placeIn(
+async function storedUrlIn(
   dataDir: string,
   walDir: string | undefined,
   lock?: { readonly lockWaitMs: number },
-): Promise<Place | undefined> {
+): Promise<HostPort | undefined> {
   try {
-    return placesOf((await storedMember({ dataDir, walDir }, { disk, clock: new NodeClock(), ...lock }))?.peerUrls)[0];
+    return tcpUrlsOf((await storedMember({ dataDir, walDir }, { disk, clock: new NodeClock(), ...lock }))?.peerUrls)[0];
   } catch (error) {
     if (error instanceof InvariantError) throw error;
     return undefined;
@@ -81,7 +81,7 @@ async function placeIn(
 
 export class DirectorySearch {
   /** The stored peer URL of each directory. One that was in use stays excluded, also while its member restarts. */
-  readonly #places: Map<string, Place | undefined> = new Map();
+  readonly #storedUrls: Map<string, HostPort | undefined> = new Map();
 
   /** Returns the directories that may be meant. @param isByName opens no files of other members. */
   async find(question: DirectoryQuestion, isByName = false): Promise<Candidate[]> {
@@ -104,14 +104,14 @@ export class DirectorySearch {
 
   async #locate(found: Omit<Candidate, "ran">, question: DirectoryQuestion): Promise<Candidate["ran"]> {
     const key = `${found.path} ${disk.fileIdentity(found.path)}`;
-    if (!this.#places.has(key)) this.#places.set(key, await placeIn(found.path, question.walDir));
-    const stored = this.#places.get(key);
+    if (!this.#storedUrls.has(key)) this.#storedUrls.set(key, await storedUrlIn(found.path, question.walDir));
+    const stored = this.#storedUrls.get(key);
     const ran = await whereItRan(stored, question);
     // A lock on the directory of another machine could make the start of its member fail.
     if (ownDirectories([{ ...found, ran }]).length === 0) return ran;
     // Only a tool or an earlier process of this member can have locked its own directory. The start reports that.
-    if (stored !== undefined && (await isOwnPlace(stored, question))) return ran;
-    this.#places.set(key, await placeIn(found.path, question.walDir, { lockWaitMs }));
-    return await whereItRan(this.#places.get(key), question);
+    if (stored !== undefined && (await isOwnAddress(stored, question))) return ran;
+    this.#storedUrls.set(key, await storedUrlIn(found.path, question.walDir, { lockWaitMs }));
+    return await whereItRan(this.#storedUrls.get(key), question);
   }
 }

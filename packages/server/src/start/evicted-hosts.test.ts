@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { givenUpHosts } from "./evicted-hosts.ts";
+import { evictedHosts } from "./evicted-hosts.ts";
 
 test.each([
   ["10.0.0.1", "https://10.0.0.1:2480", true],
@@ -12,5 +12,5 @@ test.each([
   ["[fd00::1]:2380", "https://[fd00::1]:2380", true],
   ["fd00::1", "https://[fd00::2]:2380", false],
 ])("--without %s names the contact %s: %s", async (text, url, expected) => {
-  expect((await givenUpHosts([text]))[0].has(url)).toBe(expected);
+  expect((await evictedHosts([text]))[0].has(url)).toBe(expected);
 });

@@ -10,7 +10,7 @@ function partsOf(text: string): { readonly host: string; readonly port: string |
 }
 
 /** A host without a port stands for all its ports. A name with one address also stands for that address. */
-export function givenUpHosts(texts: readonly string[]): Promise<NonNullable<ToolPorts["without"]>> {
+export function evictedHosts(texts: readonly string[]): Promise<NonNullable<ToolPorts["without"]>> {
   const hosts = texts.map(async (text) => {
     const { host, port } = partsOf(text);
     const addresses = await addressesOf(host);

@@ -3,19 +3,19 @@ import { errorText, type Logger } from "@quorate/base";
 import { hostName, isHost, localAddresses } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
 import { type TlsPolicies, versionsOf } from "../tls/policies.ts";
-import { parseContacts } from "./seed-peers.ts";
+import { parseSeedPeers } from "./seed-peers.ts";
 
 /** Clients check the host that they have called. A contact may be a name for all members. */
 function hostsOf(config: ServerConfig): string[] {
   const { advertiseClientUrls, listenClientUrls, initialAdvertisePeerUrls, peers, name } = config;
-  const places = [
+  const urls = [
     ...advertiseClientUrls,
     ...listenClientUrls,
     ...initialAdvertisePeerUrls,
-    ...parseContacts(peers, true),
+    ...parseSeedPeers(peers, true),
   ];
   return [
-    ...places.map(({ host }) => host),
+    ...urls.map(({ host }) => host),
     ...config.certificateHosts,
     name,
     hostName(),

@@ -6,12 +6,12 @@ import { DiskError, type MemberId } from "@quorate/base";
 import { loggedMemberId, missingVolume, storedMember } from "@quorate/member";
 import { hostName, localNetworks, NodeClock, PinnedDisk } from "@quorate/platform";
 import type { CompleteFlags, ServerCommand, ServerConfig } from "../flags/index.ts";
-import { placesOf } from "../network/url-defaults.ts";
+import { tcpUrlsOf } from "../network/url-defaults.ts";
 import { AddressSearch } from "./address-search.ts";
 import { type DirectoryQuestion, DirectorySearch, hasFiles } from "./directory-search.ts";
-import type { Place } from "./own-address.ts";
+import type { HostPort } from "./own-address.ts";
 import { whyAmbiguous } from "./own-directory.ts";
-import { parseContacts } from "./seed-peers.ts";
+import { parseSeedPeers } from "./seed-peers.ts";
 import { completeStartFlags } from "./start-flags.ts";
 
 export type ReadCommand = (completeFlags: CompleteFlags) => ServerCommand;
@@ -30,12 +30,12 @@ const swapped =
   "Stop this process, put the newest files into the data directory, and start it again.";
 
 /** What the start line says, and what it leaves open. */
-interface Line extends DirectoryQuestion {
+interface CommandLine extends DirectoryQuestion {
   readonly isDirectoryDefault: boolean;
 }
 
-export class Choice {
-  readonly line: Line;
+export class MachineSettings {
+  readonly commandLine: CommandLine;
   readonly disk: PinnedDisk;
   /** Other directories that may be meant. */
   unused: readonly string[] = [];
@@ -50,18 +50,18 @@ export class Choice {
   readonly #missingVolume: string | undefined;
   /** The directory has had files, so its name and its address are no longer free. */
   #isBound: boolean;
-  #stored: Place | undefined;
-  #others: readonly Place[] | undefined;
-  #place: Place | undefined;
+  #stored: HostPort | undefined;
+  #others: readonly HostPort[] | undefined;
+  #address: HostPort | undefined;
   /** The addresses of this machine when `#place` was last found. */
   #networks = "";
   #change: string | undefined;
 
-  private constructor(line: Line, dataDir: string, directories: DirectorySearch) {
-    this.line = line;
+  private constructor(commandLine: CommandLine, dataDir: string, directories: DirectorySearch) {
+    this.commandLine = commandLine;
     this.#dataDir = dataDir;
     this.#directories = directories;
-    this.disk = new PinnedDisk([`${dataDir}/member/snap`, line.walDir ?? `${dataDir}/member/wal`], () =>
+    this.disk = new PinnedDisk([`${dataDir}/member/snap`, commandLine.walDir ?? `${dataDir}/member/wal`], () =>
       this.onNoFlock?.(),
     );
     this.#isBound = hasFiles(dataDir);
@@ -69,7 +69,9 @@ export class Choice {
   }
 
   /** Looks at the machine, and reads the flags with the result. */
-  static async make(read: ReadCommand): Promise<{ readonly command: ServerCommand; readonly choice?: Choice }> {
+  static async make(
+    read: ReadCommand,
+  ): Promise<{ readonly command: ServerCommand; readonly settings?: MachineSettings }> {
     enterWorkingDirectory();
     let defaults = { isNameDefault: false, isDirectoryDefault: false };
     const draft = read((flags) => {
@@ -78,56 +80,56 @@ export class Choice {
       return completeStartFlags(flags, { host: unknownHost, port: 2380 });
     });
     if (draft.kind !== "serve") return { command: draft };
-    const line = { ...typedIn(draft.config), ...defaults };
+    const commandLine = { ...typedIn(draft.config), ...defaults };
     const directories = new DirectorySearch();
     const usual = draft.config.dataDir;
     const isUsual = hasFiles(usual);
-    const found = line.isDirectoryDefault ? await directories.find(line, isUsual) : [];
+    const found = commandLine.isDirectoryDefault ? await directories.find(commandLine, isUsual) : [];
     const message = isUsual ? undefined : whyAmbiguous(found, resolve(usual));
     if (message !== undefined) return { command: read(() => ({ flag: "--data-dir", message })) };
-    const choice = new Choice(line, isUsual ? usual : (found[0]?.path ?? usual), directories);
-    if (isUsual) choice.unused = found.map(({ path }) => path).filter((path) => path !== resolve(usual));
-    else choice.followsLegacyNote = found[0]?.source === "legacy-note";
-    return { choice, command: await choice.#complete(read) };
+    const settings = new MachineSettings(commandLine, isUsual ? usual : (found[0]?.path ?? usual), directories);
+    if (isUsual) settings.unused = found.map(({ path }) => path).filter((path) => path !== resolve(usual));
+    else settings.followsLegacyNote = found[0]?.source === "legacy-note";
+    return { settings, command: await settings.#complete(read) };
   }
 
   async #complete(read: ReadCommand): Promise<ServerCommand> {
-    const { isNameDefault, isDirectoryDefault, typedPlaces, walDir, contacts } = this.line;
+    const { isNameDefault, isDirectoryDefault, typedUrls, walDir, seedPeers } = this.commandLine;
     const dataDir = this.#dataDir;
-    const needsDisk = this.#isBound && (isNameDefault || typedPlaces === undefined);
+    const needsDisk = this.#isBound && (isNameDefault || typedUrls === undefined);
     const stored = needsDisk
       ? await storedMember({ dataDir, walDir }, { disk: this.disk, clock: new NodeClock() })
       : undefined;
-    [this.#stored] = placesOf(stored?.peerUrls);
-    this.#others = stored && placesOf(stored.otherUrls);
-    this.#place = typedPlaces === undefined ? await this.#findPlace() : typedPlaces[0];
-    const place = this.#place ?? this.#stored ?? { host: unknownHost, port: contacts[0]?.port ?? 2380 };
+    [this.#stored] = tcpUrlsOf(stored?.peerUrls);
+    this.#others = stored && tcpUrlsOf(stored.otherUrls);
+    this.#address = typedUrls === undefined ? await this.#findAddress() : typedUrls[0];
+    const address = this.#address ?? this.#stored ?? { host: unknownHost, port: seedPeers[0]?.port ?? 2380 };
     // With a name, a member listens at all addresses, and is reached as soon as DNS is right.
-    const isAbsent = this.#place === undefined && (this.#stored === undefined || isIP(place.host) !== 0);
-    const name = (isNameDefault && stored?.name) || this.line.name;
+    const isAbsent = this.#address === undefined && (this.#stored === undefined || isIP(address.host) !== 0);
+    const name = (isNameDefault && stored?.name) || this.commandLine.name;
     return read((flags) => {
       if (isNameDefault) flags.set("name", name);
       if (isDirectoryDefault && dataDir !== `${name}.etcd`) flags.set("data-dir", dataDir);
-      return completeStartFlags(flags, place, isAbsent);
+      return completeStartFlags(flags, address, isAbsent);
     });
   }
 
   memberId(): Promise<MemberId | undefined> {
-    return loggedMemberId({ dataDir: this.#dataDir, walDir: this.line.walDir }, this.disk);
+    return loggedMemberId({ dataDir: this.#dataDir, walDir: this.commandLine.walDir }, this.disk);
   }
 
   /** Why the machine can only wait. */
   get obstacle(): string | undefined {
     if (this.isSwapped) return swapped;
     if (this.#missingVolume !== undefined) return `${this.#missingVolume}.`;
-    if (this.#stored === undefined) return this.#place === undefined ? noAddress : undefined;
+    if (this.#stored === undefined) return this.#address === undefined ? noAddress : undefined;
     // It may be a copy, which must not call the others from a URL that it does not have.
     return isIP(this.#stored.host) !== 0 && this.#others?.length !== 0 ? this.absence : undefined;
   }
 
   /** Why the others may not reach this member. */
   get absence(): string | undefined {
-    if (this.#place !== undefined || this.#stored === undefined) return undefined;
+    if (this.#address !== undefined || this.#stored === undefined) return undefined;
     return `This machine does not have the stored address of its member, ${this.#stored.host}. ${addressAdvice}`;
   }
 
@@ -147,7 +149,7 @@ export class Choice {
 
   #findMissingVolume(): string | undefined {
     try {
-      return missingVolume({ dataDir: this.#dataDir, walDir: this.line.walDir }, this.disk);
+      return missingVolume({ dataDir: this.#dataDir, walDir: this.commandLine.walDir }, this.disk);
     } catch (error) {
       // The start reports it.
       if (error instanceof DiskError) return undefined;
@@ -161,16 +163,16 @@ export class Choice {
   }
 
   async #ownerChange(): Promise<string | undefined> {
-    const { line } = this;
+    const { commandLine } = this;
     if (this.#isBound) return undefined;
-    if (line.isNameDefault && hostName() !== line.name) return `the host name is now ${hostName()}`;
-    const [found] = line.isDirectoryDefault ? await this.#directories.find(line) : [];
+    if (commandLine.isNameDefault && hostName() !== commandLine.name) return `the host name is now ${hostName()}`;
+    const [found] = commandLine.isDirectoryDefault ? await this.#directories.find(commandLine) : [];
     return found && `${found.path} holds a member`;
   }
 
   async #addressChange(): Promise<string | undefined> {
-    const before = this.#place;
-    if (this.line.typedPlaces !== undefined) return undefined;
+    const before = this.#address;
+    if (this.commandLine.typedUrls !== undefined) return undefined;
     if (this.#isBound && before !== undefined) {
       if (isIP(before.host) === 0 || localNetworks().join() === this.#networks) return undefined;
       // The cluster may have grown since the disk was read.
@@ -178,28 +180,28 @@ export class Choice {
       this.#others = this.#others?.length === 0 ? undefined : this.#others;
     }
     // A member that has lost its address keeps its ports, which work again when the address returns.
-    const place = (await this.#findPlace()) ?? before;
-    return place?.host === before?.host ? undefined : `the address of this machine is now ${place?.host}`;
+    const address = (await this.#findAddress()) ?? before;
+    return address?.host === before?.host ? undefined : `the address of this machine is now ${address?.host}`;
   }
 
-  async #findPlace(): Promise<Place | undefined> {
-    const { name, contacts } = this.line;
+  async #findAddress(): Promise<HostPort | undefined> {
+    const { name, seedPeers } = this.commandLine;
     const networks = localNetworks().join();
-    const place = await this.#addresses.find({
+    const address = await this.#addresses.find({
       names: [name, hostName()],
-      contacts,
+      seedPeers,
       stored: this.#stored,
       others: this.#others,
     });
-    if (place !== undefined) this.#networks = networks;
-    return place;
+    if (address !== undefined) this.#networks = networks;
+    return address;
   }
 }
 
 function typedIn(config: ServerConfig): Omit<DirectoryQuestion, "isNameDefault"> {
   const { name, walDir, peers, isInsecure, initialAdvertisePeerUrls: urls } = config;
-  const typedPlaces = urls.some(({ host }) => host === unknownHost) ? undefined : urls;
-  return { name, walDir: walDir || undefined, contacts: parseContacts(peers, !isInsecure), typedPlaces };
+  const typedUrls = urls.some(({ host }) => host === unknownHost) ? undefined : urls;
+  return { name, walDir: walDir || undefined, seedPeers: parseSeedPeers(peers, !isInsecure), typedUrls };
 }
 
 /** After a mount over the working directory, relative paths would still lead into the hidden one. */

@@ -1,14 +1,14 @@
 /** Connects the line of `quorate start` with the start of a server. The member may start several times in one process. */
 import { createHash } from "node:crypto";
 import { invariant } from "@quorate/base";
-import type { Joining } from "../boot/start-mode.ts";
+import type { StartHooks } from "../boot/start-hooks.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
 import { openKeyPolicies } from "./key-policies.ts";
-import { Choice } from "./machine-settings.ts";
+import { MachineSettings } from "./machine-settings.ts";
 import { Restarts } from "./restarts.ts";
-import { parseContacts, resolveContacts } from "./seed-peers.ts";
+import { parseSeedPeers, resolveSeedPeers } from "./seed-peers.ts";
 
-export function startLine(onWaiting?: () => void): Joining {
+export function startHooks(onWaiting?: () => void): StartHooks {
   let policies: TlsPolicies | undefined;
   let restarts: Restarts | undefined;
   let hasServed = false;
@@ -23,8 +23,8 @@ export function startLine(onWaiting?: () => void): Joining {
         ? undefined
         : openKeyPolicies(config, logger, policies).then((opened) => (policies = opened)),
     readCommand: async (read) => {
-      const { command, choice } = await Choice.make(read);
-      if (command.kind === "serve" && choice !== undefined) restarts = new Restarts(read, choice, command.config);
+      const { command, settings } = await MachineSettings.make(read);
+      if (command.kind === "serve" && settings !== undefined) restarts = new Restarts(read, settings, command.config);
       return command;
     },
     supervise: (...args) => {
@@ -36,8 +36,8 @@ export function startLine(onWaiting?: () => void): Joining {
       rejoinsRemoved: rejoinsRemoved && !hasServed,
       memory,
       isOutdated: () => restarts?.isOutdated === true,
-      hosts: parseContacts(peers, !isInsecure).map(({ host }) => host),
-      seedPeers: () => resolveContacts(parseContacts(peers, !isInsecure)),
+      hosts: parseSeedPeers(peers, !isInsecure).map(({ host }) => host),
+      seedPeers: () => resolveSeedPeers(parseSeedPeers(peers, !isInsecure)),
       sha256: () => createHash("sha256"),
     }),
   };

@@ -4,58 +4,64 @@ import { shellWord } from "@quorate/api";
 import { errorText, InvariantError, type Logger, type MemberId } from "@quorate/base";
 import { BootError, DirectoryChanged, type MemberPorts, type StopReason } from "@quorate/member";
 import { warnOfNoFlock } from "../boot/directory-warnings.ts";
-import type { Attempt, Supervised } from "../boot/start-mode.ts";
+import type { StartAttempt, Supervised } from "../boot/start-hooks.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { noteDirectory } from "./directory-notes.ts";
-import { Choice, type ReadCommand } from "./machine-settings.ts";
+import { MachineSettings, type ReadCommand } from "./machine-settings.ts";
 
 const roundMs = 1000;
 const roundsPerWarning = 10;
 
 export class Restarts {
   readonly #read: ReadCommand;
-  #choice: Choice;
+  #settings: MachineSettings;
   #config: ServerConfig;
   /** Of the last member that has run in this process. */
   #memberId: MemberId | undefined;
-  #watched: Choice | undefined;
+  #watched: MachineSettings | undefined;
   /** Ends what runs with the present choice. A machine that waits for its cluster asks `isOutdated` instead. */
   #onChange: (() => void) | undefined;
 
-  constructor(read: ReadCommand, choice: Choice, config: ServerConfig) {
+  constructor(read: ReadCommand, settings: MachineSettings, config: ServerConfig) {
     this.#read = read;
-    this.#choice = choice;
+    this.#settings = settings;
     this.#config = config;
   }
 
   get isOutdated(): boolean {
-    return this.#choice.change !== undefined;
+    return this.#settings.change !== undefined;
   }
 
   /** See `Joining.supervise`. */
   async start<Server extends Supervised>(
     logger: Logger,
     onStop: (reason: StopReason) => void,
-    attempt: (given: Attempt) => Promise<Server>,
+    attempt: (given: StartAttempt) => Promise<Server>,
   ): Promise<Server> {
     let isStopped = false;
     const stop = (reason: StopReason): void => {
       if (isStopped) return;
       isStopped = true;
       // After a mount, the member fails at its next new file.
-      const isHidden = reason.kind === "fatal" && this.#choice.disk.replacedPath() !== undefined;
+      const isHidden = reason.kind === "fatal" && this.#settings.disk.replacedPath() !== undefined;
       onStop(isHidden ? { kind: "rejoin" } : reason);
     };
     for (let isChanged = this.isOutdated; ; isChanged = true) {
       this.#onChange = undefined;
       if (isChanged) await this.#chooseAgain(logger);
-      if (this.#watched !== this.#choice) this.#begin(logger);
+      if (this.#watched !== this.#settings) this.#begin(logger);
       try {
-        const hold: Attempt["hold"] = (ports) => this.#hold(ports);
-        const server = await attempt({ config: this.#config, disk: this.#choice.disk, onStop: stop, hold, isChanged });
+        const hold: StartAttempt["hold"] = (ports) => this.#hold(ports);
+        const server = await attempt({
+          config: this.#config,
+          disk: this.#settings.disk,
+          onStop: stop,
+          hold,
+          isChanged,
+        });
         // A start that fails or only waits must not hide where the data is.
-        if (!this.#choice.followsLegacyNote) await noteDirectory(this.#config, this.#choice.line, logger);
-        this.#memberId = await this.#choice.memberId();
+        if (!this.#settings.followsLegacyNote) await noteDirectory(this.#config, this.#settings.commandLine, logger);
+        this.#memberId = await this.#settings.memberId();
         this.#onChange = () => void (server.isClosing || stop({ kind: "rejoin" }));
         return server;
       } catch (error) {
@@ -65,15 +71,16 @@ export class Restarts {
   }
 
   async #chooseAgain(logger: Logger): Promise<void> {
-    const reason = this.#choice.change ?? "the data directory must be read again";
-    const { command, choice } = await Choice.make(this.#read);
-    if (command.kind !== "serve" || choice === undefined) {
+    const reason = this.#settings.change ?? "the data directory must be read again";
+    const { command, settings } = await MachineSettings.make(this.#read);
+    if (command.kind !== "serve" || settings === undefined) {
       const problems = command.kind === "refused" ? command.problems : [];
       throw new BootError([reason, ...problems.map(({ message }) => message)].join("; "));
     }
-    const hasOtherFiles = this.#choice.isSwapped || this.#choice.disk.replacedPath() !== undefined;
-    choice.isSwapped = hasOtherFiles && this.#memberId !== undefined && this.#memberId === (await choice.memberId());
-    this.#choice = choice;
+    const hasOtherFiles = this.#settings.isSwapped || this.#settings.disk.replacedPath() !== undefined;
+    settings.isSwapped =
+      hasOtherFiles && this.#memberId !== undefined && this.#memberId === (await settings.memberId());
+    this.#settings = settings;
     this.#config = command.config;
     const { name, dataDir, initialAdvertisePeerUrls } = command.config;
     const fields = { reason, name, "data-dir": dataDir, "peer-urls": initialAdvertisePeerUrls.map(({ text }) => text) };
@@ -81,38 +88,38 @@ export class Restarts {
   }
 
   #begin(logger: Logger): void {
-    const choice = this.#choice;
+    const settings = this.#settings;
     const { dataDir } = this.#config;
-    this.#watched = choice;
-    choice.onNoFlock = () => warnOfNoFlock(logger);
-    if (choice.followsLegacyNote) {
+    this.#watched = settings;
+    settings.onNoFlock = () => warnOfNoFlock(logger);
+    if (settings.followsLegacyNote) {
       const fields = { "data-dir": dataDir, advice: `keep that folder, and add --data-dir ${shellWord(dataDir)}` };
       logger.log("warn", "a note of release 0.3.0 has chosen a data directory outside the working directory", fields);
     }
-    if (choice.unused.length > 0) {
-      const fields = { "data-dir": dataDir, unused: choice.unused, advice: "set --data-dir to the right one" };
+    if (settings.unused.length > 0) {
+      const fields = { "data-dir": dataDir, unused: settings.unused, advice: "set --data-dir to the right one" };
       logger.log("warn", "several directories hold a member of this machine", fields);
     }
-    this.#watch(choice, logger).catch((error: unknown) =>
+    this.#watch(settings, logger).catch((error: unknown) =>
       logger.log("error", "stopped looking at this machine", { error: errorText(error) }),
     );
   }
 
-  async #watch(choice: Choice, logger: Logger): Promise<void> {
-    for (let round = 0; choice === this.#choice; round++) {
+  async #watch(settings: MachineSettings, logger: Logger): Promise<void> {
+    for (let round = 0; settings === this.#settings; round++) {
       const warn = (message: string, reason: string | undefined): void => {
         if (reason !== undefined && round % roundsPerWarning === 0) logger.log("warn", message, { reason });
       };
-      warn("this machine waits for its cluster", choice.obstacle);
-      if (choice.obstacle === undefined) warn("this member lacks its address", choice.absence);
+      warn("this machine waits for its cluster", settings.obstacle);
+      if (settings.obstacle === undefined) warn("this member lacks its address", settings.absence);
       await sleep(roundMs, undefined, { ref: false });
-      await choice.look().catch((error: unknown) => warn("cannot look at this machine", errorText(error)));
+      await settings.look().catch((error: unknown) => warn("cannot look at this machine", errorText(error)));
       if (this.isOutdated) this.#onChange?.();
     }
   }
 
   async #hold(ports: Pick<MemberPorts, "listen">): Promise<void> {
-    const reason = this.#choice.obstacle;
+    const reason = this.#settings.obstacle;
     if (reason === undefined) return;
     // For `quorate init`, an answer without a report means that the machine is starting, and not that it is empty.
     const listening = await ports.listen?.({

@@ -7,7 +7,7 @@ import { ValueError } from "../flags/go-values.ts";
 import { urlText } from "../network/url-text.ts";
 import { isSameHost } from "./own-address.ts";
 
-export interface Contact {
+export interface SeedPeerAddress {
   readonly scheme: "http" | "https";
   readonly host: string;
   readonly port: number;
@@ -23,7 +23,7 @@ export function isOnThisMachine(peerUrl: string): boolean {
   return host !== undefined && (localAddresses().includes(host) || isSameHost(hostName(), host));
 }
 
-function parseContact(text: string, isTls: boolean): Contact {
+function parseSeedPeer(text: string, isTls: boolean): SeedPeerAddress {
   const wanted = isTls ? "https" : "http";
   const refuse = (why: string): never => {
     throw new ValueError(`--peers has ${JSON.stringify(text)}, ${why}`);
@@ -41,10 +41,10 @@ function parseContact(text: string, isTls: boolean): Contact {
 }
 
 /** Commas and spaces separate the contacts. @throws ValueError */
-export function parseContacts(text: string, isTls: boolean): Contact[] {
+export function parseSeedPeers(text: string, isTls: boolean): SeedPeerAddress[] {
   const items = settingItems(text).flatMap((item) => item.split(/\s+/));
   if (items.length === 0) throw new ValueError("--peers is missing; list the hosts of the members, such as a,b,c");
-  return items.map((item) => parseContact(item, isTls));
+  return items.map((item) => parseSeedPeer(item, isTls));
 }
 
 /** Makes one list of all `--peers`, also of those that the shell has split at their spaces. */
@@ -77,8 +77,8 @@ export async function addressesOf(host: string, timeoutMs: number = lookupMs): P
 }
 
 /** Returns one peer URL for each machine. The name of a single machine stays, because its certificate may have only that. */
-export async function resolveContacts(contacts: readonly Contact[], timeoutMs?: number): Promise<string[]> {
-  const lists = contacts.map(async ({ scheme, host, port }) => {
+export async function resolveSeedPeers(seedPeers: readonly SeedPeerAddress[], timeoutMs?: number): Promise<string[]> {
+  const lists = seedPeers.map(async ({ scheme, host, port }) => {
     const addresses = await addressesOf(host, timeoutMs);
     return (addresses.length > 1 ? addresses : [host]).map((one) => urlText(scheme, one, port));
   });

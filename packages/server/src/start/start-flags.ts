@@ -5,8 +5,8 @@ import { hostName, isHost, localNetworks } from "@quorate/platform";
 import { type CompleteFlags, type GivenFlags, ValueError } from "../flags/index.ts";
 import { completeUrls } from "../network/url-defaults.ts";
 import { urlText } from "../network/url-text.ts";
-import { isBehindNat, isLoopback, isPrivate, type Place } from "./own-address.ts";
-import { parseContacts } from "./seed-peers.ts";
+import { isBehindNat, isLoopback, isPrivate, type HostPort } from "./own-address.ts";
+import { parseSeedPeers } from "./seed-peers.ts";
 
 type Problem = ReturnType<CompleteFlags>;
 
@@ -116,8 +116,8 @@ function hostsProblem(flags: GivenFlags, hasKey: boolean): Problem {
 function peersProblem(flags: GivenFlags, isTls: boolean): Problem {
   try {
     const own = flags.urls("advertise-client-urls");
-    const contacts = parseContacts(flags.string("peers"), isTls);
-    const url = own.find((one) => contacts.some(({ host, port }) => host === one.host && port === one.port));
+    const seedPeers = parseSeedPeers(flags.string("peers"), isTls);
+    const url = own.find((one) => seedPeers.some(({ host, port }) => host === one.host && port === one.port));
     return url && { flag: "--peers", message: `--peers has the client URL ${url.text}; write the peer ports` };
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
@@ -129,7 +129,7 @@ function peersProblem(flags: GivenFlags, isTls: boolean): Problem {
  * @param place where the others reach this machine.
  * @param isAbsent the machine does not have this address now. It listens at 127.0.0.1 instead, for probes and tools.
  */
-export function completeStartFlags(flags: GivenFlags, place: Place, isAbsent = false): Problem {
+export function completeStartFlags(flags: GivenFlags, address: HostPort, isAbsent = false): Problem {
   for (const [name, why] of Object.entries(replaced)) {
     if (flags.isGiven(name))
       return { flag: `--${name}`, message: `quorate start takes no --${name}, because ${why}; remove the setting` };
@@ -148,7 +148,7 @@ export function completeStartFlags(flags: GivenFlags, place: Place, isAbsent = f
     (hasKey ? keyProblem(flags) : undefined) ??
     (hasPeerTls ? openPortProblem(flags) : undefined) ??
     hostsProblem(flags, hasKey) ??
-    completeUrls(flags, place, isClientTls) ??
+    completeUrls(flags, address, isClientTls) ??
     peersProblem(flags, hasKey || hasPeerTls);
   if (problem !== undefined) return problem;
   const [client] = flags.urls("advertise-client-urls");

@@ -6,7 +6,7 @@ import { readCommand } from "../flags/read-command.ts";
 import { startFlagsOf } from "../status/advised-flags.ts";
 import { ownAddress } from "./own-address.ts";
 import { ownDirectories } from "./own-directory.ts";
-import { parseContacts, withWholePeers } from "./seed-peers.ts";
+import { parseSeedPeers, withWholePeers } from "./seed-peers.ts";
 import { completeStartFlags } from "./start-flags.ts";
 
 test.each([
@@ -15,7 +15,7 @@ test.each([
   ["::1,[fd00::2]:7000", "::1:2380 fd00::2:7000"],
 ])("the contacts %j are read", (text, expected) => {
   expect(
-    parseContacts(text, true)
+    parseSeedPeers(text, true)
       .map(({ host, port }) => `${host}:${port}`)
       .join(" "),
   ).toBe(expected);
@@ -89,65 +89,67 @@ test.each([
   ["a stored address that it still has", [at("a", here)], at(here, here), here],
   ["a stored name, while DNS is down", [], at("alias"), "alias"],
   ["a stored address that it has lost", [at("b", there)], at("10.0.0.9", "10.0.0.9"), here],
-])("a machine finds its address with %s", (_, contacts, stored, expected) => {
-  expect(ownAddress({ names: ["a"], networks: [`${here}/24`], routes: [here], contacts, stored })?.host).toBe(expected);
+])("a machine finds its address with %s", (_, seedPeers, stored, expected) => {
+  expect(ownAddress({ names: ["a"], networks: [`${here}/24`], routes: [here], seedPeers, stored })?.host).toBe(
+    expected,
+  );
 });
 
 const ip = (address) => at(address, address);
 const lost = "10.0.0.9";
 const bridge = "172.17.0.1";
 const booting = { networks: [`${bridge}/16`] };
-const listed = { contacts: [ip(lost), ip(there)], stored: ip(lost) };
+const listed = { seedPeers: [ip(lost), ip(there)], stored: ip(lost) };
 const sites = [at("etcd.dc1"), at("etcd.dc2"), at("etcd.dc3")];
 
 test.each([
-  ["is empty, and has only a bridge", { ...booting, contacts: listed.contacts }, undefined],
-  ["is empty, and DNS knows no contact", { contacts: [at("all")] }, undefined],
+  ["is empty, and has only a bridge", { ...booting, seedPeers: listed.seedPeers }, undefined],
+  ["is empty, and DNS knows no contact", { seedPeers: [at("all")] }, undefined],
   ["is listed, and has only a bridge", { ...booting, ...listed }, undefined],
   ["is listed, and is answered in another network", { ...booting, ...listed, routes: [bridge] }, undefined],
   ["is listed, and has an unanswered address in its network", listed, undefined],
   ["is listed, and has an answered address in its network", { ...listed, routes: [here] }, here],
-  ["is listed at a new address", { contacts: [ip(there), ip(here)], stored: ip(lost) }, here],
-  ["is listed, and has stored a bridge", { contacts: [ip(there), ip(here)], stored: ip(bridge) }, here],
-  ["has two listed addresses", { contacts: [ip(bridge), ip(here)], stored: ip(here) }, here],
-  ["holds the floating address of all", { contacts: [ip(bridge)], stored: ip(here) }, here],
-  ["has only a listed loopback address", { contacts: [ip("127.0.0.1"), ip(there)], stored: ip(lost) }, undefined],
-  ["is a new pod that DNS knows", { contacts: [at("all", there, here)], stored: ip(lost) }, here],
+  ["is listed at a new address", { seedPeers: [ip(there), ip(here)], stored: ip(lost) }, here],
+  ["is listed, and has stored a bridge", { seedPeers: [ip(there), ip(here)], stored: ip(bridge) }, here],
+  ["has two listed addresses", { seedPeers: [ip(bridge), ip(here)], stored: ip(here) }, here],
+  ["holds the floating address of all", { seedPeers: [ip(bridge)], stored: ip(here) }, here],
+  ["has only a listed loopback address", { seedPeers: [ip("127.0.0.1"), ip(there)], stored: ip(lost) }, undefined],
+  ["is a new pod that DNS knows", { seedPeers: [at("all", there, here)], stored: ip(lost) }, here],
   [
     "is a new pod, while DNS has the old one",
-    { networks: [`${here}/32`], contacts: [at("all", there, lost)], stored: ip(lost), routes: [here] },
+    { networks: [`${here}/32`], seedPeers: [at("all", there, lost)], stored: ip(lost), routes: [here] },
     here,
   ],
   [
     "has a listed name that resolves to its late address",
-    { contacts: [at("x", lost)], stored: at("x", lost), routes: [here] },
+    { seedPeers: [at("x", lost)], stored: at("x", lost), routes: [here] },
     undefined,
   ],
   [
     "is in a DNS name, and is answered in another network",
-    { ...booting, contacts: [at("all", there, lost)], stored: ip(lost), routes: [bridge] },
+    { ...booting, seedPeers: [at("all", there, lost)], stored: ip(lost), routes: [bridge] },
     undefined,
   ],
   [
     "is a clone with its own list",
-    { contacts: [at("a.stage", here), at("b.stage", there)], stored: at("a.prod", lost) },
+    { seedPeers: [at("a.stage", here), at("b.stage", there)], stored: at("a.prod", lost) },
     "a.stage",
   ],
-  ["is behind NAT", { contacts: [at("a.prod", lost), ip(here)], stored: at("a.prod", lost) }, "a.prod"],
+  ["is behind NAT", { seedPeers: [at("a.prod", lost), ip(here)], stored: at("a.prod", lost) }, "a.prod"],
   ["is the only member, with a new address in its network", { stored: ip(lost), isAlone: true }, here],
   ["is the only member, and has only a bridge", { ...booting, stored: ip(lost), isAlone: true }, undefined],
   ["is one of several members, and reaches nobody", { stored: ip(lost) }, undefined],
-  ["is named etcd.dc2", { names: ["etcd.dc2"], contacts: sites }, "etcd.dc2"],
-  ["is named etcd.dc4", { names: ["etcd.dc4"], contacts: sites }, undefined],
-  ["is named etcd, like all entries", { names: ["etcd"], contacts: sites }, undefined],
+  ["is named etcd.dc2", { names: ["etcd.dc2"], seedPeers: sites }, "etcd.dc2"],
+  ["is named etcd.dc4", { names: ["etcd.dc4"], seedPeers: sites }, undefined],
+  ["is named etcd, like all entries", { names: ["etcd"], seedPeers: sites }, undefined],
   [
     "is named etcd, and one entry resolves to it",
-    { names: ["etcd"], contacts: sites.with(1, at("etcd.dc2", here)) },
+    { names: ["etcd"], seedPeers: sites.with(1, at("etcd.dc2", here)) },
     "etcd.dc2",
   ],
-  ["is named etcd.dc2, while etcd stands for all", { names: ["etcd.dc2"], contacts: [at("etcd", there, here)] }, here],
+  ["is named etcd.dc2, while etcd stands for all", { names: ["etcd.dc2"], seedPeers: [at("etcd", there, here)] }, here],
 ])("a machine guesses no address if it %s", (_, facts, expected) => {
-  const usual = { names: ["a"], networks: [`${bridge}/16`, `${here}/24`], contacts: [], routes: [] };
+  const usual = { names: ["a"], networks: [`${bridge}/16`, `${here}/24`], seedPeers: [], routes: [] };
   expect(ownAddress({ ...usual, ...facts })?.host).toBe(expected);
 });
 

@@ -3,8 +3,8 @@ import { errorText, newScheduler, silentLogger } from "@quorate/base";
 import type { ToolPorts } from "@quorate/member";
 import { NodeClock, NodeRandom, type TlsPolicy, TlsFiles, type TlsVersions } from "@quorate/platform";
 import { ValueError } from "../flags/index.ts";
-import { createDirectory } from "../network/peer-queries.ts";
-import { parseContacts, resolveContacts } from "./seed-peers.ts";
+import { createPeerQueries } from "../network/peer-queries.ts";
+import { parseSeedPeers, resolveSeedPeers } from "./seed-peers.ts";
 import { protectionProblem } from "./start-flags.ts";
 
 /** The flags of `quorate start` that these commands need. An empty text means "not given". */
@@ -54,7 +54,7 @@ export async function openToolPorts(access: PeerAccess): Promise<ToolPorts> {
   const hasPeerTls = certFile !== "" || trustedCaFile !== "" || isAutoTls;
   const problem = protectionProblem({ hasKey: clusterKey !== "", hasPeerTls, isInsecure });
   if (problem !== undefined) throw new ValueError(problem);
-  const contacts = parseContacts(peers, !isInsecure);
+  const seedPeers = parseSeedPeers(peers, !isInsecure);
   const refuse = (error: unknown): never => {
     throw new ValueError(errorText(error));
   };
@@ -63,7 +63,7 @@ export async function openToolPorts(access: PeerAccess): Promise<ToolPorts> {
   return {
     clock,
     random: new NodeRandom(),
-    directory: createDirectory(newScheduler(clock), silentLogger, { tls }),
-    seedPeers: (timeoutMs) => resolveContacts(contacts, timeoutMs),
+    directory: createPeerQueries(newScheduler(clock), silentLogger, { tls }),
+    seedPeers: (timeoutMs) => resolveSeedPeers(seedPeers, timeoutMs),
   };
 }

@@ -17,8 +17,8 @@ export function accessFlagsOf({ initialAdvertisePeerUrls: [url], clusterKey, pee
   return flags.length === 0 ? ["--peer-auto-tls"] : flags;
 }
 
-function tlsFlags(side: "peer" | "client", tls: ServerConfig["peerTls"]): string[] {
-  const prefix = side === "peer" ? "--peer-" : "--";
+function tlsFlags(portKind: "peer" | "client", tls: ServerConfig["peerTls"]): string[] {
+  const prefix = portKind === "peer" ? "--peer-" : "--";
   const list = (flag: string, names: readonly string[]): string[] => (names.length === 0 ? [] : [flag, names.join()]);
   return [
     ...files({
@@ -27,12 +27,12 @@ function tlsFlags(side: "peer" | "client", tls: ServerConfig["peerTls"]): string
       [`${prefix}client-cert-file`]: tls.clientCertFile,
       [`${prefix}client-key-file`]: tls.clientKeyFile,
       [`${prefix}trusted-ca-file`]: tls.trustedCaFile,
-      [`--${side}-crl-file`]: tls.crlFile,
+      [`--${portKind}-crl-file`]: tls.crlFile,
     }),
     ...(tls.autoTls ? [`${prefix}auto-tls`] : []),
     ...(tls.clientCertAuth ? [`${prefix}client-cert-auth`] : []),
-    ...list(`--${side}-cert-allowed-cn`, tls.allowedCommonNames),
-    ...list(`--${side}-cert-allowed-hostname`, tls.allowedHostnames),
+    ...list(`--${portKind}-cert-allowed-cn`, tls.allowedCommonNames),
+    ...list(`--${portKind}-cert-allowed-hostname`, tls.allowedHostnames),
   ];
 }
 

@@ -23,9 +23,9 @@ import type { ProgressStatus } from "@quorate/raft";
 import type { DiskState } from "../disk/stall-detector.ts";
 import { type Evidence, judge } from "./member-state.ts";
 import { PeerRecords } from "./peer-records.ts";
-import type { PeerAnswer } from "./peer-views.ts";
+import type { PeerViewAnswer } from "./peer-views.ts";
 
-export type PeerAnswers = ReadonlyMap<MemberId, PeerAnswer>;
+export type PeerViewAnswers = ReadonlyMap<MemberId, PeerViewAnswer>;
 
 type KnownMember = RemoteMember & { readonly zone?: string };
 
@@ -42,14 +42,14 @@ interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
 const electionTimeouts = 4;
 
-export const viewIn = (answer: PeerAnswer | undefined): ClusterStatusResponse | undefined =>
+export const viewIn = (answer: PeerViewAnswer | undefined): ClusterStatusResponse | undefined =>
   answer?.kind === "answer" && answer.value !== "foreign" ? answer.value : undefined;
 
-const rowIn = (answer: PeerAnswer | undefined, id: MemberId): MemberHealth | undefined =>
+const rowIn = (answer: PeerViewAnswer | undefined, id: MemberId): MemberHealth | undefined =>
   viewIn(answer)?.members.find((row) => row.id === id);
 
 /** A member with an empty directory does not know that the others have ever started. Their answers tell it. */
-function withAttributes(one: RemoteMember, answers: PeerAnswers): KnownMember {
+function withAttributes(one: RemoteMember, answers: PeerViewAnswers): KnownMember {
   if (one.clientUrls.length > 0) return one;
   const told = [...answers.values()].map((answer) => rowIn(answer, one.id)).find((row) => row?.clientUrls.length);
   return told === undefined ? one : { ...one, name: told.name, clientUrls: told.clientUrls, zone: told.zone };
@@ -71,7 +71,7 @@ function missingGuarantees(rows: readonly MemberHealth[]): string[] {
  */
 export function quorumDoubt(
   rows: readonly MemberHealth[],
-  answers: PeerAnswers,
+  answers: PeerViewAnswers,
   own: { id: MemberId; leader: MemberId },
 ): string {
   const voters = rows.filter(({ role, state }) => role === "voter" && state !== "fenced");
@@ -143,7 +143,7 @@ export class LocalView {
   }
 
   /** @param answers what the other members have just said. The leader needs none. */
-  status(answers: PeerAnswers = new Map()): ClusterStatusResponse {
+  status(answers: PeerViewAnswers = new Map()): ClusterStatusResponse {
     const member = this.#member;
     const nowMs = member.clock.nowMs();
     const raft = member.raftStatus();
@@ -191,7 +191,7 @@ export class LocalView {
   }
 
   /** Returns why another member has fenced `id`. The word of a member that is fenced here does not count. */
-  #fenceIn(answers: PeerAnswers, id: MemberId): string | undefined {
+  #fenceIn(answers: PeerViewAnswers, id: MemberId): string | undefined {
     const trusted = [...answers].filter(([from]) => from === id || this.#fenceOf(from) === undefined);
     return trusted.map(([, answer]) => rowIn(answer, id)).find((row) => row?.state === "fenced")?.reason;
   }
@@ -205,7 +205,7 @@ export class LocalView {
     return this.#isHeard(id) ? handshake?.fence : undefined;
   }
 
-  #ofSelf(index: LogIndex, answers: PeerAnswers): Findings {
+  #ofSelf(index: LogIndex, answers: PeerViewAnswers): Findings {
     const { id, options, clock, identity, lastTerm, machine } = this.#member;
     this.records.of(id).contactMs = clock.nowMs();
     const fence = identity.fence ?? this.#fenceIn(answers, id);
@@ -225,7 +225,7 @@ export class LocalView {
   }
 
   /** @param progress defined while this member leads. */
-  #ofPeer(id: MemberId, progress: ProgressStatus | undefined, answers: PeerAnswers): Findings {
+  #ofPeer(id: MemberId, progress: ProgressStatus | undefined, answers: PeerViewAnswers): Findings {
     const record = this.records.of(id);
     const answer = answers.get(id);
     const view = viewIn(answer);

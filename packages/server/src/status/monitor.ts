@@ -20,12 +20,12 @@ import type { Member } from "@quorate/member";
 import type { DiskState } from "../disk/stall-detector.ts";
 import { type Repeated, repeat } from "../upkeep/repeat.ts";
 import { LocalView, viewIn } from "./local-view.ts";
-import { type PeerAnswer, PeerViews, type PostStatus } from "./peer-views.ts";
+import { type PeerViewAnswer, PeerViews, type PostStatus } from "./peer-views.ts";
 import { ToleranceLog } from "./tolerance-log.ts";
 
 const roundMs = 1000;
 /** A follower of an idle cluster asks in one of this many rounds. After a longer pause, it would need a new connection. */
-const calmRoundsPerLook = 4;
+const idleRoundsPerPoll = 4;
 
 export interface MonitorParts {
   readonly logger: Logger;
@@ -46,7 +46,7 @@ export class StatusMonitor {
   #running: Promise<ClusterStatusResponse> | undefined;
   #checking: Promise<ConnectionCheck[]> | undefined;
   #rounds: Repeated | undefined;
-  #calmRounds = 0;
+  #idleRounds = 0;
   /** What this member knew by itself in the last round. */
   #evidence = "";
 
@@ -79,9 +79,9 @@ export class StatusMonitor {
       this.#latest?.hasQuorum === true &&
       this.#latest.members.every(({ state }) => state === "healthy") &&
       this.#member.links.missing.length === 0;
-    this.#calmRounds = isHealthy && leader !== id && this.#evidence === before ? this.#calmRounds + 1 : 0;
+    this.#idleRounds = isHealthy && leader !== id && this.#evidence === before ? this.#idleRounds + 1 : 0;
     // The log reports a finding after its second round.
-    return this.#calmRounds > 2 && this.#calmRounds % calmRoundsPerLook !== 0;
+    return this.#idleRounds > 2 && this.#idleRounds % idleRoundsPerPoll !== 0;
   }
 
   stop(): void {
@@ -178,7 +178,7 @@ export class StatusMonitor {
   async #gather(): Promise<ClusterStatusResponse> {
     const { leader, members } = this.#view;
     if (leader === this.#member.id) return this.#view.status();
-    const answers = new Map<MemberId, PeerAnswer>();
+    const answers = new Map<MemberId, PeerViewAnswer>();
     const others = members.filter(({ id }) => id !== this.#member.id);
     const isOpen = (id: MemberId): boolean => (answers.get(id)?.kind ?? "unknown") === "unknown";
     for (const isAsked of [(id: MemberId) => id === leader, isOpen]) {

@@ -12,10 +12,10 @@ import {
   timedOut,
 } from "@quorate/base";
 import type { Member, RemoteMember } from "@quorate/member";
-import { mostTelling } from "@quorate/peer";
+import { mostInformative } from "@quorate/peer";
 
 /** `foreign`: the server does not have the path. `closed` also stands for a URL at which something else answers. */
-export type PeerAnswer = Asked<ClusterStatusResponse | "foreign">;
+export type PeerViewAnswer = Asked<ClusterStatusResponse | "foreign">;
 
 /** Posts to a peer URL over a connection that stays open. */
 export type PostStatus = (
@@ -31,7 +31,7 @@ const freshMs = 2000;
 
 interface Question {
   readonly startedMs: number;
-  readonly result: Promise<PeerAnswer>;
+  readonly result: Promise<PeerViewAnswer>;
   staleAtMs: number;
 }
 
@@ -53,12 +53,12 @@ export class PeerViews {
    * @param report about the disk and the connections of this member.
    * @param isUrgent sends the report also while an earlier question is open.
    */
-  async ask(peer: RemoteMember, report: Uint8Array, isUrgent = false): Promise<PeerAnswer> {
+  async ask(peer: RemoteMember, report: Uint8Array, isUrgent = false): Promise<PeerViewAnswer> {
     const { clock } = this.#member;
     for (const [id, { staleAtMs }] of this.#open) if (clock.nowMs() >= staleAtMs) this.#open.delete(id);
     const question = (isUrgent ? undefined : this.#open.get(peer.id)) ?? this.#start(peer, report);
     if (!isUrgent) this.#open.set(peer.id, question);
-    const result = await new Promise<PeerAnswer | undefined>((resolve, reject) => {
+    const result = await new Promise<PeerViewAnswer | undefined>((resolve, reject) => {
       const timer = clock.startTimer(waitMs, () => resolve(undefined));
       question.result.finally(() => timer.cancel()).then(resolve, reject);
     });
@@ -72,13 +72,13 @@ export class PeerViews {
       const calls = peerUrls.map((url) => this.#askAt(url, id, report, ms));
       const first = await findFastest(calls, async (call) => (await call).kind === "answer");
       question.staleAtMs = first === undefined ? 0 : clock.nowMs() + freshMs;
-      return first ?? mostTelling(await Promise.all(calls));
+      return first ?? mostInformative(await Promise.all(calls));
     });
     const question: Question = { startedMs: clock.nowMs(), result, staleAtMs: Number.POSITIVE_INFINITY };
     return question;
   }
 
-  async #askAt(url: string, id: MemberId, report: Uint8Array, timeoutMs: number): Promise<PeerAnswer> {
+  async #askAt(url: string, id: MemberId, report: Uint8Array, timeoutMs: number): Promise<PeerViewAnswer> {
     if (this.#member.left.bars([url])) return brokenOff("--peers does not lead there", false);
     const result = await this.#post(url, report, timeoutMs);
     if (result.kind !== "answer") return result;

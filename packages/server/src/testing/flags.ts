@@ -30,7 +30,7 @@ export function config(args: readonly string[], variables: Variables = {}, files
 }
 
 /** Returns the first problem of a refused command line: text, exit code and flag. */
-export function refusal(
+export function flagRefusal(
   args: readonly string[],
   variables: Variables = {},
   files: Variables = {},

@@ -9,12 +9,12 @@ import {
 import { concatBytes, newScheduler, type Steps, type StreamCall, type UnaryCall } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { GrpcServer } from "@quorate/grpc";
-import { Gateway } from "../gateway/gateway.ts";
+import { JsonGateway } from "../gateway/gateway.ts";
 import type { HttpCall } from "../http/http-call.ts";
 import { type Body, type HeaderValues, type HttpStream, type HttpStreamListener, joined } from "../http/http-stream.ts";
 
 /** The connection of one request, and what its client sees. */
-export class Connection implements HttpStream {
+export class ScriptedConnection implements HttpStream {
   /** A start or a complete response begins with its status. */
   readonly sent: string[] = [];
   headers: HeaderValues = {};
@@ -57,9 +57,9 @@ export class Connection implements HttpStream {
 }
 
 export type Handled = UnaryCall & StreamCall;
-export type RequestHead = Partial<HttpCall> & { readonly headers?: Record<string, string> };
+export type ScriptedRequest = Partial<HttpCall> & { readonly headers?: Record<string, string> };
 
-export function setUp(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) {
+export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) {
   const clock = new VirtualClock();
   const state = { namesUsers: false, turns: 0 };
   // Each part of a long job takes a turn of its own.
@@ -78,7 +78,7 @@ export function setUp(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) 
   const note = (...facts: unknown[]): void => void observed.push(facts);
   const scheduler = { ...newScheduler(clock), clients: lane as never };
   const grpc = new GrpcServer({ clock, scheduler, observer: { callStarted: note, callEnded: note }, ...limits });
-  const gateway = new Gateway(grpc, () => state.namesUsers);
+  const gateway = new JsonGateway(grpc, () => state.namesUsers);
   /** The calls that have reached their handler, and what the handlers were told. */
   const calls = [] as Handled[];
   const events = [] as unknown[];
@@ -91,8 +91,8 @@ export function setUp(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) 
   };
   for (const path of [KVMethods.put, LeaseMethods.leaseRevoke, "/unknown.Service/Method"]) gateway.unary(path, handler);
   for (const path of [LeaseMethods.leaseKeepAlive, MaintenanceMethods.snapshot]) gateway.stream(path, handler);
-  const open = async (path: string, body?: string, { headers = {}, ...head }: RequestHead = {}) => {
-    const http = new Connection();
+  const open = async (path: string, body?: string, { headers = {}, ...head }: ScriptedRequest = {}) => {
+    const http = new ScriptedConnection();
     const call: Partial<HttpCall> = {
       method: "POST",
       peer: { address: "10.0.0.9" },
@@ -109,13 +109,13 @@ export function setUp(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) 
   return { clock, state, grpc, gateway, observed, calls, events, open };
 }
 
-export const put = "kv/put";
-export const keepAlive = "lease/keepalive";
-export const failed = (status: number, code: number, message: string): string =>
+export const putPath = "kv/put";
+export const keepAlivePath = "lease/keepalive";
+export const failureText = (status: number, code: number, message: string): string =>
   `${status} ${JSON.stringify({ error: message, code, message })}`;
 export const renewal = (id: number): Uint8Array => encodeLeaseKeepAliveRequest({ id: BigInt(id) });
 export const renewed = (ttl: number): Uint8Array => encodeLeaseKeepAliveResponse({ ttl });
-export const result = (ttl: number): string => `{"result":{"TTL":"${ttl}"}}\n`;
+export const resultLine = (ttl: number): string => `{"result":{"TTL":"${ttl}"}}\n`;
 /** A response of this size. The unknown field 15 fills it. */
 export const padded = (ttl: number, bytes: number): Uint8Array => {
   const length = bytes - 6;

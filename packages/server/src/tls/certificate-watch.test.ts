@@ -10,7 +10,7 @@ const dayMs = 24 * 3_600_000;
 let certificates: Certificates;
 beforeAll(() => {
   certificates = new Certificates();
-  certificates.authority("ca", 90);
+  certificates.createCa("ca", 90);
   certificates.certificate("server", { days: 32 });
   certificates.certificate("renewed", { days: 80 });
 });

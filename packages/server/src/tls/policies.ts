@@ -23,7 +23,7 @@ export interface TlsPolicies {
   readonly ring?: KeyRing;
 }
 
-type Side = "client" | "peer";
+type PortKind = "client" | "peer";
 
 const nodeVersion = (version: "TLS1.2" | "TLS1.3"): TlsVersions["minVersion"] =>
   version === "TLS1.2" ? "TLSv1.2" : "TLSv1.3";
@@ -43,24 +43,24 @@ export function versionsOf(config: ServerConfig): TlsVersions {
 const isGiven = (tls: TlsConfig): boolean => tls.certFile !== "" || tls.trustedCaFile !== "";
 
 /** Returns the separate pair for outgoing connections. Half a pair is completed with the listener's file. */
-function dialPair(side: Side, names: TlsFileNames): Pick<TlsFileNames, "clientCertFile" | "clientKeyFile"> {
+function dialPair(portKind: PortKind, names: TlsFileNames): Pick<TlsFileNames, "clientCertFile" | "clientKeyFile"> {
   const clientCertFile = names.clientCertFile || names.certFile;
   const clientKeyFile = names.clientKeyFile || names.keyFile;
   const isGivenSeparately = names.clientCertFile !== "" || names.clientKeyFile !== "";
   // The client side makes no connections.
-  const isUsed = side === "peer" && isGivenSeparately && clientCertFile !== "" && clientKeyFile !== "";
+  const isUsed = portKind === "peer" && isGivenSeparately && clientCertFile !== "" && clientKeyFile !== "";
   return isUsed ? { clientCertFile, clientKeyFile } : { clientCertFile: "", clientKeyFile: "" };
 }
 
 /** Logs the files in use, in the same format as etcd. */
-function logStart(logger: Logger, side: Side, config: ServerConfig, tls: TlsConfig): void {
+function logStart(logger: Logger, portKind: PortKind, config: ServerConfig, tls: TlsConfig): void {
   const files = [
     `cert = ${tls.certFile}, key = ${tls.keyFile}`,
     `client-cert=${tls.clientCertFile}, client-key=${tls.clientKeyFile}`,
     `trusted-ca = ${tls.trustedCaFile}, client-cert-auth = ${tls.clientCertAuth}, crl-file = ${tls.crlFile}`,
   ];
   const fields = { "tls-info": files.join(", "), "cipher-suites": config.cipherSuites };
-  logger.log("info", `starting with ${side} TLS`, fields);
+  logger.log("info", `starting with ${portKind} TLS`, fields);
 }
 
 class PolicyMaker {
@@ -73,34 +73,34 @@ class PolicyMaker {
   }
 
   /** @param urls the URLs on which this side listens. */
-  async make(side: Side, tls: TlsConfig, urls: readonly MemberUrl[]): Promise<TlsPolicy | undefined> {
-    if (isSelfSigned(tls)) return await this.#selfSigned(side, tls, urls);
+  async make(portKind: PortKind, tls: TlsConfig, urls: readonly MemberUrl[]): Promise<TlsPolicy | undefined> {
+    if (isSelfSigned(tls)) return await this.#selfSigned(portKind, tls, urls);
     if (!isGiven(tls)) return undefined;
     const requireClientCertificate = tls.clientCertAuth || tls.trustedCaFile !== "";
     let files: TlsFiles;
     try {
-      files = this.#open(side, tls, requireClientCertificate || side === "peer");
+      files = this.#open(portKind, tls, requireClientCertificate || portKind === "peer");
     } catch (error) {
       // As in etcd, a certificate for peers must be valid without a listener too, because the member dials with it.
-      if (listensWithTls(this.#config, side) || (side === "peer" && tls.certFile !== "")) throw error;
-      const message = `cannot use the ${side} TLS files; the member starts without them, because no ${side} URL uses TLS`;
+      if (listensWithTls(this.#config, portKind) || (portKind === "peer" && tls.certFile !== "")) throw error;
+      const message = `cannot use the ${portKind} TLS files; the member starts without them, because no ${portKind} URL uses TLS`;
       this.#logger.log("warn", message, { error: errorText(error) });
       return undefined;
     }
-    logStart(this.#logger, side, this.#config, tls);
+    logStart(this.#logger, portKind, this.#config, tls);
     return {
       material: () => files.current(),
       areFilesRefused: () => files.isRefused,
       requireClientCertificate,
       allowedCommonNames: tls.allowedCommonNames,
       allowedHostnames: tls.allowedHostnames,
-      checkClientAddress: side === "peer" && !tls.skipClientSanVerification,
+      checkClientAddress: portKind === "peer" && !tls.skipClientSanVerification,
       trustAnyServer: false,
     };
   }
 
-  async #selfSigned(side: Side, tls: TlsConfig, urls: readonly MemberUrl[]): Promise<TlsPolicy> {
-    const folder = join(this.#config.dataDir, "fixtures", side);
+  async #selfSigned(portKind: PortKind, tls: TlsConfig, urls: readonly MemberUrl[]): Promise<TlsPolicy> {
+    const folder = join(this.#config.dataDir, "fixtures", portKind);
     const hosts = urls.map((url) => url.host);
     const own = await ownCertificate(folder, hosts, this.#config.selfSignedCertValidityYears);
     if (own.isNew) {
@@ -108,8 +108,8 @@ class PolicyMaker {
       this.#logger.log("warn", "automatically generate certificates", fields);
     }
     const named = { ...tls, certFile: own.certFile, keyFile: own.keyFile };
-    const files = this.#open(side, named, false);
-    logStart(this.#logger, side, this.#config, named);
+    const files = this.#open(portKind, named, false);
+    logStart(this.#logger, portKind, this.#config, named);
     return {
       material: () => files.current(),
       areFilesRefused: () => files.isRefused,
@@ -121,21 +121,21 @@ class PolicyMaker {
     };
   }
 
-  #open(side: Side, names: TlsFileNames, verifies: boolean): TlsFiles {
+  #open(portKind: PortKind, names: TlsFileNames, verifies: boolean): TlsFiles {
     const logger = this.#logger;
     const events = {
-      onRenewed: () => logger.log("info", `new ${side} connections use the renewed TLS files`),
+      onRenewed: () => logger.log("info", `new ${portKind} connections use the renewed TLS files`),
       onProblem: (error: Error) => {
-        const message = `cannot use the renewed ${side} TLS files; the member still uses the previous files; correct the new ones`;
+        const message = `cannot use the renewed ${portKind} TLS files; the member still uses the previous files; correct the new ones`;
         logger.log("error", message, { error: error.message });
       },
       onListProblem: (error: Error) => {
-        const message = `cannot use the ${side} revocation list; the member refuses new ${side} connections with a certificate; correct the file`;
+        const message = `cannot use the ${portKind} revocation list; the member refuses new ${portKind} connections with a certificate; correct the file`;
         logger.log("error", message, { error: error.message });
       },
     };
     return new TlsFiles(
-      { ...names, ...dialPair(side, names) },
+      { ...names, ...dialPair(portKind, names) },
       { versions: versionsOf(this.#config), verifies, events },
     );
   }

@@ -45,7 +45,7 @@ export class PortAccess {
   }
 
   /** Returns the authorities that only the peer port trusts. Undefined if no certificate of a client opens that port. */
-  #unsharedAuthorities(): X509Certificate[] | undefined {
+  #unsharedCas(): X509Certificate[] | undefined {
     const { clientTls, peerTls } = this.#config;
     const { client, peer, ring } = this.#tls;
     if (ring !== undefined || !this.#requiresCertificates || peerTls.allowedCommonNames.length > 0) return undefined;
@@ -60,12 +60,12 @@ export class PortAccess {
   callerAt(socket: Socket): PeerCaller {
     const { client, peer } = this.#tls;
     if (!(socket instanceof TLSSocket) || peer?.requireClientCertificate !== true) return { kind: "anonymous" };
-    const unshared = this.#unsharedAuthorities();
+    const unshared = this.#unsharedCas();
     if (unshared === undefined || client === undefined) return { kind: "member" };
     // A connection that has closed meanwhile shows none.
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return { kind: "client", name: "", isRevoked: false };
-    if (unshared.some((authority) => isSignedBy(certificate, authority))) return { kind: "member" };
+    if (unshared.some((ca) => isSignedBy(certificate, ca))) return { kind: "member" };
     const name = nameOf(certificate);
     const isRevoked = revokedInChain(certificate, client.material().revoked) !== undefined;
     return this.#ownNames.includes(name) && !isRevoked ? { kind: "member" } : { kind: "client", name, isRevoked };
@@ -78,7 +78,7 @@ export class PortAccess {
       this.#tls.peer?.requireClientCertificate !== true || securedUrls(listenPeerUrls).length < listenPeerUrls.length;
     return {
       client_port: hasUsers ? "users" : this.#requiresCertificates ? "clients" : "everyone",
-      peer_port: isOpen ? "everyone" : this.#unsharedAuthorities() === undefined ? "members" : "clients",
+      peer_port: isOpen ? "everyone" : this.#unsharedCas() === undefined ? "members" : "clients",
     };
   }
 }

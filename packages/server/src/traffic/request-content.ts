@@ -111,7 +111,7 @@ export interface RequestContent {
 }
 
 /** As in etcd, other methods have the count and size -1. The size of a login would tell the length of its password. */
-export function contentOf(path: string, request: Uint8Array): RequestContent {
+export function requestContentOf(path: string, request: Uint8Array): RequestContent {
   const shape = shapes.get(path);
   if (shape === undefined) return { count: -1, bytes: -1, text: "" };
   const operations = fieldsOf(shape, request, readFieldsMax).filter(([, kind]) => kind === operation);

@@ -13,7 +13,7 @@ import { textOfBytes, utf8Encode } from "@quorate/base";
 import { clientOf } from "@quorate/calls";
 import { expect, test } from "vitest";
 import { ServedMember } from "../testing/served-member.ts";
-import { contentOf, firstKeyOf } from "./request-content.ts";
+import { requestContentOf, firstKeyOf } from "./request-content.ts";
 import { prefixesOf, TrafficSample } from "./sample.ts";
 
 const key = utf8Encode("a\n");
@@ -38,15 +38,15 @@ test.each([
     'compare:<key:"a\\n"> failure:<request_txn:<success:<request_put:<key:"a\\n" value_size:6>>>>',
   ],
 ])("the content of %s has its keys, but no value", (_, path, request, count, text) => {
-  expect(contentOf(path, request)).toEqual({ count, text, bytes: request.length });
+  expect(requestContentOf(path, request)).toEqual({ count, text, bytes: request.length });
   expect([...firstKeyOf(path, request)]).toEqual([...key]);
 });
 
 test("the content of a login shows nothing, and that of a large transaction is short", () => {
   const login = encodeAuthenticateRequest({ name: "a", password: "secret" });
-  expect(contentOf(AuthMethods.authenticate, login)).toEqual({ count: -1, bytes: -1, text: "" });
+  expect(requestContentOf(AuthMethods.authenticate, login)).toEqual({ count: -1, bytes: -1, text: "" });
   const success = Array.from({ length: 128 }, () => ({ requestPut: { key: utf8Encode("k".repeat(5000)) } }));
-  const { count, text } = contentOf(KVMethods.txn, encodeTxnRequest({ success }));
+  const { count, text } = requestContentOf(KVMethods.txn, encodeTxnRequest({ success }));
   expect([count, text.length < 2500, text.at(-1)]).toEqual([128, true, "…"]);
 });
 

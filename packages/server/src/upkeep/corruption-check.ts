@@ -51,7 +51,7 @@ export const corruptionAdvice = (options: MemberOptions): string =>
   `A member that differs from the majority may hold the only copy of a write. For each one, ${adviseOther(options, "replace")}.`;
 
 /** Tells whether the hashes must be equal. `own` is that of this member. */
-const isSameHistory = (own: KeysHash, other: KeysHash): boolean =>
+const areComparable = (own: KeysHash, other: KeysHash): boolean =>
   own.compactRevision === other.compactRevision && own.hasNoKeys !== true;
 
 /**
@@ -69,7 +69,7 @@ export async function findDifferentPeers(local: LocalHashes): Promise<MemberId[]
       logger.log("warn", "cannot compare the data with a member", { ...facts, error: problem });
     } else if (hash.hash !== own.hash && own.hasNoKeys !== true) {
       const hashes = { "local-member-hash": own.hash, "remote-peer-hash": hash.hash };
-      const isDifferent = isSameHistory(own, hash);
+      const isDifferent = areComparable(own, hash);
       const what = isDifferent ? "hash" : "compact revision";
       logger.log("warn", `found different ${what} values from remote peer`, { ...facts, ...hashes });
       if (isDifferent) different.push(id);
@@ -85,12 +85,12 @@ export async function checkPresentData(cluster: CheckedCluster): Promise<void> {
   const peers = await cluster.peerHashes(first.revision);
   await cluster.whenLinearizable();
   const second = await cluster.hash(0);
-  const accuse = async (id: MemberId, reason: string): Promise<void> => {
+  const reportCorrupt = async (id: MemberId, reason: string): Promise<void> => {
     logger.log("error", "found data inconsistency", { "member-id": hexId(id), reason, advice });
     await cluster.raiseAlarm(id);
   };
-  if (first.revision === second.revision && isSameHistory(first, second) && first.hash !== second.hash) {
-    return await accuse(memberId, "two hashes of the leader at the same revision differ");
+  if (first.revision === second.revision && areComparable(first, second) && first.hash !== second.hash) {
+    return await reportCorrupt(memberId, "two hashes of the leader at the same revision differ");
   }
   let checked = 0;
   for (const { id, hash, storeRevision } of peers) {
@@ -101,10 +101,10 @@ export async function checkPresentData(cluster: CheckedCluster): Promise<void> {
     if (storeRevision > cluster.storeRevision) reason = `revision ${storeRevision} is ahead of the leader`;
     else if (hash.compactRevision > second.compactRevision) {
       reason = `compact revision ${hash.compactRevision} is ahead of the leader`;
-    } else if (isSameHistory(first, hash) && hash.hash !== first.hash) {
+    } else if (areComparable(first, hash) && hash.hash !== first.hash) {
       reason = `the hash at revision ${first.revision} is ${hash.hash}, not ${first.hash}`;
     }
-    if (reason !== "") await accuse(id, reason);
+    if (reason !== "") await reportCorrupt(id, reason);
   }
   logger.log("info", "finished peer corruption check", { "number-of-peers-checked": checked });
 }
@@ -141,7 +141,7 @@ export class CompactionCheck {
     const membersOf = new Map<number, MemberId[]>([[own.hash, [memberId]]]);
     let compared = 0;
     for (const { id, hash } of peers) {
-      if (hash === undefined || !isSameHistory(own, hash)) continue;
+      if (hash === undefined || !areComparable(own, hash)) continue;
       compared += 1;
       membersOf.set(hash.hash, [...(membersOf.get(hash.hash) ?? []), id]);
     }
@@ -150,16 +150,20 @@ export class CompactionCheck {
       this.#checkedRevision = own.revision;
       return true;
     }
-    await this.#accuse(own, membersOf, Math.floor((peers.length + 1) / 2) + 1);
+    await this.#reportMinority(own, membersOf, Math.floor((peers.length + 1) / 2) + 1);
     return true;
   }
 
   /** The majority is right. Without one, the whole cluster is suspected. */
-  async #accuse(own: KeysHash, membersOf: ReadonlyMap<number, readonly MemberId[]>, quorum: number): Promise<void> {
+  async #reportMinority(
+    own: KeysHash,
+    membersOf: ReadonlyMap<number, readonly MemberId[]>,
+    quorum: number,
+  ): Promise<void> {
     const { advice, logger } = this.#cluster;
     const groups = [...membersOf.values()];
     const majority = groups.find((members) => members.length >= quorum);
-    const accused = majority === undefined ? [noMember] : groups.filter((group) => group !== majority).flat();
+    const corrupt = majority === undefined ? [noMember] : groups.filter((group) => group !== majority).flat();
     const hashes = [...membersOf].map(([hash, members]) => `${hash}: ${members.map(hexId).join(" ")}`);
     logger.log("error", "detected compaction hash mismatch", {
       "leader-compact-revision": own.compactRevision,
@@ -167,6 +171,6 @@ export class CompactionCheck {
       hashes,
       advice,
     });
-    for (const id of accused) await this.#cluster.raiseAlarm(id);
+    for (const id of corrupt) await this.#cluster.raiseAlarm(id);
   }
 }

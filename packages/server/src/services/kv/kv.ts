@@ -36,11 +36,11 @@ import {
   txnCost,
 } from "@quorate/state";
 import { refuse } from "../../auth/users.ts";
-import { proposeInTurn } from "../../calls/client-write.ts";
+import { queueWrite } from "../../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { LargeCalls } from "./large-calls.ts";
-import { sliceRange, type SlicesWorld } from "./range-slices.ts";
-import { ReadRoom } from "./read-budget.ts";
+import { sliceRange, type SlicesContext } from "./range-slices.ts";
+import { ReadBudget } from "./read-budget.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
 
 interface CheckedTxn {
@@ -84,10 +84,10 @@ class ReadCall implements ReadWaiter {
 /** `etcdserverpb.KV`. Each call creates only small objects, but no promise and no timer. */
 export class KvService {
   readonly #context: CallContext;
-  readonly #slices: SlicesWorld;
+  readonly #slices: SlicesContext;
   readonly #large: LargeCalls;
   /** The reads that have needed a reservation. */
-  readonly #rooms: WeakMap<Call, ReadRoom> = new WeakMap();
+  readonly #readBudgets: WeakMap<Call, ReadBudget> = new WeakMap();
 
   constructor(context: CallContext, answers: Answers) {
     this.#context = context;
@@ -123,7 +123,7 @@ export class KvService {
   };
 
   fail(call: Call, error: unknown): void {
-    this.#rooms.get(call)?.close();
+    this.#readBudgets.get(call)?.close();
     failCall(this.#context, call, error);
   }
 
@@ -133,7 +133,7 @@ export class KvService {
    *   read an empty `range_end` as "all further keys", and etcd 3.7 merges repeated fields.
    */
   #propose(call: UnaryCall, who: Requester, kind: number, body: Uint8Array = call.message): void {
-    proposeInTurn(this.#context, { call, who, kind, body, answer: this.#settle });
+    queueWrite(this.#context, { call, who, kind, body, answer: this.#settle });
   }
 
   /** Checks a write before it is proposed, so that strangers cannot fill the log. All members check it again. */
@@ -171,7 +171,7 @@ export class KvService {
       if (auth.isEnabled) refuse(auth.checkKeys(users.current(call, who), "read", request.key, request.rangeEnd));
       const startedMs = performance.now();
       if (request.rangeEnd.length > 0 && this.#readInSlices(call, request, startedMs))
-        return this.#rooms.get(call)?.close();
+        return this.#readBudgets.get(call)?.close();
       const outcome = member.machine.kv.range(request);
       const bytes = outcome.kind === "range" ? (outcome.response.kvs?.[0]?.length ?? 0) : 0;
       if (!this.#admits(call, bytes, () => this.read(call, who, request))) return;
@@ -183,19 +183,19 @@ export class KvService {
   /** @returns false if there is no memory for the response of a read. Then `readAgain` is called later. */
   #admits(call: UnaryCall, bytes: number, readAgain: () => void): boolean {
     const answers = call.answers ?? this.#slices.answers;
-    let room = this.#rooms.get(call);
-    if (room === undefined) {
+    let budget = this.#readBudgets.get(call);
+    if (budget === undefined) {
       if (!answers.needsReservation(bytes)) return true;
-      room = new ReadRoom(call, answers, this.#context.scheduler.largeRanges, readAgain);
-      this.#rooms.set(call, room);
+      budget = new ReadBudget(call, answers, this.#context.scheduler.largeRanges, readAgain);
+      this.#readBudgets.set(call, budget);
     }
-    return room.admits(bytes);
+    return budget.admits(bytes);
   }
 
   #respond(call: UnaryCall, message: Uint8Array | readonly Uint8Array[]): void {
-    const room = this.#rooms.get(call);
-    room?.close();
-    call.respond(message, room !== undefined);
+    const budget = this.#readBudgets.get(call);
+    budget?.close();
+    call.respond(message, budget !== undefined);
   }
 
   #readInSlices(call: UnaryCall, request: RangeRequest, startedMs: number): boolean {

@@ -20,7 +20,7 @@ const bytesPerLook = 256 * 1024;
 const deletedAtOnceMax = 10_000;
 
 /** What all sliced responses share. */
-export interface SlicesWorld {
+export interface SlicesContext {
   readonly headers: Headers;
   readonly scheduler: Scheduler;
   readonly answers: Answers;
@@ -41,7 +41,7 @@ export function sliceRange(
   call: UnaryCall,
   request: RangeRequest,
   member: Pick<Member, "machine">,
-  world: SlicesWorld,
+  world: SlicesContext,
   end: SlicesEnd,
 ): boolean {
   const { machine } = member;
@@ -91,7 +91,12 @@ class SlicedRange {
   #hasStarted = false;
   #cancelled = false;
 
-  constructor(call: UnaryCall, open: () => RangeCursor, { headers, scheduler, answers }: SlicesWorld, end: SlicesEnd) {
+  constructor(
+    call: UnaryCall,
+    open: () => RangeCursor,
+    { headers, scheduler, answers }: SlicesContext,
+    end: SlicesEnd,
+  ) {
     this.#call = call;
     this.#open = open;
     this.#headers = headers;

@@ -2,7 +2,7 @@ import { encodeStatusResponse, KvError, MaintenanceMethods, type StatusResponse 
 import { AbortError, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
-import { alarmText } from "../../status/alarm-text.ts";
+import { statusAlarmText } from "../../status/alarm-text.ts";
 import type { Serving } from "../health/serving.ts";
 
 const int64Max = 2n ** 63n - 1n;
@@ -19,7 +19,7 @@ function toInt64(value: number): bigint {
 /** Returns the errors of a status response. */
 function statusErrors(member: Member): string[] {
   const errors = member.lead === noMember ? ["etcdserver: no leader"] : [];
-  for (const alarm of member.machine.alarms.list()) errors.push(alarmText(alarm));
+  for (const alarm of member.machine.alarms.list()) errors.push(statusAlarmText(alarm));
   return errors;
 }
 

@@ -1,6 +1,6 @@
 import type { ServerConfig } from "../../flags/index.ts";
 
-export interface WatchOptions {
+export interface WatchServiceOptions {
   /** Interval of progress notifications for quiet watchers. */
   readonly progressIntervalMs: number;
   /** Responses of at least this size are split if the watcher allows fragments. */
@@ -10,7 +10,7 @@ export interface WatchOptions {
 /** Clients accept messages of the maximum request size plus this overhead. */
 const overheadBytes = 512 * 1024;
 
-export const watchOptions = (config: ServerConfig): WatchOptions => ({
+export const watchOptions = (config: ServerConfig): WatchServiceOptions => ({
   progressIntervalMs: config.watchProgressNotifyIntervalMs,
   fragmentBytes: config.maxRequestBytes + overheadBytes,
 });

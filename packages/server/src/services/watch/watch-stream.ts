@@ -18,7 +18,7 @@ import {
 import { refuse } from "../../auth/users.ts";
 import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
-import type { WatchOptions } from "./watch-options.ts";
+import type { WatchServiceOptions } from "./watch-options.ts";
 
 /** `watch_id` of responses that belong to no watcher: a refusal, or progress of the whole stream. */
 const noWatcher = -1;
@@ -44,7 +44,7 @@ interface SharedParts {
   readonly headers: Headers;
   readonly encoded: EncodedHeaders;
   readonly random: Random;
-  readonly options: WatchOptions;
+  readonly options: WatchServiceOptions;
 }
 
 /** A watcher that wants progress notifications. */
@@ -65,7 +65,7 @@ function rangeEndOf({ rangeEnd }: WatchCreateRequest): Uint8Array | undefined {
 }
 
 /** One watch stream with its watchers. It takes requests and sends events and responses. */
-export class WatchStream implements WatchSink {
+export class ServerWatchStream implements WatchSink {
   readonly peer: CallPeer;
   readonly #stream: StreamCall;
   readonly #parts: SharedParts;

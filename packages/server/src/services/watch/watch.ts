@@ -3,20 +3,20 @@ import type { Random } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { EncodedHeaders } from "../../calls/header.ts";
-import type { WatchOptions } from "./watch-options.ts";
-import { WatchStream } from "./watch-stream.ts";
+import type { WatchServiceOptions } from "./watch-options.ts";
+import { ServerWatchStream } from "./watch-stream.ts";
 
 /** `etcdserverpb.Watch`. */
 export function registerWatch(
   routes: ServiceRoutes,
   context: CallContext,
   random: Random,
-  options: WatchOptions,
+  options: WatchServiceOptions,
 ): void {
   const { headers, streams } = context;
   const shared = { context, headers, encoded: new EncodedHeaders(headers), random, options };
   routes.stream(WatchMethods.watch, (stream) => {
-    const watch = new WatchStream(stream, shared);
+    const watch = new ServerWatchStream(stream, shared);
     streams.add(stream, (error) => {
       watch.close();
       failCall(context, stream, error);

@@ -1,7 +1,7 @@
 import { newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import { mayWrite, nextRoundMs, type Write, WriteTurns } from "./write-turns.ts";
+import { mayWrite, nextRoundMs, type Write, FairWriteQueue } from "./fair-write-queue.ts";
 
 test.each([
   [31, 9999, 10, true],
@@ -24,17 +24,17 @@ test.each([
 /** 192 of these writes fill the window. */
 function setUp() {
   const clock = new VirtualClock();
-  const turns = new WriteTurns(newScheduler(clock));
+  const queue = new FairWriteQueue(newScheduler(clock));
   const running: Write[] = [];
   const send = (address: string, count: number): void => {
     const peer = { address };
     for (let i = 0; i < count; i++) {
       const write = { peer, bytes: 3072, begin: () => void running.push(write) };
-      turns.add(write);
+      queue.add(write);
     }
   };
   const end = (count = running.length, hasSucceeded = true): void => {
-    for (const write of running.splice(0, count)) turns.end(write, hasSucceeded);
+    for (const write of running.splice(0, count)) queue.end(write, hasSucceeded);
   };
   const counts = (...names: string[]) =>
     names.map((name) => running.filter(({ peer }) => peer.address === name).length);

@@ -6,21 +6,21 @@ const repeatMs = 10_000;
 
 /** Names the largest holder in the log whenever one of these accounts refuses a client, or lets it wait. */
 export function logWhenFull(
-  accounts: Readonly<Record<string, SharedMemoryBudget>>,
+  budgets: Readonly<Record<string, SharedMemoryBudget>>,
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
 ): void {
-  for (const [name, account] of Object.entries(accounts)) {
+  for (const [name, budget] of Object.entries(budgets)) {
     let nextMs = Number.NEGATIVE_INFINITY;
-    account.onFull = () => {
-      const largest = clock.nowMs() < nextMs ? undefined : account.largest();
+    budget.onFull = () => {
+      const largest = clock.nowMs() < nextMs ? undefined : budget.largest();
       if (largest === undefined) return;
       nextMs = clock.nowMs() + repeatMs;
       logger.log("warn", "clients have filled an account; this connection holds most, and is held back first", {
         account: name,
         ...clientFields(largest.peer, largest.peer.lastUser),
         held: largest.bytes,
-        used: account.bytes,
-        limit: account.bytesMax,
+        used: budget.bytes,
+        limit: budget.bytesMax,
       });
     };
   }

@@ -46,7 +46,7 @@ export function nextRoundMs(roundMs: number, tookMs: number): number {
 }
 
 /** The accounts for open calls and requests limit the queues. */
-export class WriteTurns {
+export class FairWriteQueue {
   readonly #scheduler: Scheduler;
   readonly #writers: WeakMap<CallPeer, Writer> = new WeakMap();
   /** The connections with waiting writes, the next one first. */

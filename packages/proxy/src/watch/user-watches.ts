@@ -11,7 +11,7 @@ interface User {
 }
 
 /** The watches of each user. Users share no watch, because the cluster checks the permissions when it creates one. */
-export class Users {
+export class UserWatches {
   readonly #context: ProxyContext;
   readonly #users: Map<string, User> = new Map();
 

@@ -22,7 +22,7 @@ export interface ServerJoiner extends Joiner {
 }
 
 /** One attempt to start a server. */
-export interface Attempt {
+export interface StartAttempt {
   readonly config: ServerConfig;
   readonly disk: Disk;
   /** The settings were chosen again, so the options that the last member has asked for no longer apply. */
@@ -36,12 +36,12 @@ export interface Supervised {
   readonly isClosing: boolean;
 }
 
-export interface Joining {
+export interface StartHooks {
   /** Starts the server with the settings that fit the machine now. When they no longer fit, `onStop` asks for a new start. */
   supervise?<Server extends Supervised>(
     logger: Logger,
     onStop: (reason: StopReason) => void,
-    attempt: (given: Attempt) => Promise<Server>,
+    attempt: (given: StartAttempt) => Promise<Server>,
   ): Promise<Server>;
   /** Reads the settings with the defaults of the command. It may call `read` several times. */
   readCommand(read: (completeFlags: CompleteFlags) => ServerCommand): Promise<ServerCommand>;
