@@ -38,12 +38,12 @@ below.crash.push("sim"); // For the model of the store.
 const rooms = {
   "packages/member/src": ["options", "records", "data-dir", "asking", "running inspection", "lifecycle", "index"],
   "packages/member/src/running": [
-    "core-context raft-config",
+    "core-context raft-config stop-reason",
     "handshake",
     "fencing",
     "split-brain",
     "identity",
-    "context stop-reason",
+    "context",
     "elections",
     "requests",
     "membership leases space",
@@ -122,6 +122,13 @@ module.exports = {
       to: { path: "^packages/", pathNot: `^packages/(${[name, ...allowed].join("|")})/` },
     })),
     ...Object.entries(rooms).flatMap(roomRules),
+    {
+      name: "one-door",
+      comment: "ask split-brain/decide.ts, which has the order of the rules",
+      severity: "error",
+      from: { pathNot: [testCode, "^packages/member/src/running/split-brain/decide\\.ts$"] },
+      to: { path: "^packages/member/src/running/(fencing|split-brain)/[^/]+-rules\\.ts$" },
+    },
     {
       name: "known-package",
       comment: "the package has no layer; add it to .dependency-cruiser.cjs",

@@ -150,6 +150,16 @@ const violations = [
   ],
   ["packages/server/src/flags/up.ts", 'export { out } from "../index.ts";', "room-flags-imports-down"],
   ["packages/server/src/loose.ts", 'export { low } from "@quorate/base";', "known-room"],
+  [
+    "packages/member/src/running/fencing/up.ts",
+    'export { decide } from "../split-brain/decide.ts";',
+    "room-fencing-imports-down",
+  ],
+  [
+    "packages/member/src/lifecycle/back-door.ts",
+    'export { rule } from "../running/split-brain/some-rules.ts";',
+    "one-door",
+  ],
   ["packages/member/src/cellar/x.ts", 'export { low } from "@quorate/base";', "known-room"],
   ["packages/attic/src/x.ts", 'export { y } from "./y.ts";', "known-package"],
   [
@@ -169,6 +179,8 @@ const allowedFiles = {
   "packages/raft/src/testing/index.ts": "export const fake = 1;",
   "packages/raft/src/inner.test.ts": 'import { fake } from "./testing/index.ts";\nfake;',
   "packages/member/src/running/loop/loop.ts": "export const loop = 1;",
+  "packages/member/src/running/split-brain/decide.ts": 'export { rule as decide } from "./some-rules.ts";',
+  "packages/member/src/running/split-brain/some-rules.ts": "export const rule = 1;",
   "packages/attic/src/y.ts": "export const y = 1;",
   "packages/base/src/index.ts": "export const low = 1;",
   "packages/mvcc/src/index.ts": "export const side = 1;",

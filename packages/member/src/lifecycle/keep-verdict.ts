@@ -5,13 +5,8 @@ import { byNewestLog, type Handshake, isEmpty } from "../asking/handshake.ts";
 import { type At, ofKind, type DivergedMember } from "../asking/reports.ts";
 import type { Branch } from "../asking/branch.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
-import {
-  haveDiverged,
-  covers,
-  isRecoverySplit,
-  listsMember,
-  shareMachine,
-} from "../running/split-brain/recovery-rules.ts";
+import { covers, haveDiverged, listsMember, shareMachine } from "../running/handshake/divergence.ts";
+import { isRecoverySplit } from "../running/split-brain/decide.ts";
 import { hiddenMember, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
 
 /** A member of a side that is dropped. Without `url`, it has not answered, and the kept side remembers it. */

@@ -17,7 +17,7 @@ import { type At, ofKind } from "../asking/reports.ts";
 import type { DivergentWrites } from "../asking/branch.ts";
 import { askReport, survey } from "../asking/survey.ts";
 import type { RemoteMember } from "../options.ts";
-import { haveDiverged, covers, runsStart } from "../running/split-brain/recovery-rules.ts";
+import { covers, haveDiverged, runsStart } from "../running/handshake/divergence.ts";
 import { decideKeep, type KeepPlan, type KeepVerdict, type Leaver } from "./keep-verdict.ts";
 import type { Survivor } from "./recover-verdict.ts";
 import { carryOut, checkRights, refusal, refusalOf, servingMs } from "./recover.ts";

@@ -5,7 +5,8 @@ import { clusterOf, type Reservation } from "../asking/init-plan.ts";
 import { isUnlistedLoopback } from "../asking/reach.ts";
 import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
 import type { KeyTrust, RemoteCluster } from "../options.ts";
-import { haveDiverged, outcomeOf, hasDivergentWrites } from "../running/split-brain/recovery-rules.ts";
+import { hasDivergentWrites, haveDiverged } from "../running/handshake/divergence.ts";
+import { outcomeOf } from "../running/split-brain/decide.ts";
 import { withoutNeighbours } from "./belonging.ts";
 import { findOutdatedKey, type OutdatedKey } from "./outdated-key.ts";
 

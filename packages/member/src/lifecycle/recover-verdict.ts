@@ -6,7 +6,8 @@ import { byNewestLog } from "../asking/handshake.ts";
 import { relationOf } from "../asking/lineage.ts";
 import { type At, type MemberReport, ofKind, type WaitingReport } from "../asking/reports.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
-import { haveDiverged, outcomeOf, isRecoverySplit } from "../running/split-brain/recovery-rules.ts";
+import { haveDiverged } from "../running/handshake/divergence.ts";
+import { isRecoverySplit, outcomeOf } from "../running/split-brain/decide.ts";
 
 export type Survivor = At<MemberReport>;
 

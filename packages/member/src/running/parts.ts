@@ -13,7 +13,7 @@ import type { Storage } from "../data-dir/index.ts";
 import { EarlyElection } from "./elections/early-election.ts";
 import { FirstElection } from "./elections/first-election.ts";
 import { Replacement } from "./membership/replacement.ts";
-import type { SelfStop } from "./split-brain/conflict-handler.ts";
+import type { SelfStop } from "./stop-reason.ts";
 import { RequestIds } from "../records/ids.ts";
 import { LeaderMonitor } from "./elections/leader-monitor.ts";
 import { Leadership } from "./elections/leadership.ts";

@@ -2,9 +2,15 @@ import { DiskError } from "@quorate/base";
 import type { Handshake } from "../asking/handshake.ts";
 import { writeEndedMark } from "../data-dir/ended-mark.ts";
 import type { Storage } from "../data-dir/index.ts";
-import type { MemberPorts } from "../options.ts";
+import type { MemberOptions, MemberPorts } from "../options.ts";
 import { toJson } from "../records/json.ts";
-import type { SelfStop } from "./split-brain/conflict-handler.ts";
+
+/** Why a member stops for another disk or timeline. */
+export type SelfStop =
+  /** `isFinal`: the member was removed, so a supervisor must not start it again. */
+  | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean }
+  /** The process starts the member again, for example as a new one. `once` applies to that start only. */
+  | { readonly kind: "rejoin"; readonly once?: Partial<MemberOptions> };
 
 /** Why a member stopped by itself. */
 export type StopReason =

@@ -2,7 +2,8 @@ import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import type { Floor } from "../../data-dir/identity-file.ts";
 import { type Handshake, isEmpty } from "../../asking/handshake.ts";
-import { higherFloor, endsBefore, noFloor } from "./vote-floor.ts";
+import { endsBefore } from "../handshake/divergence.ts";
+import { higherFloor, noFloor } from "./vote-floor.ts";
 
 /**
  * The wait of a directory that may be an older copy. It may have forgotten votes and acknowledgements, so it takes no part

@@ -15,6 +15,7 @@ import type { PeerLink } from "../../options.ts";
 import { belowFloorText, copyWaitText, labelsOf } from "./advice.ts";
 import { type Handshake, isAlone } from "../../asking/handshake.ts";
 import { CopyWait } from "./copy-wait.ts";
+import { endsBefore } from "../handshake/divergence.ts";
 import { isFromLeader } from "../handshake/gate.ts";
 import type { Handshakes } from "../handshake/handshakes.ts";
 import { hasPublished, laterMembers, type OwnHandshake } from "../handshake/own-handshake.ts";
@@ -286,6 +287,9 @@ export class OwnFence {
       .save({ copy: undefined, floor: higherFloor(this.#record.floor ?? noFloor, floor), ...changes })
       .then(() => {
         if (this.#state !== lifting) return;
+        const stored = this.#record.floor ?? noFloor;
+        invariant(stored.term >= floor.term, "the stored floor is below the term of the fence");
+        invariant(!endsBefore(stored.log, floor.log), "the stored floor is below the log of the fence");
         this.#enter({ kind: "open" });
         if (!this.#handshakes.isRunning) return;
         node.raiseTerm(floor.term);

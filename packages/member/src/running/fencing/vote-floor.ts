@@ -1,10 +1,7 @@
 import type { MemberId, Term } from "@quorate/base";
 import type { Floor, Position } from "../../data-dir/identity-file.ts";
 import type { Handshake } from "../../asking/handshake.ts";
-
-/** Tells whether a log that ends at `a` is less up to date than one that ends at `b` (§5.4.1). */
-export const endsBefore = (a: Position, b: Position): boolean =>
-  a.term < b.term || (a.term === b.term && a.index < b.index);
+import { endsBefore } from "../handshake/divergence.ts";
 
 /** Returns the floor that satisfies both. */
 export const higherFloor = (a: Floor, b: Floor): Floor => ({

@@ -2,7 +2,7 @@
 import type { LogIndex } from "@quorate/base";
 import { type Handshake, isBlank } from "../../asking/handshake.ts";
 import { areBootstrappedApart, type Relation, relationOf } from "../../asking/lineage.ts";
-import { partedByRecovery } from "../split-brain/recovery-rules.ts";
+import { partedByRecovery } from "./divergence.ts";
 
 /** Why two members must not exchange Raft messages, as one of them sees it. Several reasons can hold. */
 export interface Conflict {

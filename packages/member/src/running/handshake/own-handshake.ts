@@ -11,7 +11,7 @@ import { parseConfChange } from "../../records/membership-entries.ts";
 import { ancestorOf, dropsOf, evictedPeersOf, recoveryOf } from "../../records/recoveries.ts";
 import { forcedKey, forcedPrefix, replacedKey } from "../../records/row-keys.ts";
 import type { CoreContext } from "../core-context.ts";
-import { endsBefore } from "../fencing/vote-floor.ts";
+import { endsBefore } from "./divergence.ts";
 
 /** See `Card.foundedAt`. */
 function bootstrapIndex({ own }: StateMachine): LogIndex {

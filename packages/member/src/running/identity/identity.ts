@@ -1,23 +1,34 @@
 import { fenceText } from "@quorate/api";
-import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer, type Wait } from "@quorate/base";
+import {
+  invariant,
+  type LogIndex,
+  type MemberId,
+  noMember,
+  type Random,
+  type Term,
+  type Timer,
+  type Wait,
+} from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import { type Handshake, isEmpty, showsQuorum } from "../../asking/handshake.ts";
 import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { Adoption } from "../fencing/adoption.ts";
 import { labelsOf } from "../fencing/advice.ts";
-import { ConflictHandler, type SelfStop } from "../split-brain/conflict-handler.ts";
+import { IdentityRenewal } from "../fencing/identity-renewal.ts";
+import { LostDisk } from "../fencing/lost-disk.ts";
+import { OwnFence } from "../fencing/own-fence.ts";
+import { RejoinWatch } from "../fencing/rejoin-watch.ts";
+import { hasDivergentWrites, haveDiverged, runsStart } from "../handshake/divergence.ts";
 import { Gate, type HeldMessage, type Passage } from "../handshake/gate.ts";
 import type { GuardedLink } from "../handshake/guarded-link.ts";
 import { type Greeting, Handshakes } from "../handshake/handshakes.ts";
-import { IdentityRenewal } from "../fencing/identity-renewal.ts";
 import { hasPublished, laterMembers, OwnHandshake } from "../handshake/own-handshake.ts";
-import { OwnFence } from "../fencing/own-fence.ts";
-import { Pause } from "../split-brain/pause.ts";
 import type { PeerState } from "../handshake/peer-state.ts";
-import { RejoinWatch } from "../fencing/rejoin-watch.ts";
 import { BranchWatch } from "../split-brain/branch-watch.ts";
-import { haveDiverged, hasDivergentWrites, runsStart } from "../split-brain/recovery-rules.ts";
+import { ConflictHandler } from "../split-brain/conflict-handler.ts";
+import { Pause } from "../split-brain/pause.ts";
+import type { SelfStop } from "../stop-reason.ts";
 
 /** What this member knows about the disk and the process of another one. */
 export interface PeerFacts {
@@ -50,7 +61,9 @@ function reasonOf({ handshake, conflict, hasStartedEmpty }: PeerState): string |
 }
 
 /**
- * The identity of disks and histories (ADR 12). It stands between the transport and Raft.
+ * The identity of disks and histories (ADR 12). It stands between the transport and Raft, and connects three folders:
+ * `handshake/` learns who the others are, `fencing/` keeps a lost or older disk out of Raft, and `split-brain/` decides
+ * which of two timelines goes on.
  *
  * ```
  *   applying ── the entries that were committed at the start are applied ─▶ asking
@@ -69,6 +82,7 @@ export class Identity {
   readonly #handshakes: Handshakes;
   readonly #gate: Gate;
   readonly #fence: OwnFence;
+  readonly #lostDisk: LostDisk;
   readonly #conflicts: ConflictHandler;
   readonly #adoption: Adoption;
   readonly #rejoinWatch: RejoinWatch;
@@ -76,7 +90,7 @@ export class Identity {
   readonly #startCommit: LogIndex;
   readonly #wasBlank: boolean;
   #phase: "applying" | "asking" | "running" | "stopped" = "applying";
-  /** Number of former contacts of another cluster that have not answered yet. */
+  /** Number of the witnesses of `LostDisk` that have not answered yet. */
   #witnessesLeft = 0;
   #timer: Timer | undefined;
   #onApplied: () => void = () => undefined;
@@ -102,14 +116,17 @@ export class Identity {
     this.#handshakes = handshakes;
     this.#gate = new Gate(context, handshakes, (peer) => this.#onConflict(peer));
     this.#fence = new OwnFence(context, { link: link.transport, handshakes, own, random }, () => this.#onLifted());
-    this.#conflicts = new ConflictHandler(context, handshakes, own, {
-      mayHaveSuccessor: () => this.mayHaveSuccessor,
-      onLost: () => this.#fence.onLost(),
-      onStop: (reason) => listener.onSelfStop(reason),
-    });
+    const onStop = (reason: SelfStop): void => {
+      listener.onSelfStop(reason);
+      invariant(this.#phase === "stopped", "a member runs on after the turn in which it has decided to stop");
+    };
+    const lostDisk = new LostDisk(context, handshakes, this.#fence, onStop);
+    this.#lostDisk = lostDisk;
+    const mayHaveSuccessor = (): boolean => this.mayHaveSuccessor;
+    this.#conflicts = new ConflictHandler(context, { handshakes, own, lostDisk }, { mayHaveSuccessor, onStop });
     this.pause = new Pause(context.clock);
     this.branches = new BranchWatch(context, own, {
-      onStop: (reason) => listener.onSelfStop(reason),
+      onStop,
       onResume: (ally) => {
         // Members that resume together could otherwise elect one of themselves, before they have heard their leader.
         if (ally !== undefined && showsQuorum(ally)) this.pause.begin(ally.term - 1, context.machines.deadlines.lastMs);
@@ -118,7 +135,7 @@ export class Identity {
     });
     this.#renewal = new IdentityRenewal(context);
     this.#adoption = new Adoption(context, handshakes, own, this.#fence);
-    this.#rejoinWatch = new RejoinWatch(context, handshakes, (urls) => this.#conflicts.rejoin(urls));
+    this.#rejoinWatch = new RejoinWatch(context, handshakes, (urls) => lostDisk.rejoin(urls));
   }
 
   /** Names this process on each of its Raft connections. */
@@ -147,7 +164,17 @@ export class Identity {
 
   /** Raft asks this before each vote and pre-vote, also for itself. */
   allowsVote(term: Term, lastIndex: LogIndex, lastTerm: Term): boolean {
-    return this.mayVote && !this.pause.isOn && this.#fence.allowsVote(term, { term: lastTerm, index: lastIndex });
+    if (!this.mayVote || this.pause.isOn) return false;
+    this.#assertUnfenced();
+    return this.#fence.allowsVote(term, { term: lastTerm, index: lastIndex });
+  }
+
+  /** A member takes part in Raft only if its next start could too. */
+  #assertUnfenced(): void {
+    const { copy, isStopped, loss } = this.#context.storage.identity.record;
+    invariant(loss?.isFenced !== true, "a member whose disk is lost takes part in Raft");
+    invariant(copy === undefined, "a copy without a floor takes part in Raft");
+    invariant(isStopped !== true, "a member that has stopped serving takes part in Raft");
   }
 
   /** Tells whether a voter is known to have no chance in the first election after a start. */
@@ -239,9 +266,12 @@ export class Identity {
     const passage = this.#gate.check(message, runId);
     if (passage !== "pass") return passage;
     if (this.branches.isStopped || !this.pause.lets(message)) return "drop";
-    if (!this.#fence.isUp) return "pass";
-    this.#fence.onMessage(message);
-    return "drop";
+    if (this.#fence.isUp) {
+      this.#fence.onMessage(message);
+      return "drop";
+    }
+    this.#assertUnfenced();
+    return "pass";
   }
 
   hold(held: HeldMessage): void {
@@ -251,14 +281,14 @@ export class Identity {
   /** Call this at the start, and whenever entries were applied. */
   onApplied(index: LogIndex): void {
     if (this.#phase !== "applying" || index < this.#startCommit) return;
-    const { clock, options, storage } = this.#context;
+    const { clock, options } = this.#context;
     this.#phase = "asking";
     this.#handshakes.isRunning = true;
     this.branches.isRunning = true;
     this.#onApplied();
     this.#fence.start();
     for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
-    for (const urls of storage.identity.record.loss?.contacts ?? []) this.#askWitness(urls);
+    for (const urls of this.#lostDisk.witnesses) this.#askWitness(urls);
     this.#timer = clock.startTimer(options.electionMs, () => this.#run());
     this.#onProgress();
   }
@@ -365,6 +395,7 @@ export class Identity {
     this.#adoption.review();
     this.#rejoinWatch.onTick();
     this.branches.onTick();
+    this.#lostDisk.onTick();
     this.#conflicts.onTick();
   }
 

@@ -6,8 +6,8 @@ import { confirmMs } from "../../asking/reports.ts";
 import type { DroppedLog, Recovery } from "../../options.ts";
 import { dropsRow } from "../../records/recoveries.ts";
 import type { MemberContext } from "../context.ts";
-import type { SelfStop } from "../split-brain/conflict-handler.ts";
-import { haveDiverged } from "../split-brain/recovery-rules.ts";
+import type { SelfStop } from "../stop-reason.ts";
+import { haveDiverged } from "../handshake/divergence.ts";
 import type { Requests } from "../requests/requests.ts";
 
 const overtaken = (why: string): Reply => ({ kind: "overtaken", why });

@@ -22,7 +22,7 @@ import { SeedPeerWatch } from "../seed-peers/seed-peer-watch.ts";
 import { confirmNewDisk } from "../fencing/adoption.ts";
 import { laterMembers } from "../handshake/own-handshake.ts";
 import { passedMax } from "../split-brain/branch-watch.ts";
-import { haveDiverged } from "../split-brain/recovery-rules.ts";
+import { haveDiverged } from "../handshake/divergence.ts";
 import { divergentWritesOf } from "../split-brain/divergent-writes.ts";
 import { termsOf, whyDistrusted } from "../membership/admission.ts";
 import { prepareToLeave } from "../operations/leaving.ts";

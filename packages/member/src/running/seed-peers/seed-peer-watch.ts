@@ -8,8 +8,8 @@ import { type At, callersMax } from "../../asking/reports.ts";
 import { askReport } from "../../asking/survey.ts";
 import type { PeersPort } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
-import type { SelfStop } from "../split-brain/conflict-handler.ts";
-import { outcomeOf } from "../split-brain/recovery-rules.ts";
+import type { SelfStop } from "../stop-reason.ts";
+import { outcomeOf } from "../split-brain/decide.ts";
 import type { AddressChange } from "../membership/address-change.ts";
 import { decideOnSeedPeer } from "./verdict.ts";
 

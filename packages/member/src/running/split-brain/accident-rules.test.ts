@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
-import { decideGivingWay, isOutranked } from "./accident-rules.ts";
+import { unknownBranch } from "../../asking/branch.ts";
+import { isOutranked } from "./accident-rules.ts";
+import { decideSplitBrain } from "./decide.ts";
 
 const disk = { name: "d", generation: 0 };
 const handshake = (id, more = {}) => ({
   ...{ id, disk, peerUrls: ["here"], voters: [1n, 2n, 3n], lead: 0n, lastTerm: 2 },
-  ...{ revision: 10, hasWrites: true, bootstrapIndex: 0, spans: [], ...more },
+  ...{ revision: 10, hasWrites: true, bootstrapIndex: 0, spans: [], branch: unknownBranch(0), ...more },
 });
 const unwritten = { revision: 1, hasWrites: false };
 const empty = { ...unwritten, lastTerm: 1 };
@@ -16,11 +18,20 @@ const more = { revision: 20 };
 const less = { revision: 3 };
 
 /** By default, the rival is the voter 2 after a fork, and has no quorum. */
-const rival = ({ id = 2n, about = {}, conflict = {}, known = {}, hasWon = false, ...fields } = {}) => ({
+const rival = ({
+  id = 2n,
+  about = {},
+  conflict = {},
+  known = {},
+  hasWon = false,
+  removedVoters = [],
+  ...fields
+} = {}) => ({
   handshake: handshake(id, { about: { standing: "member", claim: "started", isPublished: true, ...about }, ...fields }),
   conflict: { forkedAt: 1, ...conflict },
   known: { standing: "member", claim: "started", ...known },
   hasWon,
+  removedVoters,
 });
 const unknown = { standing: "unknown", claim: "none", isPublished: false };
 const apart = { isOtherCluster: true };
@@ -32,7 +43,7 @@ const remover = (hasCommonPast) =>
   rival({ about: { ...unknown, standing: "removed" }, conflict: { isForcedOut: true, hasCommonPast } });
 const single = (fields) =>
   rival({ voters: [2n], lead: 2n, about: unknown, conflict: apart, known: { claim: "awaited" }, ...fields });
-const founder = (fields) => stranger({ conflict: apart, about: { claim: "awaited", isPublished: false }, ...fields });
+const initial = (fields) => stranger({ conflict: apart, about: { claim: "awaited", isPublished: false }, ...fields });
 const knowsCopyAt = (url, copyGeneration = 1) => ({
   allies: [handshake(2n, { about: { disk: { ...disk, copyGeneration }, peerUrls: [url] } })],
 });
@@ -53,10 +64,10 @@ test.each([
   ["may rejoin, but finds no quorum", empty, [witness(), witness({ id: 3n })], rejoin, "stay fenced"],
   ["may rejoin a quorum", empty, [witness(quorum)], rejoin, "rejoin fenced"],
   ["may rejoin under another ID", { ...alone, ...unwritten }, [neighbour(quorum)], rejoin, "rejoin"],
-  ["was forced out", more, [remover(true)], led, "removed"],
+  ["was forced out", more, [remover(true)], led, "forced-out"],
   ["was forced out, but may have a successor", empty, [remover(true)], { ...rejoin, mayHaveSuccessor: true }, "stay"],
   ["was removed only in the history before a restore", restoredAndUsed, [remover(false)], led, "stay"],
-  ["was removed, and has founded again", unwritten, [remover(false)], led, "removed fenced"],
+  ["was removed, and has bootstrapped again", unwritten, [remover(false)], led, "forced-out fenced"],
   ["is alone and claimed by a quorum", { ...alone, ...more }, [stranger(quorum)], led, "claimed fenced"],
   ["is alone and claimed by a member with more", alone, [stranger(more)], led, "claimed fenced"],
   ["is alone and claimed by an older stray", alone, [stranger(less)], led, "stay"],
@@ -76,8 +87,8 @@ test.each([
   [
     "was forced, and the old quorum is ending",
     { ...alone, bootstrapIndex: 9 },
-    [stranger({ ...quorum, ...more })],
-    { ...led, removed: [5n] },
+    [stranger({ ...quorum, ...more, conflict: { hasCommonPast: true }, removedVoters: [5n] })],
+    led,
     "stay",
   ],
   ["has a quorum, and is claimed by a stray", {}, [stranger(more)], led, "stay"],
@@ -93,27 +104,27 @@ test.each([
     "outranked",
   ],
   ["claims a member that runs alone", {}, [single({ ...more, known: {} })], led, "stay"],
-  ["would found next to a member with data", empty, [single()], {}, "stay fenced"],
+  ["would bootstrap next to a member with data", empty, [single()], {}, "stay fenced"],
   ["is late for a cluster with a stray", empty, [single()], { allies: [handshake(3n)] }, "stay"],
-  ["has founded next to a member with data", unwritten, [single()], led, "outranked fenced"],
+  ["has bootstrapped next to a member with data", unwritten, [single()], led, "outranked fenced"],
   ["awaits a member that has started alone", {}, [single(unwritten)], led, "stay"],
-  ["is alone with data, and awaited by an empty cluster", alone, [founder({ ...quorum, ...unwritten })], led, "stay"],
-  ["is alone, and awaited by a cluster with data", { ...alone, ...unwritten }, [founder()], led, "outranked fenced"],
+  ["is alone with data, and awaited by an empty cluster", alone, [initial({ ...quorum, ...unwritten })], led, "stay"],
+  ["is alone, and awaited by a cluster with data", { ...alone, ...unwritten }, [initial()], led, "outranked fenced"],
   ["has lost one voter to a fork", {}, [rival()], {}, "stay"],
   ["has lost two voters to a fork", {}, [rival(), rival({ id: 3n })], {}, "outnumbered"],
   ["has two empty voters", {}, [rival(empty), rival({ id: 3n, ...empty })], {}, "stay"],
-])("the verdict for a member that %s", (...[, fields, rivals, facts, expected]) => {
+])("the decision for a member that %s", (...[, fields, rivals, facts, expected]) => {
   const own = handshake(1n, fields);
-  const { action, fencedBy } = decideGivingWay({
+  const { kind, rule, fencedBy } = decideSplitBrain({
+    kind: "conflict",
     own,
     voters: own.voters,
     storedUrls: ["here"],
-    removed: [],
     allies: [],
     rivals,
     ...facts,
   });
-  expect(`${action.rule ?? action.kind}${fencedBy === undefined ? "" : " fenced"}`).toBe(expected);
+  expect(`${rule ?? kind}${fencedBy === undefined ? "" : " fenced"}`).toBe(expected);
 });
 
 test("both sides rank two histories alike: writes, then intent, then revision, then voters", () => {
@@ -122,7 +133,7 @@ test("both sides rank two histories alike: writes, then intent, then revision, t
     handshake(1n, fields),
   );
   for (const [at, own] of ascending.entries()) {
-    const outranked = ascending.map((other) => isOutranked(own, { handshake: other, conflict: { forkedAt: 1 } }));
+    const outranked = ascending.map((other) => isOutranked(own, other, { forkedAt: 1 }));
     expect(outranked).toEqual(ascending.map((_other, i) => i > at));
   }
 });

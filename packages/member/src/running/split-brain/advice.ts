@@ -1,19 +1,108 @@
-/** Explains a verdict of `giving-way.ts` to the operator. */
-import { shellWord } from "@quorate/api";
-import { noMember } from "@quorate/base";
-import { byNewestLog, type Handshake } from "../../asking/handshake.ts";
+/** Explains a decision of `decide.ts` to the operator. No advice destroys the last copy of a write. */
+import { type Action, remedyFor, shellWord, withoutMissing } from "@quorate/api";
+import { type LogIndex, noMember } from "@quorate/base";
+import { handshakeHolder } from "../../asking/handshake-holders.ts";
+import { byNewestLog, type Handshake, isBlank, isEmpty } from "../../asking/handshake.ts";
+import { lastCommonRevision } from "../../asking/lineage.ts";
 import type { DivergedMember } from "../../asking/reports.ts";
-import { adviseSelf } from "../../data-dir/own-machine.ts";
+import { adviseOther, adviseSelf } from "../../data-dir/own-machine.ts";
 import type { CoreContext } from "../core-context.ts";
-import { conflictText, rivalNames, ownRecover, ownWrites } from "../fencing/advice.ts";
-import type { Action, Rival } from "./accident-rules.ts";
-import { writesText } from "./divergent-writes.ts";
+import { lostDataText, nameWithId, ownRecover, wayBack } from "../fencing/advice.ts";
+import type { Rival } from "../handshake/rival.ts";
+import { keysAfter, keysText, writesText } from "./divergent-writes.ts";
+import type { Exit } from "./facts.ts";
 
-export function stopText(
-  context: CoreContext,
-  own: Handshake,
-  { rule, rivals }: Extract<Action, { kind: "stop" }>,
-): string {
+const rivalNames = (rivals: readonly Rival[]): string =>
+  rivals.map(({ handshake }) => nameWithId(handshake.id, handshake.name)).join(", ");
+
+/** Says which writes of this member the history of `other` lacks. */
+function ownWrites(context: CoreContext, own: Handshake, other: Handshake, forkedAt: LogIndex | undefined): string {
+  const { dataDir } = context.options;
+  if (isEmpty(own)) return `--data-dir ${dataDir} holds no write.`;
+  const common = forkedAt === undefined || forkedAt <= 1 ? 0 : lastCommonRevision(own, other, forkedAt);
+  const unapplied = own.lastIndex - Math.max(own.applied, (forkedAt ?? 1) - 1);
+  const tail = unapplied > 0 ? ` Its log has ${unapplied} later entries, which may have been acknowledged too.` : "";
+  if (own.revision <= Math.max(common, 1)) return `This member has applied no write that the other side lacks.${tail}`;
+  const which =
+    common === 0
+      ? `The other side may lack any write of this member up to revision ${own.revision}`
+      : `The other side lacks the writes of the revisions ${common + 1} to ${own.revision}`;
+  return (
+    `${which}${keysText(keysAfter(context, common, []))}. --data-dir ${dataDir} may be their last copy, so keep it. ` +
+    `'quorateutl salvage' makes a backup of it.${tail}`
+  );
+}
+
+/** Tells whether the remedy for two histories goes on with the data of `handshake`, because only that one has writes. */
+function prevails(handshake: Handshake, other: Handshake): boolean {
+  const remedy = withoutMissing(remedyFor([handshakeHolder(other, 0), handshakeHolder(handshake, 1)]));
+  return "replace" in remedy && remedy.replace.every((replaced) => replaced.handshake !== handshake);
+}
+
+function causeOf(own: Handshake, { handshake, conflict }: Pick<Rival, "handshake" | "conflict">): string {
+  if (conflict.isOtherCluster) return "another cluster with the same member IDs";
+  if (conflict.isOtherDiskLost) return "another history, on a new disk: it was wiped or restored from a backup";
+  if (isBlank(own) || isBlank(handshake))
+    return "another history: all members of a restored cluster need the same backup";
+  return "another history: the logs have forked, as after the rollback of a disk";
+}
+
+/** Says why the side that goes on does not count a member. */
+export function goingOnText({ membership, options }: CoreContext, own: Handshake, rivals: readonly Rival[]): string {
+  const [{ handshake, conflict }] = rivals as [Rival];
+  const names = rivalNames(rivals);
+  const keep = `It may hold the last copy of writes up to its revision ${handshake.revision}, so keep its data directory.`;
+  if (membership.isRemoved(handshake.id))
+    return `${names} was removed, and has called from the old cluster. Keep it stopped. ${keep}`;
+  if (isEmpty(handshake)) {
+    const what = conflict.isOtherDiskLost
+      ? "has lost its data, and runs with an empty directory"
+      : "has an empty directory of another cluster";
+    return `${names} ${what}. It is fenced: its votes do not count. ${lostDataText(adviseOther, options, true)}`;
+  }
+  const back = prevails(handshake, own)
+    ? "This cluster holds no write, so stop its members, and go on with that data; 'quorateutl doctor' prints the steps."
+    : `To bring it into this cluster, ${adviseOther(options, "move-away", "rejoin")}.`;
+  if (!conflict.isOwnDiskLost)
+    return `${names} belongs to ${causeOf(own, { handshake, conflict })}. It is fenced. ${keep} ${back}`;
+  return (
+    `${names} belongs to an earlier history: this cluster has started again from empty or restored directories. It goes ` +
+    `on, because it has a quorum. ${names} is fenced. ${keep} ${back}`
+  );
+}
+
+/** Says what is wrong between this member and `rivals`, and what to do. */
+export function conflictText(context: CoreContext, own: Handshake, rivals: readonly Rival[]): string {
+  const [{ handshake, conflict }] = rivals as [Rival];
+  const names = rivalNames(rivals);
+  const { options } = context;
+  const writes = (): string => ownWrites(context, own, handshake, conflict.forkedAt);
+  if (conflict.isForcedOut) {
+    return (
+      `${names} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
+      `To join that cluster, ${adviseSelf(options, "move-away", "add")}.`
+    );
+  }
+  if (conflict.isOwnDiskLost) {
+    const again = adviseSelf(options, context.storage.identity.record.loss?.isFenced === true ? "force" : "start");
+    const lost = `The data of this member is lost: ${names} knew another disk for it.`;
+    const back = lostDataText(adviseSelf, options, isEmpty(own));
+    if (isEmpty(own)) return `${lost} ${back}`;
+    const related = conflict.isRelated ? "" : " This directory has started another history.";
+    const now = isBlank(own) ? " This directory is a restored backup, and a backup cannot repair one member." : related;
+    return `${lost}${now} ${writes()} ${back} If this directory is the one to keep, stop ${names} for good, and ${again}.`;
+  }
+  if (isEmpty(handshake)) return goingOnText(context, own, rivals);
+  const cause = causeOf(own, rivals[0] as Rival);
+  const other = prevails(own, handshake)
+    ? "The other side holds no write."
+    : `To go on with the data of the other side, ${adviseSelf(options, ...wayBack(options, isEmpty(own)))}.`;
+  const run = options.seedPeers && ownRecover(context);
+  const how: Action[] = run ? ["start", { clause: "recover it", run }] : ["force", { clause: "add new members" }];
+  return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other side, ${adviseSelf(options, ...how)}.`;
+}
+
+export function exitText(context: CoreContext, own: Handshake, { rule, rivals }: Exit): string {
   const [{ handshake, conflict }] = rivals;
   const names = rivalNames(rivals);
   if (rule === "outranked" && handshake.about?.claim !== "started") {
@@ -28,22 +117,7 @@ export function stopText(
   return `${names} has a member with this name and peer URL, but with another ID. If this is a new cluster on purpose, stop all members of the old one. ${text}`;
 }
 
-export function movedText({ name }: Handshake, witness: Handshake): string {
-  return (
-    `This member has moved to ${witness.about?.peerUrls.join(",")}: ${witness.name} has met a copy of this data directory there. ` +
-    "This directory may lack later writes, so it has no vote. Keep this machine off. To move the member back, stop the other " +
-    `machine, run \`quoratectl member update ${shellWord(name)} --peer-urls=URL\` with the URL of this one, and start again.`
-  );
-}
-
-export function replacedText(context: CoreContext, witness: Handshake): string {
-  return (
-    `This data directory is an older copy: its cluster has grown since, and ${witness.name} knows that this member was removed. ` +
-    `Start the current directory of this machine instead. If there is none, ${adviseSelf(context.options, "move-away", "join")}.`
-  );
-}
-
-export function inTheWayText(context: CoreContext, rival: Rival): string {
+export function blockedBootstrapText(context: CoreContext, rival: Rival): string {
   return (
     `${rivalNames([rival])} in --initial-cluster has the data of another cluster, so this empty member founds no second one. To add ` +
     `it to that cluster, stop it, ${adviseSelf(context.options, "move-away", "join")}. For a new, empty cluster, start all members with empty directories.`
@@ -51,18 +125,18 @@ export function inTheWayText(context: CoreContext, rival: Rival): string {
 }
 
 /** Says which choice waits for an operator. It has no keys, because the status needs no permission for them. */
-export function choiceText(context: CoreContext, own: Handshake, opposites: readonly DivergedMember[]): string {
+export function choiceText(context: CoreContext, own: Handshake, diverged: readonly DivergedMember[]): string {
   const keep = (handshake: Handshake, other: Handshake | undefined): string => {
     const word = handshake.name === other?.name ? (handshake.peerUrls[0] ?? "") : handshake.name;
     return `\`${ownRecover(context) ?? "quorate recover"} --keep ${shellWord(word)}\``;
   };
-  const [newest] = opposites.toSorted((a, b) => byNewestLog(a.handshake, b.handshake));
+  const [newest] = diverged.toSorted((a, b) => byNewestLog(a.handshake, b.handshake));
   if (newest === undefined)
     return `${own.name} has stopped serving for another side of its cluster, which is gone. To go on with its data, run ${keep(own, undefined)}.`;
   const { handshake, divergentWrites } = newest;
   const stateOf = ({ branch, lead }: Handshake): string =>
     branch.isStopped ? "has stopped serving" : lead === noMember ? "has no quorum" : "serves";
-  const names = opposites.map((one) => one.handshake.name).sort();
+  const names = diverged.map((one) => one.handshake.name).sort();
   return (
     `This cluster has two sides, and waits for your choice. The side of ${own.name} ${stateOf(own)}. ` +
     `When it was last heard, the side of ${names.join(", ")} had ${divergentWrites === undefined ? "an unknown number of writes" : writesText(divergentWrites)} that this one lacks. ` +

@@ -1,14 +1,15 @@
 /**
- * Collects the facts for `decideSideStep`, and takes its step. It is idle until this member meets another side.
+ * Collects the `BranchFacts` for `decideSplitBrain`, and executes its decision.
+ * It is idle until this member meets another side.
  *
  * ```
  *   serving ── stop ─▶ stopped: it starts again, and only answers questions ── resume ─▶ serving
- *   any ────── join ─▶ the machine asks the other side for a place. Without a leader there, it is stopped again
+ *   any ────── join ─▶ the machine asks to join the other side. Without a leader there, it is stopped again
  * ```
  *
  * A member passes the cards of another side on to its own members, because they may not reach that side.
  */
-import { noMember } from "@quorate/base";
+import { invariant, noMember } from "@quorate/base";
 import { byNewestLog, type Handshake } from "../../asking/handshake.ts";
 import { type DivergedMember, readDivergedMember } from "../../asking/reports.ts";
 import type { DivergentWrites } from "../../asking/branch.ts";
@@ -16,11 +17,11 @@ import { askReport } from "../../asking/survey.ts";
 import { Fields, toJson } from "../../records/json.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { CoreContext } from "../core-context.ts";
-import type { SelfStop } from "./conflict-handler.ts";
-import { choiceText, droppedText } from "./advice.ts";
+import { covers, hasDivergentWrites, haveDiverged, runsStart, shareMachine } from "../handshake/divergence.ts";
 import type { OwnHandshake } from "../handshake/own-handshake.ts";
-import { decideSideStep } from "./decide.ts";
-import { haveDiverged, outcomeOf, listsMember, rulingOf, runsStart, shareMachine } from "./recovery-rules.ts";
+import type { SelfStop } from "../stop-reason.ts";
+import { choiceText, droppedText } from "./advice.ts";
+import { decideSplitBrain, outcomeOf, rulingOf } from "./decide.ts";
 
 /** A card decides only for this number of election timeouts. */
 const freshElections = 3;
@@ -113,7 +114,7 @@ export class BranchWatch {
     return waits ? choiceText(this.#context, own, shown) : undefined;
   }
 
-  /** Takes the card of any member. @returns whether the table of two sides decides about it. */
+  /** Takes the card of any member. @returns whether part R of `decide.ts` decides about it. */
   meet(handshake: Handshake, arrival: Arrival = {}): boolean {
     if (!this.isRunning || handshake.runId === this.#own.runId) return false;
     this.#own.onMet(handshake);
@@ -159,7 +160,7 @@ export class BranchWatch {
   #remember(member: DivergedMember): void {
     const before = this.#diverged.get(addressOf(member.handshake));
     if (before === undefined && this.#diverged.size >= divergedMax) return;
-    // A stake belongs to the card that has arrived with it.
+    // Divergent writes belong to the card that has arrived with them.
     const isOutdated =
       member.divergentWrites === before?.divergentWrites &&
       member.handshake.branch.writtenAt !== before?.handshake.branch.writtenAt;
@@ -193,7 +194,8 @@ export class BranchWatch {
   }
 
   onTick(): void {
-    const { clock, logger } = this.#context;
+    const { clock, logger, node } = this.#context;
+    invariant(!this.isStopped || node.role !== "leader", "a member leads although it has stopped serving");
     for (const [address, { atMs }] of this.#sightings) if (!this.#isFresh(atMs)) this.#sightings.delete(address);
     // An operator cannot choose about a member that has gone before it has told its writes.
     for (const [address, { divergentWrites }] of this.#diverged)
@@ -230,36 +232,37 @@ export class BranchWatch {
 
   #review(own: Handshake): void {
     for (const [address, { handshake }] of this.#diverged) if (!matters(own, handshake)) this.#forget(address);
-    const sightings = [...this.#sightings.values()];
-    const step = decideSideStep({
+    const decision = decideSplitBrain({
+      kind: "branches",
       own,
-      allies: sightings
-        .map(({ handshake }) => handshake)
-        .filter((handshake) => !haveDiverged(own, handshake) && listsMember(handshake, own)),
-      met: sightings,
+      heard: [...this.#sightings.values()],
       remembered: this.opposites.map(
         ({ handshake }) => this.#sightings.get(addressOf(handshake))?.handshake ?? handshake,
       ),
       hasAskedAllies: this.#allyUrls().every((url) => this.#asked.has(url)),
     });
     const hasAbstained = this.#isAbstaining;
-    this.#isAbstaining = step.kind === "abstain";
-    switch (step.kind) {
+    this.#isAbstaining = decision.kind === "abstain";
+    switch (decision.kind) {
       case "abstain":
-        return;
+        return invariant(!this.isStopped, "a member that has stopped only abstains");
       case "stay":
         return hasAbstained ? this.#listener.onResume(undefined) : undefined;
       case "stop":
-        return this.stopFor(step.other);
+        return this.stopFor(decision.other);
       case "join":
-        return this.#join(own, step.other);
+        return this.#join(own, decision.other);
       case "resume":
-        this.#context.logger.log("warn", "the side of this member goes on, so it serves again", {
-          with: step.ally.name,
-        });
-        this.#save(false);
-        return this.#listener.onResume(step.ally);
+        return this.#resume(own, decision.ally);
     }
+  }
+
+  #resume(own: Handshake, ally: Handshake): void {
+    invariant(this.isStopped, "a member resumes although it has not stopped");
+    invariant(!haveDiverged(own, ally), "a member resumes on the word of another branch");
+    this.#context.logger.log("warn", "the side of this member goes on, so it serves again", { with: ally.name });
+    this.#save(false);
+    this.#listener.onResume(ally);
   }
 
   /** The new start ends the connections of all clients. */
@@ -274,6 +277,9 @@ export class BranchWatch {
   }
 
   #join(own: Handshake, other: Handshake): void {
+    invariant(own.lastIndex === this.#context.node.lastIndex, "the last handshake of a member lacks entries");
+    const wasSeen = other.branch.drops.some((drop) => covers(drop, own));
+    invariant(wasSeen || !hasDivergentWrites(own, other), "a member leaves writes that no operator has seen");
     this.#save(true);
     if (!runsStart(own))
       return this.#listener.onStop({ kind: "conflict", message: droppedText(this.#context, other), isFinal: true });

@@ -11,9 +11,7 @@ import {
   span,
 } from "../../testing/handshakes.ts";
 import { conflictOf } from "../handshake/conflict.ts";
-import { decideGivingWay } from "./accident-rules.ts";
-import { decideSideStep } from "./decide.ts";
-import { rulingOf } from "./recovery-rules.ts";
+import { decideSplitBrain, rulingOf } from "./decide.ts";
 
 const quorum = { lead: 2n };
 const stopped = { lead: 0n, branch: { isStopped: true } };
@@ -130,7 +128,7 @@ test.each([
 });
 
 test.each([
-  ["has nothing at stake", oldHandshake(1), written(), {}, "join"],
+  ["has no divergent writes", oldHandshake(1), written(), {}, "join"],
   ["has not heard its members yet", oldHandshake(1), written(), { hasAskedAllies: false }, "abstain"],
   ["serves, and has not heard its members yet", oldHandshake(1, quorum), written(), { hasAskedAllies: false }, "stop"],
   ["meets a drill before its members", oldHandshake(1, quorum), drill, { hasAskedAllies: false }, "stay"],
@@ -171,16 +169,10 @@ test.each([
     "stay",
   ],
   ["has stopped for a removed member", aheadHandshake(2, stopped), written(), { allies: [removing()] }, "resume"],
-])("the step of a member that %s", (...[, own, handshake, { isConfirmed = true, ...more }, expected]) => {
-  const facts = {
-    own,
-    allies: [],
-    met: [{ handshake, isConfirmed }],
-    remembered: [handshake],
-    hasAskedAllies: true,
-    ...more,
-  };
-  expect(decideSideStep(facts).kind).toBe(expected);
+])("the step of a member that %s", (...[, own, handshake, { isConfirmed = true, allies = [], ...more }, expected]) => {
+  const heard = [{ handshake, isConfirmed }, ...allies.map((ally) => ({ handshake: ally, isConfirmed: false }))];
+  const facts = { kind: "branches", own, heard, remembered: [handshake], hasAskedAllies: true, ...more };
+  expect(decideSplitBrain(facts).kind).toBe(expected);
 });
 
 const anyHandshake = (n, other, makers) =>
@@ -209,27 +201,33 @@ test("of two sides after a recovery, exactly one goes on, and no member leaves a
         [a, b],
         [b, a],
       ].map(([own, handshake]) => {
-        const met = [{ handshake, isConfirmed: handshake.lead !== 0n }];
-        const { kind } = decideSideStep({ own, allies: [], met, remembered: [handshake], hasAskedAllies: true });
+        const heard = [{ handshake, isConfirmed: handshake.lead !== 0n }];
+        const { kind } = decideSplitBrain({
+          kind: "branches",
+          own,
+          heard,
+          remembered: [handshake],
+          hasAskedAllies: true,
+        });
         if (kind === "join") expect(own.branch.writtenAt <= 10 || handshake.branch.drops.length > 0).toBe(true);
-        return { givesWay: kind !== "stay", served: own.lead !== 0n && !own.branch.isStopped };
+        return { leaves: kind !== "stay", served: own.lead !== 0n && !own.branch.isStopped };
       });
       expect(rulingOf(a, b)).toEqual(rulingOf(b, a) ?? "a ruling");
-      expect(ofA.givesWay && ofB.givesWay).toBe(false);
-      if (ofA.served && ofB.served) expect(ofA.givesWay).toBe(!ofB.givesWay);
+      expect(ofA.leaves && ofB.leaves).toBe(false);
+      if (ofA.served && ofB.served) expect(ofA.leaves).toBe(!ofB.leaves);
     },
   );
   fc.assert(property, { numRuns: 2000 });
 });
 
 test("of two serving sides after an accident, exactly one stops", () => {
-  const sideOf = (n) =>
+  const branchOf = (n) =>
     fc.record({
       revision: fc.integer({ min: 2, max: 4 }),
       partners: fc.constantFrom([], [10n * n, 10n * n + 1n]),
       standing: fc.constantFrom("unknown", "member", "removed"),
     });
-  const property = fc.property(sideOf(1n), sideOf(2n), (...sides) => {
+  const property = fc.property(branchOf(1n), branchOf(2n), (...sides) => {
     // Two sides that have removed each other both stop.
     fc.pre(sides.some(({ standing }) => standing !== "removed"));
     const handshakes = sides.map(({ revision, partners, standing }, at) => {
@@ -244,10 +242,10 @@ test("of two serving sides after an accident, exactly one stops", () => {
         conflict: conflictOf(own, handshakes[1 - at]),
         known: own.about,
         hasWon: false,
+        removedVoters: own.about.standing === "removed" ? [handshakes[1 - at].id] : [],
       };
-      const removed = own.about.standing === "removed" ? [rival.handshake.id] : [];
-      const situation = { own, voters: own.voters, removed, hasLeader: true, allies: [], rivals: [rival] };
-      return decideGivingWay(situation).action.kind === "stop";
+      const facts = { kind: "conflict", own, voters: own.voters, hasLeader: true, allies: [], rivals: [rival] };
+      return decideSplitBrain(facts).kind === "exit";
     });
     expect(stops[0]).toBe(!stops[1]);
   });

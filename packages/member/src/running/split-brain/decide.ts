@@ -1,62 +1,249 @@
-/** Turns the rulings for pairs of cards into the next step of one member. */
-import { byNewestLog, type Handshake, showsQuorum } from "../../asking/handshake.ts";
-import { hasDivergentWrites, rulingOf } from "./recovery-rules.ts";
+/**
+ * Decides what a running member does when it meets another timeline of its cluster, or learns that its own disk was
+ * replaced. `decideSplitBrain` is the only way to a decision. This file has the order of the rules. Their conditions are
+ * in `fencing/disk-rules.ts` (D), `accident-rules.ts` (A) and `recovery-rules.ts` (R), which nothing else may import.
+ *
+ * A *branch* is a timeline with its members. An *ally* is a member of the own branch. A *rival* is a member with which
+ * this one exchanges no Raft messages (`handshake/conflict.ts`).
+ *
+ * ## Why one branch goes on, and no write is lost
+ *
+ * 1. Branches exchange no Raft messages. So each member decides alone, from the same two handshakes.
+ * 2. One part of the table decides for a pair of members: R if an operator has recovered or restored one of the two
+ *    branches, and A otherwise.
+ * 3. R has exactly one loser. A row fits only if it holds for one member of the pair, whatever their order, and `rank`
+ *    or `no-quorum` always fits. The loser stops. Or it has no quorum, and is judged again when it gets one.
+ * 4. In A, a branch that the other one has removed stops. So does a claimed branch without writes or with one voter.
+ *    `outranked` never stops the opponent of these. Of any other two branches with quorums, the lower one stops, and
+ *    both compute the same rank.
+ * 5. In R, a member stops in the turn in which it decides, so its last handshake has all its writes. It stores the stop,
+ *    and neither votes nor acknowledges until it resumes. The other branch goes on when it sees that.
+ * 6. Handshakes can be old, and the members of a branch do not stop at the same moment. Then both branches may stop, as
+ *    two do that have removed each other. That loses nothing, because a member that stops keeps its files.
+ * 7. Two rules give up files. `rejoin` discards a directory that holds no write of a client. `join` quarantines one
+ *    whose writes the other branch has, or an operator has seen. After a final exit, `lifecycle` decides about the files.
+ *
+ * `decide.test.ts` checks 3, 4 and 7 for random pairs. The code that executes a decision asserts 2, 5 and 7.
+ *
+ * ## The rules
+ *
+ * The first row that fits decides. `ConflictFacts` go through D and A. `BranchFacts` go through R for each member that
+ * was heard, and then through S.
+ *
+ * |   | rule          | situation of this member                                                      | result           |
+ * | - | ------------- | ----------------------------------------------------------------------------- | ---------------- |
+ * | D | `moved`       | an ally knows a later copy of its disk at other URLs                          | exit             |
+ * | D | `replaced`    | it is the only voter, and an ally knows of its removal                        | final exit       |
+ * | D | `rejoin`      | it has `--rejoin` and no writes, and a rival with a leader expects it         | join as new      |
+ * | A | `forced-out`  | a rival has removed it after the fork, and shares its past or is stronger     | final exit (1)   |
+ * | A | `may-rejoin`  | it has `--rejoin`, and is empty                                               | stay             |
+ * | A | `claimed`     | a stronger rival that it never knew counts it as a member that has run        | exit             |
+ * | A | `outnumbered` | it has no leader, and most of its voters are rivals with data                 | exit             |
+ * | A | `outranked`   | both branches could take writes, and its own ranks lower                      | exit             |
+ * | R | `dropped`     | an operator has seen its writes, and has kept the other branch                | must join        |
+ * | R | `removed`     | it was recovered from a member that an operator had removed                   | must stop        |
+ * | R | `contained`   | it is old, and the new branch has all its writes and has not stopped          | must join        |
+ * | R | `stopped`     | it has stopped, and the other member has not                                  | must stop        |
+ * | R | `chosen`      | an operator has kept the other branch, but has not seen all its writes        | must stop        |
+ * | R | `rank`        | both are new, and it ranks lower: by its writes, then by an earlier recovery  | must stop        |
+ * | R | `written`     | it is old, and a client has written to the new branch                         | must stop        |
+ * | R | `unwritten`   | it is new, and the old branch has a quorum                                    | must stop        |
+ * | R | `no-quorum`   | it is old                                                                     | wait             |
+ * | R | `apart`       | another cluster shares a machine with it, and only that one has a leader      | wait (2)         |
+ * | S | `join`        | it must join, a quorum confirms the other member, and it has asked allies (3) | quarantine, join |
+ * | S | `stop`        | it must stop, or it cannot join yet and a write would part the branches       | stop serving     |
+ * | S | `abstain`     | it would stop for that second reason, but has no quorum and must ask allies   | elect no leader  |
+ * | S | `resume`      | it has stopped, but its branch loses against nobody and can serve             | serve again      |
+ *
+ * If no row fits, the member stays: it serves if it has a quorum, and waits otherwise. A branch is *new* if an operator
+ * has recovered or restored it. In S, the ally with the newest log can overrule the result that R has for this member.
+ *
+ * (1) Not final if `quorate start` would then quarantine divergent writes. Skipped while `mayHaveSuccessor`.
+ * (2) A decides for this pair too. (3) A member that was `dropped` need not ask.
+ *
+ * Together with D and A, a member may store a fence. That keeps it out of Raft, also after a restart.
+ *
+ * | fence       | situation of this member                                                                            |
+ * | ----------- | --------------------------------------------------------------------------------------------------- |
+ * | `lost-disk` | its cluster knew another disk for it, or it is empty and would bootstrap next to a member with data |
+ * | `stray`     | it exits by A, no operator has asked for its timeline, and it has no writes or is alone and claimed |
+ */
+import type { LogIndex } from "@quorate/base";
+import { byNewestLog, type Handshake, isEmpty, showsQuorum } from "../../asking/handshake.ts";
+import { canRejoinAt, hasMoved, isDiskLost, wasReplaced } from "../fencing/disk-rules.ts";
+import { hasDivergentWrites, haveDiverged, listsMember, partingOf, runsStart } from "../handshake/divergence.ts";
+import type { Rival } from "../handshake/rival.ts";
+import {
+  compareRival,
+  type Comparison,
+  isForcedOutBy,
+  isStray,
+  isVoterAgainst,
+  losesByRank,
+  yieldsToClaim,
+} from "./accident-rules.ts";
+import {
+  type BranchRole,
+  hasOtherQuorum,
+  hasStopped,
+  isChosenAgainst,
+  isContained,
+  isDropped,
+  isFromRemovedMember,
+  isLeaderless,
+  isLowerRecovery,
+  isOtherWritten,
+  onlyOne,
+  rolesOf,
+} from "./recovery-rules.ts";
+import type {
+  BranchDecision,
+  BranchFacts,
+  ConflictDecision,
+  ConflictFacts,
+  ConflictStep,
+  ExitRule,
+  Ruling,
+} from "./facts.ts";
 
-export interface SideFacts {
-  readonly own: Handshake;
-  /** The members of the own side that have just been heard. */
-  readonly allies: readonly Handshake[];
-  /** The members of other sides that have just been heard. `isConfirmed`: a quorum has confirmed its state. */
-  readonly met: readonly { readonly handshake: Handshake; readonly isConfirmed: boolean }[];
-  /** The last cards of all members of other sides that still matter, also of those that are off. */
-  readonly remembered: readonly Handshake[];
-  /** Whether each member of the own side has answered, or has failed to, since the other side was met. */
-  readonly hasAskedAllies: boolean;
+export function decideSplitBrain(facts: ConflictFacts): ConflictDecision;
+export function decideSplitBrain(facts: BranchFacts): BranchDecision;
+export function decideSplitBrain(facts: ConflictFacts | BranchFacts): ConflictDecision | BranchDecision {
+  return facts.kind === "conflict" ? decideConflict(facts) : decideBranch(facts);
 }
 
-export type SideStep =
-  /** `abstain`: the member elects no leader, because it is about to join the other side. */
-  | { readonly kind: "stay" | "abstain" }
-  | { readonly kind: "stop" | "join"; readonly other: Handshake }
-  /** The member has stopped, but its side goes on. */
-  | { readonly kind: "resume"; readonly ally: Handshake };
+// Parts D and A
 
-/** A member that lags may lack the writes, the removal or the choice that decides. So the newest log speaks for its side. */
-function speakerOf({ own, allies }: SideFacts): Handshake {
+type ComparedRival = Rival & Comparison;
+
+function decideConflict(facts: ConflictFacts): ConflictDecision {
+  const { own, allies } = facts;
+  const accidental = facts.rivals.filter(({ handshake }) => !isRecoverySplit(own, handshake));
+  const removed = accidental.flatMap((one) => (one.conflict.hasCommonPast ? one.removedVoters : []));
+  const rivals = accidental.map((rival) => ({ ...rival, ...compareRival(own, rival, removed) }));
+  const step = conflictStep(facts, rivals);
+  const isStrayFor = (rival: ComparedRival): boolean =>
+    step.kind === "exit" && step.rivals.includes(rival) && isStray(own, rival, step.rule === "claimed");
+  return { ...step, fencedBy: rivals.find((rival) => isDiskLost(own, rival, allies) || isStrayFor(rival)) };
+}
+
+function conflictStep(facts: ConflictFacts, rivals: readonly ComparedRival[]): ConflictStep {
+  const { own, allies, storedUrls, voters, hasLeader, mayRejoin, mayHaveSuccessor } = facts;
+  const exit = (rule: ExitRule, [first, ...more]: readonly Rival[]): ConflictStep | undefined => {
+    if (first === undefined) return undefined;
+    const isFinal = rule === "forced-out" && !(runsStart(own) && hasDivergentWrites(own, first.handshake));
+    return { kind: "exit", rule, rivals: [first, ...more], isFinal };
+  };
+
+  const mover = allies.find((ally) => hasMoved(own, ally, storedUrls));
+  if (mover !== undefined) return { kind: "moved", witness: mover };
+  const remover = allies.find((ally) => wasReplaced(own, ally));
+  if (remover !== undefined) return { kind: "replaced", witness: remover };
+  const host = rivals.find((rival) => mayRejoin && canRejoinAt(own, rival));
+  if (host !== undefined) return { kind: "rejoin", rival: host };
+
+  const forcing = rivals.filter((rival) => !mayHaveSuccessor && isForcedOutBy(own, rival, allies));
+  const claiming = rivals.filter((rival) => yieldsToClaim(own, rival, allies));
+  const against = rivals.filter((rival) => isVoterAgainst(own, rival, voters));
+  const higher = rivals.filter((rival) => losesByRank(own, rival, hasLeader));
+  const stay = { kind: "stay" } as const;
+  return (
+    exit("forced-out", forcing) ??
+    (mayRejoin && isEmpty(own) ? stay : undefined) ??
+    exit("claimed", claiming) ??
+    exit("outnumbered", !hasLeader && against.length * 2 > voters.length ? against : []) ??
+    exit("outranked", higher) ??
+    stay
+  );
+}
+
+// Part R
+
+interface Row extends Omit<Ruling, "loser"> {
+  /** The roles that the loser may have. */
+  readonly roles: readonly BranchRole[];
+  readonly loses: (one: Handshake, other: Handshake, at: LogIndex) => boolean;
+}
+
+const parted = ["old", "new", "both-new"] as const;
+
+const recoveryRules: readonly Row[] = [
+  { rule: "dropped", roles: [...parted, "neighbour", "unrelated"], loses: isDropped, outcome: "joins" },
+  { rule: "removed", roles: parted, loses: isFromRemovedMember, outcome: "stops" },
+  { rule: "contained", roles: ["old"], loses: isContained, outcome: "joins" },
+  { rule: "stopped", roles: parted, loses: hasStopped, outcome: "stops" },
+  { rule: "chosen", roles: parted, loses: isChosenAgainst, outcome: "stops" },
+  { rule: "rank", roles: ["both-new"], loses: isLowerRecovery, outcome: "stops" },
+  { rule: "written", roles: ["old"], loses: isOtherWritten, outcome: "stops" },
+  { rule: "unwritten", roles: ["new"], loses: hasOtherQuorum, outcome: "stops" },
+  { rule: "no-quorum", roles: ["old"], loses: () => true, outcome: "waits" },
+  { rule: "apart", roles: ["neighbour"], loses: isLeaderless, outcome: "waits" },
+];
+
+/** Returns the row of R for a pair, in either order. Undefined if none fits. Commands use it to foresee what members do. */
+export function rulingOf(a: Handshake, b: Handshake): Ruling | undefined {
+  if (!haveDiverged(a, b)) return undefined;
+  const at = partingOf(a, b);
+  const [roleOfA, roleOfB] = rolesOf(a, b, at);
+  for (const { rule, roles, loses, outcome } of recoveryRules) {
+    const loser = onlyOne(a, b, (one, other) => roles.includes(one === a ? roleOfA : roleOfB) && loses(one, other, at));
+    if (loser !== undefined) return { rule, loser, outcome };
+  }
+  // `rank` tells any two processes apart, so these handshakes name the same one.
+  return roleOfA === "both-new" ? { rule: "rank", loser: b, outcome: "stops" } : undefined;
+}
+
+/** Returns what R demands of `own`. Undefined if it goes on. */
+export function outcomeOf(own: Handshake, other: Handshake): Ruling["outcome"] | undefined {
+  const ruling = rulingOf(own, other);
+  return ruling?.loser === own ? ruling.outcome : undefined;
+}
+
+/** Tells whether R decides for a pair, and not A. */
+export const isRecoverySplit = (a: Handshake, b: Handshake): boolean => (rulingOf(a, b)?.rule ?? "apart") !== "apart";
+
+// Part S
+
+function decideBranch(facts: BranchFacts): BranchDecision {
+  const speaker = speakerOf(facts);
+  const steps = facts.heard.map((other) => stepAgainst(facts, speaker, other));
+  const first = (kind: BranchDecision["kind"]): BranchDecision | undefined => steps.find((step) => step.kind === kind);
+  if (!facts.own.branch.isStopped) return first("join") ?? first("stop") ?? first("abstain") ?? { kind: "stay" };
+  return first("join") ?? (goesOn(speaker, facts.remembered) ? { kind: "resume", ally: speaker } : { kind: "stay" });
+}
+
+/** A member that lags may lack the writes, the removal or the choice that decides. So the newest log speaks for its branch. */
+function speakerOf({ own, heard }: Pick<BranchFacts, "own" | "heard">): Handshake {
+  const allies = heard
+    .map(({ handshake }) => handshake)
+    .filter((one) => !haveDiverged(own, one) && listsMember(one, own));
   const order = (a: Handshake, b: Handshake): number =>
     byNewestLog(a, b) || Number(a.branch.isStopped) - Number(b.branch.isStopped) || b.applied - a.applied;
   return [own, ...allies].toSorted(order)[0] ?? own;
 }
 
 function stepAgainst(
-  facts: SideFacts,
+  { own, hasAskedAllies }: Pick<BranchFacts, "own" | "hasAskedAllies">,
   speaker: Handshake,
-  { handshake: other, isConfirmed }: SideFacts["met"][number],
-): SideStep {
-  const { own, hasAskedAllies } = facts;
+  { handshake: other, isConfirmed }: BranchFacts["heard"][number],
+): BranchDecision {
   const ruling = rulingOf(own, other);
   if (ruling?.loser !== own) return { kind: "stay" };
-  const ofSpeaker = ruling.rule === "dropped" ? ruling : (rulingOf(speaker, other) ?? ruling);
+  const wasDropped = ruling.rule === "dropped";
+  const ofSpeaker = wasDropped ? ruling : (rulingOf(speaker, other) ?? ruling);
   if (ofSpeaker.loser === other) return { kind: "stay" };
-  const fate = ruling.outcome === "joins" ? ofSpeaker.outcome : ruling.outcome;
-  if (fate !== "joins") return fate === "stops" ? { kind: "stop", other } : { kind: "stay" };
-  if (isConfirmed && (hasAskedAllies || ruling.rule === "dropped")) return { kind: "join", other };
-  // It cannot join yet. A write here would part the sides for good.
-  if (ruling.rule !== "dropped" && !hasDivergentWrites(other, own)) return { kind: "stay" };
+  const outcome = ruling.outcome === "joins" ? ofSpeaker.outcome : ruling.outcome;
+  if (outcome === "waits") return { kind: "stay" };
+  if (outcome === "stops") return { kind: "stop", other };
+  if (isConfirmed && (hasAskedAllies || wasDropped)) return { kind: "join", other };
+  // It cannot join yet. Unless the other branch has no write of its own, a write here would part them for good.
+  if (!wasDropped && !hasDivergentWrites(other, own)) return { kind: "stay" };
   return hasAskedAllies || showsQuorum(own) ? { kind: "stop", other } : { kind: "abstain" };
 }
 
 function goesOn(speaker: Handshake, remembered: readonly Handshake[]): boolean {
   const rulings = remembered.flatMap((other) => rulingOf(speaker, other) ?? []);
   if (speaker.branch.isStopped || rulings.some(({ loser }) => loser === speaker)) return false;
-  // The side may need this member for its quorum.
+  // The branch may need this member for its quorum.
   return showsQuorum(speaker) || (rulings.length > 0 && rulings.every(({ rule }) => rule === "removed"));
-}
-
-export function decideSideStep(facts: SideFacts): SideStep {
-  const speaker = speakerOf(facts);
-  const steps = facts.met.map((other) => stepAgainst(facts, speaker, other));
-  const first = (kind: SideStep["kind"]): SideStep | undefined => steps.find((step) => step.kind === kind);
-  if (!facts.own.branch.isStopped) return first("join") ?? first("stop") ?? first("abstain") ?? { kind: "stay" };
-  return first("join") ?? (goesOn(speaker, facts.remembered) ? { kind: "resume", ally: speaker } : { kind: "stay" });
 }

@@ -10,7 +10,7 @@ import type { DivergentWrites } from "../../asking/branch.ts";
 import { isWriteEntry } from "../../data-dir/client-entries.ts";
 import { readOnlyTablesOf, rowsOf } from "../../data-dir/database.ts";
 import type { CoreContext } from "../core-context.ts";
-import { hasDivergentWrites, partingOf } from "./recovery-rules.ts";
+import { hasDivergentWrites, partingOf } from "../handshake/divergence.ts";
 
 const shown = { keys: 10, keyBytes: 100, rows: 1000 } as const;
 

@@ -1,218 +1,137 @@
 /**
- * Decides between two sides, of which an operator has recovered or restored at least one. `giving-way.ts` has the argument
- * why exactly one goes on. The first row that fits decides:
- *
- * | rule | situation | the loser |
- * | --- | --- | --- |
- * | `dropped` | an operator has seen its writes, and has kept the other side | joins |
- * | `removed` | it was recovered from a member that an operator has removed on the other side | stops |
- * | `contained` | the other side was recovered, and has all its writes | joins |
- * | `stopped` | it has stopped before, and the other side has not | stays stopped |
- * | `chosen` | an operator has kept the other side, but has not seen all its writes | stops |
- * | `rank` | both were recovered; it has no new writes, or the earlier recovery | stops |
- * | `written` | the other side was recovered, and has new writes | stops |
- * | `unwritten` | it was recovered and has no new writes, and the old members have a quorum | stops |
- * | `no-quorum` | it is the old side, and has no quorum now | waits, and may still get one |
+ * The conditions of part R of the table in `decide.ts`: an operator has recovered or restored a branch. Each condition
+ * tells whether `one` loses against `other`. `at` is the first entry that their logs may not share.
  */
 import { type LogIndex, noMember } from "@quorate/base";
 import { isByOperator } from "@quorate/state";
-import { type Handshake, isBlank, showsQuorum } from "../../asking/handshake.ts";
-import { areBootstrappedApart, differAt, partingIndex, relationOf } from "../../asking/lineage.ts";
-import type { DroppedLog } from "../../options.ts";
+import { type Handshake, showsQuorum } from "../../asking/handshake.ts";
 import type { DropRecord } from "../../records/recoveries.ts";
+import { covers, isRecovered, partedByRecovery, runsStart, shareMachine } from "../handshake/divergence.ts";
+import type { Only } from "../handshake/fields.ts";
 
-export type SideRule =
-  | "dropped"
-  | "removed"
-  | "contained"
-  | "stopped"
-  | "chosen"
-  | "rank"
-  | "written"
-  | "unwritten"
-  | "no-quorum"
-  /** Two clusters count the same machine as a member, but may be mere neighbours. So neither stops the other. */
-  | "apart";
+/**
+ * - `new`: an operator has recovered or restored this branch, and the other one is `old`.
+ * - `both-new`: an operator has recovered both.
+ * - `neighbour`: two clusters count the same machine as a member, but nothing shows that one has replaced the other.
+ * - `unrelated`: none of these.
+ */
+export type BranchRole = "old" | "new" | "both-new" | "neighbour" | "unrelated";
 
-export type Fate = "joins" | "stops" | "waits";
+type Restorable = Only<
+  "clusterId" | "peerUrls" | "spans" | "revision" | "ancestor" | "members" | "seedPeers" | "evictedPeers"
+>;
 
-export interface Ruling {
-  readonly rule: SideRule;
-  /** One of the two given cards. */
-  readonly loser: Handshake;
-  readonly outcome: Fate;
-}
-
-type Pair = readonly [Handshake, Handshake];
-
-/** Returns the card for which `holds`, unless it holds for both. */
-function onlyOne([a, b]: Pair, holds: (one: Handshake, other: Handshake) => boolean): Handshake | undefined {
+/** Returns the one of `a` and `b` for which `holds`, unless it holds for both. */
+export function onlyOne<T>(a: T, b: T, holds: (one: T, other: T) => boolean): T | undefined {
   const ofA = holds(a, b);
   return ofA === holds(b, a) ? undefined : ofA ? a : b;
 }
 
-export const runsStart = ({ branch }: Handshake): boolean => branch.seedPeers !== undefined;
-export const listsMember = ({ branch }: Handshake, { id }: Handshake): boolean =>
-  branch.members.some((member) => member.id === id);
-const isRecovered = ({ bootstrapIndex }: Handshake, at: LogIndex): boolean =>
-  bootstrapIndex > 1 && bootstrapIndex >= at;
+const calls = (
+  { branch: { seedPeers = [], members } }: Only<"seedPeers" | "members">,
+  { peerUrls }: Only<"peerUrls">,
+): boolean => [...seedPeers, ...members.flatMap((member) => member.peerUrls)].some((url) => peerUrls.includes(url));
 
-/** Returns the first entry that one log has and the other one may lack. */
-export const partingOf = (a: Handshake, b: Handshake): LogIndex =>
-  a.clusterId === b.clusterId ? partingIndex(a, b) : 1;
-
-/** Tells whether a recovery has given up `other`, or would replace writes in its log that the command has not seen. */
-function leavesBehind(recovered: Handshake, other: Handshake, at: LogIndex): boolean {
-  if (recovered.bootstrapIndex <= other.bootstrapIndex) return false;
-  // A member that is joining has not applied its own addition yet.
-  if (recovered.branch.members.length > 0 && !listsMember(recovered, other) && listsMember(other, other)) return true;
-  const wasCompared = recovered.branch.recovery?.survivors.includes(other.id) === true;
-  return !wasCompared && other.branch.writtenAt >= at && differAt(recovered, other, at);
-}
-
-/** Returns where a recovery has parted two members with one cluster ID. Undefined if none has. */
-export function partedByRecovery(a: Handshake, b: Handshake): LogIndex | undefined {
-  if (a.clusterId !== b.clusterId || isBlank(a) || isBlank(b) || Math.max(a.bootstrapIndex, b.bootstrapIndex) <= 1)
-    return undefined;
-  const at = partingIndex(a, b);
-  // Between members with etcd's flags, `--force-new-cluster` keeps its meaning.
-  const counts = (one: Handshake): boolean =>
-    isRecovered(one, at) && (runsStart(a) || runsStart(b) || (one.branch.recovery?.at ?? 0) >= at);
-  if (relationOf(a, b).kind === "forked")
-    return (counts(a) || counts(b)) && !areBootstrappedApart(a, b) ? at : undefined;
-  return (counts(a) && leavesBehind(a, b, at)) || (counts(b) && leavesBehind(b, a, at)) ? at : undefined;
-}
-
-/** Tells whether the members can never be in one cluster with their present files. */
-export const haveDiverged = (a: Handshake, b: Handshake): boolean =>
-  a.clusterId !== b.clusterId || relationOf(a, b).kind === "forked" || partedByRecovery(a, b) !== undefined;
-
-/** Tells whether both clusters have a member with the same name at the same URL. */
-export function shareMachine(a: Handshake, b: Handshake): boolean {
-  const names = new Map(a.branch.members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => [url, name])));
-  return b.branch.members.some(({ name, peerUrls }) => name !== "" && peerUrls.some((url) => names.get(url) === name));
-}
-
-const calls = ({ branch: { seedPeers = [], members } }: Handshake, { peerUrls }: Handshake): boolean =>
-  [...seedPeers, ...members.flatMap((member) => member.peerUrls)].some((url) => peerUrls.includes(url));
-
-/** A later restore begins at a higher revision. 0 for a history that began empty. */
-function restoredRevision({ spans: [first, second], revision }: Handshake): number {
+/** A later restore begins at a higher revision. 0 for a timeline that began empty. */
+function restoredRevision({ spans: [first, second], revision }: Only<"spans" | "revision">): number {
   return first?.term === 1 && first.mark !== 0 ? second?.revision || revision : 0;
 }
 
 /** Tells whether `init --without` has named a member of `other`. The answer does not depend on `--peers`. */
-const hasGivenUp = ({ branch }: Handshake, other: Handshake): boolean =>
+const hasEvicted = ({ branch }: Only<"evictedPeers">, other: Only<"members">): boolean =>
   other.branch.members.some(({ peerUrls }) => peerUrls.some((url) => branch.evictedPeers.includes(url)));
 
 /**
- * Returns the cluster that `quorate init --from` has put in the place of the other one. A restore for a test must not count.
- * So both call each other, or the operator has declared a member of the other one as gone.
+ * Returns the cluster with which `quorate init --from` has replaced the other one. A restore for a test must not count.
+ * So both call each other, or the operator has evicted a member of the other one.
  */
-function restoredOf(pair: Pair): Handshake | undefined {
-  const [a, b] = pair;
+function restoredOf(a: Restorable, b: Restorable): Restorable | undefined {
   const areSiblings = a.branch.ancestor !== undefined && a.branch.ancestor.clusterId === b.branch.ancestor?.clusterId;
+  const isLater = (one: Restorable, other: Restorable): boolean =>
+    (areSiblings || shareMachine(one, other)) && restoredRevision(one) > restoredRevision(other);
   const restored =
-    onlyOne(pair, (one, other) => one.branch.ancestor?.clusterId === other.clusterId) ??
-    onlyOne(
-      pair,
-      (one, other) => (areSiblings || shareMachine(one, other)) && restoredRevision(one) > restoredRevision(other),
-    );
-  const old = pair.find((one) => one !== restored);
-  if (restored === undefined || old === undefined) return undefined;
-  return (calls(restored, old) && calls(old, restored)) || hasGivenUp(restored, old) ? restored : undefined;
+    onlyOne(a, b, (one, other) => one.branch.ancestor?.clusterId === other.clusterId) ?? onlyOne(a, b, isLater);
+  if (restored === undefined) return undefined;
+  const old = restored === a ? b : a;
+  return (calls(restored, old) && calls(old, restored)) || hasEvicted(restored, old) ? restored : undefined;
 }
 
-/** Returns the choices about the cluster of `other` that an operator has made since the two have parted. */
-const dropsAgainst = ({ branch }: Handshake, other: Handshake, at: LogIndex): DropRecord[] =>
-  branch.drops.filter((drop) => drop.clusterId === other.clusterId && drop.at >= at);
+/** Returns the roles of `a` and of `b`, which have diverged. */
+export function rolesOf(a: Handshake, b: Handshake, at: LogIndex): readonly [BranchRole, BranchRole] {
+  if (a.clusterId === b.clusterId) {
+    if (partedByRecovery(a, b) === undefined) return ["unrelated", "unrelated"];
+    const recovered = onlyOne(a, b, (one) => isRecovered(one, at));
+    if (recovered === undefined) return ["both-new", "both-new"];
+    return recovered === a ? ["new", "old"] : ["old", "new"];
+  }
+  if (!runsStart(a) || !runsStart(b)) return ["unrelated", "unrelated"];
+  const restored = restoredOf(a, b);
+  if (restored !== undefined) return restored === a ? ["new", "old"] : ["old", "new"];
+  return shareMachine(a, b) ? ["neighbour", "neighbour"] : ["unrelated", "unrelated"];
+}
 
-/** Tells whether the operator has seen all writes of this member. */
-export const covers = (log: DroppedLog, handshake: Handshake): boolean =>
-  log.clusterId === handshake.clusterId &&
-  handshake.bootstrapIndex <= log.bootstrapIndex &&
-  (log.absent.includes(handshake.id) || partingIndex(log, handshake) > handshake.branch.writtenAt);
+/** Returns the choices against the cluster of `dropped` that an operator has made since the two have parted. */
+const dropsAgainst = (dropped: Only<"clusterId">, kept: Only<"drops">, at: LogIndex): DropRecord[] =>
+  kept.branch.drops.filter((drop) => drop.clusterId === dropped.clusterId && drop.at >= at);
 
 /** Tells whether a client has written since the first recovery or restore from `at` on. */
-function hasNewWrites({ spans, branch }: Handshake, at: LogIndex): boolean {
-  return branch.writtenAt > (spans.find((span) => span.from >= at && isByOperator(span))?.to ?? at - 1);
+const hasNewWrites = ({ spans, branch }: Only<"spans" | "writtenAt">, at: LogIndex): boolean =>
+  branch.writtenAt > (spans.find((span) => span.from >= at && isByOperator(span))?.to ?? at - 1);
+
+/** `dropped` */
+export const isDropped = (
+  one: Only<"clusterId" | "id" | "bootstrapIndex" | "spans" | "writtenAt">,
+  other: Only<"isStopped" | "drops">,
+  at: LogIndex,
+): boolean => !other.branch.isStopped && dropsAgainst(one, other, at).some((drop) => covers(drop, one));
+
+/** `removed` */
+export function isFromRemovedMember(
+  one: Only<"recovery" | "drops">,
+  other: Only<"clusterId" | "removedMembers">,
+  at: LogIndex,
+): boolean {
+  const { recovery } = one.branch;
+  if (recovery === undefined || recovery.at < at) return false;
+  return other.branch.removedMembers.includes(recovery.by) && !isChosenAgainst(other, one, at);
 }
 
-function lowerInRank(pair: Pair, at: LogIndex): Handshake {
-  const numbers: readonly ((handshake: Handshake) => number | bigint)[] = [
-    (handshake) => Number(hasNewWrites(handshake, at)),
+/** `contained` */
+export const isContained = (one: Only<"writtenAt">, other: Only<"isStopped">, at: LogIndex): boolean =>
+  one.branch.writtenAt < at && !other.branch.isStopped;
+
+/** `stopped` */
+export const hasStopped = (one: Only<"isStopped">): boolean => one.branch.isStopped;
+
+/** `chosen` */
+export const isChosenAgainst = (one: Only<"clusterId">, other: Only<"drops">, at: LogIndex): boolean =>
+  dropsAgainst(one, other, at).length > 0;
+
+type Ranked = Only<"runId" | "spans" | "writtenAt" | "recovery">;
+
+/** `rank`. The first difference decides. The last three values only break a tie. */
+export function isLowerRecovery(one: Ranked, other: Ranked, at: LogIndex): boolean {
+  const values: readonly ((member: Ranked) => number | bigint | string)[] = [
+    (member) => Number(hasNewWrites(member, at)),
     ({ branch }) => Number(branch.writtenAt >= at),
     ({ branch }) => branch.recovery?.wallMs ?? 0,
     ({ branch }) => branch.recovery?.by ?? 0n,
     ({ spans }) => spans.findLast(isByOperator)?.mark ?? 0,
+    ({ runId }) => runId,
   ];
-  const [a, b] = pair;
-  const lower = numbers.map((of) => onlyOne(pair, (one, other) => of(one) < of(other))).find(Boolean);
-  return lower ?? (a.runId < b.runId ? a : b);
+  const deciding = values.find((of) => of(one) !== of(other));
+  return deciding !== undefined && deciding(one) < deciding(other);
 }
 
-/** @param continued the only side that was recovered or restored. Undefined if both were. */
-function byTable(pair: Pair, at: LogIndex, continued: Handshake | undefined): Ruling {
-  const stops = (rule: SideRule, loser: Handshake | undefined): Ruling | undefined =>
-    loser && { rule, loser, outcome: "stops" };
-  const isChosen = (one: Handshake, other: Handshake): boolean => dropsAgainst(one, other, at).length > 0;
-  const hasNoSay = (one: Handshake, other: Handshake): boolean => {
-    const { recovery } = one.branch;
-    return (
-      recovery !== undefined &&
-      recovery.at >= at &&
-      other.branch.removedMembers.includes(recovery.by) &&
-      !isChosen(one, other)
-    );
-  };
-  const removed = stops("removed", onlyOne(pair, hasNoSay));
-  if (removed !== undefined) return removed;
-  const old = continued && pair.find((one) => one !== continued);
-  if (old !== undefined && old.branch.writtenAt < at && continued?.branch.isStopped === false)
-    return { rule: "contained", loser: old, outcome: "joins" };
-  const stopped = onlyOne(pair, ({ branch }) => branch.isStopped);
-  const passedOver = onlyOne(pair, (one, other) => isChosen(other, one));
-  const earlier = stops("stopped", stopped) ?? stops("chosen", passedOver);
-  if (earlier !== undefined) return earlier;
-  if (continued === undefined || old === undefined)
-    return { rule: "rank", loser: lowerInRank(pair, at), outcome: "stops" };
-  if (hasNewWrites(continued, at)) return { rule: "written", loser: old, outcome: "stops" };
-  // A follower may not have noticed yet that its leader has left.
-  if (showsQuorum(old) && !old.branch.isQuorumDisconnected && old.lead !== continued.branch.recovery?.by)
-    return { rule: "unwritten", loser: continued, outcome: "stops" };
-  return { rule: "no-quorum", loser: old, outcome: "waits" };
-}
+/** `written` */
+export const isOtherWritten = (_one: unknown, other: Only<"spans" | "writtenAt">, at: LogIndex): boolean =>
+  hasNewWrites(other, at);
 
-/** The order of the cards does not matter. @returns undefined unless the members belong to two sides of one cluster. */
-export function rulingOf(a: Handshake, b: Handshake): Ruling | undefined {
-  if (!haveDiverged(a, b)) return undefined;
-  const pair = [a, b] as const;
-  const at = partingOf(a, b);
-  const dropped = onlyOne(
-    pair,
-    (one, other) => !other.branch.isStopped && dropsAgainst(other, one, at).some((drop) => covers(drop, one)),
-  );
-  if (dropped !== undefined) return { rule: "dropped", loser: dropped, outcome: "joins" };
-  if (a.clusterId === b.clusterId) {
-    const recovered = onlyOne(pair, (one) => isRecovered(one, at));
-    return partedByRecovery(a, b) === undefined ? undefined : byTable(pair, at, recovered);
-  }
-  if (!runsStart(a) || !runsStart(b)) return undefined;
-  const restored = restoredOf(pair);
-  if (restored !== undefined) return byTable(pair, at, restored);
-  const leaderless = shareMachine(a, b) ? onlyOne(pair, ({ lead }) => lead === noMember) : undefined;
-  return leaderless && { rule: "apart", loser: leaderless, outcome: "waits" };
-}
+/** `unwritten`. A follower may not have noticed yet that its leader has left for the new branch. */
+export const hasOtherQuorum = (
+  one: Only<"recovery">,
+  other: Only<"id" | "lead" | "voters" | "isQuorumDisconnected">,
+): boolean => showsQuorum(other) && !other.branch.isQuorumDisconnected && other.lead !== one.branch.recovery?.by;
 
-/** Returns what becomes of `own`. Undefined if it goes on. */
-export function outcomeOf(own: Handshake, other: Handshake): Fate | undefined {
-  const ruling = rulingOf(own, other);
-  return ruling?.loser === own ? ruling.outcome : undefined;
-}
-
-/** Tells whether the table decides between these members, in the place of the rules for accidents. */
-export const isRecoverySplit = (a: Handshake, b: Handshake): boolean => (rulingOf(a, b)?.rule ?? "apart") !== "apart";
-
-/** Tells whether `handshake` has taken a write of a client since it has parted from `other`. */
-export const hasDivergentWrites = (handshake: Handshake, other: Handshake): boolean =>
-  handshake.branch.writtenAt >= partingOf(handshake, other);
+/** `apart` */
+export const isLeaderless = ({ lead }: Only<"lead">): boolean => lead === noMember;

@@ -1,0 +1,43 @@
+/** How this member relates to one with which it exchanges no Raft messages. Fencing and split brain both build on this. */
+import { type Handshake, isBlank, isEmpty, type Knowledge } from "../../asking/handshake.ts";
+import type { Conflict } from "./conflict.ts";
+import type { EmptyFields, Only } from "./fields.ts";
+
+/** A member with which this one is in conflict. `Part` has the fields of its handshake that a rule reads. */
+export interface Rival<Part = Handshake> {
+  readonly handshake: Part;
+  readonly conflict: Conflict;
+  /** What this member knows about it. */
+  readonly known: Pick<Knowledge, "standing" | "claim">;
+  /** This directory has stopped serving for it before. */
+  readonly hasWon: boolean;
+}
+
+/** Tells whether two timelines are versions of one cluster. Otherwise they have only used the same address. */
+export const areOneCluster = (own: Only<"voters">, { handshake, conflict }: Rival<Only<"about" | "voters">>): boolean =>
+  !conflict.isOtherCluster ||
+  handshake.about?.standing === "member" ||
+  handshake.voters.some((id) => own.voters.includes(id));
+
+/** Tells whether a rival that this member's timeline never contained counts this member as one of its own that has run. */
+export function isClaimedBy(
+  own: Only<"id" | "voters" | EmptyFields>,
+  { handshake, conflict, known, hasWon }: Rival<Only<"about" | "hasWrites">>,
+): boolean {
+  // The rival may be an older copy by now, which has forgotten its claim. A blank log is of a member that is joining.
+  const hasClaimed = hasWon && handshake.hasWrites && !own.hasWrites && !isBlank(own);
+  // A member that is joining has its ID from a quorum. An older cluster that had its name and URL does not matter.
+  const isMeant =
+    handshake.about?.claim === "started" && (handshake.about.standing === "member" || own.voters.includes(own.id));
+  return (
+    (isMeant || hasClaimed) &&
+    known.standing === "unknown" &&
+    (conflict.isOwnDiskLost || conflict.forkedAt !== undefined)
+  );
+}
+
+/** Tells whether an empty initial member would bootstrap a second cluster next to the data of a member in its list. */
+export const isBootstrapBlockedBy = (
+  own: Only<EmptyFields>,
+  { handshake, conflict, known }: Rival<Only<EmptyFields>>,
+): boolean => isEmpty(own) && known.claim === "awaited" && !isEmpty(handshake) && conflict.forkedAt !== undefined;
