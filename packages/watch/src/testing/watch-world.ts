@@ -20,6 +20,12 @@ export interface ReceivedEvent {
   readonly isDeletion: boolean;
 }
 
+/** The range of all keys. */
+export const everything = { key: utf8Encode("\0"), rangeEnd: utf8Encode("") };
+
+export const revisionsOf = (events: readonly ReceivedEvent[] | undefined): number[] =>
+  (events ?? []).map(({ revision }) => revision);
+
 /** A client with one channel. It stores its events, and can stop reading. */
 export class TestClient implements WatchSink {
   readonly channel: WatchChannel;
