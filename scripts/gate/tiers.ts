@@ -98,6 +98,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/interop/etcd/mixed.test.ts",
     "tests/interop/raft-oracle/raft-oracle.test.ts",
     "tests/library/contract.test.ts",
+    "tests/packages/archive.test.ts",
     "tests/packages/first-put.test.ts",
     "tests/releases/client.test.ts",
     "tests/releases/data.test.ts",

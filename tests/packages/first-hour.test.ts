@@ -39,7 +39,13 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     root = scope.dir("root");
     // `npm run dist` would also remove old chunks, which the programs of other tests may still load.
     const outfile = join(scope.dir(), "archive.mjs");
-    await build({ entryPoints: [join(repositoryRoot, "scripts/packing/archive.ts")], outfile });
+    await build({
+      entryPoints: [join(repositoryRoot, "scripts/packing/archive.ts")],
+      outfile,
+      bundle: true,
+      platform: "node",
+      format: "esm",
+    });
     const archive = (await run(root, process.execPath, outfile, repositoryRoot, root)).trim();
     for (const folder of ["dev", "etc", "tmp", "usr/local/bin"]) mkdirSync(join(root, folder), { recursive: true });
     const install = firstBlock("docs/install.md").replaceAll(/quorate-\S+\.tar\.gz/g, basename(archive));
@@ -56,7 +62,7 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     writeFileSync(join(root, "etc/hosts"), (await machines["a"].run("cat", "/etc/hosts")).stdout);
   }, 300_000);
 
-  test("the lines of the README found a cluster and write to it, and a put before init says why it waits", async () => {
+  test("the lines of the README bootstrap a cluster and write to it, and a put before init says why it waits", async () => {
     await said("desk", newKey);
     const members = ["a", "b", "c"].map((name) =>
       spawn(name, `${start} --data-dir /${name} --quota-backend-bytes 16000000`),
