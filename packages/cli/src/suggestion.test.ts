@@ -19,6 +19,8 @@ test.each([
   ["quoratectl snapshot restore x.db --data-dir d", "quorateutl snapshot restore"],
   ["quoratectl cluster-key create", "quorateutl cluster-key"],
   ["quoratectl init", "quorate init"],
+  ["quoratectl set k v", "quoratectl put"],
+  ["quoratectl gte k", "quoratectl get"],
   ["quoratectl member rm m1", "quoratectl member remove"],
   ["quoratectl help memebr", "quoratectl member"],
   ["quorateutl cluster-key create", "quorateutl cluster-key new"],
@@ -32,6 +34,7 @@ test.each([
 test.each([
   ["strat", "quorate start"],
   ["put", "quoratectl put"],
+  ["set", "quoratectl put"],
   ["status", "quoratectl member status"],
 ])("quorate %s suggests %s", (word, suggestion) => {
   expect(suggestionFor("quorate", [word], 0, [])).toBe(suggestion);

@@ -15,6 +15,8 @@ const otherNames: ReadonlyMap<string, string> = new Map([
   ["restore", restore],
   ["backup restore", restore],
   ["status", "quoratectl member status"],
+  // By its letters, it is nearer to `get`.
+  ["set", "quoratectl put"],
 ]);
 
 const synonyms: readonly (readonly string[])[] = [

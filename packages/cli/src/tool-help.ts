@@ -1,6 +1,6 @@
 import type { Option } from "./pflag.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
-import { etcdVersion, etcdVersionLine } from "./version.ts";
+import { etcdVersion, etcdVersionLine, quorateVersion } from "./version.ts";
 
 /** What the command line selects. */
 export type Found<T> =
@@ -54,6 +54,9 @@ function candidates<T extends CommandShape>(commands: readonly T[], depth: numbe
 /** Finds the command of a command line. Global options can come before it. */
 export function findCommand<T extends CommandShape>(args: readonly string[], tool: ToolShape<T>): Found<T> {
   const words = wordsAt(args, tool.options);
+  const version = tool.commands.find(({ path }) => path.join() === "version");
+  if (version !== undefined && words.length === 0 && args.includes("--version"))
+    return { kind: "command", command: version, args: args.filter((arg) => arg !== "--version") };
   const asked = args[words[0] ?? -1] === "help";
   if (asked) words.shift();
   let left = tool.commands;
@@ -101,7 +104,8 @@ function overview<T extends CommandShape>(tool: ToolShape<T>, commands: readonly
   const lines = commands.map((command, at) => `  ${(names[at] as string).padEnd(column)}${command.help}\n`).join("");
   return (
     `NAME:\n  ${tool.name} - ${tool.summary}\n\nUSAGE:\n  ${tool.name} [flags] <command>\n\n` +
-    `VERSION:\n  ${etcdVersion}\n\nAPI VERSION:\n  ${etcdVersionLine}\n\nCOMMANDS:\n${lines}\n` +
+    `VERSION:\n  ${etcdVersion}\n\nAPI VERSION:\n  ${etcdVersionLine}\n\nQUORATE VERSION:\n  ${quorateVersion}\n\n` +
+    `COMMANDS:\n${lines}\n` +
     `GLOBAL OPTIONS:\n${optionLines(tool.options)}\n${tool.note}`
   );
 }
