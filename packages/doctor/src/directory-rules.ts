@@ -95,7 +95,8 @@ function damageOf(one: ExaminedDirectory, machine: Machine, remedy: Remedy<Stopp
   }
   const part = isUnreadable(database) ? "database" : "log";
   const problem = parts[0]?.problem === "missing" ? "missing" : "damaged";
-  return critical(`${part}-${problem}`, path, { title: `the ${part} in ${path} is ${problem}`, evidence, steps });
+  const title = `the ${part === "log" ? "WAL" : part} in ${path} is ${problem}`;
+  return critical(`${part}-${problem}`, path, { title, evidence, steps });
 }
 
 function stateFindings(one: StoppedMember, { path, log, database }: Whole, remedy: Remedy<StoppedMember>): Finding[] {
