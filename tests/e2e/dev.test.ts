@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { nodeOfVersion } from "../../scripts/gate/node-version.ts";
@@ -16,11 +17,11 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 /** Returns the members that use this directory. */
-async function membersIn(dataDir: string) {
+async function membersIn(dataDir: string, name = "m") {
   const { stdout } = await runProgram("ps", ["-A", "-ww", "-o", "pid=,args="]);
   return stdout
     .split("\n")
-    .flatMap((line) => (line.includes(`--data-dir=${dataDir}/m`) ? [Number.parseInt(line, 10)] : []));
+    .flatMap((line) => (line.includes(`--data-dir=${dataDir}/${name}`) ? [Number.parseInt(line, 10)] : []));
 }
 
 async function newCluster() {
@@ -59,6 +60,26 @@ test("the members of quorate dev stop when it is killed, and the next start cont
     await dev.kill();
     await waitFor("the members to stop", async () => (await membersIn(dataDir)).length === 0);
   }
+});
+
+test("doctor gives a cluster of quorate dev no steps of systemd, and the printed command heals it", async () => {
+  const dataDir = await newCluster();
+  const { members } = JSON.parse(readFileSync(join(dataDir, "cluster.json"), "utf8"));
+  const dev = scope.spawn({ name: "dev", command: ownBinary("quorate"), args: ["dev", "--data-dir", dataDir] });
+  await dev.waitForOutput(/The cluster is ready/);
+  const [pid] = await membersIn(dataDir, "m3");
+  process.kill(pid, "SIGKILL");
+  const [, command] = await dev.waitForOutput(/To restart it, run\n(.*)\n/);
+  const doctor = () =>
+    runProgram(ownBinary("quoratectl"), ["doctor", `--endpoints=127.0.0.1:${members[0].clientPort}`]);
+  let advice = "";
+  await waitFor("the dead member", async () => (advice = (await doctor()).stdout).includes("m3 does not answer"));
+  expect(advice).not.toMatch(/systemctl|journalctl/);
+  expect(advice).toMatch(/press 3 in the terminal.*Without\s+a\s+terminal,\s+run\s+the\s+command/s);
+  expect(advice).toContain(`mv ${dataDir}/m3 `);
+  const env = { ...cleanEnvironment(), PATH: `${dirname(ownBinary("quorate"))}:${process.env["PATH"]}` };
+  scope.spawn({ name: "m3", command: "sh", args: ["-c", `exec ${command}`], env });
+  await waitFor("a healthy cluster", async () => (await doctor()).code === 0);
 });
 
 test("the commands that npm start suggests work in another folder, without the PATH of npm", async () => {

@@ -27,6 +27,21 @@ const dead = (service, replacement) => [
     steps: [`on m3: $ systemctl restart ${service}`, ...when("its data is lost", replacement), ...goneForGood],
   },
 ];
+const ofDev = (names) => ({
+  ...quorate,
+  args: [
+    "--data-dir=/d/m1",
+    `--initial-cluster=${names.map((name) => `${name}=URL`)}`,
+    "--initial-cluster-token=quorate-dev-1",
+  ],
+});
+const devSteps = (start, stop, dir?) => [
+  noTolerance,
+  {
+    name: "warning member-dead m3",
+    steps: [start, ...when("its data is lost", [stop, `on m3: ${moveAway(dir)}`, rejoin[2]]), ...goneForGood],
+  },
+];
 const withDataDir = (...args) => [{ m1: { args: ["--data-dir=/m1"] }, m3: { args } }, { m3: down }, { m3: down }];
 
 test.each([
@@ -61,6 +76,16 @@ test.each([
   ],
   ["a dead member of etcd without data is removed and added", { m3: down }, dead("etcd", addAgain("etcd"))],
   ["a dead member of Quorate without data rejoins", { all: quorate, m3: down }, dead("quorate", rejoin)],
+  [
+    "a dead member of quorate dev is started with its key, and its directory is known from another member",
+    { all: ofDev(["m1", "m2", "m3"]), m3: down },
+    devSteps("on m3: Start it: press 3 in the terminal of `quorate dev`…", "on m3: Stop it: press 3…", "/d/m3"),
+  ],
+  [
+    "a dead member that has joined quorate dev has neither a key nor a service",
+    { all: ofDev(["m1", "m2"]), m3: down },
+    devSteps("on m3: Start it.", "on m3: Stop it."),
+  ],
   [
     "one other member of Quorate is enough to rejoin",
     { m1: quorate, m3: { ...quorate, ...down } },

@@ -2,6 +2,7 @@
 import {
   type Action,
   adviceSteps,
+  devTokenPrefix,
   type Machine,
   machineIn,
   memberAdvice,
@@ -21,6 +22,16 @@ export function flagOf({ args }: Pick<EndpointView, "args">, name: string): stri
   if (at < 0) return undefined;
   const next = args[at + 1] ?? "-";
   return /=(.*)/s.exec(args[at] ?? "")?.[1] ?? (next.startsWith("-") ? "true" : next);
+}
+
+/** The command line of any member of `quorate dev` also tells the facts about a member that is down. */
+function devFactsOf({ name }: ObservedMember, views: readonly EndpointView[]): Pick<Machine, "dev" | "dataDir"> {
+  const view = views.find((one) => flagOf(one, "initial-cluster-token")?.startsWith(devTokenPrefix) === true);
+  if (view === undefined) return {};
+  const at = (flagOf(view, "initial-cluster") ?? "").split(",").findIndex((one) => one.startsWith(`${name}=`));
+  const folder = flagOf(view, "data-dir")?.replace(/[^/]*$/, "");
+  if (at < 0 || folder === undefined) return { dev: {} };
+  return { dev: { key: at + 1, logFile: `${folder}${name}.log` }, dataDir: `${folder}${name}` };
 }
 
 export class RuleContext {
@@ -59,7 +70,9 @@ export class RuleContext {
   machine(member: ObservedMember): Machine {
     const seen = [member, ...this.earlier.flatMap(({ members }) => members.filter(({ id }) => id === member.id))];
     const dataDir = seen.map(({ view }) => view && flagOf(view, "data-dir")).find((path) => path?.startsWith("/"));
-    return { ...machineIn(this.observation.members, member, member.label, this.ctl([], member)), dataDir };
+    const machine = machineIn(this.observation.members, member, member.label, this.ctl([], member));
+    const views = [this.observation, ...this.earlier].flatMap((one) => one.views);
+    return { ...machine, dataDir, ...devFactsOf(member, views) };
   }
 
   steps(member: ObservedMember, ...actions: readonly Action[]): Step[] {

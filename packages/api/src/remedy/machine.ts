@@ -13,6 +13,8 @@ export interface Machine {
   readonly peerUrls: readonly string[];
   readonly id?: MemberId | undefined;
   readonly pod?: { readonly name: string; readonly namespace: string } | undefined;
+  /** Set in a cluster of `quorate dev`, which has no service manager. A member that has joined it has no `key` there. */
+  readonly dev?: { readonly key?: number; readonly logFile?: string } | undefined;
   readonly dataDir?: string | undefined;
   /** A separate directory of the log. */
   readonly walDir?: string | undefined;
@@ -21,6 +23,9 @@ export interface Machine {
   /** Set if the member advises about itself. */
   readonly own?: { readonly listsOthers: boolean };
 }
+
+/** The `--initial-cluster-token` of each cluster of `quorate dev` begins with this. */
+export const devTokenPrefix = "quorate-dev-";
 
 /** A pod of a StatefulSet has the host name `POD.SERVICE.NAMESPACE.svc`. That is known also while it does not answer. */
 export function podAt([url = ""]: readonly string[]): Machine["pod"] {

@@ -91,3 +91,11 @@ test.each([
   ["http://a.b.c.svcs.example:2380", undefined],
   ["http://$(x).q.ns.svc:2380", undefined],
 ])("the peer URL %s names the pod %j", (url, pod) => expect(podAt([url])).toEqual(pod));
+
+test("no action for a member of quorate dev names a service manager, and its log is a file", () => {
+  const dev = { key: 1, logFile: "/my dir/m1.log" };
+  const machine: Machine = { name: "m1", line: "flags", peerUrls: [urls.host], dev };
+  for (const one of [machine, { ...machine, dev: {} }])
+    expect(textOf(actionSteps(one, Object.keys(wanted)))).not.toMatch(/systemctl|journalctl|undefined/);
+  expect(actionSteps(machine, ["read-log"])[0].command).toBe("tail -n 100 '/my dir/m1.log'");
+});

@@ -14,7 +14,7 @@ export interface Wording {
   /** A command for any machine. */
   readonly run?: string | undefined;
   /** A command for the machine of the member, which only numbered steps show. */
-  readonly local?: string;
+  readonly local?: string | undefined;
 }
 
 type ProcessAction = "stop" | "restart" | "read-log";
@@ -50,18 +50,33 @@ function forDirectories(m: Machine, clause: (what: string) => string, local: (di
   return [{ clause: clause("its data directory"), note, local: local(directoryWord(m.dataDir)) }, ...ofLog];
 }
 
+/** `quorate dev` stops and starts a member with one key. Without a terminal, it prints the command that starts one. */
+const devStep = (verb: "stop" | "start", { key }: NonNullable<Machine["dev"]>): Wording => ({
+  clause: key === undefined ? `${verb} it` : `${verb} it: press ${key} in the terminal of \`quorate dev\``,
+  note:
+    key !== undefined && verb === "start"
+      ? "Without a terminal, run the command that `quorate dev` has printed."
+      : undefined,
+});
+
 const table: Readonly<Record<ActionName, (m: Machine) => Action | readonly Action[]>> = {
-  stop: (m) => (m.pod ? { clause: "keep its pod stopped" } : { clause: "stop it", local: `systemctl stop ${unit(m)}` }),
-  restart: (m) => ({
-    clause: `${m.pod ? "restart its pod if that has a persistent volume" : "start it"}, or repair the network to ${m.peerUrls.join()}`,
-    run: kubectl(m, "delete pod"),
-    local: `systemctl restart ${unit(m)}`,
-  }),
+  stop: (m) => {
+    if (m.dev) return devStep("stop", m.dev);
+    return m.pod ? { clause: "keep its pod stopped" } : { clause: "stop it", local: `systemctl stop ${unit(m)}` };
+  },
+  restart: (m) =>
+    m.dev
+      ? devStep("start", m.dev)
+      : {
+          clause: `${m.pod ? "restart its pod if that has a persistent volume" : "start it"}, or repair the network to ${m.peerUrls.join()}`,
+          run: kubectl(m, "delete pod"),
+          local: `systemctl restart ${unit(m)}`,
+        },
   "read-log": (m) => ({
     clause: "read its log, which tells the cause",
     note: "Look for slow disks, snapshots, refused connections and certificates, and at the last lines before each start.",
     run: kubectl(m, "logs --tail=100"),
-    local: `journalctl -u ${unit(m)} -n 100`,
+    local: m.dev ? m.dev.logFile && `tail -n 100 ${shellWord(m.dev.logFile)}` : `journalctl -u ${unit(m)} -n 100`,
   }),
   "move-away": (m) => {
     if (m.pod)

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { resolve } from "node:path";
+import { devTokenPrefix } from "@quorate/api";
 import { Asker, deadlinesFor } from "@quorate/base";
 import { Client, grpcConnect } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
@@ -59,7 +60,7 @@ async function loadPlan(folder: string): Promise<{ readonly plan: DevPlan; reado
   try {
     if (existsSync(path)) return { plan: parsePlan(readFileSync(path, "utf8"), path), isNew: false };
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    const plan = await makeDevPlan(`quorate-dev-${randomBytes(4).toString("hex")}`, isFree);
+    const plan = await makeDevPlan(`${devTokenPrefix}${randomBytes(4).toString("hex")}`, isFree);
     writeFileSync(`${path}.new`, `${JSON.stringify(plan, undefined, 2)}\n`, { mode: 0o600 });
     renameSync(`${path}.new`, path);
     return { plan, isNew: true };
