@@ -4,7 +4,20 @@ import { toLeaseId } from "@quorate/base";
 import { beforeEach, describe, expect, test } from "vitest";
 import { kinds, shared } from "../doctor/support.ts";
 import { ownBinary, runProgram } from "../support/index.ts";
-import { apply, card, goTo, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
+import {
+  answering,
+  apply,
+  card,
+  follow,
+  goTo,
+  hasBrowser,
+  inspect,
+  open,
+  press,
+  see,
+  startCluster,
+  startConsole,
+} from "./support.ts";
 
 const everything = Uint8Array.of(0);
 const long = { timeout: 180_000 };
@@ -28,14 +41,14 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await keys.put(`app/${markup}`, markup);
     await Promise.all(Array.from({ length: 150 }, (_, at) => keys.put(`app/users/${1000 + at}`, "")));
     await see(card(page, "Live changes"), "152 changes");
-    await press(card(page, "Keys"), "app/");
-    await press(page, markup);
+    await follow(card(page, "Keys"), "app/");
+    await follow(page, markup);
     await expect.poll(() => page.getByLabel("Value", { exact: true }).inputValue(), { timeout: 30_000 }).toBe(markup);
     expect(await page.locator("img").count()).toBe(0);
     await keys.put(`app/${markup}`, "newer");
     await expect.poll(() => page.getByLabel("Value", { exact: true }).inputValue(), { timeout: 8000 }).toBe("newer");
 
-    await press(page, "config");
+    await follow(page, "config");
     await see(card(page, "app/config"), "Version 1");
     await press(page, "JSON");
     const value = page.getByLabel("Value", { exact: true });
@@ -50,18 +63,20 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await press(page, "Apply");
     await see(page, "Another client has written this key");
     await press(page, "Close");
-    await press(page, "Reload");
+    await answering(page, "accept", () => press(page, "Reload"));
     await see(page, "Version 2");
     await value.fill("mine");
     await press(page, "Save…");
     await apply(page);
     expect((await keys.get("app/config"))?.value).toBe("mine");
     await see(page, "Version 3");
+    await expect.poll(() => card(page, "Versions").locator("summary").count(), { timeout: 30_000 }).toBe(3);
     await inspect(page, `${program}-keys`);
-    await press(page, "← Older");
+    await card(page, "Versions").locator("summary").nth(1).click();
+    await card(page, "Versions").locator("details").nth(1).getByRole("link").click();
     await expect.poll(() => value.inputValue(), { timeout: 30_000 }).toBe("other");
 
-    await press(page, "users/");
+    await follow(page, "users/");
     await press(page, "Next →");
     await see(card(page, "Keys"), "1149");
     await press(page, "Delete all…");
@@ -176,7 +191,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       await press(page, "Save…");
       await runShown();
       expect((await keys.get(key))?.value).toBe(`${markup}\n%s ü`);
-      await press(page, "Reload");
+      await answering(page, "accept", () => press(page, "Reload"));
       await press(page, "Delete…");
       await runShown();
       expect(await keys.count()).toBe(0);

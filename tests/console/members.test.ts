@@ -3,7 +3,19 @@ import { describe, expect, test } from "vitest";
 import { kinds, shared } from "../doctor/support.ts";
 import { scopeOfTest } from "../library/support.ts";
 import { bootstrapCluster, ServerCluster, type ServerMember } from "../support/index.ts";
-import { apply, card, goTo, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
+import {
+  apply,
+  card,
+  follow,
+  goTo,
+  hasBrowser,
+  inspect,
+  open,
+  press,
+  see,
+  startCluster,
+  startConsole,
+} from "./support.ts";
 
 const long = { timeout: 180_000 };
 
@@ -87,7 +99,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
         leader.start();
         await page.reload();
       }
-      await press(page, "survives");
+      await follow(page, "survives");
       expect(await page.getByLabel("Value", { exact: true }).inputValue()).toBe("in each copy");
       await inspect(page, `${program}-survivor`);
       await goTo(page, "Quorum");

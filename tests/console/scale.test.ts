@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { newPutRequest, newRequestOp } from "@quorate/api";
 import { expect, test } from "vitest";
 import { scaled, waitFor } from "../support/index.ts";
-import { card, goTo, hasBrowser, open, press, see, startCluster, startConsole } from "./support.ts";
+import { card, follow, goTo, hasBrowser, open, press, see, startCluster, startConsole } from "./support.ts";
 
 const keyCount = scaled(30_000, 1_000_000);
 const pages = scaled(3, 10);
@@ -28,7 +28,7 @@ test.runIf(hasBrowser)("the page follows very many keys while they are written",
   };
   let slowestMs = 0;
   const browse = async (): Promise<void> => {
-    await press(card(browsing, "Keys"), "many/");
+    await follow(card(browsing, "Keys"), "many/");
     for (let page = 1; page <= pages; page++) {
       await waitFor("more keys", () => written >= (0.9 * keyCount * page) / pages, {
         timeoutMs: 300_000,

@@ -4,7 +4,7 @@ import { afterAll, expect, test } from "vitest";
 import { cheapHashes } from "../e2e/support/users.ts";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import { etcdVersions, ServerCluster, serverCommand, waitFor } from "../support/index.ts";
-import { apply, card, goTo, hasBrowser, inspect, open, press, see, startConsole } from "./support.ts";
+import { apply, card, follow, goTo, hasBrowser, inspect, open, press, see, startConsole } from "./support.ts";
 
 const programs = ["quorate", ...etcdVersions].filter((one) => serverCommand(one) !== undefined);
 
@@ -39,7 +39,7 @@ test.runIf(hasBrowser).each(programs)(
     const page = await open(served.url);
     await see(page, "The cluster writes");
     await goTo(page, "Keys");
-    await press(page, "greeting");
+    await follow(page, "greeting");
     await see(page, "Version 1");
     await page.getByLabel("Value", { exact: true }).fill("changed");
     await press(page, "Save…");

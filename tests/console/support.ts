@@ -44,7 +44,7 @@ export async function open(url: string): Promise<Page> {
   const page = await context.newPage();
   const surprises: string[] = [];
   page.on("pageerror", (error) => surprises.push(String(error)));
-  page.on("dialog", (dialog) => surprises.push(dialog.message()));
+  page.on("dialog", (dialog) => page.listenerCount("dialog") > 1 || surprises.push(dialog.message()));
   page.on("console", (line) => line.text().includes("Content Security Policy") && surprises.push(line.text()));
   page.on("request", (sent) => sent.url().startsWith(new URL(url).origin) || surprises.push(sent.url()));
   onTestFinished(async () => {
@@ -71,6 +71,14 @@ export const card = (page: Page, name: string): Locator => page.getByRole("regio
 
 export const press = (within: Page | Locator, name: string | RegExp): Promise<void> =>
   within.getByRole("button", { name, exact: true }).click();
+
+export const follow = (within: Page | Locator, name: string): Promise<void> =>
+  within.getByRole("link", { name, exact: true }).click();
+
+/** Runs an action that must make the browser ask a question, and answers it. */
+export async function answering(page: Page, answer: "accept" | "dismiss", act: () => Promise<unknown>): Promise<void> {
+  await Promise.all([page.waitForEvent("dialog").then((dialog) => dialog[answer]()), act()]);
+}
 
 export const goTo = (page: Page, name: string): Promise<void> =>
   page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();

@@ -37,6 +37,11 @@ export function shown(base64: string, skipBytes = 0): string {
   const text =
     textOf(bytes) ??
     Array.from(bytes, (byte) => (byte < 0x80 ? String.fromCharCode(byte) : `\\x${hexByte(byte)}`)).join("");
+  return escaped(text);
+}
+
+/** Makes control characters and other invisible ones visible. */
+export function escaped(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, (character) => {
     const point = character.codePointAt(0) ?? 0;
     return point < 0x80 ? `\\x${hexByte(point)}` : `\\u{${point.toString(16)}}`;

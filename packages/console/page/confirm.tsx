@@ -2,31 +2,34 @@
 import { createContext, type Context, type JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Change, Undoable } from "../src/messages.ts";
+import { Difference } from "./difference.tsx";
 import { Command, Loaded, Steps } from "./parts.tsx";
 import { ask, usePolled } from "./server.ts";
 
-export interface Wish {
+export interface ChangeRequest {
   readonly change: Change;
   readonly onDone?: (() => void) | undefined;
+  /** The value that a save replaces, in base64. */
+  readonly before?: string | undefined;
 }
 
+type Opener = (change: Change, onDone?: () => void, before?: string) => void;
+
 /** Opens the dialog. */
-export const Propose: Context<(change: Change, onDone?: () => void) => void> = createContext(
-  (_change: Change, _onDone?: () => void): void => undefined,
-);
+export const Propose: Context<Opener> = createContext<Opener>(() => undefined);
 
 export function Confirm({
-  wish,
+  request,
   allowsChanges,
   onApplied,
   onClose,
 }: {
-  wish: Wish;
+  request: ChangeRequest;
   allowsChanges: boolean;
   onApplied: (undoable: Undoable | null) => void;
   onClose: () => void;
 }): JSX.Element {
-  const { change, onDone } = wish;
+  const { change, onDone, before = "" } = request;
   const dialog = useRef<HTMLDialogElement>(null);
   const preview = usePolled("preview", { change });
   const [run, setRun] = useState<"waiting" | "running" | Error>("waiting");
@@ -56,6 +59,7 @@ export function Confirm({
         {({ effects, steps, difference, command }) => (
           <>
             {steps !== undefined && <Steps steps={steps} />}
+            {change.kind === "save" && <Difference before={before} after={change.value} />}
             {difference !== undefined && (
               <pre class="difference" tabIndex={0}>
                 {difference.join("\n")}

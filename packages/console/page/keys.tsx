@@ -1,10 +1,11 @@
 /** The keys as a tree by slashes, one folder and one page at a time. */
 import { counted } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
-import { useContext, useState } from "preact/hooks";
+import { useContext, useEffect, useState } from "preact/hooks";
 import { encodeText, fromBase64, shown, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, Table } from "./parts.tsx";
+import { keysHref, type KeysRoute, navigate } from "./route.ts";
 import { usePolled } from "./server.ts";
 import { Value } from "./value.tsx";
 
@@ -15,21 +16,20 @@ function pathOf(prefix: string): string[] {
   return ["", ...ends.map((at) => toBase64(bytes.subarray(0, at + 1)))];
 }
 
-function Folder({
-  prefix,
-  round,
-  selected,
-  onOpen,
-  onSelect,
-}: {
-  prefix: string;
-  round: string;
-  selected: string | undefined;
-  onOpen: (prefix: string) => void;
-  onSelect: (key: string) => void;
-}): JSX.Element {
+const typingPauseMs = 200;
+
+function emptyText(prefix: string, filter: string, hasPrevious: boolean, hasNext: boolean): string {
+  if (hasNext) return "No name matches so far. Next continues the search.";
+  if (hasPrevious) return "No further name matches.";
+  if (filter !== "") return "No name in this folder matches the filter.";
+  return prefix === "" ? "The store is empty. Type a key above to create it." : "No key begins like this.";
+}
+
+/** One page of a folder. */
+function Children({ route, filter, round }: { route: KeysRoute; filter: string; round: string }): JSX.Element {
+  const { folder: prefix } = route;
   const [starts, setStarts] = useState<readonly string[]>([]);
-  const page = usePolled("keys", { prefix, from: starts.at(-1) }, 5000, round);
+  const page = usePolled("keys", { prefix, from: starts.at(-1), filter }, 5000, round);
   // After a search, the names stay whole.
   const skipped = fromBase64(prefix).lastIndexOf(0x2f) + 1;
   return (
@@ -42,21 +42,18 @@ function Folder({
             </p>
           )}
           {children.length === 0 && (
-            <p class="quiet">
-              {prefix === "" ? "The store is empty. Type a key above to create it." : "No key begins like this."}
-            </p>
+            <p class="quiet">{emptyText(prefix, filter, starts.length > 0, next !== undefined)}</p>
           )}
           <ul class="tree">
             {children.map(({ key, isFolder }) => (
               <li key={key}>
-                <button
-                  type="button"
+                <a
+                  href={keysHref(isFolder ? { ...route, folder: key } : { ...route, key, revision: 0 })}
                   class={isFolder ? "folder" : ""}
-                  aria-current={!isFolder && key === selected}
-                  onClick={() => (isFolder ? onOpen(key) : onSelect(key))}
+                  aria-current={!isFolder && key === route.key}
                 >
                   {shown(key, skipped) || "(the folder's own key)"}
-                </button>
+                </a>
               </li>
             ))}
           </ul>
@@ -74,6 +71,28 @@ function Folder({
         </>
       )}
     </Loaded>
+  );
+}
+
+function Folder({ route, round }: { route: KeysRoute; round: string }): JSX.Element {
+  const [typed, setTyped] = useState("");
+  const [filter, setFilter] = useState("");
+  useEffect(() => {
+    const timer = setTimeout(() => setFilter(typed), typingPauseMs);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  return (
+    <>
+      <input
+        type="search"
+        aria-label="Filter this folder"
+        placeholder="Filter this folder"
+        spellcheck={false}
+        value={typed}
+        onInput={(event) => setTyped(event.currentTarget.value)}
+      />
+      <Children key={filter} route={route} filter={filter} round={round} />
+    </>
   );
 }
 
@@ -104,17 +123,16 @@ function Live({ prefix }: { prefix: string }): JSX.Element {
   );
 }
 
-export function KeysScreen({ hasQuorum }: { hasQuorum: boolean }): JSX.Element {
+export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: boolean }): JSX.Element {
   const propose = useContext(Propose);
-  const [prefix, setPrefix] = useState("");
-  const [selected, setSelected] = useState<string>();
+  const { folder: prefix, key: selected } = route;
   const [typed, setTyped] = useState("");
   const [round, setRound] = useState(0);
   const refresh = (): void => setRound((old) => old + 1);
   const path = pathOf(prefix);
   const find = (event: Event): void => {
     event.preventDefault();
-    setPrefix(encodeText(typed));
+    navigate(keysHref({ ...route, folder: encodeText(typed) }));
   };
   const remove = prefix !== "" && (
     <button type="button" onClick={() => propose({ kind: "delete", key: prefix, isPrefix: true }, refresh)}>
@@ -133,28 +151,27 @@ export function KeysScreen({ hasQuorum }: { hasQuorum: boolean }): JSX.Element {
             onInput={(event) => setTyped(event.currentTarget.value)}
           />
           <button type="submit">Find</button>
-          <button type="button" disabled={typed === ""} onClick={() => setSelected(encodeText(typed))}>
+          <button
+            type="button"
+            disabled={typed === ""}
+            onClick={() => navigate(keysHref({ ...route, key: encodeText(typed), revision: 0 }))}
+          >
             Open or create
           </button>
         </form>
         <nav class="path" aria-label="Folder">
           {path.map((folder, at) => (
-            <button type="button" aria-current={folder === prefix} onClick={() => setPrefix(folder)}>
+            <a href={keysHref({ ...route, folder })} aria-current={folder === prefix}>
               {at === 0 ? "All keys" : shown(folder, fromBase64(path[at - 1] ?? "").length)}
-            </button>
+            </a>
           ))}
         </nav>
-        <Folder
-          key={prefix}
-          prefix={prefix}
-          round={`${round} ${hasQuorum}`}
-          selected={selected}
-          onOpen={setPrefix}
-          onSelect={setSelected}
-        />
+        <Folder key={prefix} route={route} round={`${round} ${hasQuorum}`} />
       </Card>
       <div class="stack">
-        {selected !== undefined && <Value key={selected} name={selected} onChanged={refresh} />}
+        {selected !== undefined && (
+          <Value key={selected} name={selected} route={route} hasQuorum={hasQuorum} onChanged={refresh} />
+        )}
         {hasQuorum && <Live prefix={prefix} />}
       </div>
     </div>

@@ -5,11 +5,12 @@ import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Undoable } from "../src/messages.ts";
 import { ClientsScreen } from "./clients.tsx";
-import { Confirm, Propose, type Wish } from "./confirm.tsx";
+import { Confirm, Propose, type ChangeRequest } from "./confirm.tsx";
 import { KeysScreen } from "./keys.tsx";
 import { LeasesScreen } from "./leases.tsx";
 import { MembersScreen } from "./members.tsx";
 import { Findings, QuorumScreen } from "./quorum.tsx";
+import { useRoute } from "./route.ts";
 import { OfflineError, usePolled } from "./server.ts";
 import { SpaceScreen } from "./space.tsx";
 
@@ -22,9 +23,6 @@ const screens = {
   clients: "Clients",
 } as const;
 type Screen = keyof typeof screens;
-
-const screenNow = (): Screen =>
-  Object.hasOwn(screens, location.hash.slice(1)) ? (location.hash.slice(1) as Screen) : "quorum";
 
 function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): JSX.Element {
   return (
@@ -44,17 +42,17 @@ function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): J
 }
 
 function App(): JSX.Element {
-  const [screen, setScreen] = useState(screenNow);
-  const [wish, setWish] = useState<Wish>();
-  const [offer, setOffer] = useState<Wish & { readonly text: string }>();
+  const route = useRoute();
+  const screen = Object.hasOwn(screens, route.screen) ? (route.screen as Screen) : "quorum";
+  const [request, setRequest] = useState<ChangeRequest>();
+  const [offer, setOffer] = useState<ChangeRequest & { readonly text: string }>();
   const onApplied = (undoable: Undoable | null): void => {
-    if (undoable !== null) setOffer({ text: undoable.text, change: undoable.undo, onDone: wish?.onDone });
-    else if (wish === offer) setOffer(undefined);
+    if (undoable !== null) setOffer({ text: undoable.text, change: undoable.undo, onDone: request?.onDone });
+    else if (request === offer) setOffer(undefined);
   };
-  useEffect(() => addEventListener("hashchange", () => setScreen(screenNow())), []);
   // A joint configuration may last less than a second.
   const [isChanging, setChanging] = useState(false);
-  const { value: state, error } = usePolled("state", {}, isChanging ? 150 : 1000, Number(wish === undefined));
+  const { value: state, error } = usePolled("state", {}, isChanging ? 150 : 1000, Number(request === undefined));
   useEffect(() => setChanging(state?.operation !== undefined), [state]);
   const health = usePolled("health", {}, 1600);
   const content =
@@ -62,13 +60,13 @@ function App(): JSX.Element {
     {
       quorum: () => <QuorumScreen state={state} health={health} isStale={error !== undefined} />,
       members: () => <MembersScreen state={state} />,
-      keys: () => <KeysScreen hasQuorum={state.hasQuorum} />,
+      keys: () => <KeysScreen route={route} hasQuorum={state.hasQuorum} />,
       leases: () => <LeasesScreen />,
       space: () => <SpaceScreen health={health} />,
       clients: () => <ClientsScreen />,
     }[screen]();
   return (
-    <Propose.Provider value={(change, onDone) => setWish({ change, onDone })}>
+    <Propose.Provider value={(change, onDone, before) => setRequest({ change, onDone, before })}>
       <header class="top">
         <strong class="brand">Quorate</strong>
         <nav aria-label="Screens">
@@ -102,19 +100,19 @@ function App(): JSX.Element {
         {offer !== undefined && screen === "keys" && (
           <p class="row" role="status">
             <span class="lines">{offer.text}</span>
-            <button type="button" onClick={() => setWish(offer)}>
+            <button type="button" onClick={() => setRequest(offer)}>
               Undo…
             </button>
           </p>
         )}
         <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
       </main>
-      {wish !== undefined && (
+      {request !== undefined && (
         <Confirm
-          wish={wish}
+          request={request}
           allowsChanges={state?.allowsChanges === true}
           onApplied={onApplied}
-          onClose={() => setWish(undefined)}
+          onClose={() => setRequest(undefined)}
         />
       )}
     </Propose.Provider>

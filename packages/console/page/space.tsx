@@ -22,7 +22,7 @@ function Curve({
   unit: string;
   tickUnit: string;
   points: readonly Point[];
-  field: "requestsPerSecond" | "syncMs";
+  field: "requestsPerSecond" | "fsyncMs";
 }): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
@@ -139,7 +139,13 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
       <UsageCard />
       <div class="columns even">
         <Curve title="Requests" unit="per second" tickUnit="/s" points={points} field="requestsPerSecond" />
-        <Curve title="Sync time of the slowest disk" unit="ms per sync" tickUnit=" ms" points={points} field="syncMs" />
+        <Curve
+          title="Fsync latency of the slowest disk"
+          unit="ms per fsync"
+          tickUnit=" ms"
+          points={points}
+          field="fsyncMs"
+        />
       </div>
     </>
   );

@@ -1,11 +1,13 @@
-/** One key: its value as text, JSON or hex, and its older revisions. */
+/** One key: its value as text, JSON or hex, and its versions. */
 import type { JSX } from "preact";
 import { useContext, useMemo, useState } from "preact/hooks";
 import type { KeyVersion } from "../src/messages.ts";
 import { encodeText, fromBase64, hexOf, parseHex, shown, textOf, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded } from "./parts.tsx";
+import { keysHref, type KeysRoute, mayDiscardDraft, useDraftGuard } from "./route.ts";
 import { usePolled } from "./server.ts";
+import { Versions } from "./versions.tsx";
 
 type Form = "Text" | "JSON" | "Hex";
 
@@ -31,11 +33,13 @@ function Editor({
   latest,
   isOld,
   onSaved,
+  onDeleted,
 }: {
   name: string;
   latest: KeyVersion | null;
   isOld: boolean;
   onSaved: () => void;
+  onDeleted: () => void;
 }): JSX.Element {
   const propose = useContext(Propose);
   // A draft keeps the version that it began with, so that saving it cannot overwrite a newer one.
@@ -54,11 +58,16 @@ function Editor({
   const form = [chosen, "Text" as const].find((one) => forms[one] !== undefined) ?? "Hex";
   const stored = useMemo(() => forms[form]?.() ?? "", [forms, form]);
   const text = edited ?? stored;
+  useDraftGuard(text !== stored);
   const isValid =
     edited === undefined || (form === "Hex" ? parseHex(text) : form === "JSON" ? indented(text) : text) !== undefined;
   const save = (): void => {
     const value = form === "Hex" ? toBase64(parseHex(text) ?? new Uint8Array()) : encodeText(text);
-    propose({ kind: "save", key: name, value, modRevision: found?.modRevision ?? 0, lease: found?.lease }, onSaved);
+    propose(
+      { kind: "save", key: name, value, modRevision: found?.modRevision ?? 0, lease: found?.lease },
+      onSaved,
+      found?.value,
+    );
   };
   return (
     <>
@@ -77,7 +86,7 @@ function Editor({
         </div>
         <span class="quiet">
           {found === null
-            ? "This key does not exist."
+            ? `This key ${isOld ? "did" : "does"} not exist.`
             : `Version ${found.version}, written at revision ${found.modRevision}${found.lease === undefined ? "" : `, lease ${found.lease}`}`}
         </span>
       </div>
@@ -106,7 +115,7 @@ function Editor({
             Save…
           </button>
           {found !== null && (
-            <button type="button" onClick={() => propose({ kind: "delete", key: name, isPrefix: false }, onSaved)}>
+            <button type="button" onClick={() => propose({ kind: "delete", key: name, isPrefix: false }, onDeleted)}>
               Delete…
             </button>
           )}
@@ -121,43 +130,56 @@ function Editor({
   );
 }
 
-export function Value({ name, onChanged }: { name: string; onChanged: () => void }): JSX.Element {
-  /** The revisions that the user has stepped back through. */
-  const [trail, setTrail] = useState<readonly number[]>([]);
+export function Value({
+  name,
+  route,
+  hasQuorum,
+  onChanged,
+}: {
+  name: string;
+  route: KeysRoute;
+  hasQuorum: boolean;
+  onChanged: () => void;
+}): JSX.Element {
+  const { revision } = route;
   const [round, setRound] = useState(0);
   // A value can be large. So the page asks often for its revision, and reads it at once only after a change.
-  const { value: modRevision } = usePolled("modRevision", { key: name }, 1000);
-  const version = usePolled("key", { key: name, revision: trail.at(-1) ?? 0 }, 10_000, `${round} ${modRevision}`);
-  const { value: found } = version;
+  const { value: modRevision } = usePolled("modRevision", { key: name }, 1000, round);
+  const version = usePolled("key", { key: name, revision }, 10_000, `${round} ${modRevision}`);
   const reload = (): void => {
-    setTrail([]);
     setRound(round + 1);
     onChanged();
   };
   const actions = (
-    <>
-      <button
-        type="button"
-        disabled={(found?.version ?? 1) === 1}
-        onClick={() => setTrail([...trail, (found?.modRevision ?? 1) - 1])}
-      >
-        ← Older
-      </button>
-      <button type="button" disabled={trail.length === 0} onClick={() => setTrail(trail.slice(0, -1))}>
-        Newer →
-      </button>
-      <button type="button" onClick={reload}>
-        Reload
-      </button>
-    </>
+    <button type="button" onClick={() => mayDiscardDraft() && reload()}>
+      Reload
+    </button>
   );
   return (
-    <Card title={shown(name)} actions={actions}>
-      <Loaded from={version}>
-        {(one) => (
-          <Editor key={`${trail.length} ${round}`} name={name} latest={one} isOld={trail.length > 0} onSaved={reload} />
+    <>
+      <Card title={shown(name)} actions={actions}>
+        {revision > 0 && (
+          <p class="warn" role="status">
+            This is the value at revision {revision}.{" "}
+            <a href={keysHref({ ...route, revision: 0 })}>Open the current value</a>
+          </p>
         )}
-      </Loaded>
-    </Card>
+        <Loaded from={version}>
+          {(one) => (
+            <Editor
+              key={`${revision} ${round}`}
+              name={name}
+              latest={one}
+              isOld={revision > 0}
+              onSaved={reload}
+              onDeleted={onChanged}
+            />
+          )}
+        </Loaded>
+      </Card>
+      {hasQuorum && modRevision !== undefined && (
+        <Versions key={round} name={name} modRevision={modRevision} route={route} />
+      )}
+    </>
   );
 }

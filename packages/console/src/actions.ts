@@ -12,7 +12,7 @@ export interface Tools {
   readonly ctlAt: (endpoint: string, ...words: readonly string[]) => string;
   /** Runs calls at one member. */
   readonly at: <Result>(endpoint: string, use: (client: Client) => Promise<Result>) => Promise<Result>;
-  readonly look: () => Promise<Observation>;
+  readonly observe: () => Promise<Observation>;
   readonly operations: Operations;
 }
 

@@ -23,6 +23,7 @@ import { Monitor } from "./monitor.ts";
 import { Operations } from "./operations.ts";
 import { bytesOf, counterOf, memberRow, operationRow, Refusal } from "./rows.ts";
 import { readFromSurvivor } from "./survivor.ts";
+import { versionsOf } from "./versions.ts";
 
 /** The state must not wait long for the settings, which need a quorum. */
 const settingsMs = 500;
@@ -75,9 +76,9 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
         await one.close();
       }
     },
-    look: async () => {
+    observe: async () => {
       await monitor.health();
-      return monitor.look as Observation;
+      return monitor.observation as Observation;
     },
   };
   const actionOf = (change: Change): Action => {
@@ -92,7 +93,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
   };
   const rowOf = (member: MemberHealth, leader: bigint): MemberRow => {
     const before = last.rows.find(({ id }) => id === hexId(member.id));
-    const { status, health, metrics } = monitor.look?.members.find(({ id }) => id === member.id)?.view ?? {};
+    const { status, health, metrics } = monitor.observation?.members.find(({ id }) => id === member.id)?.view ?? {};
     const own = [
       "Quorate",
       ...(metrics?.samples("quorate_version_info") ?? []).map(({ labels }) => labels["version"]),
@@ -106,7 +107,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
   const read: ReadRange = async (request) =>
     last.hasQuorum
       ? await client.range(request)
-      : await readFromSurvivor(caller, monitor.look ?? (await tools.look()))(request);
+      : await readFromSurvivor(caller, monitor.observation ?? (await tools.observe()))(request);
   let usage: Promise<DatabaseUsage> | undefined;
   let top: Promise<Top> | undefined;
   const api: Api = {
@@ -149,9 +150,11 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     },
     health: () => monitor.health(),
     history: async () => (await operations.history()).map(operationRow),
-    keys: ({ prefix, from }) => keyPage(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from)),
+    keys: ({ prefix, from, filter = "" }) =>
+      keyPage(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from), String(filter)),
     key: ({ key, revision }) => versionOf(read, bytesOf(key), counterOf(revision)),
     modRevision: ({ key }) => modRevisionOf(read, bytesOf(key)),
+    versions: ({ key }) => versionsOf(client, options, bytesOf(key), caller.closing),
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),
     leases: ({ offset, lockOffset = 0 }) =>
       leasePage(client, lockSearch, { leases: counterOf(offset), locks: counterOf(lockOffset) }),

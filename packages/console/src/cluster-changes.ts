@@ -30,8 +30,8 @@ function endpointOf({ label, view }: ObservedMember): string {
 }
 
 /** etcd does not serve while it defragments, so the leader comes last. */
-async function inDefragmentOrder({ look }: Tools): Promise<ObservedMember[]> {
-  const { members, status } = await look();
+async function inDefragmentOrder({ observe }: Tools): Promise<ObservedMember[]> {
+  const { members, status } = await observe();
   const ill = members.find(({ state }) => state !== "healthy");
   if (ill !== undefined)
     throw new Refusal(
@@ -41,10 +41,10 @@ async function inDefragmentOrder({ look }: Tools): Promise<ObservedMember[]> {
 }
 
 export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"> = {
-  moveLeader: ({ look, at, ctlAt }, change) => {
+  moveLeader: ({ observe, at, ctlAt }, change) => {
     const id = toMemberId(idOf(change.id));
     const find = async (): Promise<{ from: ObservedMember; to: ObservedMember }> => {
-      const { members, status } = await look();
+      const { members, status } = await observe();
       const [from, to] = [status.leader, id].map((wanted) => members.find((member) => member.id === wanted));
       if (from === undefined || to === undefined)
         throw new Refusal("The cluster has no leader, or this member has left.");
@@ -149,9 +149,9 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
     },
   }),
 
-  disarm: ({ client, ctl, look }) => ({
+  disarm: ({ client, ctl, observe }) => ({
     preview: async () => {
-      const types = new Set(alarmsIn({ observation: await look() }).map(({ type }) => type));
+      const types = new Set(alarmsIn({ observation: await observe() }).map(({ type }) => type));
       const effects = [...types].map((type) =>
         type === "CORRUPT"
           ? "CORRUPT ends, and a member with wrong data serves again. Replace that member first."

@@ -1,7 +1,7 @@
 /** Reads keys for the page: a tree by slashes, versions, and live changes. No answer grows with the store. */
 import type { RangeRequest, RangeResponse } from "@quorate/api";
 import { type Client, CompactedError, decodeKeyValue } from "@quorate/client";
-import { hexId } from "@quorate/base";
+import { hexId, utf8Decode } from "@quorate/base";
 import { childrenOf, rangeOfPrefix } from "@quorate/keys";
 import type { KeyPage, KeyVersion, LiveChanges } from "./messages.ts";
 import { toBase64 } from "./rows.ts";
@@ -16,10 +16,17 @@ const idleMs = 10_000;
 
 export type ReadRange = (request: Partial<RangeRequest>) => Promise<RangeResponse & Partial<Pick<KeyPage, "survivor">>>;
 
-/** Returns one page of the keys and folders directly below a prefix. */
-export async function keyPage(read: ReadRange, prefix: Buffer, from: Buffer | undefined): Promise<KeyPage> {
+/** Returns one page of the keys and folders directly below a prefix. With a filter, a page can be empty and have a next one. */
+export async function keyPage(
+  read: ReadRange,
+  prefix: Buffer,
+  from: Buffer | undefined,
+  filter: string,
+): Promise<KeyPage> {
   const children: KeyPage["children"][number][] = [];
   const endMs = performance.now() + pageMs;
+  const nameStart = prefix.lastIndexOf("/") + 1;
+  const wanted = filter.toLowerCase();
   let survivor: KeyPage["survivor"];
   const readAndNote: ReadRange = async (request) => {
     const response = await read(request);
@@ -28,6 +35,7 @@ export async function keyPage(read: ReadRange, prefix: Buffer, from: Buffer | un
   };
   for await (const part of childrenOf(readAndNote, prefix, from)) {
     for (const { key, isFolder } of part.children) {
+      if (!utf8Decode(key.subarray(nameStart)).toLowerCase().includes(wanted)) continue;
       if (children.length === childrenMax) return { children, next: toBase64(key), survivor };
       children.push({ key: toBase64(key), isFolder });
     }

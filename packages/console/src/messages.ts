@@ -1,5 +1,5 @@
 /** What the server of the console and its page tell each other, as JSON. IDs are hexadecimal, and bytes are base64. */
-import type { Finding, Top, Usage } from "@quorate/doctor/finding";
+import type { Authorship, Finding, Top, Usage } from "@quorate/doctor/finding";
 
 export interface CanLose {
   readonly members: number;
@@ -94,8 +94,8 @@ export interface SpaceRow {
 export interface Point {
   readonly seconds: number;
   readonly requestsPerSecond: number | null;
-  /** The mean time of a sync at the slowest member. */
-  readonly syncMs: number | null;
+  /** The mean time of an fsync at the slowest member. */
+  readonly fsyncMs: number | null;
 }
 
 export interface Health {
@@ -123,6 +123,25 @@ export interface KeyVersion {
   readonly createRevision: number;
   readonly version: number;
   readonly lease: string | undefined;
+}
+
+export interface VersionRow {
+  readonly revision: number;
+  readonly change: "created" | "updated" | "deleted";
+  /** Empty for a deletion. */
+  readonly value: string;
+  readonly authorship: Authorship;
+}
+
+export interface KeyVersions {
+  /** Newest first. */
+  readonly rows: readonly VersionRow[];
+  /** The number of older versions that are not in `rows`. */
+  readonly omitted: number;
+  /** 0 if nothing is compacted. */
+  readonly compactRevision: number;
+  /** False if the newest versions may be missing. */
+  readonly isComplete: boolean;
 }
 
 export interface LiveChanges {
@@ -211,11 +230,18 @@ export interface Api {
   state(request: object): Promise<ClusterState>;
   health(request: object): Promise<Health>;
   history(request: object): Promise<readonly OperationRow[]>;
-  keys(request: { readonly prefix: string; readonly from: string | undefined }): Promise<KeyPage>;
+  /** `filter` is text, not base64. Only names that contain it are listed, whatever their case. */
+  keys(request: {
+    readonly prefix: string;
+    readonly from: string | undefined;
+    readonly filter?: string;
+  }): Promise<KeyPage>;
   /** Null if the key did not exist at that revision. 0 means now. */
   key(request: { readonly key: string; readonly revision: number }): Promise<KeyVersion | null>;
   /** The revision of the last write, or 0 if the key does not exist. It does not read the value. */
   modRevision(request: { readonly key: string }): Promise<number>;
+  /** Searches the history of the store, and asks all members for the authors. */
+  versions(request: { readonly key: string }): Promise<KeyVersions>;
   changes(request: { readonly prefix: string }): Promise<LiveChanges>;
   leases(request: { readonly offset: number; readonly lockOffset?: number }): Promise<LeasePage>;
   /** Reads a whole snapshot. Requests at the same time share it. */

@@ -1,4 +1,4 @@
-/** Lets doctor look at the cluster as long as a page asks, and keeps the curves. */
+/** Lets doctor observe the cluster as long as a page asks, and keeps the curves. */
 import { hexId } from "@quorate/base";
 import {
   alarmsIn,
@@ -11,10 +11,10 @@ import {
 } from "@quorate/doctor";
 import type { Health, Point } from "./messages.ts";
 
-/** Pages that ask sooner share the last look. */
+/** Pages that ask sooner share the last observation. */
 const freshMs = 1500;
 const pointsMax = 300;
-/** A curve has a gap after this time without a look. */
+/** A curve has a gap after this time without an observation. */
 const gapMs = 30_000;
 /** Each member reads its whole database for a comparison of the data. */
 const compareMs = 600_000;
@@ -28,12 +28,12 @@ function growth(name: string, now: ObservedMember, before: Observation): number 
   return from === undefined || to === undefined || !isSame ? undefined : to - from;
 }
 
-function pointOf(look: Observation, before: Observation | undefined): Point {
-  const seconds = look.wallMs / 1000;
-  if (before === undefined || look.wallMs - before.wallMs > gapMs)
-    return { seconds, requestsPerSecond: null, syncMs: null };
-  const requests = look.members.flatMap((member) => growth("grpc_server_started_total", member, before) ?? []);
-  const means = look.members.flatMap((member) => {
+function pointOf(observation: Observation, before: Observation | undefined): Point {
+  const seconds = observation.wallMs / 1000;
+  if (before === undefined || observation.wallMs - before.wallMs > gapMs)
+    return { seconds, requestsPerSecond: null, fsyncMs: null };
+  const requests = observation.members.flatMap((member) => growth("grpc_server_started_total", member, before) ?? []);
+  const means = observation.members.flatMap((member) => {
     const [sum, count] = ["sum", "count"].map((part) =>
       growth(`etcd_disk_wal_fsync_duration_seconds_${part}`, member, before),
     );
@@ -42,20 +42,20 @@ function pointOf(look: Observation, before: Observation | undefined): Point {
   return {
     seconds,
     requestsPerSecond:
-      requests.length === 0 ? null : (1000 * requests.reduce((a, b) => a + b)) / (look.wallMs - before.wallMs),
-    syncMs: means.length === 0 ? null : Math.max(...means),
+      requests.length === 0 ? null : (1000 * requests.reduce((a, b) => a + b)) / (observation.wallMs - before.wallMs),
+    fsyncMs: means.length === 0 ? null : Math.max(...means),
   };
 }
 
 export class Monitor {
   /** Undefined before the first one. */
-  look: Observation | undefined;
+  observation: Observation | undefined;
   readonly #diagnosis: Diagnosis;
   readonly #hashTimeoutMs: number;
   readonly #points: Point[] = [];
   #health: Promise<Health> | undefined;
   #staleAtMs = 0;
-  /** The first look compares nothing, so that it is quick. */
+  /** The first observation compares nothing, so that it is quick. */
   #compareAtMs = performance.now() + 4 * freshMs;
   /** From the last comparison. */
   #differences: readonly Finding[] = [];
@@ -75,23 +75,20 @@ export class Monitor {
   }
 
   async #examine(): Promise<Health> {
-    const compares = this.look !== undefined && performance.now() >= this.#compareAtMs;
-    const {
-      observation: look,
-      report,
-      isSettled,
-      suspected,
-    } = await this.#diagnosis.next(compares ? this.#hashTimeoutMs : undefined);
+    const compares = this.observation !== undefined && performance.now() >= this.#compareAtMs;
+    const { observation, report, isSettled, suspected } = await this.#diagnosis.next(
+      compares ? this.#hashTimeoutMs : undefined,
+    );
     const isDifference = ({ code }: Finding): boolean => code === "data-differs";
     if (compares) {
       this.#differences = report.findings.filter(isDifference);
-      // A new difference needs a second look.
+      // A new difference needs a second observation.
       const isOpen = suspected.some(isDifference) && this.#differences.length === 0;
       this.#compareAtMs = performance.now() + (isOpen ? 0 : this.#differences.length > 0 ? gapMs : compareMs);
     }
-    if (this.#points.push(pointOf(look, this.look)) > pointsMax) this.#points.shift();
-    this.look = look;
-    const space = look.members.flatMap((member) => {
+    if (this.#points.push(pointOf(observation, this.observation)) > pointsMax) this.#points.shift();
+    this.observation = observation;
+    const space = observation.members.flatMap((member) => {
       const { status } = member.view ?? {};
       return status === undefined
         ? []
@@ -106,11 +103,9 @@ export class Monitor {
     return {
       findings: [...this.#differences, ...report.findings.filter((finding) => !isDifference(finding))],
       isSettled,
-      revision: Math.max(0, ...look.own.map(({ status }) => status?.header?.revision ?? 0)),
+      revision: Math.max(0, ...observation.own.map(({ status }) => status?.header?.revision ?? 0)),
       space,
-      alarms: alarmsIn({ observation: look }).map(
-        ({ type, member }) => `${type} (${member?.label ?? "no present member"})`,
-      ),
+      alarms: alarmsIn({ observation }).map(({ type, member }) => `${type} (${member?.label ?? "no present member"})`),
       points: [...this.#points],
     };
   }

@@ -111,3 +111,26 @@ export function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => un
   }
   return [...groups.values()].sort((a, b) => b.length - a.length);
 }
+
+/** Who made a revision, and when. Names come from clients, so escape them before you print them. */
+export type Authorship =
+  | {
+      readonly isKnown: true;
+      /** Unix time in whole seconds, by the clock of `member`. */
+      readonly timeMs: number;
+      /** For people: `alice (10.0.0.7)`, `certificate web (10.0.0.7)`, `10.0.0.7`, `lease expired` or `member m1`. */
+      readonly by: string;
+      /** `client`, `lease-expiry` or `member`. */
+      readonly kind: string;
+      /** These three are empty if the write had none. */
+      readonly user: string;
+      readonly certificate: string;
+      readonly address: string;
+      /** The name of the member that received the write. */
+      readonly member: string;
+    }
+  | {
+      readonly isKnown: false;
+      /** Starts in lower case, and has no full stop. Many revisions have the same reason. */
+      readonly reason: string;
+    };

@@ -1,4 +1,3 @@
-export type { Authorship } from "./authors/authorship.ts";
 export { findAuthors } from "./authors/find-authors.ts";
 export { findingCodes } from "./codes.ts";
 export type { CommandStart } from "./rule-context.ts";
@@ -7,6 +6,7 @@ export type { ExaminedDirectory } from "./directory-recovery.ts";
 export { directoryReport, type Hashes, isWhole } from "./directory-rules.ts";
 export {
   type Amounts,
+  type Authorship,
   counted,
   type Finding,
   needsAction,

@@ -8,8 +8,9 @@ import {
 } from "@quorate/api";
 import { errorText, hexId } from "@quorate/base";
 import type { CallerOptions, Client } from "@quorate/client";
+import type { Authorship } from "../finding.ts";
 import { askEndpoints, askMember, isDenial, type MemberRequest } from "../each-member.ts";
-import { type AuthorsAnswer, type AuthorsAnswers, type Authorship, authorshipOf, unknownAuthor } from "./authorship.ts";
+import { type AuthorsAnswer, type AuthorsAnswers, authorshipOf, unknownAuthor } from "./authorship.ts";
 
 const authorsRequest = (
   revisions: readonly number[],

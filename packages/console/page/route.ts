@@ -1,0 +1,111 @@
+/** The fragment of the URL names the screen, the folder and the key. So links, reloads and Back work. */
+import { useEffect, useState } from "preact/hooks";
+import { fromBase64, toBase64 } from "./bytes.ts";
+
+/** `folder` and `key` are base64. */
+export interface KeysRoute {
+  readonly folder: string;
+  readonly key: string | undefined;
+  /** 0 for the current value. */
+  readonly revision: number;
+}
+
+export interface Route extends KeysRoute {
+  readonly screen: string;
+}
+
+/** Keys are bytes, and `encodeURIComponent` takes only text. */
+const percentEncoded = (base64: string): string =>
+  atob(base64).replaceAll(/[^\w/.~:@-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);
+
+/** Browsers encode all characters above ASCII in a fragment. */
+const percentDecoded = (text: string): string =>
+  btoa(text.replaceAll(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16))));
+
+function folderOf(key = ""): string {
+  const bytes = fromBase64(key);
+  return toBase64(bytes.subarray(0, bytes.lastIndexOf(0x2f) + 1));
+}
+
+function routeOf(hash: string): Route {
+  const [, screen = "", query = ""] = /^#([^?]*)\??(.*)$/.exec(hash) ?? [];
+  const field = (name: string): string | undefined =>
+    query
+      .split("&")
+      .find((pair) => pair.startsWith(`${name}=`))
+      ?.slice(name.length + 1);
+  const key = percentDecoded(field("key") ?? "") || undefined;
+  const folder = field("folder");
+  const revision = Number(field("revision"));
+  return {
+    screen,
+    key,
+    folder: folder === undefined ? folderOf(key) : percentDecoded(folder),
+    revision: Number.isSafeInteger(revision) && revision > 0 ? revision : 0,
+  };
+}
+
+export function keysHref({ folder, key, revision }: KeysRoute): string {
+  const fields = [
+    key === undefined ? [] : `key=${percentEncoded(key)}`,
+    revision === 0 ? [] : `revision=${revision}`,
+    folder === folderOf(key) ? [] : `folder=${percentEncoded(folder)}`,
+  ].flat();
+  return fields.length === 0 ? "#keys" : `#keys?${fields.join("&")}`;
+}
+
+let hasDraft = false;
+let shownHash = location.hash;
+
+/** While `isUnsaved` is true, the page asks before it drops the calling editor. */
+export function useDraftGuard(isUnsaved: boolean): void {
+  useEffect(() => {
+    if (!isUnsaved) return undefined;
+    const ask = (event: Event): void => event.preventDefault();
+    hasDraft = true;
+    addEventListener("beforeunload", ask);
+    return () => {
+      hasDraft = false;
+      removeEventListener("beforeunload", ask);
+    };
+  }, [isUnsaved]);
+}
+
+export const mayDiscardDraft = (): boolean => !hasDraft || confirm("Your changes are not saved. Discard them?");
+
+/** Another folder keeps the editor open. */
+function mayShow(hash: string): boolean {
+  const from = routeOf(shownHash);
+  const to = routeOf(hash);
+  return (from.screen === to.screen && from.key === to.key && from.revision === to.revision) || mayDiscardDraft();
+}
+
+/** Asks before the browser adds an entry to its history. */
+export function navigate(hash: string): void {
+  if (!mayShow(hash)) return;
+  shownHash = hash;
+  location.hash = hash;
+}
+
+/** Only the root of the page calls this. */
+export function useRoute(): Route {
+  const [route, setRoute] = useState(() => routeOf(shownHash));
+  useEffect(() => {
+    addEventListener("click", (event) => {
+      const href = (event.target as Element).closest("a[href^='#']")?.getAttribute("href");
+      // With a modifier, the link opens in another tab.
+      if (typeof href !== "string" || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
+      event.preventDefault();
+      navigate(href);
+    });
+    const onHashChange = (): void => {
+      // Back cannot be cancelled, so a refusal restores the URL.
+      if (!mayShow(location.hash)) return history.pushState(null, "", shownHash);
+      shownHash = location.hash;
+      setRoute(routeOf(shownHash));
+    };
+    addEventListener("hashchange", onHashChange);
+    onHashChange();
+  }, []);
+  return route;
+}

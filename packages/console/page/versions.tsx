@@ -1,0 +1,108 @@
+/** The versions of one key, each with its author and its difference. A deleted key has them too. */
+import { counted } from "@quorate/doctor/finding";
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import type { KeyVersions, VersionRow } from "../src/messages.ts";
+import { escaped } from "./bytes.ts";
+import { Difference } from "./difference.tsx";
+import { Card, Loaded } from "./parts.tsx";
+import { keysHref, type KeysRoute } from "./route.ts";
+import { type Polled, usePolled } from "./server.ts";
+
+const searchPauseMs = 1000;
+
+/** A search reads the history of the whole store. So a busy key gets one search at a time, with a pause. */
+function useVersions(key: string, modRevision: number): Polled<KeyVersions> {
+  const [asked, setAsked] = useState<{ modRevision: number; previous?: object }>({ modRevision });
+  const versions = usePolled("versions", { key }, undefined, asked.modRevision);
+  const hasEnded = (versions.value ?? versions.error) !== undefined && versions !== asked.previous;
+  const isOutdated = hasEnded && modRevision !== asked.modRevision;
+  useEffect(() => {
+    if (!isOutdated) return undefined;
+    const timer = setTimeout(() => setAsked({ modRevision, previous: versions }), searchPauseMs);
+    return () => clearTimeout(timer);
+  }, [isOutdated]);
+  return versions;
+}
+
+function Version({
+  row: { revision, change, value, authorship },
+  before,
+  route,
+  isNewest,
+}: {
+  row: VersionRow;
+  /** Undefined if the previous version is not available. */
+  before: string | undefined;
+  route: KeysRoute;
+  isNewest: boolean;
+}): JSX.Element {
+  const [isOpen, setOpen] = useState(isNewest);
+  return (
+    <details class="version" open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>
+        <strong>Revision {revision}</strong> <span class={change === "deleted" ? "bad" : ""}>{change}</span>{" "}
+        {authorship.isKnown ? (
+          <>
+            <span>{escaped(authorship.by)}</span>{" "}
+            <time class="quiet" dateTime={new Date(authorship.timeMs).toISOString()}>
+              {new Date(authorship.timeMs).toLocaleString()}
+            </time>
+          </>
+        ) : (
+          <span class="quiet">author unknown</span>
+        )}
+      </summary>
+      {isOpen && (
+        <div class="stack">
+          {before === undefined && <p class="quiet">The previous value is not available.</p>}
+          {(before !== undefined || change !== "deleted") && <Difference before={before ?? ""} after={value} />}
+          {!authorship.isKnown && <p class="quiet">The author is unknown: {escaped(authorship.reason)}.</p>}
+          {change !== "deleted" && <a href={keysHref({ ...route, revision })}>Open the value at revision {revision}</a>}
+        </div>
+      )}
+    </details>
+  );
+}
+
+export function Versions({
+  name,
+  modRevision,
+  route,
+}: {
+  name: string;
+  modRevision: number;
+  route: KeysRoute;
+}): JSX.Element {
+  return (
+    <Card title="Versions">
+      <Loaded from={useVersions(name, modRevision)}>
+        {({ rows, omitted, compactRevision, isComplete }) => (
+          <>
+            {!isComplete && (
+              <p class="warn" role="status">
+                The search did not end, so the newest versions may be missing. Reload searches again.
+              </p>
+            )}
+            {rows.length === 0 && isComplete && <p class="quiet">The cluster has no version of this key.</p>}
+            {rows.map((row, at) => (
+              <Version
+                key={row.revision}
+                row={row}
+                before={row.change === "created" ? "" : rows[at + 1]?.value}
+                route={route}
+                isNewest={at === 0}
+              />
+            ))}
+            {omitted > 0 && (
+              <p class="quiet">
+                Not shown: {counted(omitted, "older version")}. Use <code>quoratectl history</code> for all of them.
+              </p>
+            )}
+            {compactRevision > 0 && <p class="quiet">Changes before revision {compactRevision} are compacted.</p>}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
