@@ -35,6 +35,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "packages/member/src/first-start.test.ts",
     "packages/member/src/golden-damage.test.ts",
     "packages/member/src/running/identity/identity.test.ts",
+    "packages/member/src/running/identity/odd-handshakes.test.ts",
     "packages/member/src/running/leases/lessor.test.ts",
     "packages/member/src/running/loop/rounds.test.ts",
     "packages/member/src/running/loop/slow-database.test.ts",
