@@ -107,7 +107,7 @@ async function enableUsers(cluster) {
 const endings = {
   joins: serves,
   unannounced: /admits only machines that a client has announced/,
-  distrusted: /is from an authority of the clients/,
+  distrusted: /is from a CA of the clients/,
   "no connection": /No answer from \S+ \((?!did not answer)/,
 };
 

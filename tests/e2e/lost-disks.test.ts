@@ -118,10 +118,10 @@ test("the survivor of a wiped majority keeps its data, stays out, and names the 
   for (const member of [m2, m3]) member.start();
   await put(m2, "new history");
   m1.start();
-  expect(await stopsWith(m1, 81)).toMatch(/another history.*keys "before".*--rejoin.*--force-new-cluster/);
+  expect(await stopsWith(m1, 81)).toMatch(/another timeline.*keys "before".*--rejoin.*--force-new-cluster/);
   expect(await valueAt(m2, "before")).toBe("");
   await put(m3, "goes on");
-  expect(m2.process.output + m3.process.output).toMatch(/m1 \S+ belongs to an earlier history.*last copy/);
+  expect(m2.process.output + m3.process.output).toMatch(/m1 \S+ belongs to an earlier timeline.*last copy/);
   await Promise.all([m2.stop(), m3.stop()]);
   m1.flags.push("--force-new-cluster");
   m1.start();

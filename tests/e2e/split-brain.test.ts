@@ -82,8 +82,8 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
     const seen = await revisionAt("s");
     await waitFor("the expiry", async () => (await ctl("s", "lease list")).includes("found 0"), { intervalMs: 2000 });
     await connectStandby(true);
-    await choiceAt("s", /side of s has stopped serving.* had 1 write /);
-    const choice = await choiceAt("a", /side of a serves.* of s had no writes/);
+    await choiceAt("s", /branch of s has stopped serving.* had 1 write /);
+    const choice = await choiceAt("a", /branch of a serves.* of s had no writes/);
     for (const name of "as") {
       const { findings } = JSON.parse((await run(name, "quoratectl doctor -w json")).stdout);
       expect(findings[0].code).toBe("choice-waits");
@@ -148,7 +148,7 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
     });
     expect((await run("b", `${init} --without a --without typo`)).stderr).toContain("--without typo is no contact");
     await succeed("b", `${init} --without a`);
-    await start("a", /a choice between two sides/);
+    await start("a", /a choice between two branches/);
     await start("s", serves);
     const choice = await choiceAt("b", /of a had an unknown number of changes to users, .* and 2 writes of keys/);
     expect(await succeed("b", `${commandIn(choice)} --yes`)).toContain('"k/production", "k/new"');

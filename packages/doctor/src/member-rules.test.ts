@@ -49,7 +49,7 @@ test.each([
   ["three members of Quorate are fine", { all: quorate }, []],
   [
     "a split brain replaces the steps that would drop one branch",
-    { all: quorate, m3: { ...told("fenced", "it belongs to another history"), choice: "Run --keep." } },
+    { all: quorate, m3: { ...told("fenced", "it belongs to another timeline"), choice: "Run --keep." } },
     [{ name: "critical choice-waits", steps: ["Run --keep."] }, noTolerance],
   ],
   ["one endpoint is enough to find all members", { given: urlsOf("m2") }, []],
@@ -485,7 +485,7 @@ test.each([
   expect(report.findings[0].steps[1].text).toContain(`Continue from ${survivors[0].slice(0, 2)},`);
 });
 
-const withKeys = told("fenced", "it belongs to another history", { revision: 9 });
+const withKeys = told("fenced", "it belongs to another timeline", { revision: 9 });
 
 test.each([
   [

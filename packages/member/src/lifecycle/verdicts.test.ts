@@ -307,8 +307,8 @@ test.each([
   ]),
   ["itself", member(3, {}, serving), {}, "none"],
   ["a second process of it that serves", member(3, { runId: "other" }, serving), {}, "twin"],
-])("a running member meets %s", (_, contact, more, expected) => {
-  expect(decideOnSeedPeer({ own: handshake(3), hasLeader: false, hasRemovedIt: false, contact, ...more })).toBe(
+])("a running member meets %s", (_, seedPeer, more, expected) => {
+  expect(decideOnSeedPeer({ own: handshake(3), hasLeader: false, hasRemovedIt: false, seedPeer, ...more })).toBe(
     expected,
   );
 });

@@ -189,7 +189,7 @@ export class StatusMonitor {
         .filter(isOfLeader)
         // The quorum of another side is not that of this member.
         .filter(
-          (view) => !this.#member.identity.branches.opposites.some(({ handshake }) => handshake.id === view.leader),
+          (view) => !this.#member.identity.branches.diverged.some(({ handshake }) => handshake.id === view.leader),
         )
         .sort((a, b) => termOf(b) - termOf(a))[0];
       if (ofLeader !== undefined) return this.#adopt(ofLeader);

@@ -35,7 +35,7 @@ function lastResortIn(context: CoreContext, { own, peers }: PeerView): string {
     handshake === undefined || !isReachable ? [] : handshakeHolder(handshake, Number(conflict?.forkedAt !== undefined)),
   );
   const remedy = remedyFor([handshakeHolder(own, 0), ...others]);
-  // The cards do not show for which learners a single voter waits.
+  // The handshakes do not show for which learners a single voter waits.
   if (remedy.kind === "start" && fenceKindOf(own.fence) === "copy") return adviseSelf(context.options, "trust-copy");
   const recover = peers.some(({ isForeign }) => isForeign) ? undefined : ownRecover(context);
   const isStart = context.options.seedPeers !== undefined;

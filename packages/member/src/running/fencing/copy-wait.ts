@@ -40,7 +40,7 @@ export class CopyWait {
     return isAnswer ? { term, log: { term, index } } : undefined;
   }
 
-  /** Takes a card that was written after this member's start. */
+  /** Takes a handshake that was written after this member's start. */
   onReport(handshake: Handshake): void {
     this.#reports.set(handshake.id, handshake);
   }

@@ -138,7 +138,7 @@ export class OwnFence {
     });
   }
 
-  /** Fences a directory that another member has shown to be old. @param informed needs no new card. */
+  /** Fences a directory that another member has shown to be old. @param informed needs no new handshake. */
   #onOutdated(why: string, informed?: MemberId): void {
     this.#context.storage.identity.save({ copy: why }).catch((error: unknown) => this.#context.fail(error));
     this.#beginWait(why);
@@ -153,7 +153,7 @@ export class OwnFence {
   }
 
   /**
-   * Takes a card of the same history that was written after this member's start.
+   * Takes a handshake of the same timeline that was written after this member's start.
    *
    * @param wasBlank this member's log had no entry of a leader at its start.
    */
@@ -265,7 +265,7 @@ export class OwnFence {
     return new Set(hasWaited && options.restored !== true ? foreign.map(({ id }) => id) : []);
   }
 
-  /** Ends the fence of a copy, which takes the place of its original. */
+  /** Ends the fence of a copy, which replaces its original. */
   #succeed(floor: Floor, reason: string): void {
     const { localId, node, storage } = this.#context;
     const known = [

@@ -34,7 +34,7 @@ export class VoteFloor {
     this.#lasting = higherFloor(this.#lasting, floor);
   }
 
-  /** Takes the first card of a member. @param untilMs how long the end of its log counts. */
+  /** Takes the first handshake of a member. @param untilMs how long the end of its log counts. */
   onReport(handshake: Handshake, untilMs: number): void {
     this.raise({ term: handshake.term, log: { term: handshake.commitTerm, index: handshake.commit } });
     if (handshake.voters.includes(handshake.id)) this.#logs.set(handshake.id, { log: handshake.reach, untilMs });

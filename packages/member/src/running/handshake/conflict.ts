@@ -1,4 +1,4 @@
-/** Decides from two cards whether their members may exchange Raft messages. Both members get the same result. */
+/** Decides from two handshakes whether their members may exchange Raft messages. Both members get the same result. */
 import type { LogIndex } from "@quorate/base";
 import { type Handshake, isBlank } from "../../asking/handshake.ts";
 import { areBootstrappedApart, type Relation, relationOf } from "../../asking/lineage.ts";
@@ -17,7 +17,7 @@ export interface Conflict {
   readonly forkedAt: LogIndex | undefined;
   /** The logs share an entry of a leader, and do not differ. */
   readonly isRelated: boolean;
-  /** Nothing shows that the histories began with different first starts or restores. */
+  /** Nothing shows that the timelines began with different first starts or restores. */
   readonly hasCommonPast: boolean;
 }
 
@@ -32,7 +32,7 @@ function hasLostDisk(member: Handshake, witness: Handshake, relation: Relation):
 }
 
 /**
- * Tells whether `member` has run in a cluster, but never in that of `witness`. This finds another history after an
+ * Tells whether `member` has run in a cluster, but never in that of `witness`. This finds another timeline after an
  * upgrade, when neither disks nor lineages are known yet.
  */
 function isStranger(member: Handshake, witness: Handshake): boolean {
@@ -41,7 +41,7 @@ function isStranger(member: Handshake, witness: Handshake): boolean {
   return isUnseen && member.isPublished && witness.isPublished && member.about?.disk === undefined;
 }
 
-/** @returns undefined if the members belong to one history, and have the disks that the other one knows. */
+/** @returns undefined if the members belong to one timeline, and have the disks that the other one knows. */
 export function conflictOf(own: Handshake, other: Handshake): Conflict | undefined {
   const isOtherCluster = own.clusterId !== other.clusterId;
   const relation: Relation = isOtherCluster ? { kind: "forked", index: 1 } : relationOf(own, other);

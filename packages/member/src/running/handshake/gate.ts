@@ -8,7 +8,7 @@ import type { Handshakes } from "./handshakes.ts";
 /** What happens to a message. A held one is offered again later, or dropped. */
 export type Passage = "pass" | "hold" | "drop";
 
-/** A message that waits for a card. */
+/** A message that waits for a handshake. */
 export interface HeldMessage {
   readonly message: Message;
   /** Offers the message to the gate again. */
@@ -27,7 +27,7 @@ export const isFromLeader = ({ type }: Message): boolean =>
   type === MessageType.timeoutNow;
 
 /**
- * Lets only those Raft messages pass whose sender has the known disk and this member's history.
+ * Lets only those Raft messages pass whose sender has the known disk and this member's timeline.
  *
  * A fork can arise between two processes that have already met, if a third member was rolled back. But it needs a new
  * leader. So a member compares the logs again before it follows a leader in a new term.
@@ -52,7 +52,7 @@ export class Gate {
   /** @param runId of the connection. Undefined for etcd and earlier releases, which cannot be checked. */
   check(message: Message, runId: string | undefined): Passage {
     const peer = runId === undefined ? this.#handshakes.find(message.from) : this.#handshakes.withRunId(runId);
-    // Without a badge, the message is not from the process of the card.
+    // Without a run ID, the message is not from the process of the handshake.
     if (peer !== undefined && (runId !== undefined || peer.handshake === undefined)) peer.wasHeard = true;
     if (runId === undefined) return "pass";
     if (peer === undefined) {
@@ -90,7 +90,7 @@ export class Gate {
     return "pass";
   }
 
-  /** A card of the candidate's present log is enough. Otherwise a new one arrives while the vote is being synced. */
+  /** A handshake of the candidate's present log is enough. Otherwise a new one arrives while the vote is being fsynced. */
   #onCandidate({ term, index, logTerm }: Message, peer: PeerState): void {
     const { handshake } = peer;
     if (handshake?.lastIndex === index && handshake.lastTerm === logTerm)
@@ -104,7 +104,7 @@ export class Gate {
     const followedOther = this.#followed.term === term && this.#followed.id !== peer.id;
     const hasMore = node.termAt(node.lastIndex) === term && node.lastIndex > (peer.handshake?.lastIndex ?? 0);
     if (!followedOther && !hasMore) return false;
-    // Its card may only be old.
+    // Its handshake may only be old.
     this.#handshakes.want(peer.id);
     if (followedOther) this.#log.log("warn", "ignored a second leader of one term", { term, from: hexId(peer.id) });
     return true;

@@ -3,7 +3,7 @@ import type { Message } from "@quorate/raft";
 import type { OutgoingDatabase, PeerLink } from "../../options.ts";
 import type { Handshakes } from "./handshakes.ts";
 
-/** The transport, as the parts of a member see it: a fenced member is not connected, and another history gets nothing. */
+/** The transport, as the parts of a member see it: a fenced member is not connected, and another timeline gets nothing. */
 export class GuardedLink implements PeerLink {
   /** Set once, before the member starts. */
   handshakes: Pick<Handshakes, "find" | "urls"> | undefined;

@@ -22,15 +22,15 @@ const asksPerTickMax = 4;
 const strangerMs = 60_000;
 
 export interface HandshakeListener {
-  /** A card has arrived. A report is one that was written after this member's start. */
+  /** A handshake has arrived. A report is one that was written after this member's start. */
   onHandshake(peer: PeerState, handshake: Handshake, report: "no" | "first" | "later"): void;
-  /** A card has arrived that was meant for another member, or for the one that was at this address before. */
+  /** A handshake has arrived that was meant for another member, or for the one that was at this address before. */
   onStrayHandshake(handshake: Handshake): void;
   /** Messages that wait may be able to pass. */
   onProgress(): void;
 }
 
-/** Exchanges cards with the other members. It does so when something is unknown, and is idle in a healthy cluster. */
+/** Exchanges handshakes with the other members. It does so when something is unknown, and is idle in a healthy cluster. */
 export class Handshakes {
   readonly #context: CoreContext;
   readonly #link: PeerLink;
@@ -103,12 +103,12 @@ export class Handshakes {
     if (nowMs - peer.askedMs < pauseMs) return false;
     if (!this.urls.has(peer.id)) return peer.isFenced;
     if (sinceMs === 0 || peer.answeredMs < sinceMs || peer.isFenced) return true;
-    // It may hold the messages of this member, because it lacks its card and cannot call it.
+    // It may hold the messages of this member, because it lacks its handshake and cannot call it.
     const isQuiet = nowMs - peer.heardMs >= quietHeartbeats * options.heartbeatMs;
     return !peer.isForeign && isQuiet && (lead === noMember || lead === localId);
   }
 
-  /** Requests a new card of a member, in the background. */
+  /** Requests a new handshake of a member, in the background. */
   want(id: MemberId): void {
     if (!this.isRunning || (!this.urls.has(id) && this.find(id)?.handshake === undefined)) return;
     const peer = this.#get(id);
@@ -128,7 +128,7 @@ export class Handshakes {
       .catch((error: unknown) => this.#context.fail(error));
   }
 
-  /** Exchanges cards with a member. The result has the card of another one if that is at its URLs now. */
+  /** Exchanges handshakes with a member. The result has the handshake of another one if that is at its URLs now. */
   async ask(id: MemberId, how?: How): Promise<Greeting> {
     const peer = this.#get(id);
     const askedMs = this.#context.clock.nowMs();
@@ -141,7 +141,7 @@ export class Handshakes {
     }
     peer.wasTried = true;
     peer.closedSinceMs = greeting.kind === "closed" ? (peer.closedSinceMs ?? askedMs) : undefined;
-    // The process there has ignored this card, because it was meant for another ID.
+    // The process there has ignored this handshake, because it was meant for another ID.
     if (greeting.kind === "handshake" && !isItself && !this.urls.has(greeting.handshake.id) && this.urls.has(id))
       this.want(greeting.handshake.id);
     if (this.isRunning) this.#listener.onProgress();
@@ -163,7 +163,7 @@ export class Handshakes {
     peer.answeredMs = clock.nowMs();
   }
 
-  /** Exchanges cards with the process at `urls`. @param id the member that is expected there. */
+  /** Exchanges handshakes with the process at `urls`. @param id the member that is expected there. */
   async greet(urls: readonly string[], how?: How, id?: MemberId): Promise<Greeting> {
     const { clock, machines } = this.#context;
     const askedMs = clock.nowMs();
@@ -175,13 +175,13 @@ export class Handshakes {
     return { kind: "handshake", handshake };
   }
 
-  /** Takes the card of a caller, and returns the own one. */
+  /** Takes the handshake of a caller, and returns the own one. */
   answer(handshake: Handshake): Handshake {
     this.#take(handshake, undefined);
     return this.#own.for(this.find(handshake.id) ?? new PeerState(handshake.id));
   }
 
-  /** Judges the newest card of a member again. @param leads it has sent a message of a leader in the card's term. */
+  /** Judges the newest handshake of a member again. @param leads it has sent a message of a leader in the handshake's term. */
   judge(peer: PeerState, leads = false): void {
     const { handshake } = peer;
     if (handshake !== undefined)

@@ -13,7 +13,7 @@ import { forcedKey, forcedPrefix, replacedKey } from "../../records/row-keys.ts"
 import type { CoreContext } from "../core-context.ts";
 import { endsBefore } from "./divergence.ts";
 
-/** See `Card.foundedAt`. */
+/** See `Handshake.bootstrapIndex`. */
 function bootstrapIndex({ own }: StateMachine): LogIndex {
   const [first] = own.lineage.spans;
   const forced = own.rows().filter(({ key }) => key.startsWith(forcedPrefix));
@@ -24,7 +24,7 @@ function bootstrapIndex({ own }: StateMachine): LogIndex {
 export const hasPublished = (machine: StateMachine, id: MemberId): boolean =>
   (machine.membership.get(id)?.clientUrls.length ?? 0) > 0 || publishedDisk(machine, id) !== undefined;
 
-/** What this process remembers about the receiver of a card. */
+/** What this process remembers about the receiver of a handshake. */
 export interface HandshakeReceiver {
   readonly id: MemberId;
   readonly runId: string;
@@ -69,7 +69,7 @@ function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): Me
   return [...later];
 }
 
-/** Writes the cards of this member. */
+/** Writes the handshakes of this member. */
 export class OwnHandshake {
   readonly runId: string;
   /** See `Branch`. */
@@ -132,7 +132,7 @@ export class OwnHandshake {
     };
   }
 
-  /** Call this with the card of another member, before the own card is compared with it. */
+  /** Call this with the handshake of another member, before the own handshake is compared with it. */
   onMet({ clusterId, id, branch: { recovery } }: Handshake): void {
     const { membership, storage } = this.#context;
     if (recovery === undefined || clusterId !== this.#context.clusterId) return;

@@ -9,20 +9,20 @@ const processesKept = 16;
 /** What this process knows about another member. */
 export class PeerState {
   readonly id: MemberId;
-  /** The newest card of its current process. */
+  /** The newest handshake of its current process. */
   handshake: Handshake | undefined;
   conflict: Conflict | undefined;
-  /** It runs etcd or an earlier release, which have no cards. */
+  /** It runs etcd or an earlier release, which have no handshakes. */
   isForeign = false;
   /** Its last start was refused, because its data directory is empty. */
   hasStartedEmpty = false;
   /** Whether its disk is known durably, so that its messages may count. */
   isStored = false;
-  /** Whether the last exchange of cards has succeeded. */
+  /** Whether the last exchange of handshakes has succeeded. */
   isReachable = false;
   /** Whether it has answered or failed to since this member's start. */
   wasTried = false;
-  /** Whether it has sent a card that it wrote after this member's start. */
+  /** Whether it has sent a handshake that it wrote after this member's start. */
   hasReported = false;
   /** The last term in which its log was found fit to follow. */
   followedTerm: Term = 0;
@@ -31,12 +31,12 @@ export class PeerState {
   /** Set for each message. The next tick converts it to `heardMs`, which is cheaper than the clock. */
   wasHeard = false;
   heardMs = 0;
-  /** Since when its port has refused each request for a card. */
+  /** Since when its port has refused each request for a handshake. */
   closedSinceMs: number | undefined;
   answeredMs: number = Number.NEGATIVE_INFINITY;
   askedMs: number = Number.NEGATIVE_INFINITY;
   asking: "no" | "yes" | "again" = "no";
-  /** How often its card was wanted since the last tick, while no request was running. */
+  /** How often its handshake was wanted since the last tick, while no request was running. */
   wants = 0;
   /** When its processes were met, oldest first. */
   readonly startsMs: number[] = [];
@@ -56,9 +56,9 @@ export class PeerState {
   }
 
   /**
-   * Tells whether a card is from its current or a later process. Cards can overtake each other.
+   * Tells whether a handshake is from its current or a later process. Handshakes can overtake each other.
    *
-   * @param askedMs when this member requested the card. Undefined if the other member has sent it by itself.
+   * @param askedMs when this member requested the handshake. Undefined if the other member has sent it by itself.
    */
   isCurrent({ runId }: Handshake, askedMs: number | undefined): boolean {
     if (runId === this.runId) return true;
@@ -66,14 +66,14 @@ export class PeerState {
     return this.handshake === undefined || askedMs >= (this.startsMs.at(-1) ?? 0);
   }
 
-  /** Tells whether a card is from the machine that this member has left, while it runs on the new one. */
+  /** Tells whether a handshake is from the machine that this member has left, while it runs on the new one. */
   isFormerMachine({ disk, peerUrls }: Handshake): boolean {
     return (
       this.isReachable && supersedes(this.handshake?.disk, disk) && peerUrls.join() !== this.handshake?.peerUrls.join()
     );
   }
 
-  /** Forgets the current process. @param nowMs set if a new one with a card follows. */
+  /** Forgets the current process. @param nowMs set if a new one with a handshake follows. */
   endProcess(nowMs?: number): void {
     if (this.handshake !== undefined && this.#earlierRunIds.push(this.runId) > processesKept)
       this.#earlierRunIds.shift();

@@ -166,7 +166,7 @@ test.each([1, 2, 3, 4, 5])("a cluster of %i members that are all copies starts w
   await put("after");
 });
 
-test("a late message of a process that has ended causes only a few requests for its card", async () => {
+test("a late message of a process that has ended causes only a few requests for its handshake", async () => {
   const { cluster, put, a, b } = await started();
   const from = cluster.node(a).running;
   const to = cluster.node(b).running;
@@ -255,15 +255,15 @@ test("--rejoin replaces a member a second time, although it was wiped while all 
   await cluster.clock.advance(500);
   for (const name of [leader, b]) cluster.kill(name);
   wipe(a);
-  const founder = await rejoin();
+  const initial = await rejoin();
   for (const name of [leader, b]) await cluster.boot(name);
-  founder.reportRemoved();
+  initial.reportRemoved();
   await cluster.clock.until(() => cluster.node(a).stopped !== undefined);
   expect(cluster.node(a).stopped).toEqual({ kind: "rejoin" });
-  await cluster.settle(founder.stop());
+  await cluster.settle(initial.stop());
   const second = await rejoin();
   await cluster.settle(second.whenReady());
-  expect(new Set([first.id, founder.id, second.id]).size).toBe(3);
+  expect(new Set([first.id, initial.id, second.id]).size).toBe(3);
   expect(has(a, "before")).toBe(true);
   cluster.kill(leader);
   await put("after");

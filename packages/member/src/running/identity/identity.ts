@@ -32,13 +32,13 @@ import type { SelfStop } from "../stop-reason.ts";
 
 /** What this member knows about the disk and the process of another one. */
 export interface PeerFacts {
-  /** `foreign`: etcd or an earlier release. `fenced`: another disk or history, or a copy that is not safe yet. */
+  /** `foreign`: etcd or an earlier release. `fenced`: another disk or timeline, or a copy that is not safe yet. */
   readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
   readonly reason: string | undefined;
-  /** Whether it has another disk or history. Unlike the wait of a copy, this does not end by itself. */
+  /** Whether it has another disk or timeline. Unlike the wait of a copy, this does not end by itself. */
   readonly hasConflict: boolean;
   readonly handshake: Handshake | undefined;
-  /** The last message or card, by `Clock.nowMs`. 0 if there was none. */
+  /** The last message or handshake, by `Clock.nowMs`. 0 if there was none. */
   readonly heardMs: number;
   /** When its last processes were met, oldest first. */
   readonly startsMs: readonly number[];
@@ -57,11 +57,11 @@ function reasonOf({ handshake, conflict, hasStartedEmpty }: PeerState): string |
     return fenceText({ kind: "lost" });
   }
   if (conflict.isOwnDiskLost) return "it knows another disk for this member";
-  return conflict.isOtherCluster ? "it runs another cluster" : "it belongs to another history";
+  return conflict.isOtherCluster ? "it runs another cluster" : "it belongs to another timeline";
 }
 
 /**
- * The identity of disks and histories (ADR 12). It stands between the transport and Raft, and connects three folders:
+ * The identity of disks and timelines (ADR 12). It stands between the transport and Raft, and connects three folders:
  * `handshake/` learns who the others are, `fencing/` keeps a lost or older disk out of Raft, and `split-brain/` decides
  * which of two timelines goes on.
  *
@@ -213,24 +213,24 @@ export class Identity {
     };
   }
 
-  /** Exchanges cards with a member over a new connection. Another member may answer at its URLs. */
+  /** Exchanges handshakes with a member over a new connection. Another member may answer at its URLs. */
   async ask(id: MemberId): Promise<Greeting> {
     await this.#applied;
     return await this.#handshakes.ask(id, { over: "new" });
   }
 
-  /** Exchanges cards with the process at `urls` over a new connection. @param id the member that is there. */
+  /** Exchanges handshakes with the process at `urls` over a new connection. @param id the member that is there. */
   async greet(urls: readonly string[], wait?: Wait, id?: MemberId): Promise<Greeting> {
     await this.#applied;
     return await this.#handshakes.greet(urls, { ...wait, over: "new" }, id);
   }
 
-  /** See `Side.contacts`. */
+  /** See `Branch.seedPeers`. */
   setSeedPeers(urls: readonly string[]): void {
     this.#own.seedPeers = urls;
   }
 
-  /** Tells whether the member at `urls` may end this one by reporting its removal. Another side may not. */
+  /** Tells whether the member at `urls` may end this one by reporting its removal. Another branch may not. */
   async mayReportRemoval(urls: readonly string[]): Promise<boolean> {
     const greeting = await this.greet(urls);
     if (greeting.kind !== "handshake") return greeting.kind === "foreign";
@@ -241,18 +241,18 @@ export class Identity {
     return !(runsStart(own) && haveDiverged(own, handshake) && hasDivergentWrites(own, handshake));
   }
 
-  /** Returns the own card, also after the stop. */
+  /** Returns the own handshake, also after the stop. */
   lastHandshake(): Handshake {
     return this.#own.for();
   }
 
-  /** Returns the own card. Undefined if this member has stopped before. */
+  /** Returns the own handshake. Undefined if this member has stopped before. */
   async handshake(): Promise<Handshake | undefined> {
     await this.#applied;
     return this.#phase === "stopped" ? undefined : this.#own.for();
   }
 
-  /** Takes the card of a caller, and returns the own one. Undefined if this member has stopped before. */
+  /** Takes the handshake of a caller, and returns the own one. Undefined if this member has stopped before. */
   async answer(handshake: Handshake): Promise<Handshake | undefined> {
     await this.#applied;
     return this.#phase === "stopped" ? undefined : this.#handshakes.answer(handshake);
@@ -333,7 +333,7 @@ export class Identity {
   }
 
   #onLifted(): void {
-    // The others count this member again when they have its new card.
+    // The others count this member again when they have its new handshake.
     for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
     if (this.mayVote) this.#listener.onMayVote();
     this.#context.schedule();
@@ -342,7 +342,7 @@ export class Identity {
   #onHandshake(peer: PeerState, handshake: Handshake, report: "no" | "first" | "later"): void {
     const { left, options } = this.#context;
     if (peer.conflict !== undefined) return this.#onConflict(peer);
-    // The machine of another side may have joined this one.
+    // The machine of another branch may have joined this one.
     if (!this.branches.isIdle) this.branches.meet(handshake);
     if (handshake.about?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true)
       left.onVoucher(handshake);
@@ -379,7 +379,7 @@ export class Identity {
     const { lead, localId } = this.#context;
     this.#fence.onGone(id);
     if (this.#phase === "running") this.#renewal.review();
-    // The voters with lower IDs campaign first. Their cards arrive before that.
+    // The voters with lower IDs campaign first. Their handshakes arrive before that.
     if (id === lead)
       for (const other of this.#handshakes.urls.keys())
         if (other !== id && other < localId) this.#handshakes.want(other);

@@ -312,7 +312,7 @@ export class Loop {
   #withhold({ to }: Message): void {
     const { context, snapshots } = this.#parts;
     context.node.reportUnreachable(to);
-    // Otherwise its card is still on its way.
+    // Otherwise its handshake is still on its way.
     if (context.identity.peer(to).standing !== "unknown") snapshots.dropJointEntries();
   }
 

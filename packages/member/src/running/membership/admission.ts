@@ -43,7 +43,7 @@ export function whyDistrusted(terms: Terms, caller: PeerCaller): string | undefi
     profile?.certificateNames?.includes(caller.name) ?? (name === caller.name && user === "unknown");
   if (user === "root" || terms.members.some(isOwner)) return undefined;
   return (
-    `users are on, and the certificate of ${JSON.stringify(caller.name)} is from an authority of the clients; use that of ` +
+    `users are on, and the certificate of ${JSON.stringify(caller.name)} is from a CA of the clients; use that of ` +
     "root or of a member, or list its name in --peer-cert-allowed-cn of the members"
   );
 }

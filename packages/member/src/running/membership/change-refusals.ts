@@ -77,7 +77,7 @@ export function noLearnerSlot(view: ReconfigurationView, learnersMax: number): C
   const holders = ordinary.length >= learnersMax ? ordinary : learners;
   const details = { holders: idsOf(holders), learnersMax: `${learnersMax}` };
   const holder = holders.find(({ id }) => !isReachable(view, id)) ?? holders[0];
-  const limit = `No place for a learner is free (--max-learners=${learnersMax})`;
+  const limit = `No learner slot is free (--max-learners=${learnersMax})`;
   if (holder === undefined) {
     const explanation = `${limit}. Start all members with a higher --max-learners, and try again.`;
     return { code: "tooManyLearners", explanation, details };
@@ -87,7 +87,7 @@ export function noLearnerSlot(view: ReconfigurationView, learnersMax: number): C
   const advice = !isReachable(view, holder.id)
     ? `It does not run at ${urlsText(holder.peerUrls)}. Start it${isPending ? "" : " and promote it"}, or run ${remove}.`
     : isPending
-      ? `It frees the place when it has caught up; ${memberCommand(view, "status")} shows its lag.`
+      ? `It frees the slot when it has caught up; ${memberCommand(view, "status")} shows its lag.`
       : `Run ${memberCommand(view, "promote", holder)}, or remove it.`;
   const explanation = `${limit}: member ${label(holder)} holds one. ${advice} Then try again.`;
   return { code: "tooManyLearners", explanation, details };

@@ -14,7 +14,7 @@ export async function checkPeer(context: MemberContext, given: readonly string[]
   const urls = checkedPeerUrls(given);
   if (urls === undefined) throw toChangeError(badUrls(given));
   const failuresOf = async (member: MemberRecord): Promise<Reach[]> => {
-    // After a move of several members, only their cards have their addresses.
+    // After a move of several members, only their handshakes have their addresses.
     const at = [...new Set([...member.peerUrls, ...(identity.peer(member.id).handshake?.peerUrls ?? [])])];
     const result =
       member.id === localId

@@ -37,7 +37,7 @@ function dropProfile(cluster: TestCluster, id: MemberId): void {
   }
 }
 
-/** Lets `at` see the card of a release that cannot add pending voters above `--max-learners`. */
+/** Lets `at` see the handshake of a release that cannot add pending voters above `--max-learners`. */
 function showEarlierRelease({ identity }: Member, id: MemberId): void {
   const peer = identity.peer.bind(identity);
   vi.spyOn(identity, "peer").mockImplementation((asked) => {
@@ -228,7 +228,7 @@ test("next to an earlier release, an addition that would take the quorum is refu
 });
 
 test("with a voter that lacks support for pending voters, or for extra ones, the addition is immediate and the log says what it costs", async () => {
-  for (const obstacle of ["No place for a learner", "have not shown that they support"]) {
+  for (const obstacle of ["No learner slot", "have not shown that they support"]) {
     const { cluster, leader, lines, add, refusalOf } = await start(3);
     const other = cluster.up().find((member) => member !== leader) as Member;
     showEarlierRelease(leader, other.id);

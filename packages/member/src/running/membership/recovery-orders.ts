@@ -1,4 +1,4 @@
-/** The side of a member in `quorate recover`. `recover.ts` has the protocol. */
+/** The part of a member in `quorate recover`. `recover.ts` has the protocol. */
 import { type LogIndex, type MemberId, noMember, sleepOn, type Term } from "@quorate/base";
 import type { Handshake } from "../../asking/handshake.ts";
 import { done, type Reply, type Seen } from "../../asking/orders.ts";
@@ -81,7 +81,7 @@ export class RecoveryOrders {
     return done;
   }
 
-  /** Stops serving, because an operator keeps the side of `kept`. */
+  /** Stops serving, because an operator keeps the branch of `kept`. */
   async stopFor(kept: Handshake): Promise<Reply> {
     const { identity } = this.#context;
     const own = await identity.handshake();
@@ -90,7 +90,7 @@ export class RecoveryOrders {
     return done;
   }
 
-  /** Stores a choice in a side that serves. */
+  /** Stores a choice in a branch that serves. */
   async drop(runId: string, logs: readonly DroppedLog[]): Promise<Reply> {
     const { identity, node, storage } = this.#context;
     if (runId !== identity.runId) return overtaken("it has restarted since the plan was made");

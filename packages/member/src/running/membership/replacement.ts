@@ -205,7 +205,7 @@ export class Replacement {
       this.#context,
       pending.map(({ id }) => id),
     );
-    return { kind: "wait", reason: `member ${names} has the place of a learner until it has caught up or is removed` };
+    return { kind: "wait", reason: `member ${names} holds the learner slot until it has caught up or is removed` };
   }
 
   #roleOf({ id, isLearner }: MemberRecord): FormerRole {

@@ -118,7 +118,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, InitKind>]: Call<Kind> } 
         finding,
         refusal,
         divergentWrites: divergentWrites && refusal !== undefined ? { ...divergentWrites, keys: [] } : divergentWrites,
-        opposites: isForCommand && refusal === undefined ? branches.opposites : [],
+        opposites: isForCommand && refusal === undefined ? branches.diverged : [],
         compactRevision: Math.max(0, context.storage.machine.store.compactRevision),
         trust: request.flag("trust") ? context.options.clusterKey?.trust() : undefined,
       };

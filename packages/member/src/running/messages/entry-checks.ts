@@ -75,7 +75,7 @@ const withoutEffect: ReadonlySet<number> = new Set([
 /** What the checks of entries need to know about the member. */
 export interface EntryContext {
   readonly channel: MessageChannel;
-  /** Raft gets a message with a badge only after its sender has shown its card. */
+  /** Raft gets a message with a run ID only after its sender has shown its handshake. */
   readonly hasRunId: boolean;
   /** Maximum of operations in a transaction per level. */
   readonly txnOpsMax: number;

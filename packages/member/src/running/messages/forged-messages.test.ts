@@ -169,7 +169,7 @@ test("a posted append with an entry that no member could apply does not get into
   await expectRestart(cluster);
 });
 
-test("a posted joint entry must be well-formed, and its badge counts only with a card (S14)", async () => {
+test("a posted joint entry must be well-formed, and its run ID counts only with a handshake (S14)", async () => {
   const cluster = await TestCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.term;

@@ -355,7 +355,7 @@ describe("members of etcd", () => {
     const leader = new ScriptedLeader("- - - -?");
     leader.begin([add("m5")]);
     leader.peer("m2", { program: "etcd" });
-    expect([await leader.run(), leader.waitingFor]).toEqual([["running"], "no place for a learner is free"]);
+    expect([await leader.run(), leader.waitingFor]).toEqual([["running"], "no learner slot is free"]);
     leader.options.learnersMax = 2;
     expect(await leader.run()).toEqual(["added m5"]);
   });

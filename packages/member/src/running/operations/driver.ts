@@ -219,7 +219,7 @@ export class OperationDriver {
     const blocked = (text: string): StepObstacle => ({ text, isProgress: false });
     if (steps[0]?.action === "add-learner") {
       const isFull = layout.members.filter(({ role }) => role !== "voter").length >= options.learnersMax;
-      return isFull && layout.isSingleSteps ? blocked("no place for a learner is free") : undefined;
+      return isFull && layout.isSingleSteps ? blocked("no learner slot is free") : undefined;
     }
     const fatal = steps.find(({ keepsQuorum }) => !keepsQuorum);
     if (fatal !== undefined) return blocked(`too few voters are healthy for the step "${fatal.description}"`);

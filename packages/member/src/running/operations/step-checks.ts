@@ -37,7 +37,7 @@ export class StepChecks {
 
   /**
    * Returns why these learners are not ready. An open connection can belong to a frozen process, or to one that has started
-   * as etcd since its last card. So all running members answer over new connections first.
+   * as etcd since its last handshake. So all running members answer over new connections first.
    */
   whyNotReady(learners: readonly MemberEdit[]): StepObstacle | undefined {
     const obstacles = learners.flatMap((edit) => this.#obstacleOf(edit) ?? []);

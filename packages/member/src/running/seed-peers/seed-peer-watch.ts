@@ -1,5 +1,5 @@
 /**
- * A member with `quorate start` keeps asking its contacts, because its stored members may be out of date.
+ * A member with `quorate start` keeps asking its seed peers, because its stored members may be out of date.
  * It learns where they have moved, or that the cluster has gone on without it.
  */
 import { hexId, isLoopbackUrl, type MemberId, noMember, RepeatFilter } from "@quorate/base";
@@ -13,7 +13,7 @@ import { outcomeOf } from "../split-brain/decide.ts";
 import type { AddressChange } from "../membership/address-change.ts";
 import { decideOnSeedPeer } from "./verdict.ts";
 
-/** With a leader, a member asks at this interval, and only the contacts that are no members. */
+/** With a leader, a member asks at this interval, and only the seed peers that are no members. */
 const calmMs = 10_000;
 
 export class SeedPeerWatch {
@@ -26,7 +26,7 @@ export class SeedPeerWatch {
   readonly #checked: Map<MemberId, string> = new Map();
   /** The URLs of those that have asked since the last round. `--peers` may not have them. */
   #callers: readonly string[] = [];
-  /** For each contact, the peer URLs of the member that has last answered there. */
+  /** For each seed peer, the peer URLs of the member that has last answered there. */
   #answering: Map<string, readonly string[]> = new Map();
   #sinceMs: number = Number.NEGATIVE_INFINITY;
 
@@ -110,7 +110,7 @@ export class SeedPeerWatch {
     logger.log("warn", "other machines cannot join this member", { advice: loopbackAdvice(urls.join()) });
   }
 
-  /** The card of a member tells where it is now. */
+  /** The handshake of a member tells where it is now. */
   #listMoves(): void {
     const { identity, membership } = this.#context;
     for (const { id, name, peerUrls } of membership.list()) {
@@ -123,30 +123,30 @@ export class SeedPeerWatch {
     }
   }
 
-  async #take(contact: At): Promise<void> {
+  async #take(seedPeer: At): Promise<void> {
     const { identity, left, logger, membership } = this.#context;
     const own = await identity.handshake();
-    if (own === undefined || contact.kind !== "member") return;
-    const { handshake, url } = contact;
+    if (own === undefined || seedPeer.kind !== "member") return;
+    const { handshake, url } = seedPeer;
     if (this.#answering.has(url)) {
       this.#answering.set(url, handshake.peerUrls);
       this.#publishSeedPeers();
       left.onVoucher(handshake);
     }
-    if (identity.branches.meet(handshake, contact)) {
-      // A side that need only join is not watched. But a firewall may keep it from asking here, and it would serve on.
+    if (identity.branches.meet(handshake, seedPeer)) {
+      // A branch that need only join is not watched. But a firewall may keep it from asking here, and it would serve on.
       if (outcomeOf(handshake, own) === "joins")
         await askReport(this.#context.machines, url, { against: own, met: [] });
       return;
     }
     switch (
-      decideOnSeedPeer({ own, hasLeader: this.#isLed, contact, hasRemovedIt: membership.isRemoved(handshake.id) })
+      decideOnSeedPeer({ own, hasLeader: this.#isLed, seedPeer, hasRemovedIt: membership.isRemoved(handshake.id) })
     ) {
       case "none":
         return;
       case "greet":
-        // Another process of this member may run where the contact expects it.
-        this.onAsked(contact.members.find(({ id }) => id === own.id)?.peerUrls ?? []);
+        // Another process of this member may run where the seed peer expects it.
+        this.onAsked(seedPeer.members.find(({ id }) => id === own.id)?.peerUrls ?? []);
         if (identity.peer(handshake.id).handshake?.runId !== handshake.runId)
           await identity.greet([url], {}, handshake.id);
         return;
@@ -163,11 +163,11 @@ export class SeedPeerWatch {
       }
       case "warn":
         if (!this.#repeats.passes(url)) return;
-        logger.log("error", "a contact serves another cluster or history", {
+        logger.log("error", "a seed peer serves another cluster or timeline", {
           url,
           "remote-cluster-id": hexId(handshake.clusterId),
           advice:
-            "if --peers is right, stop the side that you do not want, and move its data directories away; its machines then join the other side",
+            "if --peers is right, stop the branch that you do not want, and move its data directories away; its machines then join the other branch",
         });
     }
   }

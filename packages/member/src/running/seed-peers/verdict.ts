@@ -1,4 +1,4 @@
-/** Decides what a running member with `quorate start` learns from a contact that is of no other side. */
+/** Decides what a running member with `quorate start` learns from a seed peer that is of no other branch. */
 import type { Handshake } from "../../asking/handshake.ts";
 import type { MemberReport } from "../../asking/reports.ts";
 import { conflictOf } from "../handshake/conflict.ts";
@@ -6,15 +6,15 @@ import { conflictOf } from "../handshake/conflict.ts";
 export interface SeedPeerFacts {
   readonly own: Handshake;
   readonly hasLeader: boolean;
-  readonly contact: Pick<MemberReport, "handshake" | "isConfirmed" | "members">;
-  /** The own history has removed the contact. */
+  readonly seedPeer: Pick<MemberReport, "handshake" | "isConfirmed" | "members">;
+  /** The own timeline has removed the seed peer. */
   readonly hasRemovedIt: boolean;
 }
 
 /**
- * - `greet`: the contact has this member in its list, so their cards decide the rest.
+ * - `greet`: the seed peer has this member in its list, so their handshakes decide the rest.
  * - `ended`: the cluster has gone on without this member.
- * - `twin`: the contact runs as this member, and the cluster uses that process, or only this one is fenced, or
+ * - `twin`: the seed peer runs as this member, and the cluster uses that process, or only this one is fenced, or
  *   both lead and this one yields.
  * - `warn`: a second cluster serves, and only an operator can choose.
  */
@@ -30,8 +30,8 @@ function yieldsTo(own: Handshake, twin: Handshake): boolean {
   return ahead > 0 || (ahead === 0 && (!lists(twin, own) || twin.peerUrls.join() < own.peerUrls.join()));
 }
 
-export function decideOnSeedPeer({ own, hasLeader, contact, hasRemovedIt }: SeedPeerFacts): SeedPeerVerdict {
-  const { handshake, isConfirmed, members } = contact;
+export function decideOnSeedPeer({ own, hasLeader, seedPeer, hasRemovedIt }: SeedPeerFacts): SeedPeerVerdict {
+  const { handshake, isConfirmed, members } = seedPeer;
   if (handshake.clusterId !== own.clusterId) return isConfirmed ? "warn" : "none";
   const isPreferred =
     (isConfirmed && (!hasLeader || yieldsTo(own, handshake))) ||

@@ -157,6 +157,6 @@ export class SpaceKeeper {
       const body = encodeAlarmRequest({ ...alarm, action: AlarmAction.DEACTIVATE });
       await new Promise((settle, fail) => this.#requests.propose(RequestKind.alarm, body, { settle, fail }, anonymous));
     }
-    if (alarms.length > 0) logger.log("info", "ended the alarm NOSPACE, because all members have room");
+    if (alarms.length > 0) logger.log("info", "ended the alarm NOSPACE, because all members have free space");
   }
 }

@@ -66,7 +66,7 @@ test.each([
   ["may rejoin under another ID", { ...alone, ...unwritten }, [neighbour(quorum)], rejoin, "rejoin"],
   ["was forced out", more, [remover(true)], led, "forced-out"],
   ["was forced out, but may have a successor", empty, [remover(true)], { ...rejoin, mayHaveSuccessor: true }, "stay"],
-  ["was removed only in the history before a restore", restoredAndUsed, [remover(false)], led, "stay"],
+  ["was removed only in the timeline before a restore", restoredAndUsed, [remover(false)], led, "stay"],
   ["was removed, and has bootstrapped again", unwritten, [remover(false)], led, "forced-out fenced"],
   ["is alone and claimed by a quorum", { ...alone, ...more }, [stranger(quorum)], led, "claimed fenced"],
   ["is alone and claimed by a member with more", alone, [stranger(more)], led, "claimed fenced"],
@@ -127,7 +127,7 @@ test.each([
   expect(`${rule ?? kind}${fencedBy === undefined ? "" : " fenced"}`).toBe(expected);
 });
 
-test("both sides rank two histories alike: writes, then intent, then revision, then voters", () => {
+test("both branches rank two timelines alike: writes, then intent, then revision, then voters", () => {
   const marked = { spans: [{ markIndex: 4, mark: 7 }] };
   const ascending = [unwritten, restored, less, alone, {}, marked, more, restoredAndUsed].map((fields) =>
     handshake(1n, fields),

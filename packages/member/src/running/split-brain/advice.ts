@@ -15,25 +15,26 @@ import type { Exit } from "./facts.ts";
 const rivalNames = (rivals: readonly Rival[]): string =>
   rivals.map(({ handshake }) => nameWithId(handshake.id, handshake.name)).join(", ");
 
-/** Says which writes of this member the history of `other` lacks. */
+/** Says which writes of this member the timeline of `other` lacks. */
 function ownWrites(context: CoreContext, own: Handshake, other: Handshake, forkedAt: LogIndex | undefined): string {
   const { dataDir } = context.options;
   if (isEmpty(own)) return `--data-dir ${dataDir} holds no write.`;
   const common = forkedAt === undefined || forkedAt <= 1 ? 0 : lastCommonRevision(own, other, forkedAt);
   const unapplied = own.lastIndex - Math.max(own.applied, (forkedAt ?? 1) - 1);
   const tail = unapplied > 0 ? ` Its log has ${unapplied} later entries, which may have been acknowledged too.` : "";
-  if (own.revision <= Math.max(common, 1)) return `This member has applied no write that the other side lacks.${tail}`;
+  if (own.revision <= Math.max(common, 1))
+    return `This member has applied no write that the other branch lacks.${tail}`;
   const which =
     common === 0
-      ? `The other side may lack any write of this member up to revision ${own.revision}`
-      : `The other side lacks the writes of the revisions ${common + 1} to ${own.revision}`;
+      ? `The other branch may lack any write of this member up to revision ${own.revision}`
+      : `The other branch lacks the writes of the revisions ${common + 1} to ${own.revision}`;
   return (
     `${which}${keysText(keysAfter(context, common, []))}. --data-dir ${dataDir} may be their last copy, so keep it. ` +
     `'quorateutl salvage' makes a backup of it.${tail}`
   );
 }
 
-/** Tells whether the remedy for two histories goes on with the data of `handshake`, because only that one has writes. */
+/** Tells whether the remedy for two timelines goes on with the data of `handshake`, because only that one has writes. */
 function prevails(handshake: Handshake, other: Handshake): boolean {
   const remedy = withoutMissing(remedyFor([handshakeHolder(other, 0), handshakeHolder(handshake, 1)]));
   return "replace" in remedy && remedy.replace.every((replaced) => replaced.handshake !== handshake);
@@ -41,13 +42,13 @@ function prevails(handshake: Handshake, other: Handshake): boolean {
 
 function causeOf(own: Handshake, { handshake, conflict }: Pick<Rival, "handshake" | "conflict">): string {
   if (conflict.isOtherCluster) return "another cluster with the same member IDs";
-  if (conflict.isOtherDiskLost) return "another history, on a new disk: it was wiped or restored from a backup";
+  if (conflict.isOtherDiskLost) return "another timeline, on a new disk: it was wiped or restored from a backup";
   if (isBlank(own) || isBlank(handshake))
-    return "another history: all members of a restored cluster need the same backup";
-  return "another history: the logs have forked, as after the rollback of a disk";
+    return "another timeline: all members of a restored cluster need the same backup";
+  return "another timeline: the logs have forked, as after the rollback of a disk";
 }
 
-/** Says why the side that goes on does not count a member. */
+/** Says why the branch that goes on does not count a member. */
 export function goingOnText({ membership, options }: CoreContext, own: Handshake, rivals: readonly Rival[]): string {
   const [{ handshake, conflict }] = rivals as [Rival];
   const names = rivalNames(rivals);
@@ -66,7 +67,7 @@ export function goingOnText({ membership, options }: CoreContext, own: Handshake
   if (!conflict.isOwnDiskLost)
     return `${names} belongs to ${causeOf(own, { handshake, conflict })}. It is fenced. ${keep} ${back}`;
   return (
-    `${names} belongs to an earlier history: this cluster has started again from empty or restored directories. It goes ` +
+    `${names} belongs to an earlier timeline: this cluster has started again from empty or restored directories. It goes ` +
     `on, because it has a quorum. ${names} is fenced. ${keep} ${back}`
   );
 }
@@ -88,18 +89,18 @@ export function conflictText(context: CoreContext, own: Handshake, rivals: reado
     const lost = `The data of this member is lost: ${names} knew another disk for it.`;
     const back = lostDataText(adviseSelf, options, isEmpty(own));
     if (isEmpty(own)) return `${lost} ${back}`;
-    const related = conflict.isRelated ? "" : " This directory has started another history.";
+    const related = conflict.isRelated ? "" : " This directory has started another timeline.";
     const now = isBlank(own) ? " This directory is a restored backup, and a backup cannot repair one member." : related;
     return `${lost}${now} ${writes()} ${back} If this directory is the one to keep, stop ${names} for good, and ${again}.`;
   }
   if (isEmpty(handshake)) return goingOnText(context, own, rivals);
   const cause = causeOf(own, rivals[0] as Rival);
   const other = prevails(own, handshake)
-    ? "The other side holds no write."
-    : `To go on with the data of the other side, ${adviseSelf(options, ...wayBack(options, isEmpty(own)))}.`;
+    ? "The other branch holds no write."
+    : `To go on with the data of the other branch, ${adviseSelf(options, ...wayBack(options, isEmpty(own)))}.`;
   const run = options.seedPeers && ownRecover(context);
   const how: Action[] = run ? ["start", { clause: "recover it", run }] : ["force", { clause: "add new members" }];
-  return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other side, ${adviseSelf(options, ...how)}.`;
+  return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other branch, ${adviseSelf(options, ...how)}.`;
 }
 
 export function exitText(context: CoreContext, own: Handshake, { rule, rivals }: Exit): string {
@@ -108,8 +109,8 @@ export function exitText(context: CoreContext, own: Handshake, { rule, rivals }:
   if (rule === "outranked" && handshake.about?.claim !== "started") {
     return (
       `${names} runs another cluster, at revision ${handshake.revision}, and both clusters count the same machine as a member. Only one of ` +
-      `them may take writes. ${ownWrites(context, own, handshake, conflict.forkedAt)} To go on with the data of the other side, ` +
-      `${adviseSelf(context.options, "move-away", "join")}. To go on with this data, stop the other side for good, and start again.`
+      `them may take writes. ${ownWrites(context, own, handshake, conflict.forkedAt)} To go on with the data of the other branch, ` +
+      `${adviseSelf(context.options, "move-away", "join")}. To go on with this data, stop the other branch for good, and start again.`
     );
   }
   const text = conflictText(context, own, rivals);
@@ -119,7 +120,7 @@ export function exitText(context: CoreContext, own: Handshake, { rule, rivals }:
 
 export function blockedBootstrapText(context: CoreContext, rival: Rival): string {
   return (
-    `${rivalNames([rival])} in --initial-cluster has the data of another cluster, so this empty member founds no second one. To add ` +
+    `${rivalNames([rival])} in --initial-cluster has the data of another cluster, so this empty member bootstraps no second one. To add ` +
     `it to that cluster, stop it, ${adviseSelf(context.options, "move-away", "join")}. For a new, empty cluster, start all members with empty directories.`
   );
 }
@@ -132,15 +133,15 @@ export function choiceText(context: CoreContext, own: Handshake, diverged: reado
   };
   const [newest] = diverged.toSorted((a, b) => byNewestLog(a.handshake, b.handshake));
   if (newest === undefined)
-    return `${own.name} has stopped serving for another side of its cluster, which is gone. To go on with its data, run ${keep(own, undefined)}.`;
+    return `${own.name} has stopped serving for another branch of its cluster, which is gone. To go on with its data, run ${keep(own, undefined)}.`;
   const { handshake, divergentWrites } = newest;
   const stateOf = ({ branch, lead }: Handshake): string =>
     branch.isStopped ? "has stopped serving" : lead === noMember ? "has no quorum" : "serves";
   const names = diverged.map((one) => one.handshake.name).sort();
   return (
-    `This cluster has two sides, and waits for your choice. The side of ${own.name} ${stateOf(own)}. ` +
-    `When it was last heard, the side of ${names.join(", ")} had ${divergentWrites === undefined ? "an unknown number of writes" : writesText(divergentWrites)} that this one lacks. ` +
-    `All files are in place. Run ${keep(own, handshake)} or ${keep(handshake, own)}. The command first shows the writes that only each side has.`
+    `This cluster has a split brain, and waits for your choice between its two branches. The branch of ${own.name} ${stateOf(own)}. ` +
+    `When it was last heard, the branch of ${names.join(", ")} had ${divergentWrites === undefined ? "an unknown number of writes" : writesText(divergentWrites)} that this one lacks. ` +
+    `All files are in place. Run ${keep(own, handshake)} or ${keep(handshake, own)}. The command first shows the writes that only each branch has.`
   );
 }
 

@@ -29,19 +29,19 @@ function watchOf(own: Handshake) {
   return { world, watch };
 }
 
-test("a member remembers 16 machines of another side, and none with an invalid URL", () => {
+test("a member remembers 16 machines of another branch, and none with an invalid URL", () => {
   const { watch } = watchOf(goingOn(4n));
   const meet = (url: string) => watch.meet({ ...aheadHandshake(1), peerUrls: [url] }, { divergentWrites });
   meet("no URL");
-  expect(watch.opposites).toEqual([]);
+  expect(watch.diverged).toEqual([]);
   for (let port = 1; port <= 20; port++) meet(`http://old:${port}`);
-  expect(watch.opposites).toHaveLength(16);
+  expect(watch.diverged).toHaveLength(16);
 });
 
 test.each([
   [4n, [0, 5000]],
   [0n, [0, 1000, 2000, 3000, 4000, 5000]],
-])("a member with the leader %i asks the other side at %j ms", async (lead, expected) => {
+])("a member with the leader %i asks the other branch at %j ms", async (lead, expected) => {
   const { world, watch } = watchOf(goingOn(lead));
   watch.meet(aheadHandshake(1), { divergentWrites });
   for (; world.nowMs <= 5000; world.nowMs += 500) {

@@ -1,13 +1,13 @@
 /**
  * Collects the `BranchFacts` for `decideSplitBrain`, and executes its decision.
- * It is idle until this member meets another side.
+ * It is idle until this member meets another branch.
  *
  * ```
  *   serving ── stop ─▶ stopped: it starts again, and only answers questions ── resume ─▶ serving
- *   any ────── join ─▶ the machine asks to join the other side. Without a leader there, it is stopped again
+ *   any ────── join ─▶ the machine asks to join the other branch. Without a leader there, it is stopped again
  * ```
  *
- * A member passes the cards of another side on to its own members, because they may not reach that side.
+ * A member passes the handshakes of another branch on to its own members, because they may not reach that branch.
  */
 import { invariant, noMember } from "@quorate/base";
 import { byNewestLog, type Handshake } from "../../asking/handshake.ts";
@@ -23,13 +23,13 @@ import type { SelfStop } from "../stop-reason.ts";
 import { choiceText, droppedText } from "./advice.ts";
 import { decideSplitBrain, outcomeOf, rulingOf } from "./decide.ts";
 
-/** A card decides only for this number of election timeouts. */
+/** A handshake decides only for this number of election timeouts. */
 const freshElections = 3;
-/** A member that goes on asks less often. The other side tells it of each change. */
+/** A member that goes on asks less often. The other branch tells it of each change. */
 const calmElections = 5;
 const divergedMax = 16;
 const sightingsMax = 64;
-/** A question passes on this many cards. */
+/** A question passes on this many handshakes. */
 export const passedMax = 2;
 const warnMs = 30_000;
 
@@ -41,7 +41,7 @@ interface Sighting {
   readonly directMs: number;
 }
 
-/** How a card has arrived. */
+/** How a handshake has arrived. */
 export interface Arrival {
   readonly isPassedOn?: boolean;
   readonly isConfirmed?: boolean;
@@ -56,7 +56,7 @@ export interface BranchListener {
 
 const addressOf = ({ peerUrls }: Handshake): string => peerUrls.join();
 
-/** A member that can join this side needs no choice, and asks by itself. */
+/** A member that can join this branch needs no choice, and asks by itself. */
 function matters(own: Handshake, other: Handshake): boolean {
   const ruling = rulingOf(own, other);
   if (ruling === undefined)
@@ -97,7 +97,7 @@ export class BranchWatch {
     return !this.isStopped && !this.#isAbstaining;
   }
 
-  get opposites(): DivergedMember[] {
+  get diverged(): DivergedMember[] {
     return [...this.#diverged.values()];
   }
 
@@ -109,18 +109,18 @@ export class BranchWatch {
   get choice(): string | undefined {
     if (this.isIdle) return undefined;
     const own = this.#own.for();
-    const shown = this.opposites.filter(({ divergentWrites }) => divergentWrites !== undefined || this.isStopped);
+    const shown = this.diverged.filter(({ divergentWrites }) => divergentWrites !== undefined || this.isStopped);
     const waits = this.isStopped || shown.some(({ handshake }) => rulingOf(own, handshake)?.outcome !== "joins");
     return waits ? choiceText(this.#context, own, shown) : undefined;
   }
 
-  /** Takes the card of any member. @returns whether part R of `decide.ts` decides about it. */
+  /** Takes the handshake of any member. @returns whether part R of `decide.ts` decides about it. */
   meet(handshake: Handshake, arrival: Arrival = {}): boolean {
     if (!this.isRunning || handshake.runId === this.#own.runId) return false;
     this.#own.onMet(handshake);
     const own = this.#own.for();
     const ruling = rulingOf(own, handshake);
-    // A card that was passed on may be of an earlier process, so it proves nothing about the own side.
+    // A handshake that was passed on may be of an earlier process, so it proves nothing about the own branch.
     if (ruling === undefined && (this.isIdle || arrival.isPassedOn === true)) return false;
     if (this.#sight(handshake, arrival)) {
       if (matters(own, handshake))
@@ -134,7 +134,7 @@ export class BranchWatch {
     return ruling !== undefined && ruling.rule !== "apart";
   }
 
-  /** @returns false if the card is not used, for example because a later one of this machine is known. */
+  /** @returns false if the handshake is not used, for example because a later one of this machine is known. */
   #sight(handshake: Handshake, { isPassedOn = false, isConfirmed }: Arrival): boolean {
     const atMs = this.#context.clock.nowMs();
     const before = this.#sightings.get(addressOf(handshake));
@@ -160,7 +160,7 @@ export class BranchWatch {
   #remember(member: DivergedMember): void {
     const before = this.#diverged.get(addressOf(member.handshake));
     if (before === undefined && this.#diverged.size >= divergedMax) return;
-    // Divergent writes belong to the card that has arrived with them.
+    // Divergent writes belong to the handshake that has arrived with them.
     const isOutdated =
       member.divergentWrites === before?.divergentWrites &&
       member.handshake.branch.writtenAt !== before?.handshake.branch.writtenAt;
@@ -179,7 +179,7 @@ export class BranchWatch {
   }
 
   #save(isStopped: boolean = this.isStopped): void {
-    const changes = { opposites: this.opposites.map(toJson), isStopped };
+    const changes = { opposites: this.diverged.map(toJson), isStopped };
     this.#context.storage.identity.save(changes).catch((error: unknown) => this.#context.fail(error));
   }
 
@@ -201,14 +201,14 @@ export class BranchWatch {
     for (const [address, { divergentWrites }] of this.#diverged)
       if (divergentWrites === undefined && !this.isStopped && !this.#sightings.has(address)) this.#forget(address);
     if (this.isIdle) return this.#asked.clear();
-    const urls = new Set([...this.opposites.flatMap(({ handshake }) => handshake.peerUrls), ...this.#allyUrls()]);
+    const urls = new Set([...this.diverged.flatMap(({ handshake }) => handshake.peerUrls), ...this.#allyUrls()]);
     const due = [...urls].filter((url) => clock.nowMs() >= (this.#dueMs.get(url) ?? 0));
     for (const url of due) this.#ask(url).catch((error: unknown) => this.#context.fail(error));
     if (clock.nowMs() - this.#warnedMs < warnMs || ![...urls].every((url) => this.#asked.has(url))) return;
     const advice = this.choice;
     if (advice === undefined) return;
     this.#warnedMs = clock.nowMs();
-    logger.log("error", "a choice between two sides of the cluster waits", { advice });
+    logger.log("error", "split brain: a choice between two branches of the cluster waits", { advice });
   }
 
   async #ask(url: string): Promise<void> {
@@ -219,7 +219,7 @@ export class BranchWatch {
       ([address, one]) => this.#diverged.has(address) && this.#isFresh(one.directMs),
     );
     const passed = heard.map(([, { handshake }]) => handshake).toSorted(byNewestLog);
-    const confirm = this.opposites.some(({ handshake }) => outcomeOf(own, handshake) === "joins");
+    const confirm = this.diverged.some(({ handshake }) => outcomeOf(own, handshake) === "joins");
     const report = await askReport(machines, url, { confirm, against: own, met: passed.slice(0, passedMax) });
     const elections = this.isStopped || confirm || own.lead === noMember ? 1 : calmElections;
     this.#dueMs.set(url, clock.nowMs() + elections * options.electionMs);
@@ -236,7 +236,7 @@ export class BranchWatch {
       kind: "branches",
       own,
       heard: [...this.#sightings.values()],
-      remembered: this.opposites.map(
+      remembered: this.diverged.map(
         ({ handshake }) => this.#sightings.get(addressOf(handshake))?.handshake ?? handshake,
       ),
       hasAskedAllies: this.#allyUrls().every((url) => this.#asked.has(url)),
@@ -260,7 +260,7 @@ export class BranchWatch {
   #resume(own: Handshake, ally: Handshake): void {
     invariant(this.isStopped, "a member resumes although it has not stopped");
     invariant(!haveDiverged(own, ally), "a member resumes on the word of another branch");
-    this.#context.logger.log("warn", "the side of this member goes on, so it serves again", { with: ally.name });
+    this.#context.logger.log("warn", "the branch of this member goes on, so it serves again", { with: ally.name });
     this.#save(false);
     this.#listener.onResume(ally);
   }
@@ -270,9 +270,13 @@ export class BranchWatch {
     if (this.isStopped) return;
     if (!this.#diverged.has(addressOf(other))) this.#remember({ handshake: other, divergentWrites: undefined });
     this.#save(true);
-    this.#context.logger.log("warn", "this member stops serving for another side of its cluster, and keeps its files", {
-      "other-side": other.name,
-    });
+    this.#context.logger.log(
+      "warn",
+      "this member stops serving for another branch of its cluster, and keeps its files",
+      {
+        "other-side": other.name,
+      },
+    );
     this.#listener.onStop({ kind: "rejoin" });
   }
 

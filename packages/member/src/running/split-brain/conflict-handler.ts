@@ -142,7 +142,7 @@ export class ConflictHandler {
       const { disk, id } = rival.handshake;
       const message = rival.conflict.isOwnDiskLost
         ? "another member knows another disk for this member"
-        : "fenced a member with another disk or history";
+        : "fenced a member with another disk or timeline";
       this.#warn(`${disk.name} ${hasLeader} ${missing.length}`, message, id, () => {
         if (rival.conflict.isOtherCluster && isBootstrapBlockedBy(own, rival))
           return blockedBootstrapText(this.#context, rival);

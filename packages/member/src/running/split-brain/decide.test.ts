@@ -44,7 +44,7 @@ test.each([
   ["a drill during an election", aheadHandshake(1), drill, "m1 waits: no-quorum"],
   ["a drill on the former leader", aheadHandshake(1, { lead: 4n }), drill, "m1 waits: no-quorum"],
   ["a drill and a learner", aheadHandshake(5, quorum), drill, "m5 waits: no-quorum"],
-  ["writes on both sides", aheadHandshake(1, quorum), written(), "m1 stops: written"],
+  ["writes on both branches", aheadHandshake(1, quorum), written(), "m1 stops: written"],
   ["one write that may have been committed", aheadHandshake(1, { to: 11, commit: 10 }), written(), "m1 stops: written"],
   ["such a write after a trusted copy", aheadHandshake(1, { to: 11, commit: 10 }), trusted(), "m1 waits: no-quorum"],
   ["such a write on a survivor", aheadHandshake(1, { to: 11, commit: 10 }), trusted({ survivors: [1n] }), undefined],
@@ -56,7 +56,7 @@ test.each([
     "m4 stops: removed",
   ],
   ["a removed member that the operator has kept", removing({ to: 21 }), kept(), "m1 stops: chosen"],
-  ["a recovered side that has stopped", oldHandshake(1), recoveredHandshake(4, stopped), "m4 stops: stopped"],
+  ["a recovered branch that has stopped", oldHandshake(1), recoveredHandshake(4, stopped), "m4 stops: stopped"],
   ["two recoveries, and writes after the first", written(3), drill, "m4 stops: rank"],
   ["two recoveries with writes", written(3), written(4), "m3 stops: rank"],
   ["two recoveries in the other order", recoveredHandshake(3, { wallMs: 9 }), drill, "m4 stops: rank"],
@@ -104,19 +104,19 @@ test.each([
     "m1 stops: written",
   ],
   [
-    "a restore for a test, with a typo in its contacts",
+    "a restore for a test, with a typo in its seed peers",
     oldHandshake(1),
     restoredHandshake(5, { branch: elsewhere }),
     undefined,
   ],
   [
-    "a restore on new machines that has given up a member",
+    "a restore on new machines that has evicted a member",
     oldHandshake(1),
     restoredHandshake(5, { branch: { ...elsewhere, seedPeers: [], evictedPeers: ["http://m2:2380"] } }),
     "m1 stops: written",
   ],
   [
-    "another cluster at a given-up address",
+    "another cluster at an evicted address",
     oldHandshake(1),
     restoredHandshake(5, { branch: { members: membersOf(5), evictedPeers: ["http://m1:2380"] } }),
     undefined,
@@ -132,10 +132,10 @@ test.each([
   ["has not heard its members yet", oldHandshake(1), written(), { hasAskedAllies: false }, "abstain"],
   ["serves, and has not heard its members yet", oldHandshake(1, quorum), written(), { hasAskedAllies: false }, "stop"],
   ["meets a drill before its members", oldHandshake(1, quorum), drill, { hasAskedAllies: false }, "stay"],
-  ["cannot join a side without a quorum", oldHandshake(1), written(), { isConfirmed: false }, "stop"],
-  ["lags behind a serving side", oldHandshake(1), drill, { allies: [aheadHandshake(2, quorum)] }, "stay"],
-  ["lags behind a side in an election", oldHandshake(1), drill, { allies: [aheadHandshake(2)] }, "stay"],
-  ["lags behind a side that must stop", oldHandshake(1), written(), { allies: [aheadHandshake(2)] }, "stop"],
+  ["cannot join a branch without a quorum", oldHandshake(1), written(), { isConfirmed: false }, "stop"],
+  ["lags behind a serving branch", oldHandshake(1), drill, { allies: [aheadHandshake(2, quorum)] }, "stay"],
+  ["lags behind a branch in an election", oldHandshake(1), drill, { allies: [aheadHandshake(2)] }, "stay"],
+  ["lags behind a branch that must stop", oldHandshake(1), written(), { allies: [aheadHandshake(2)] }, "stop"],
   ["has missed the removal", aheadHandshake(2, { to: 12 }), written(), { allies: [removing()] }, "stay"],
   [
     "was dropped, unlike another one",
@@ -146,23 +146,23 @@ test.each([
   ],
   ["goes on", written(), aheadHandshake(1), {}, "stay"],
   ["has stopped, and was dropped", aheadHandshake(1, stopped), kept(), {}, "join"],
-  ["has stopped, like the other side", aheadHandshake(1, stopped), recoveredHandshake(4, stopped), {}, "stay"],
+  ["has stopped, like the other branch", aheadHandshake(1, stopped), recoveredHandshake(4, stopped), {}, "stay"],
   [
-    "has stopped, but its side goes on",
+    "has stopped, but its branch goes on",
     aheadHandshake(1, stopped),
     recoveredHandshake(4, stopped),
     { allies: [aheadHandshake(2, quorum)] },
     "resume",
   ],
   [
-    "has stopped, and its side has no quorum",
+    "has stopped, and its branch has no quorum",
     aheadHandshake(1, stopped),
     recoveredHandshake(4, stopped),
     { allies: [aheadHandshake(2)] },
     "stay",
   ],
   [
-    "has stopped before its side",
+    "has stopped before its branch",
     aheadHandshake(1, stopped),
     written(),
     { allies: [aheadHandshake(2, quorum)] },
@@ -192,7 +192,7 @@ const anyHandshake = (n, other, makers) =>
     })
     .map(({ make, ...fields }) => make(n, fields));
 
-test("of two sides after a recovery, exactly one goes on, and no member leaves a write that nobody has dropped", () => {
+test("of two branches after a recovery, exactly one goes on, and no member leaves a write that nobody has dropped", () => {
   const property = fc.property(
     anyHandshake(1, 2, [aheadHandshake, recoveredHandshake]),
     anyHandshake(2, 1, [recoveredHandshake]),
@@ -220,17 +220,17 @@ test("of two sides after a recovery, exactly one goes on, and no member leaves a
   fc.assert(property, { numRuns: 2000 });
 });
 
-test("of two serving sides after an accident, exactly one stops", () => {
+test("of two serving branches after an accident, exactly one stops", () => {
   const branchOf = (n) =>
     fc.record({
       revision: fc.integer({ min: 2, max: 4 }),
       partners: fc.constantFrom([], [10n * n, 10n * n + 1n]),
       standing: fc.constantFrom("unknown", "member", "removed"),
     });
-  const property = fc.property(branchOf(1n), branchOf(2n), (...sides) => {
-    // Two sides that have removed each other both stop.
-    fc.pre(sides.some(({ standing }) => standing !== "removed"));
-    const handshakes = sides.map(({ revision, partners, standing }, at) => {
+  const property = fc.property(branchOf(1n), branchOf(2n), (...branches) => {
+    // Two branches that have removed each other both stop.
+    fc.pre(branches.some(({ standing }) => standing !== "removed"));
+    const handshakes = branches.map(({ revision, partners, standing }, at) => {
       const id = BigInt(at + 1);
       const spans = [...commonSpans, span(3, 11, 20, { mark: at })];
       const about = { standing, claim: standing === "member" ? "started" : "none", isPublished: standing === "member" };

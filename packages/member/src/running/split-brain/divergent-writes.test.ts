@@ -52,7 +52,7 @@ test.each([
   ["a new role", [[RequestKind.authRoleAdd, encodeAuthRoleAddRequest({ name: "r" })]], 1, []],
   ["requests without an effect", [del("none"), revoke(2n), grant(1n)], 0, []],
   ["a compaction", [[RequestKind.compaction, encodeCompactionRequest({ revision: 2 })]], 0, []],
-])("the writes at stake after %s", async (_, requests, count, keys) => {
+])("the divergent writes after %s", async (_, requests, count, keys) => {
   const { cluster, propose, divergentWrites } = await parting();
   for (const request of requests) await cluster.settle(propose(request));
   expect(await divergentWrites()).toEqual({
@@ -73,13 +73,13 @@ test("the checksum of the access changes with a role, and not with a key", async
   expect((await divergentWrites()).access).not.toBe(access);
 });
 
-test("the expiry of a lease is no write at stake", async () => {
+test("the expiry of a lease is no divergent write", async () => {
   const { cluster, leader, divergentWrites } = await parting();
   await cluster.clock.until(() => leader.machine.leases.size === 0, 10_000);
   expect(await divergentWrites()).toMatchObject({ count: 0 });
 });
 
-test("writes that are only in the log are at stake", async () => {
+test("writes that are only in the log count as divergent", async () => {
   const { cluster, leader, propose, divergentWrites } = await parting();
   cluster.isolate(cluster.nameOf(leader));
   const open = [put("a"), txn("b"), del("c"), grant(2n)].map(propose);

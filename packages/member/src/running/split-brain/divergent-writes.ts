@@ -1,4 +1,4 @@
-/** Finds the writes that this member has, and another history lacks. */
+/** Finds the writes that this member has, and another timeline lacks. */
 import { decodeCommitted, readDeleteRangeRequest, readPutRequest, readTxnRequest, type TxnRequest } from "@quorate/api";
 import { crc32cUpdate, emptyBytes, type LogIndex, utf8Decode } from "@quorate/base";
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";

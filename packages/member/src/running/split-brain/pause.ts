@@ -3,7 +3,7 @@ import type { Message } from "@quorate/raft";
 import { isFromLeader } from "../handshake/gate.ts";
 
 /**
- * Keeps a member out of Raft until a leader of a later term calls it. `quorate recover --keep` pauses a side while one of
+ * Keeps a member out of Raft until a leader of a later term calls it. `quorate recover --keep` pauses a branch while one of
  * its members raises the revision. The pause ends by itself, so an interrupted command leaves no outage.
  */
 export class Pause {
