@@ -30,7 +30,7 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/client/src/typed/lead.ts",
     "packages/client/src/typed/running-work.ts",
     "packages/client/src/typed/session.ts",
-    "packages/client/src/typed/strays.ts",
+    "packages/client/src/typed/orphaned-keys.ts",
     "packages/client/src/typed/term.ts",
     "packages/cli/src/ctl/elect.ts",
     "packages/cli/src/ctl/holding.ts",

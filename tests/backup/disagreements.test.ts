@@ -336,7 +336,7 @@ test("salvage refuses an export that is ahead of its snapshot, and verify notice
   expect(await salvage(advice)).toMatchObject({ code: 0, stdout: expect.stringMatching(/revision 3\b/) });
 });
 
-test("the last segment of a lost cluster has the time of a lease from within a long interval", slow, async () => {
+test("the last segment of a lost cluster has the TTL of a lease from within a long interval", slow, async () => {
   const { member, client, operator } = await setUp();
   const asked = vi.spyOn(client, "leaseTimeToLive");
   const { target, metrics } = await runAgentHere(scope, client, operator.target, { intervalMs: 60_000 });

@@ -5,6 +5,7 @@ import {
   InvariantError,
   LongStep,
   type MemorySizes,
+  parentDirectory,
   type Signal,
 } from "@quorate/base";
 import { Batch, type BatchHost } from "./batch.ts";
@@ -16,7 +17,7 @@ import { Journal } from "./journal.ts";
 import { openLocked } from "./lock.ts";
 import { findFreePages } from "./free-pages.ts";
 import { type BackendSnapshot, StoreSnapshot } from "./snapshot.ts";
-import { createFile, updateBothMetas, parentOf, readMeta } from "./meta.ts";
+import { createFile, updateBothMetas, readMeta } from "./meta.ts";
 import { PageStore } from "./store.ts";
 import type { BackendOptions, BatchTx, CheckedPages, ReadTx } from "./types.ts";
 
@@ -101,7 +102,7 @@ export class Backend {
     try {
       // A killed process may have written or renamed the file without an fsync. Make that durable before using it.
       if (!readOnly && !isNew && options.noSync !== true) {
-        await Promise.all([file.sync(), disk.syncDirectory(parentOf(path))]);
+        await Promise.all([file.sync(), disk.syncDirectory(parentDirectory(path))]);
       }
       const store = new PageStore(file, readMeta(file), {
         pageCacheBytesMax: options.pageCacheBytesMax,
@@ -287,7 +288,7 @@ export class Backend {
       }
     }
     try {
-      await this.#disk.syncDirectory(parentOf(this.path));
+      await this.#disk.syncDirectory(parentDirectory(this.path));
     } catch (error) {
       // After a crash, the name could refer to either file.
       throw this.#commits.fail(error);

@@ -1,11 +1,11 @@
-import { budgets, type Clock, type Disk, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, type Disk, parentDirectory, TurnBudget } from "@quorate/base";
 import { Batch, type BatchHost } from "./batch.ts";
 import type { Bucket, BucketRegistry } from "./bucket.ts";
 import { pageSizeOf } from "./format.ts";
 import type { Journal, JournalEntry } from "./journal.ts";
 import { openLocked } from "./lock.ts";
 import { findFreePages } from "./free-pages.ts";
-import { createFile, updateBothMetas, parentOf, readMeta } from "./meta.ts";
+import { createFile, updateBothMetas, readMeta } from "./meta.ts";
 import { PageStore } from "./store.ts";
 import type { BackendOptions, DatabaseReader } from "./types.ts";
 
@@ -44,7 +44,7 @@ export class FileReplacedError extends Error {
 
 /** Throws if the copy may not fit. A full disk would stop the member at its next write. */
 export function checkSpace(disk: Disk, path: string, bytesInUse: number, spareBytes: number): void {
-  const freeBytes = disk.freeBytes?.(parentOf(path));
+  const freeBytes = disk.freeBytes?.(parentDirectory(path));
   const neededBytes = Math.ceil(bytesInUse * copyGrowth) + spareBytes;
   if (freeBytes !== undefined && freeBytes < neededBytes) throw new NoSpaceError(path, neededBytes, freeBytes);
 }

@@ -1,4 +1,4 @@
-import { CorruptError, type Disk, type DiskFile } from "@quorate/base";
+import { CorruptError, type Disk, type DiskFile, parentDirectory } from "@quorate/base";
 import { encodeHeader, decodeMeta, encodeMeta, freelistFlag, leafFlag, type Meta, metaSize } from "./format.ts";
 import { writeChecksum } from "./page-checksum.ts";
 
@@ -79,11 +79,5 @@ export async function createFile(disk: Disk, path: string, pageSize: number): Pr
     throw error;
   }
   disk.rename(temporary, path);
-  await disk.syncDirectory(parentOf(path));
-}
-
-/** Returns the directory of `path`. */
-export function parentOf(path: string): string {
-  const slash = path.lastIndexOf("/");
-  return slash < 0 ? "." : slash === 0 ? "/" : path.slice(0, slash);
+  await disk.syncDirectory(parentDirectory(path));
 }

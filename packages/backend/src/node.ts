@@ -3,9 +3,9 @@ import { bucketElement, elementSize, pageHeaderSize } from "./format.ts";
 import type { Page } from "./page.ts";
 
 /** A child of a branch: the number of an unchanged page, or a changed node. */
-export type Child = number | TreeNode;
+export type BranchChild = number | TreeNode;
 
-const noChildren: Child[] = [];
+const noChildren: BranchChild[] = [];
 const noValues: Uint8Array[] = [];
 const noFlags: number[] = [];
 
@@ -22,7 +22,7 @@ export class TreeNode {
   /** Only in leaves. 1 if the value is a nested bucket. */
   readonly flags: number[];
   /** Only in branches. */
-  readonly children: Child[];
+  readonly children: BranchChild[];
   /** Size of the encoded page, with its header. */
   size: number;
 
@@ -32,7 +32,7 @@ export class TreeNode {
     keys: Uint8Array[],
     values: Uint8Array[],
     flags: number[],
-    children: Child[],
+    children: BranchChild[],
     size: number,
   ) {
     this.leaf = leaf;
@@ -72,7 +72,7 @@ export class TreeNode {
       }
       return new TreeNode(true, generation, keys, values, flags, noChildren, size);
     }
-    const children: Child[] = [];
+    const children: BranchChild[] = [];
     for (let i = 0; i < count; i++) {
       const key = page.key(i);
       keys.push(key);
@@ -136,8 +136,8 @@ export class TreeNode {
     return this.flags[index] === bucketElement;
   }
 
-  child(index: number): Child {
-    return this.children[index] as Child;
+  child(index: number): BranchChild {
+    return this.children[index] as BranchChild;
   }
 
   hasBuckets(): boolean {
@@ -163,7 +163,7 @@ export class TreeNode {
     this.flags[index] = flags;
   }
 
-  insertChild(index: number, key: Uint8Array, child: Child): void {
+  insertChild(index: number, key: Uint8Array, child: BranchChild): void {
     this.keys.splice(index, 0, key);
     this.children.splice(index, 0, child);
     this.size += elementSize + key.length;

@@ -4,7 +4,7 @@ export { metricsText, newMetrics } from "./agent/metrics.ts";
 export { BackupError } from "./errors.ts";
 export { type RevisionSpan, spansOf } from "./restore/coverage.ts";
 export type { RestoreRequest } from "./restore/point.ts";
-export { timelineLines, release } from "./restore/choice.ts";
+export { retainedTimelineLines, release } from "./restore/choice.ts";
 export { exportSnapshot } from "./restore/export.ts";
 export { retainedAdvice, retainedTimelines, retainedText } from "./restore/retained.ts";
 export type { Rebuilt } from "./restore/rebuild.ts";

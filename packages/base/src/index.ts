@@ -38,6 +38,7 @@ export * from "./map-ahead.ts";
 export * from "./memory-budgets.ts";
 export * from "./memory-limits.ts";
 export * from "./plural.ts";
+export * from "./parent-directory.ts";
 export * from "./ports.ts";
 export * from "./random.ts";
 export * from "./rate-limit.ts";

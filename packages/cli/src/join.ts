@@ -8,7 +8,7 @@ import { warnOfStrayCharacters } from "./pflag.ts";
 const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME --data-dir DIR [--replace OLD] [--learner] [--user NAME:PASSWORD] [flags]
 
 Starts a new member of the running cluster at CLIENT_URL. It joins as a learner, and gets its vote when it has caught up.
-With data in its directory, the same line is an ordinary start.
+With data in its directory, the same command line is an ordinary start.
 
   --name NAME      The name of the new member.
   --replace OLD    Swap this member for OLD, a name or an ID, in one change. Also QUORATE_REPLACE.
@@ -28,7 +28,7 @@ For an https CLIENT_URL, it trusts --trusted-ca-file, and shows --client-cert-fi
 
 class JoinUsageError extends Error {}
 
-interface JoinLine extends ClusterJoinRequest {
+interface JoinArguments extends ClusterJoinRequest {
   /** The flags of the server. */
   readonly rest: readonly string[];
 }
@@ -44,7 +44,7 @@ function parseUser(text: string): User | undefined {
 function parseLine(
   args: readonly string[],
   { QUORATE_REPLACE = "", QUORATE_LEARNER = "", QUORATE_USER = "" }: NodeJS.ProcessEnv,
-): JoinLine {
+): JoinArguments {
   const [urls = "", ...typed] = args;
   const ofVariables = Object.entries({ replace: QUORATE_REPLACE, learner: QUORATE_LEARNER }).flatMap(([name, value]) =>
     cleanSetting(value) === "" ? [] : `--${name}=${cleanSetting(value)}`,
@@ -82,7 +82,7 @@ export async function runJoin(args: readonly string[]): Promise<number> {
     process.stdout.write(usage);
     return 0;
   }
-  let line: JoinLine;
+  let line: JoinArguments;
   try {
     line = parseLine(args, process.env);
   } catch (error) {

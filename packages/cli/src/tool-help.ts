@@ -1,6 +1,6 @@
+import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/version";
 import type { Option } from "./pflag.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
-import { etcdVersion, etcdVersionLine, quorateVersion } from "./version.ts";
 
 /** What the command line selects. */
 export type Found<T> =

@@ -339,7 +339,7 @@ describe("errors of calls", () => {
   };
 
   test(
-    "a call that members shut out names the missing members, from their status",
+    "a call that members keep disconnecting names the missing members, from their status",
     inNetwork(async (net) => {
       net.serve("a", () => failed(Status.unavailable, "read ECONNRESET", true));
       net.on("Membership/Status", answer(encodeClusterStatusResponse(outage)));

@@ -122,7 +122,7 @@ function attach(call: ClientCall, listener: StreamListener, onEnd: () => void): 
 }
 
 /** One connection, with the number of its running calls. */
-interface Line {
+interface PooledConnection {
   readonly client: GrpcClient;
   calls: number;
 }
@@ -131,7 +131,7 @@ class GrpcTransport implements StreamTransport {
   readonly #options: GrpcClientOptions;
   readonly #onLost: (() => void) | undefined;
   /** The first one stays. The others exist while all before them are full. */
-  readonly #lines: Line[] = [];
+  readonly #pool: PooledConnection[] = [];
   #isClosed = false;
 
   constructor(
@@ -161,7 +161,7 @@ class GrpcTransport implements StreamTransport {
     this.#open();
   }
 
-  #open(): Line {
+  #open(): PooledConnection {
     let before: ClientState = "idle";
     const onState = (state: ClientState): void => {
       const isLost = before === "ready" && state === "idle";
@@ -169,25 +169,25 @@ class GrpcTransport implements StreamTransport {
       if (isLost) this.#onLost?.();
     };
     const line = { client: new GrpcClient({ ...this.#options, userAgent: ownUserAgent, onState }), calls: 0 };
-    this.#lines.push(line);
+    this.#pool.push(line);
     return line;
   }
 
   /** Returns a connection for one more call. */
-  #take(): Line {
+  #take(): PooledConnection {
     // A closed connection refuses the call.
-    const line = this.#lines.find(({ calls }) => calls < callsMax || this.#isClosed) ?? this.#open();
+    const line = this.#pool.find(({ calls }) => calls < callsMax || this.#isClosed) ?? this.#open();
     line.calls += 1;
     return line;
   }
 
-  #release(line: Line): void {
+  #release(line: PooledConnection): void {
     line.calls -= 1;
     // Close a later connection only if an earlier one has room. Otherwise each call would open it again.
-    const withRoom = this.#lines.findIndex(({ calls }) => calls < callsMax);
-    const idle = this.#lines.findIndex(({ calls }, i) => i > withRoom && calls === 0);
+    const withRoom = this.#pool.findIndex(({ calls }) => calls < callsMax);
+    const idle = this.#pool.findIndex(({ calls }, i) => i > withRoom && calls === 0);
     if (idle < 0) return;
-    const [closed] = this.#lines.splice(idle, 1);
+    const [closed] = this.#pool.splice(idle, 1);
     closed?.client.close().catch(() => undefined);
   }
 
@@ -215,7 +215,7 @@ class GrpcTransport implements StreamTransport {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all(this.#lines.map(({ client }) => client.close()));
+    await Promise.all(this.#pool.map(({ client }) => client.close()));
   }
 }
 

@@ -1,7 +1,7 @@
 /** Ends a call of several steps at its deadline, by its signal, or with its client. */
 import { AbortError } from "@quorate/base";
 import { closedError, deadlineError, withOutcome } from "./errors.ts";
-import type { Why } from "./repeating.ts";
+import type { DeadlineCause } from "./repeating.ts";
 import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
 import type { Time } from "./time.ts";
 
@@ -12,7 +12,7 @@ import type { Time } from "./time.ts";
  * @throws ClientError at the deadline and after `close`, AbortError when the caller's signal fires.
  */
 export async function within<T>(
-  client: { readonly time: Time; readonly closing: AbortSignal; readonly lastFailure: Why | undefined },
+  client: { readonly time: Time; readonly closing: AbortSignal; readonly lastFailure: DeadlineCause | undefined },
   limits: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
   steps: (end: AbortSignal) => Promise<T>,
 ): Promise<T> {

@@ -1,6 +1,6 @@
 import { errorTable, type KvErrorCode, Status } from "@quorate/api";
 import { expect, test } from "vitest";
-import { explainDeadline, givesUp, isShutOut, decideRetry, mayResume, roundPauseMs } from "./repeating.ts";
+import { explainDeadline, givesUp, keepsBeingDisconnected, decideRetry, mayResume, roundPauseMs } from "./repeating.ts";
 import { failed } from "./testing/index.ts";
 
 const refusal = (code: KvErrorCode) => failed(errorTable[code][0], errorTable[code][1]);
@@ -101,7 +101,7 @@ test.each([
   ["read ECONNRESET", false, 300, false],
   ["connect ECONNREFUSED", true, 300, false],
 ])("%j (unsent: %s) after %i ms shows that members shut a call out: %s", (message, unsent, elapsedMs, expected) => {
-  expect(isShutOut(failed(Status.unavailable, message, unsent), elapsedMs)).toBe(expected);
+  expect(keepsBeingDisconnected(failed(Status.unavailable, message, unsent), elapsedMs)).toBe(expected);
 });
 
 test("the last error explains a deadline, unless an error has named the missing members", () => {

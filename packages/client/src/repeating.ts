@@ -62,26 +62,30 @@ export function roundPauseMs(round: number): number {
 }
 
 /** A call asks why members close its connections when they have done so for this time. */
-const shutOutMs = 300;
+const disconnectedMs = 300;
 
 /** Tells whether members keep closing new connections, as they do after a start without a quorum. */
-export function isShutOut({ unsent, message }: Failure, elapsedMs: number): boolean {
-  return unsent && callFailureOf(message).isBrokenOff && elapsedMs >= shutOutMs;
+export function keepsBeingDisconnected({ unsent, message }: Failure, elapsedMs: number): boolean {
+  return unsent && callFailureOf(message).isBrokenOff && elapsedMs >= disconnectedMs;
 }
 
 /** Explains the deadline of a call. */
-export type Why = Pick<Failure, "explanation" | "reason" | "details" | "lastError">;
+export type DeadlineCause = Pick<Failure, "explanation" | "reason" | "details" | "lastError">;
 
 /**
  * Returns what explains the deadline after one more failure: the last error, or the last one that named an outage.
  *
  * @param last the endpoint and the text of the failure.
  */
-export function explainDeadline(before: Why, { explanation, reason, details }: Explained, last: string): Why {
+export function explainDeadline(
+  before: DeadlineCause,
+  { explanation, reason, details }: Explained,
+  last: string,
+): DeadlineCause {
   if (reason === "NO_QUORUM" || reason === "DISK_STALLED") return { explanation, reason, details };
   const { isDialing, fault } = callFailureOf(last);
-  const isTurnedAway = isDialing && (fault === "no-protocol" || fault === "closed");
-  const hint = isTurnedAway
+  const isRejected = isDialing && (fault === "no-protocol" || fault === "closed");
+  const hint = isRejected
     ? ". If this is the client port of a machine that waits for its cluster, `quoratectl doctor` says for what."
     : "";
   return before.reason === undefined ? { explanation: lastErrorText(last + hint) } : before;

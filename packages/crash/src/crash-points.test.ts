@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { sectorBytes } from "@quorate/base";
-import { CrashPoints, type Kept } from "./crash-points.ts";
+import { CrashPoints, type IsSectorKept } from "./crash-points.ts";
 import { CrashImage } from "./disk-image.ts";
 import { lossPatternsAt, keptBy } from "./loss-patterns.ts";
 import { RecordingDisk } from "./recording-disk.ts";
@@ -14,7 +14,7 @@ function afterAll(disk: RecordingDisk): CrashPoints {
 }
 
 /** Returns the first byte of each sector of `/f`. */
-function sectors(points: CrashPoints, kept: Kept): number[] | undefined {
+function sectors(points: CrashPoints, kept: IsSectorKept): number[] | undefined {
   const content = points.image(kept).fileAt("/f")?.bytes();
   if (content === undefined) return undefined;
   return Array.from({ length: Math.ceil(content.length / sectorBytes) }, (_, i) => content[i * sectorBytes] as number);

@@ -5,7 +5,7 @@ import { type LosableOperation, type NamesOperation, type JournalOperation, sect
  * Returns whether a sector of a pending operation reached the disk. Operations are numbered from the oldest pending
  * one.
  */
-export type Kept = (pending: number, sector: number) => boolean;
+export type IsSectorKept = (pending: number, sector: number) => boolean;
 
 /** Two hash words that identify the operations in an image. */
 interface Mark {
@@ -105,7 +105,7 @@ export class CrashPoints {
   }
 
   /** Returns a key that is equal for images with the same operations, also at different places of the journal. */
-  key(kept: Kept): string {
+  key(kept: IsSectorKept): string {
     const sum: Mark = { ...this.#durableMark };
     this.#pending.forEach(({ number, sectors }, i) => {
       for (let sector = 0; sector < sectors; sector++) if (kept(i, sector)) add(sum, markOfSector(number, sector));
@@ -113,7 +113,7 @@ export class CrashPoints {
     return `${sum.high.toString(16)}.${sum.low.toString(16)}`;
   }
 
-  image(kept: Kept): CrashImage {
+  image(kept: IsSectorKept): CrashImage {
     const image = this.#durable.fork();
     const keptNames = new Set<number>();
     this.#pending.forEach(({ operation, number }, i) => {

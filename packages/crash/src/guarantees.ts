@@ -1,10 +1,5 @@
+import type { LogEnd } from "@quorate/api";
 import { type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
-
-/** Position of the last entry of a log. */
-export interface LogEnd {
-  readonly term: Term;
-  readonly index: LogIndex;
-}
 
 /** What a member has told others. A crash must not undo it. */
 export interface Guarantees {

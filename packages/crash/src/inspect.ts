@@ -1,11 +1,12 @@
 /** Starts a member from a disk image, and checks what it recovers. */
+import type { LogEnd } from "@quorate/api";
 import { checkDatabase } from "@quorate/backend";
 import { emptyBytes, equalBytes, errorText, noMember, toHex, utf8Encode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { type Member, openMember, Storage, storedMember } from "@quorate/member";
 import { EntryType, type HardState } from "@quorate/raft";
 import type { CrashImage } from "./disk-image.ts";
-import { type Guarantees, isLogBehind, type LogEnd } from "./guarantees.ts";
+import { type Guarantees, isLogBehind } from "./guarantees.ts";
 import { MemberHarness } from "./member-harness.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 import type { Reference } from "./reference.ts";

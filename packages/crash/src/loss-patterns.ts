@@ -14,7 +14,7 @@
  * | `random:7:50` | each sector with a probability of 50 %; the number 7 is the seed |
  */
 import { SeededRandom } from "@quorate/base";
-import type { CrashPoints, Kept } from "./crash-points.ts";
+import type { CrashPoints, IsSectorKept } from "./crash-points.ts";
 
 /** Number of patterns of each kind at one place. */
 export interface LossBounds {
@@ -74,7 +74,7 @@ function tears(operation: number, sectors: number, max: number, random: SeededRa
 }
 
 /** Parses a loss pattern. Throws when it is invalid. */
-export function keptBy(pattern: string): Kept {
+export function keptBy(pattern: string): IsSectorKept {
   const [kind = "", first = "", second = ""] = pattern.split(":");
   switch (kind) {
     case "all":
@@ -105,7 +105,7 @@ function number(text: string, pattern: string): number {
   return Number(text);
 }
 
-function list(text: string, pattern: string): Kept {
+function list(text: string, pattern: string): IsSectorKept {
   const whole = new Set<number>();
   const sectors = new Set<string>();
   for (const part of text.split(",")) {
@@ -116,7 +116,7 @@ function list(text: string, pattern: string): Kept {
 }
 
 /** Selects sectors at random, but always the same ones for the same seed. */
-function byChance(seed: number, percent: number): Kept {
+function byChance(seed: number, percent: number): IsSectorKept {
   return (operation, sector) => {
     const random = new SeededRandom(seed * 0x1000193 + operation * 4099 + sector);
     return random.below(100) < percent;

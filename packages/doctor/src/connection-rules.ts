@@ -5,7 +5,7 @@ import { type Finding, groupsOf, type Step, warning } from "./finding.ts";
 import { keyRepair } from "./key-rules.ts";
 import { checksConnections, type Observation, type ObservedMember } from "./observation.ts";
 
-export interface ConnectionFault {
+export interface LinkFault {
   readonly kind: "name" | "certificate";
   readonly from: string;
   readonly to: ObservedMember;
@@ -16,11 +16,11 @@ export interface ConnectionFault {
 export const isAnswering = ({ view, peers }: ObservedMember): boolean =>
   view !== undefined || peers.some(({ isAlive }) => isAlive);
 
-function triedByMember({ label: from, view }: ObservedMember, to: ObservedMember): ConnectionFault[] {
+function triedByMember({ label: from, view }: ObservedMember, to: ObservedMember): LinkFault[] {
   const checks = view?.health?.connections.filter(({ peerUrl }) => to.peerUrls.includes(peerUrl)) ?? [];
   // One URL is enough, as during a move to TLS.
   if (checks.some(({ error }) => error === "")) return [];
-  return checks.flatMap(({ peerUrl, error }): ConnectionFault[] => {
+  return checks.flatMap(({ peerUrl, error }): LinkFault[] => {
     const kind = connectionFaultOf(error);
     if (kind === "name" || kind === "certificate") return [{ kind, from, to, error }];
     // An alert can get lost, and a certificate without the address of its sender gets none.
@@ -29,14 +29,13 @@ function triedByMember({ label: from, view }: ObservedMember, to: ObservedMember
   });
 }
 
-function distrusted({ label: from, trust }: ObservedMember, to: ObservedMember): ConnectionFault[] {
-  const { authorities = [] } = to.trust ?? {};
-  if (trust === undefined || authorities.length === 0 || authorities.some((name) => trust.chain.includes(name)))
-    return [];
+function distrusted({ label: from, trust }: ObservedMember, to: ObservedMember): LinkFault[] {
+  const { cas = [] } = to.trust ?? {};
+  if (trust === undefined || cas.length === 0 || cas.some((name) => trust.chain.includes(name))) return [];
   return [{ kind: "certificate", from, to, error: `${to.label} does not trust the CA of their certificate` }];
 }
 
-function unresolvedHere({ members, status, own }: Observation): ConnectionFault[] {
+function unresolvedHere({ members, status, own }: Observation): LinkFault[] {
   const unresolved = members.filter(
     ({ peers }) => peers.length > 0 && peers.every(({ error }) => connectionFaultOf(error) === "name"),
   );
@@ -46,7 +45,7 @@ function unresolvedHere({ members, status, own }: Observation): ConnectionFault[
   return unresolved.map((to) => ({ kind: "name", from: "this machine", to, error: to.peers[0]?.error ?? "" }));
 }
 
-export function connectionFaultsIn(observation: Observation): ConnectionFault[] {
+export function linkFaultsIn(observation: Observation): LinkFault[] {
   const between = observation.members.flatMap((to) =>
     observation.members
       .filter((from) => from !== to)
@@ -94,7 +93,7 @@ const withKey = {
 };
 
 export function connectionFindings({ observation }: RuleContext): Finding[] {
-  return groupsOf(connectionFaultsIn(observation), ({ kind }) => kind).map((obstacles) => {
+  return groupsOf(linkFaultsIn(observation), ({ kind }) => kind).map((obstacles) => {
     const [{ kind }] = obstacles;
     const { code, title, steps } =
       kind === "certificate" && usesClusterKey(observation.members) ? withKey : kinds[kind];

@@ -22,7 +22,7 @@ export interface ExaminedDirectory extends DirectoryInspection {
   /** Of the data directory, and of a separate directory of the WAL. */
   readonly freeSpace?: readonly FreeSpace[];
   /** The folders with the files of former members. */
-  readonly aside?: readonly string[];
+  readonly quarantined?: readonly string[];
 }
 
 export type StoppedMember = DirectoryHolder<ExaminedDirectory>;
@@ -69,7 +69,7 @@ const forEach = (all: readonly StoppedMember[], act: Action): Step[] =>
     const isRefused = act === "start" && one.directory.identity?.refusedFor !== undefined;
     return actionSteps(machineOf(one), [isRefused ? "trust-copy" : act]);
   });
-const giveUp = "Keep the other machines off. Writes that only they had are lost.";
+const dataLossWarning = "Keep the other machines off. Writes that only they had are lost.";
 
 /** Returns the machines of the voters that have ever started. */
 function votersOf(best: StoppedMember, all: readonly StoppedMember[]): Machine[] {
@@ -121,7 +121,7 @@ function forceSteps(best: StoppedMember, all: readonly StoppedMember[], recover:
   };
   const others = votersOf(best, all).filter(({ name }) => name !== machine.name);
   return [
-    { text: `${giveUp} Continue from ${machine.name}, which holds the most.` },
+    { text: `${dataLossWarning} Continue from ${machine.name}, which holds the most.` },
     ...(machine.line === "etcd" && doubtful > 0 ? [dropped] : []),
     ...(recover ?? actionSteps(machine, ["keep-copy", "force"])),
     ...others.flatMap((other) => actionSteps(other, ["move-away", "add"])),
@@ -197,7 +197,7 @@ function lastResortSteps(remedy: LastResort<StoppedMember>, all: readonly Stoppe
   if (remedy.kind === "trust-copy") {
     const kept = [...remedy.trust, ...remedy.start];
     const starts = recoverSteps(kept) ?? [...forEach(remedy.start, "start"), ...forEach(remedy.trust, "trust-copy")];
-    return [{ text: giveUp }, ...starts, ...replacementSteps(kept, remedy.replace)];
+    return [{ text: dataLossWarning }, ...starts, ...replacementSteps(kept, remedy.replace)];
   }
   const { from } = remedy;
   const stranded = strandedSteps(

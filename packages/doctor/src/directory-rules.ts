@@ -43,7 +43,7 @@ import {
 import { isWasteful } from "./space-rules.ts";
 
 /** A directory whose member could start. */
-export interface Whole extends ExaminedDirectory {
+export interface IntactDirectory extends ExaminedDirectory {
   readonly log: LogFacts;
   readonly database: DatabaseFacts;
 }
@@ -51,7 +51,7 @@ export interface Whole extends ExaminedDirectory {
 /** A hash of the keys at a revision that all whole directories have. */
 export type Hashes = ReadonlyMap<ExaminedDirectory, { readonly hash: number; readonly compactRevision: number }>;
 
-export const isWhole = (one: ExaminedDirectory): one is Whole => one.remains === undefined;
+export const isIntact = (one: ExaminedDirectory): one is IntactDirectory => one.remains === undefined;
 
 const pathsOf = (group: readonly ExaminedDirectory[]): string => group.map(({ path }) => path).join(", ");
 
@@ -88,7 +88,7 @@ function damageOf(one: ExaminedDirectory, machine: Machine, remedy: Remedy<Stopp
     return critical("directory-empty", path, { title: `${path} holds no member`, evidence, steps });
   }
   const copy = actionSteps(machine, ["keep-copy"]).map(({ text, command = "" }) => ({ text, command }));
-  const steps = [...(has("missing") ? [mount] : []), ...copy, ...wayBackIn(remedy, machine)];
+  const steps = [...(has("missing") ? [mount] : []), ...copy, ...rejoinSteps(remedy, machine)];
   if (!isUnreadable(log) && !isUnreadable(database)) {
     const ahead = [`the database has entry ${database.index}, but the WAL ends at ${log.last.index}`];
     return critical("log-truncated", path, { title: `the WAL in ${path} has lost its end`, evidence: ahead, steps });
@@ -99,7 +99,11 @@ function damageOf(one: ExaminedDirectory, machine: Machine, remedy: Remedy<Stopp
   return critical(`${part}-${problem}`, path, { title, evidence, steps });
 }
 
-function stateFindings(one: StoppedMember, { path, log, database }: Whole, remedy: Remedy<StoppedMember>): Finding[] {
+function stateFindings(
+  one: StoppedMember,
+  { path, log, database }: IntactDirectory,
+  remedy: Remedy<StoppedMember>,
+): Finding[] {
   const findings: Finding[] = [];
   if (one.condition === "removed") {
     const again = "run `quorate join` with an empty directory. With `quorate start`, add it again with `member apply`";
@@ -117,7 +121,7 @@ function stateFindings(one: StoppedMember, { path, log, database }: Whole, remed
       warning("member-fenced", path, {
         title: `${stoppedMemberName(one)} is fenced`,
         evidence: ["the cluster knows another disk for this member"],
-        steps: wayBackIn(remedy, machineOf(one)),
+        steps: rejoinSteps(remedy, machineOf(one)),
       }),
     );
   }
@@ -187,7 +191,7 @@ function timelineFindings(holders: readonly StoppedMember[], remedy: Remedy<Stop
   return evidence.length === 0 ? [] : [critical("split-cluster", "", { title, evidence, steps })];
 }
 
-function dataFindings(all: readonly Whole[], hashes: Hashes, machine: Machine): Finding[] {
+function dataFindings(all: readonly IntactDirectory[], hashes: Hashes, machine: Machine): Finding[] {
   const [comparable = []] = groupsOf(
     all.filter((one) => hashes.has(one)),
     (one) => hashes.get(one)?.compactRevision,
@@ -229,7 +233,7 @@ function refusalFindings({ path, identity }: ExaminedDirectory, machine: Machine
 }
 
 /** A member that cannot start returns as a new one only if others hold the data, or may do so. */
-function wayBackIn({ kind }: Remedy<StoppedMember>, machine: Machine): Step[] {
+function rejoinSteps({ kind }: Remedy<StoppedMember>, machine: Machine): Step[] {
   const rejoin = returnStep(machine);
   if (kind === "start") return [rejoin];
   if (kind === "choose") return [{ text: "Choose a timeline first." }];
@@ -243,10 +247,10 @@ const isUnseen = ({ log, database }: ExaminedDirectory): boolean =>
   [log, database].filter(isUnreadable).some(({ problem }) => problem === "in-use" || problem === "no-access");
 
 export function directoryReport(directories: readonly ExaminedDirectory[], hashes: Hashes): DoctorReport {
-  const whole = directories.filter(isWhole);
+  const whole = directories.filter(isIntact);
   const holders = holdersOf(directories.filter((one) => !isUnseen(one)));
   const remedy = remedyFor(holders);
-  const guide = ranked(holders).find(({ directory }) => isWhole(directory));
+  const guide = ranked(holders).find(({ directory }) => isIntact(directory));
   const some: Machine = { name: "NAME", peerUrls: [], line: guide === undefined ? "unknown" : machineOf(guide).line };
   const machineAt = (one: ExaminedDirectory): Machine => {
     const held = holders.find(({ directory, id }) => directory === one && id !== undefined);
@@ -260,11 +264,11 @@ export function directoryReport(directories: readonly ExaminedDirectory[], hashe
     ...directories.flatMap((one) =>
       freeSpaceFindings(one.path, one.freeSpace ?? [], partsOf(one).database?.bytes ?? 0),
     ),
-    ...directories.filter((one) => !isWhole(one)).map((one) => damageOf(one, machineAt(one), remedy)),
+    ...directories.filter((one) => !isIntact(one)).map((one) => damageOf(one, machineAt(one), remedy)),
     ...(comparisons.length > 0 ? comparisons : twinFindings(holders)),
-    ...holders.flatMap((one) => (isWhole(one.directory) ? stateFindings(one, one.directory, remedy) : [])),
+    ...holders.flatMap((one) => (isIntact(one.directory) ? stateFindings(one, one.directory, remedy) : [])),
     ...directories.flatMap((one) => refusalFindings(one, machineAt(one))),
-    ...directories.flatMap(({ path, aside = [] }) => quarantineFindings(path, aside)),
+    ...directories.flatMap(({ path, quarantined = [] }) => quarantineFindings(path, quarantined)),
   ];
   const isDecided = data.length === 0 && (remedy.kind === "start" || !directories.some(isUnseen));
   const recovery = isDecided ? recoveryAdvice(remedy, holders) : undefined;

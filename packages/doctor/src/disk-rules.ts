@@ -150,10 +150,12 @@ export function diskFindings(c: RuleContext, member: ObservedMember): Finding[] 
     path: labels["path"] ?? "",
     bytes: value,
   }));
-  const aside = (view?.metrics?.samples("quorate_disk_set_aside") ?? []).map(({ labels }) => labels["path"] ?? "");
+  const quarantined = (view?.metrics?.samples("quorate_disk_set_aside") ?? []).map(
+    ({ labels }) => labels["path"] ?? "",
+  );
   return [
     ...freeSpaceFindings(label, disks, view?.status?.dbSize ?? 0, label),
-    ...quarantineFindings(label, aside, label),
+    ...quarantineFindings(label, quarantined, label),
     ...slowDiskFindings(c, member),
   ];
 }

@@ -3,7 +3,7 @@ export { findingCodes } from "./codes.ts";
 export type { CommandStart } from "./rule-context.ts";
 export { Diagnosis } from "./diagnosis.ts";
 export type { ExaminedDirectory } from "./directory-recovery.ts";
-export { directoryReport, type Hashes, isWhole } from "./directory-rules.ts";
+export { directoryReport, type Hashes, isIntact } from "./directory-rules.ts";
 export {
   type Amounts,
   type Authorship,

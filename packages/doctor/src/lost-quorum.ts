@@ -14,14 +14,14 @@ import {
   withoutMissing,
 } from "@quorate/api";
 import type { RuleContext } from "./rule-context.ts";
-import { connectionFindings, isAnswering, connectionFaultsIn } from "./connection-rules.ts";
+import { connectionFindings, isAnswering, linkFaultsIn } from "./connection-rules.ts";
 import { counted, critical, type Finding, type Step } from "./finding.ts";
 import type { ObservedMember } from "./observation.ts";
 
 type Survivor = StatusHolder<ObservedMember>;
 
 const ifLost = (step: Step): Step => ({ ...step, onlyIf: "they are lost for good" });
-const giveUp = "Keep those machines off. Writes that only they had are lost.";
+const dataLossWarning = "Keep those machines off. Writes that only they had are lost.";
 const unlessFiles =
   "If files of theirs are left, even damaged ones, give all directories to `quorateutl doctor` instead.";
 
@@ -40,7 +40,7 @@ function forceSteps(c: RuleContext, best: ObservedMember, holders: readonly Surv
   const survivors = holders.map(({ row }) => row);
   const fenced = c.observation.members.filter((member) => member.state === "fenced" && !survivors.includes(member));
   return [
-    { text: `${giveUp} Continue from ${best.label}, which holds the most. ${unlessFiles}` },
+    { text: `${dataLossWarning} Continue from ${best.label}, which holds the most. ${unlessFiles}` },
     ...[...survivors, ...fenced].flatMap((one) => c.steps(one, "stop")),
     // A member of etcd tells only what it knows to be committed.
     ...(survivors.length < 2 || survivors.every(({ lastTerm }) => lastTerm > 0) ? [] : survivors).map((one) => ({
@@ -56,7 +56,7 @@ function forceSteps(c: RuleContext, best: ObservedMember, holders: readonly Surv
 /** Returns how the members come back that `quorate recover` has removed. */
 function returnSteps(c: RuleContext, from: ObservedMember, survivors: readonly ObservedMember[]): Step[] {
   if (usesStartLine(c.observation.members))
-    return [{ text: "Then start those machines, or new ones, with the usual line. They join by themselves." }];
+    return [{ text: "Then start those machines, or new ones, with the usual command line. They join by themselves." }];
   return startedVoters(c, survivors).flatMap((one) => (one.isForeign ? addAgain(c, one, from) : c.replacement(one)));
 }
 
@@ -70,12 +70,12 @@ function lastResortSteps(c: RuleContext, remedy: Remedy<Survivor>, holders: read
   if (isRecoverable(last) && from !== undefined && command !== undefined && survivors.every(recoverCommand)) {
     const text = "Continue with the running members. This shows its plan, and asks.";
     const after = last.kind === "force" ? returnSteps(c, from, survivors) : [again];
-    return [{ text: `${giveUp} ${unlessFiles}` }, { text, command, on: from.label }, ...after];
+    return [{ text: `${dataLossWarning} ${unlessFiles}` }, { text, command, on: from.label }, ...after];
   }
   if (last.kind === "force" && c.machine(last.from.row).line !== "start") return forceSteps(c, last.from.row, holders);
   if (last.kind !== "trust-copy") return last.kind === "start" || holders.length === 0 ? [] : [compareDirectories];
   const trust = last.trust.flatMap(({ row }) => c.steps(row, "stop", "trust-copy"));
-  return [{ text: `${giveUp} The running members keep all that they hold. ${unlessFiles}` }, ...trust, again];
+  return [{ text: `${dataLossWarning} The running members keep all that they hold. ${unlessFiles}` }, ...trust, again];
 }
 
 function survivorText({ row, last, condition }: Survivor, at: number): string {
@@ -101,7 +101,7 @@ function blockedQuorum(
 ): Finding | undefined {
   const { status } = c.observation;
   const causes = connectionFindings(c);
-  const blocked = connectionFaultsIn(c.observation).map(({ to }) => to);
+  const blocked = linkFaultsIn(c.observation).map(({ to }) => to);
   const usable = voters.filter(({ state }) => state !== "fenced");
   const possible = usable.filter((one) => isAnswering(one) || blocked.includes(one));
   if (causes.length === 0 || possible.length < status.quorum) return undefined;

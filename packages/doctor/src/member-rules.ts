@@ -17,7 +17,7 @@ import {
 } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
-import { connectionFaultsIn } from "./connection-rules.ts";
+import { linkFaultsIn } from "./connection-rules.ts";
 import { critical, type Finding, type Step, warning } from "./finding.ts";
 import { hasLeader, type ObservedMember, processesIn, startOf, reachesQuorum } from "./observation.ts";
 import { lostQuorum } from "./lost-quorum.ts";
@@ -155,7 +155,7 @@ function findingOf(c: RuleContext, member: ObservedMember): Finding | undefined 
   const { label, state, view } = member;
   const flapping = flappingEvidence(c, member);
   const isCutOff = state === "unstarted" || state === "unreachable";
-  const isBlocked = connectionFaultsIn(c.observation).some(({ to }) => to === member);
+  const isBlocked = linkFaultsIn(c.observation).some(({ to }) => to === member);
   // The finding about the cause has the steps.
   if (isCutOff && isBlocked && !c.observation.status.hasQuorum) return undefined;
   if (state === "unstarted") return view === undefined ? unstarted(c, member) : isolated(c, member);

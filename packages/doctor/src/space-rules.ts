@@ -73,10 +73,10 @@ const autoCompaction: Step = {
   text: "Give all members auto-compaction-mode=periodic and auto-compaction-retention=24h, unless a client such as Kubernetes compacts. Change each where it is set already: in its flag, its ETCD_AUTO_COMPACTION_ variable, or the configuration file. A member does not start with both the flag and the variable.",
 };
 
-const keepsRoom = (c: RuleContext): boolean =>
+const compactsNearQuota = (c: RuleContext): boolean =>
   c.observation.members.some(({ view }) => view?.metrics?.value("quorate_compaction_keeps_room") === 1);
 
-const fullPartIn = (c: RuleContext): number => (keepsRoom(c) ? fullPart.compacting : fullPart.plain);
+const fullPartIn = (c: RuleContext): number => (compactsNearQuota(c) ? fullPart.compacting : fullPart.plain);
 
 const fills = (member: ObservedMember, part: number): boolean =>
   (member.view?.status?.dbSize ?? 0) >= part * (quotaOf(member) ?? Number.POSITIVE_INFINITY);
@@ -217,7 +217,7 @@ export function spaceFindings(c: RuleContext): Finding[] {
   const { members } = c.observation;
   const quota = quotaFindings(c);
   const wasteful = members
-    .filter((member) => !keepsRoom(c) || !fills(member, cyclePartMin))
+    .filter((member) => !compactsNearQuota(c) || !fills(member, cyclePartMin))
     .filter(({ view }) => isWasteful(view?.status?.dbSize ?? 0, view?.status?.dbSizeInUse ?? 0));
   const evidence = wasteful.map(
     ({ label, view }) =>

@@ -14,7 +14,7 @@ export interface PortTrust {
   /** The certificates that the port shows, in DER. They contain the names of their issuers. */
   readonly chain: Buffer;
   /** The names of the CAs that it trusts, in DER. Empty if it names none. */
-  readonly authorities: readonly Buffer[];
+  readonly cas: readonly Buffer[];
 }
 
 const messageTypes = { certificate: 11, certificateRequest: 13, serverHelloDone: 14 } as const;
@@ -40,7 +40,7 @@ function trustIn(received: Buffer): PortTrust | undefined {
   if (chain === undefined || bodyOf(messageTypes.serverHelloDone) === undefined) return undefined;
   // The names follow the types of certificates and the algorithms of signatures.
   const names = request && itemsOf(request.subarray(1 + (request[0] ?? 0)), 2, 2)[1]?.body;
-  return { chain, authorities: names === undefined ? [] : itemsOf(names, 2, 2).map(({ body }) => body) };
+  return { chain, cas: names === undefined ? [] : itemsOf(names, 2, 2).map(({ body }) => body) };
 }
 
 /** Sends only the first message of a handshake. Undefined if the port does not answer it with TLS 1.2. Never rejects. */

@@ -1,6 +1,6 @@
 import { invariant } from "@quorate/base";
 import { judgeBySearch } from "./judge-by-search.ts";
-import type { History } from "./operation.ts";
+import type { ClientHistory } from "./operation.ts";
 import { prepareHistory } from "./prepare.ts";
 import { judgeByRevision } from "./revision-order.ts";
 import type { HistoryVerdict } from "./verdict.ts";
@@ -42,7 +42,7 @@ function agreed(first: HistoryVerdict, second: HistoryVerdict): HistoryVerdict {
  * - Every write creates one revision, and only recorded clients write. A revision without a possible write is a
  *   violation.
  */
-export function checkHistory(history: History, options: CheckOptions = {}): HistoryVerdict {
+export function checkHistory(history: ClientHistory, options: CheckOptions = {}): HistoryVerdict {
   for (const [place, { invoke, return: end, result }] of history.operations.entries()) {
     if (result.status === "unknown") continue;
     invariant(invoke <= end, "an operation returned before it began", () => ({ place, invoke, end }));

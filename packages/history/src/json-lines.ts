@@ -73,7 +73,7 @@
 import { FieldError, JsonFields, HistoryFormatError } from "./json-fields.ts";
 import { readRequest, readResponse } from "./json-requests.ts";
 import type {
-  History,
+  ClientHistory,
   HistoryRequest,
   HistoryStart,
   HistoryOperation,
@@ -83,7 +83,7 @@ import type {
 
 /** A history with the line number of each operation, from 1. */
 export interface RecordedHistory {
-  readonly history: History;
+  readonly history: ClientHistory;
   readonly lines: readonly number[];
 }
 
@@ -208,7 +208,7 @@ function checkPast({ request, result }: HistoryOperation, start: HistoryStart | 
 }
 
 /** Writes a history as JSON lines, each with a newline at its end. */
-export function* formatHistory(history: History): Generator<string> {
+export function* formatHistory(history: ClientHistory): Generator<string> {
   if (history.start !== undefined) yield `${JSON.stringify({ start: history.start })}\n`;
   for (const operation of history.operations) yield `${JSON.stringify(operation)}\n`;
 }

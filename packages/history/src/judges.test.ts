@@ -7,11 +7,11 @@ import { breakages, breakHistory } from "./generate/break-history.ts";
 import { type GenerateOptions, generateHistory } from "./generate/generate-history.ts";
 import { matchResponse } from "./match.ts";
 import { ModelStore } from "./model-store.ts";
-import type { History, HistoryOperation } from "./operation.ts";
+import type { ClientHistory, HistoryOperation } from "./operation.ts";
 import { isSerializable } from "./requests.ts";
 
 /** Tries every order of every selection of the unknown operations, directly by the definition. */
-function bruteForce({ operations }: History): boolean {
+function bruteForce({ operations }: ClientHistory): boolean {
   const last = Math.max(1, ...operations.map(({ result }) => (result.status === "ok" ? result.revision : 1)));
   const place = (rest: readonly HistoryOperation[], done: readonly HistoryOperation[]): boolean => {
     if (rest.every(({ result }) => result.status === "unknown") && replays(done, last)) return true;

@@ -182,7 +182,7 @@ export interface HistoryStart {
 }
 
 /** All operations of a cluster's clients, in any order. There must have been no other writers. */
-export interface History {
+export interface ClientHistory {
   /** Default: a new, empty store. */
   readonly start?: HistoryStart;
   readonly operations: readonly HistoryOperation[];

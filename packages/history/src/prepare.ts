@@ -1,5 +1,5 @@
 import { collectEvidence, possibleWrites } from "./unacknowledged-writes.ts";
-import type { History, HistoryStart, OkResult, HistoryOperation, RangeRequest } from "./operation.ts";
+import type { ClientHistory, HistoryStart, OkResult, HistoryOperation, RangeRequest } from "./operation.ts";
 import { canWrite, hasWritten, isSerializable } from "./requests.ts";
 import type { HistoryViolation, ViolationKind } from "./verdict.ts";
 
@@ -137,7 +137,7 @@ function byRevision(operations: readonly HistoryOperation[], places: number[]): 
 /**
  * Finds violations that no order can explain, and assigns revisions to unknown writes when there is only one candidate.
  */
-export function prepareHistory(history: History): Prepared | HistoryViolation {
+export function prepareHistory(history: ClientHistory): Prepared | HistoryViolation {
   const { operations, start = emptyStart } = history;
   const classified = classify(operations);
   const first = start.revision;

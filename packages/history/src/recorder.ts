@@ -1,5 +1,5 @@
 import { invariant } from "@quorate/base";
-import type { History, HistoryRequest, HistoryStart, HistoryOperation, OperationResult } from "./operation.ts";
+import type { ClientHistory, HistoryRequest, HistoryStart, HistoryOperation, OperationResult } from "./operation.ts";
 
 /** Position of an operation in the history, returned by {@link HistoryRecorder.invoke}. */
 export type OperationId = number;
@@ -60,7 +60,7 @@ export class HistoryRecorder {
   }
 
   /** Returns a copy of the history so far. Unfinished operations have an unknown result. */
-  history(): History {
+  history(): ClientHistory {
     const operations: HistoryOperation[] = this.#operations.map((operation) => ({
       ...operation,
       return: Math.max(operation.return, operation.invoke),

@@ -43,7 +43,7 @@ export interface CursorHost {
 }
 
 /** Keys to sort: columns of numbers, and the values if they are sorted by value. */
-interface Gathered {
+interface SortColumns {
   readonly main: NumberColumn;
   readonly sub: WordColumn;
   readonly target: NumberColumn;
@@ -71,7 +71,7 @@ export class RangeCursor {
   readonly #filter: RevisionFilter | undefined;
   readonly #limit: number;
   readonly #keysOnly: boolean;
-  readonly #gathered: Gathered | undefined;
+  readonly #gathered: SortColumns | undefined;
   readonly #target: SortTarget;
   /** How many keys are collected before sorting. If a request has a sort target but no order, etcd applies the limit here. */
   readonly #gatherMax: number;
@@ -213,7 +213,7 @@ export class RangeCursor {
 
   /** @param unbounded whether the caller wants the whole range in one step. */
   #gather(unbounded: boolean): void {
-    const { main, sub, target, values, runs } = this.#gathered as Gathered;
+    const { main, sub, target, values, runs } = this.#gathered as SortColumns;
     const { index, reads } = this.#host;
     const { records } = index;
     while (this.#matched < this.#gatherMax) {
@@ -242,7 +242,7 @@ export class RangeCursor {
   }
 
   #emitSorted(bytesMax: number, rows: Uint8Array[]): void {
-    const { main, sub, runs } = this.#gathered as Gathered;
+    const { main, sub, runs } = this.#gathered as SortColumns;
     const full = this.#limit > 0 ? this.#limit : Number.POSITIVE_INFINITY;
     let bytes = bytesMax;
     while (this.#walk.left > 0 && bytes > 0) {
@@ -270,7 +270,7 @@ export class RangeCursor {
   }
 }
 
-function gatherBy(target: SortTarget, descend: boolean): Gathered {
+function gatherBy(target: SortTarget, descend: boolean): SortColumns {
   const main = new NumberColumn();
   const sub = new WordColumn();
   const column = target === SortTarget.mod ? main : new NumberColumn();

@@ -1,5 +1,5 @@
 /** Creates the directory of a new WAL atomically. */
-import type { Disk, DiskFile, FileLock } from "@quorate/base";
+import { type Disk, type DiskFile, type FileLock, parentDirectory } from "@quorate/base";
 import { WalError } from "./errors.ts";
 import { prepareSegment } from "./next-segment.ts";
 import { hasWal } from "./segment-name.ts";
@@ -40,8 +40,8 @@ export async function createWalDirectory(
     await disk.syncDirectory(temporary);
     disk.removeTree(directory);
     disk.rename(temporary, directory);
-    await disk.syncDirectory(parentOf(directory));
-    for (const parent of parents) await disk.syncDirectory(parentOf(parent));
+    await disk.syncDirectory(parentDirectory(directory));
+    for (const parent of parents) await disk.syncDirectory(parentDirectory(parent));
     markInUse(disk, directory);
     return { file: disk.open(`${directory}/${name}`, "write"), lock };
   } catch (error) {
@@ -70,13 +70,7 @@ function checkReplaceable(disk: Disk, directory: string): void {
 /** Returns the missing directories above `path`, the lowest first. */
 function missingParents(disk: Disk, path: string): string[] {
   const missing: string[] = [];
-  for (let parent = parentOf(path); disk.info(parent) === undefined; parent = parentOf(parent)) missing.push(parent);
+  for (let parent = parentDirectory(path); disk.info(parent) === undefined; parent = parentDirectory(parent))
+    missing.push(parent);
   return missing;
-}
-
-/** Returns the directory of `path`. */
-export function parentOf(path: string): string {
-  const end = path.replace(/\/+$/, "").lastIndexOf("/");
-  if (end < 0) return ".";
-  return end === 0 ? "/" : path.slice(0, end);
 }

@@ -36,8 +36,6 @@ export type RecordType = (typeof RecordType)[keyof typeof RecordType];
 
 /** No request and no message of a peer is larger. etcd 3.4 cannot read records of 10 MiB or more, which it can write. */
 export const recordBytesMax: number = 512 * 1024 * 1024;
-/** A disk writes each sector completely or not at all. */
-export const sectorBytes = 512;
 
 /** Size of the buffers in which frames are encoded. */
 const bufferBytes = 256 * 1024;

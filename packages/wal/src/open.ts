@@ -1,7 +1,15 @@
 /** Opens the segments of a WAL for writing: locks, reads and repairs them, and clears the unused space. */
-import { type Disk, DiskError, type DiskFile, type FileLock, invariant, type LogIndex } from "@quorate/base";
+import {
+  type Disk,
+  DiskError,
+  type DiskFile,
+  type FileLock,
+  invariant,
+  type LogIndex,
+  parentDirectory,
+} from "@quorate/base";
 import type { Entry, HardState } from "@quorate/raft";
-import { lockWal, parentOf } from "./create.ts";
+import { lockWal } from "./create.ts";
 import { WalError } from "./errors.ts";
 import { FrameBuffer, RecordType } from "./frame.ts";
 import {
@@ -59,7 +67,7 @@ export async function openSegments(
     await lockTail(disk, segments[segments.length - 1] as OpenSegment);
     // A killed process may have renamed the files without an fsync. If a name is lost, all new entries in that segment
     // are lost too.
-    await Promise.all([disk.syncDirectory(directory), disk.syncDirectory(parentOf(directory))]);
+    await Promise.all([disk.syncDirectory(directory), disk.syncDirectory(parentDirectory(directory))]);
     const replay = new Replay(from);
     const walked = walk(segments, (reader) => replay.visit(reader), onRead);
     if (!replay.foundStart) {

@@ -22,9 +22,9 @@
  * etcd has only the first, third and fifth rule. It treats every length that is too large as torn. So in etcd, a
  * flipped bit in a length field can lose entries.
  */
-import { crc32cUpdate, type DiskFile, emptyBytes } from "@quorate/base";
+import { crc32cUpdate, type DiskFile, emptyBytes, sectorBytes } from "@quorate/base";
 import { WalCorruptError } from "./errors.ts";
-import { RecordType, sectorBytes } from "./frame.ts";
+import { RecordType } from "./frame.ts";
 
 const chunkBytes = 1024 * 1024;
 

@@ -1,4 +1,11 @@
-import { type Breakage, breakages, breakHistory, checkHistory, generateHistory, type History } from "@quorate/history";
+import {
+  type Breakage,
+  breakages,
+  breakHistory,
+  checkHistory,
+  generateHistory,
+  type ClientHistory,
+} from "@quorate/history";
 import { expect, test } from "vitest";
 import { realBinary, runProgram } from "../../support/index.ts";
 
@@ -6,7 +13,7 @@ const porcupine = realBinary("porcupine-check");
 
 interface Case {
   readonly name: string;
-  readonly history: History;
+  readonly history: ClientHistory;
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { ServiceError } from "@grpc/grpc-js";
 import { SeededRandom } from "@quorate/base";
-import { type History, HistoryRecorder, type HistoryRequest, type OperationResult } from "@quorate/history";
+import { type ClientHistory, HistoryRecorder, type HistoryRequest, type OperationResult } from "@quorate/history";
 import { KvClient } from "../../e2e/support/kv-client.ts";
 import { pause, testSeed } from "../../support/index.ts";
 import { send } from "./wire.ts";
@@ -96,7 +96,7 @@ export class RecordingClients {
   }
 
   /** Stops the clients, and returns all recorded requests. */
-  async stop(): Promise<History> {
+  async stop(): Promise<ClientHistory> {
     this.#stopped = true;
     await Promise.all(this.#running);
     for (const client of this.#clients) client.close();

@@ -62,7 +62,7 @@ export interface SnapshotNeeds {
 
 /** Returns why a snapshot is due, for the log. */
 export function snapshotReason({ base, setup, eventBytes, nowMs, intervalMs }: SnapshotNeeds): string | undefined {
-  if (base === undefined) return "the target lacks a segment or the time of a lease";
+  if (base === undefined) return "the target lacks a segment or the TTL of a lease";
   if (setup !== base.setup) return "users, roles or public keys have changed";
   // An export contains all these events, and must fit the quota.
   if (eventBytes >= Math.max(eventBytesMin, base.bytes / 2)) return "many events were shipped";

@@ -29,7 +29,7 @@ export class StalledError extends Error {}
 /** The work of an agent while one stream of its watch lasts. So long, the cluster has one timeline. */
 export class Recording {
   readonly position: RecordingStart;
-  /** The target lacks a segment or the time of a lease, and no snapshot was saved since. */
+  /** The target lacks a segment or the TTL of a lease, and no snapshot was saved since. */
   needsSnapshot = false;
   /** By the monotonic clock. */
   endedMs: number | undefined;

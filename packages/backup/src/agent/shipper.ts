@@ -94,7 +94,7 @@ export class Shipper {
 
   /**
    * Ships until the watch has ended and the queue is empty. The queue may be all that is left of a cluster, so only a
-   * stop of the agent gives it up.
+   * stop of the agent drops it.
    */
   async run(watchEnded: AbortSignal): Promise<void> {
     const { signal, intervalMs } = this.#context;

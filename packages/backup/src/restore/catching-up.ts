@@ -5,7 +5,7 @@ import type { BackupTarget } from "../target.ts";
 import { pause, type LongTask } from "../work.ts";
 import { lastRevisionOf } from "./retained.ts";
 
-export interface Waiting extends LongTask {
+export interface AgentWait extends LongTask {
   /** How long a working agent may need, in addition to its interval. */
   readonly graceMs?: number;
 }
@@ -20,7 +20,7 @@ export const storedSettings = ({ store }: BackupTarget): Promise<StoredSettings>
 export async function waitForAgent(
   target: BackupTarget,
   isWanted: (newest: Timeline) => boolean,
-  work: Waiting,
+  work: AgentWait,
 ): Promise<Timeline[]> {
   const { signal, graceMs = graceMsDefault } = work;
   const startedMs = performance.now();

@@ -24,7 +24,7 @@ async function keysText(target: BackupTarget, timeline: Timeline, path: string, 
 }
 
 /** Returns a line for each retained timeline and for those after it, with the number of keys at its end. */
-export async function timelineLines(
+export async function retainedTimelineLines(
   target: BackupTarget,
   timelines: readonly Timeline[],
   work: LongTask,
@@ -55,7 +55,7 @@ export async function chooseSafely(
     `the cluster has left timeline ${retained.name}, so the newer state may lack writes`,
     `Choose a timeline by its number, such as --history ${retained.number}.`,
   );
-  error.details = await timelineLines(target, timelines, work);
+  error.details = await retainedTimelineLines(target, timelines, work);
   throw error;
 }
 

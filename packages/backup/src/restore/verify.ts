@@ -12,7 +12,7 @@ import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
 import { skewMsMax, timeText } from "../times.ts";
 import type { LongTask } from "../work.ts";
-import { isBehindCluster, storedSettings, waitForAgent, type Waiting } from "./catching-up.ts";
+import { isBehindCluster, storedSettings, waitForAgent, type AgentWait } from "./catching-up.ts";
 import { lastRevisionOf, retainedAdvice, retainedTimelines, retainedText } from "./retained.ts";
 import { chooseTimeline } from "./point.ts";
 import { rebuild } from "./rebuild.ts";
@@ -22,7 +22,7 @@ const failed = (text: string): Check => ({ level: "error", text });
 const seeLog = "See whether `quoratectl backup run` is running, and read its log.";
 
 /** What the cluster had when the check began. */
-interface Goal extends ClusterHead {
+interface ClusterBaseline extends ClusterHead {
   readonly atMs: number;
   /** Or why it is unknown, as with etcd 3.4, and for a user who may not read it. */
   readonly auth: AuthState | string;
@@ -41,7 +41,7 @@ async function headOfAny(client: Client, signal: AbortSignal): Promise<ClusterHe
   }
 }
 
-async function readGoal(client: Client, { signal }: LongTask): Promise<Goal> {
+async function readGoal(client: Client, { signal }: LongTask): Promise<ClusterBaseline> {
   const atMs = Date.now();
   const head = await headOfAny(client, signal);
   const auth = await client.auth.status({ signal }).catch(errorText);
@@ -54,9 +54,9 @@ function notCompared(client: Client, error: unknown): Check {
   const why = `${client.endpoints.join()}: ${error.message}${error.explanation ? ` (${error.explanation})` : ""}`;
   // A port with TLS closes a plain connection. A machine that waits, or has no quorum, says so instead.
   const { isDialing, fault } = callFailureOf(why);
-  const isShutOut = fault === "tls" || (isDialing && fault === "closed");
+  const isRejected = fault === "tls" || (isDialing && fault === "closed");
   const isExcused =
-    !isShutOut && (error.status === Status.deadlineExceeded || isCompactedError(error) || isTemporary(error));
+    !isRejected && (error.status === Status.deadlineExceeded || isCompactedError(error) || isTemporary(error));
   return {
     isUncompared: true,
     level: isExcused ? "warning" : "error",
@@ -64,7 +64,7 @@ function notCompared(client: Client, error: unknown): Check {
   };
 }
 
-function checkAge(timeline: Timeline, goal: Goal): Check {
+function checkAge(timeline: Timeline, goal: ClusterBaseline): Check {
   if (timeline.clusterId !== goal.clusterId)
     return failed(
       `this is the backup of cluster ${timeline.clusterId}, but the endpoints belong to cluster ${goal.clusterId}`,
@@ -100,16 +100,16 @@ const isOlder = (a: AuthState, b: AuthState): boolean =>
 
 const lacksUsers = failed(`the backup lacks the latest change of users, roles or authentication. ${seeLog}`);
 
-interface Verifying {
+interface VerifyContext {
   readonly target: BackupTarget;
   readonly client: Client;
-  readonly work: Waiting;
+  readonly work: AgentWait;
   /** What the backup must contain, or a check that says why this is unknown. */
-  readonly goal: Goal | Check;
+  readonly goal: ClusterBaseline | Check;
 }
 
 async function checkState(
-  { target, client, work, goal }: Verifying,
+  { target, client, work, goal }: VerifyContext,
   timeline: Timeline,
   path: string,
 ): Promise<Check[]> {
@@ -136,7 +136,7 @@ async function checkState(
   return [...checks, comparison, isOlder(await withDatabase(path, "read", authStateOf), goal.auth) ? lacksUsers : age];
 }
 
-const checkNewest = (verifying: Verifying, timelines: readonly Timeline[]): Promise<Check[]> =>
+const checkNewest = (verifying: VerifyContext, timelines: readonly Timeline[]): Promise<Check[]> =>
   withScratchFile((path) => checkState(verifying, chooseTimeline(timelines, {}), path)).catch((error: unknown) => {
     if (!(error instanceof UnrestorableError)) throw error;
     return [failed(`${error.message}. ${error.advice}`)];
@@ -156,7 +156,7 @@ export function checkSnapshots(timeline: Timeline, intervalMs: number = Infinity
 }
 
 /** Rebuilds the newest state, compares it with the cluster if that answers, and reads every segment. */
-export async function verifyTarget(target: BackupTarget, client: Client, work: Waiting): Promise<Check[]> {
+export async function verifyTarget(target: BackupTarget, client: Client, work: AgentWait): Promise<Check[]> {
   const goal = await readGoal(client, work).catch((error: unknown) => notCompared(client, error));
   const verifying = { target, client, work, goal };
   let timelines = await waitForAgent(target, (newest) => "level" in goal || !isBehindCluster(newest, goal), work);

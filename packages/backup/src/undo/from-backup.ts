@@ -4,7 +4,7 @@ import type { Client } from "@quorate/client";
 import { type RequestRange, readHead, type Selection } from "@quorate/keys";
 import { BackupError } from "../errors.ts";
 import { liveKeys, rowsAfter, withDatabase } from "../format/database.ts";
-import { isBehindCluster, waitForAgent, type Waiting } from "../restore/catching-up.ts";
+import { isBehindCluster, waitForAgent, type AgentWait } from "../restore/catching-up.ts";
 import { chooseSafely } from "../restore/choice.ts";
 import { retainedAdvice, retainedTimelines, retainedText } from "../restore/retained.ts";
 import type { RestoreRequest } from "../restore/point.ts";
@@ -24,7 +24,7 @@ export async function keysInBackup(
   client: Client,
   target: BackupTarget,
   request: RestoreRequest & { readonly ranges: readonly RequestRange[]; readonly lostAfter?: number | undefined },
-  work: Waiting,
+  work: AgentWait,
 ): Promise<BackupKeys> {
   const head = await readHead(client, work.signal, request.ranges[0]?.key);
   const { clusterId } = head;

@@ -1,5 +1,5 @@
 /** backup accept */
-import { retainedTimelines, timelineLines, release } from "@quorate/backup";
+import { retainedTimelines, retainedTimelineLines, release } from "@quorate/backup";
 import { escapeControls } from "@quorate/base";
 import { confirm } from "../confirm.ts";
 import type { Context } from "../ctl/context.ts";
@@ -14,7 +14,7 @@ export async function accept(c: Context): Promise<number> {
     return {
       target: opened,
       retained: retainedTimelines(timelines),
-      lines: await timelineLines(opened, timelines, work),
+      lines: await retainedTimelineLines(opened, timelines, work),
     };
   });
   if (retained.length === 0) {

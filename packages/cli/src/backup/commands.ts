@@ -35,7 +35,7 @@ const commands: readonly CtlCommand[] = [
     usage: "<target>",
     help: "Reads every segment, rebuilds the newest state, and fails if a running cluster has other or newer writes",
     options: [identityOption],
-    run: async (c) => (await import("./read.ts")).verifyBackup(c),
+    run: async (c) => (await import("./read.ts")).verifyBackupTarget(c),
   },
   {
     path: ["backup", "accept"],

@@ -58,7 +58,7 @@ const namesCluster = ({ options, io: { variables } }: Context): boolean =>
     (name) => cleanSetting(variables[typedVariableName(variables, name)] ?? "") !== "",
   );
 
-export async function verifyBackup(c: Context): Promise<number> {
+export async function verifyBackupTarget(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = backupFormOf(c, "json");
   const client = await c.statusClient();

@@ -1,14 +1,14 @@
 import { loadCached } from "@quorate/platform/code-cache";
+import { versionText } from "@quorate/server/version";
 import { stopWithDev } from "../dev/parent.ts";
 import { obeySignalsAsFirstProcess } from "../first-process.ts";
-import { serverVersionText } from "../version.ts";
 import type * as member from "./member.ts";
 
 /** Loads only the modules that the command needs, so that `--version` answers at once. */
 async function main(args: readonly string[]): Promise<number> {
   const [first] = args;
   if (args.length === 1 && /^-{0,2}version$/.test(first ?? "")) {
-    process.stdout.write(serverVersionText(process.version, process.platform, process.arch));
+    process.stdout.write(versionText({ nodeVersion: process.version, platform: process.platform, arch: process.arch }));
     return 0;
   }
   if (first === "help")

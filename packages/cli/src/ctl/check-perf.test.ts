@@ -5,7 +5,7 @@ const quick = Array.from({ length: 140 }, () => 0.01);
 const judge = (seconds: number[], errors: [string, number][] = []): string[] =>
   verdict({ seconds, errors: new Map(errors), elapsedMs: 1000 }, 150);
 
-test("check perf passes with 90 % of the rate, and fails with less, a slow write, uneven times or an error", () => {
+test("check perf passes with 90 % of the throughput, and fails with less, a slow write, uneven latency or an error", () => {
   expect(judge(quick)).toEqual([
     "PASS: Throughput is 140 writes/s",
     "PASS: Slowest request took 0.010000s",

@@ -1,4 +1,4 @@
-/** The command check perf: writes at a fixed rate for a minute, and judges the times with the limits of etcdctl. */
+/** The command check perf: writes at a fixed rate for a minute, and judges throughput and latency by the limits of etcdctl. */
 import { randomBytes } from "node:crypto";
 import { concatBytes, errorText } from "@quorate/base";
 import { type Client, prefixEnd } from "@quorate/client";

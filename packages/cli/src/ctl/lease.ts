@@ -70,7 +70,7 @@ const revoke: CtlCommand = {
 const timeToLive: CtlCommand = {
   path: ["lease", "timetolive"],
   usage: "<leaseID> [options]",
-  help: "Prints the remaining time of a lease, and its keys with --keys",
+  help: "Prints the remaining TTL of a lease, and its keys with --keys",
   options: [{ name: "keys", kind: "bool", fallback: "false", help: "Print the keys of the lease" }],
   async run(c) {
     const id = leaseArgument(c, "lease timetolive command needs lease ID as argument");

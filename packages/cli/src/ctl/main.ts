@@ -1,12 +1,12 @@
 /** quoratectl has the commands of etcdctl v3. */
 import { hideSecret } from "@quorate/base";
+import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/version";
 import { backupCommands } from "../backup/commands.ts";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
 import { type Option, Options, takeVariables } from "../pflag.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import type { CommandShape } from "../tool-shape.ts";
-import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
 import { authCommands } from "./auth.ts";
 import { checkPerf } from "./check-perf.ts";
 import { clusterCommands } from "./cluster.ts";

@@ -20,7 +20,7 @@ const barWidth = 24;
 /** Without a terminal, a wait is printed when it has lasted for this time. */
 const waitShownMs = 2000;
 
-/** Returns the line that starts a new member. @param members the present ones. */
+/** Returns the command line that starts a new member. @param members the present ones. */
 export function joinLine(
   edit: MemberEdit,
   { id, plan }: Operation,

@@ -36,7 +36,7 @@ export function setupLines({ isPowerShell, binFolder }: Shell, endpoints: string
   return [path, cluster];
 }
 
-/** Returns the line that runs `quorate` with these arguments. */
+/** Returns the command line that runs `quorate` with these arguments. */
 export function quorateLine({ isPowerShell, binFolder }: Shell, args: readonly string[]): string {
   const words = [join(binFolder ?? "", "quorate"), ...args];
   return isPowerShell ? `& ${words.map(powerShellWord).join(" ")}` : words.map(shellWord).join(" ");

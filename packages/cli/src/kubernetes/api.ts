@@ -15,11 +15,13 @@ const groups = {
 } as const;
 type Kind = keyof typeof groups;
 
-export type Marks = Partial<Readonly<Record<"labels" | "annotations", Readonly<Record<string, string>>>>>;
+export type LabelsAndAnnotations = Partial<
+  Readonly<Record<"labels" | "annotations", Readonly<Record<string, string>>>>
+>;
 
 /** The fields that the jobs use. The data of a Secret is in base64. */
 export interface KubernetesObject {
-  readonly metadata: Marks & {
+  readonly metadata: LabelsAndAnnotations & {
     readonly name: string;
     readonly generation?: number;
     readonly deletionTimestamp?: string;
@@ -28,7 +30,7 @@ export interface KubernetesObject {
   readonly spec?: {
     readonly replicas: number;
     readonly template: {
-      readonly metadata: Marks;
+      readonly metadata: LabelsAndAnnotations;
       readonly spec: { readonly containers: readonly { readonly name: string }[] };
     };
   };

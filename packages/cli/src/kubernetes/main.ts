@@ -8,7 +8,7 @@ import { explained } from "../lifecycle/main.ts";
 import { nodeIo } from "../node-io.ts";
 import type { Option, Options } from "../pflag.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
-import { type Marks, openKubernetes } from "./api.ts";
+import { type LabelsAndAnnotations, openKubernetes } from "./api.ts";
 import { bootstrapOnce } from "./bootstrap.ts";
 import { awaitJob } from "./init-job.ts";
 import { prepareChange } from "./prepare.ts";
@@ -115,7 +115,7 @@ export function runKubernetes(args: readonly string[]): Promise<number> {
       if (word !== undefined) throw new CommandError(Exit.error, `unexpected argument ${JSON.stringify(word)}`);
       const api = openKubernetes(io);
       const name = options.string("name");
-      return { io, options, api, name, marks: JSON.parse(options.string("marks")) as Marks };
+      return { io, options, api, name, marks: JSON.parse(options.string("marks")) as LabelsAndAnnotations };
     },
     release: async () => undefined,
   };

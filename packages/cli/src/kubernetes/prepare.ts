@@ -1,6 +1,6 @@
 /** The hook before each change of a release. All its refusals come before the removal of members. */
 import { CommandError, Exit } from "../io.ts";
-import { hasCondition, type KubernetesObject, type Marks } from "./api.ts";
+import { hasCondition, type KubernetesObject, type LabelsAndAnnotations } from "./api.ts";
 import { checkInitRequest } from "./bootstrap.ts";
 import { deleteFailedJob } from "./init-job.ts";
 import { applyShrink, readReleaseMembers, withKeyFlags } from "./members.ts";
@@ -23,7 +23,7 @@ export interface ReleaseChange {
   readonly request: InitRequest;
 }
 
-interface Present {
+interface ReleaseState {
   readonly set: KubernetesObject | undefined;
   readonly pods: readonly KubernetesObject[];
   /** Undefined before the installation. */
@@ -47,7 +47,10 @@ async function checkName(release: Release, chart: string): Promise<void> {
   );
 }
 
-async function look(release: Release, { template, chart, replicas, request }: ReleaseChange): Promise<Present> {
+async function readReleaseState(
+  release: Release,
+  { template, chart, replicas, request }: ReleaseChange,
+): Promise<ReleaseState> {
   const set = await release.api.get("statefulsets", release.name);
   if (template === "") return { set, pods: [], replicasNow: set?.spec?.replicas };
   if (set === undefined) await checkName(release, chart);
@@ -72,10 +75,11 @@ async function recordChange(release: Release, { replicas, request }: ReleaseChan
 async function checkRestart(
   release: Release,
   { template, replicas, forceRestart }: ReleaseChange,
-  { set, pods, replicasNow = 0 }: Present,
+  { set, pods, replicasNow = 0 }: ReleaseState,
   cluster: Omit<RestartFacts, "pods">,
 ): Promise<void> {
-  const differs = (marks: Marks | undefined): boolean => marks?.annotations?.["quorate/template"] !== template;
+  const differs = (marks: LabelsAndAnnotations | undefined): boolean =>
+    marks?.annotations?.["quorate/template"] !== template;
   // The change raises the generation, so a code that stays in the values counts only once.
   const code = `${template}-${set?.metadata.generation ?? 0}`;
   if (!differs(set?.spec?.template.metadata) || forceRestart === code) return;
@@ -94,7 +98,7 @@ async function checkRestart(
 async function prepareMembers(
   release: Release,
   change: ReleaseChange,
-  present: Present,
+  present: ReleaseState,
   access: readonly string[],
 ): Promise<number> {
   const { io, name } = release;
@@ -126,7 +130,7 @@ async function prepareMembers(
 export async function prepareChange(release: Release, change: ReleaseChange): Promise<number> {
   const { api, io } = release;
   const { secrets, job } = change;
-  const present = await look(release, change);
+  const present = await readReleaseState(release, change);
   await checkInitRequest(release, change.request, () => showsMember(io, present.pods));
   // The Job waits for the key of a parent chart. Pods that run must not be restarted for a key that may never come.
   const mayComeLater = secrets.keySecret !== "" && job !== "" && !present.pods.some(isPodRunning);

@@ -1,6 +1,6 @@
 /** One installation of the Helm chart, as its jobs see it. */
 import { CommandError, Exit, type Io } from "../io.ts";
-import type { KubernetesApi, KubernetesObject, Marks } from "./api.ts";
+import type { KubernetesApi, KubernetesObject, LabelsAndAnnotations } from "./api.ts";
 import type { BootstrapRecord } from "./verdicts.ts";
 
 export interface Release {
@@ -8,7 +8,7 @@ export interface Release {
   readonly api: KubernetesApi;
   /** Of the StatefulSet. The names of all other objects begin with it. */
   readonly name: string;
-  readonly marks: Marks;
+  readonly marks: LabelsAndAnnotations;
 }
 
 /** After this exit code, Kubernetes does not repeat a job of the chart. */

@@ -29,7 +29,12 @@ export const colonWarning =
   "Warning: --user takes no password here, so the colon and the text after it are a part of the name.\n";
 
 /** @param holders the common names of the new certificates, by the prefix of their files. */
-function checkOut(c: UtlContext, path: string, key: ClusterKey, holders: Readonly<Record<string, string>>): void {
+function checkOutputFolder(
+  c: UtlContext,
+  path: string,
+  key: ClusterKey,
+  holders: Readonly<Record<string, string>>,
+): void {
   const out = c.options.string("out");
   for (const [prefix, holder] of Object.entries(holders)) {
     const paths = credentialPaths(out, prefix);
@@ -75,7 +80,7 @@ export async function issueClient(c: UtlContext, path: string, key: ClusterKey):
   if (user.includes(":")) c.io.err(colonWarning);
   if (c.disk.info(credentialPaths(out, "peer-").cert) !== undefined)
     throw new CommandError(Exit.error, `${out} has the certificates of a member; name another folder`);
-  checkOut(c, path, key, { "": user });
+  checkOutputFolder(c, path, key, { "": user });
   saveCredentials(out, await clientCredentials(key, user, { generation: newest(key), validDays }));
   const paths = credentialPaths(out);
   return [
@@ -100,7 +105,7 @@ export async function issueMember(c: UtlContext, path: string, key: ClusterKey):
       Exit.badArgs,
       `--hosts has ${JSON.stringify(wrong)}; write host names and addresses, without ports`,
     );
-  checkOut(c, path, key, { "": "", "peer-": name });
+  checkOutputFolder(c, path, key, { "": "", "peer-": name });
   const hosts = [...given, "localhost", "127.0.0.1", "::1"];
   const { clients, members } = await memberCredentials(key, { name, hosts, validDays });
   saveCredentials(out, clients);

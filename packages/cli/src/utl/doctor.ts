@@ -1,7 +1,7 @@
 /** Runs `doctor`. */
 import { resolve } from "node:path";
 import { freeSpaceOf, silentLogger, strayCharacters } from "@quorate/base";
-import { type ExaminedDirectory, directoryReport, type Hashes, isWhole } from "@quorate/doctor";
+import { type ExaminedDirectory, directoryReport, type Hashes, isIntact } from "@quorate/doctor";
 import { asideIn, hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
 import { NodeClock } from "@quorate/platform";
 import { CommandError, Exit } from "../io.ts";
@@ -28,7 +28,7 @@ function dataDirOf({ disk }: UtlContext, given: string): string {
 }
 
 async function hashesOf(directories: readonly ExaminedDirectory[], ports: OfflinePorts): Promise<Hashes> {
-  const whole = directories.filter(isWhole).filter(({ database }) => database.revision > 0);
+  const whole = directories.filter(isIntact).filter(({ database }) => database.revision > 0);
   const hashes = new Map<ExaminedDirectory, { hash: number; compactRevision: number }>();
   const revision = Math.min(...whole.map(({ database }) => database.revision));
   for (const one of whole.length > 1 ? whole : []) {
@@ -56,7 +56,7 @@ export async function runDoctor(c: UtlContext): Promise<number> {
     directories.push({
       path,
       freeSpace,
-      aside: asideIn(c.disk, path),
+      quarantined: asideIn(c.disk, path),
       ...(await inspectDirectory(path, walDir || `${path}/member/wal`, ports)),
     });
   }

@@ -1,10 +1,10 @@
 /** quorateutl works on the files of a stopped member. */
 import type { Disk } from "@quorate/base";
+import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/version";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
 import { withPipedArgument } from "../piped-database.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
-import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
 import { clusterKeyCommands } from "./cluster-key-commands.ts";
 import type { UtlCommand, UtlContext } from "./context.ts";
 import { offlineCommands } from "./offline-commands.ts";

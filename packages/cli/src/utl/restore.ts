@@ -65,7 +65,7 @@ function revisionBump(c: UtlContext, fallback: number): number {
 }
 
 /** @throws CommandError if the restored cluster would run out of revisions. */
-function checkRoom(revision: number, bump: number): void {
+function checkRevisionsLeft(revision: number, bump: number): void {
   if (bump === 0 || revision + bump <= restoredRevisionMax) return;
   const bumpMax = Math.max(0, restoredRevisionMax - revision);
   throw new CommandError(
@@ -147,7 +147,7 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
     "snap-dir": `${dataDir}/member/snap`,
   };
   const logger = consoleLogger(c.io);
-  if (bump > 0) checkRoom((await inspectBackup(backupPath, ports)).revision, bump);
+  if (bump > 0) checkRevisionsLeft((await inspectBackup(backupPath, ports)).revision, bump);
   logger.log("info", "restoring snapshot", fields);
   await restore(c, backupPath, { ...target, dataDir }, { ...ports, logger });
   for (const member of target.cluster.members) {
@@ -221,13 +221,13 @@ function parseDescription(c: UtlContext, text: string): Cluster {
 const replaced = ["initial-cluster", "initial-advertise-peer-urls"];
 
 /** How much the revision is raised, and why it may be too low. */
-interface Raise {
+interface RevisionBump {
   readonly bump: number;
   readonly warning: string | undefined;
 }
 
 /** Chooses the revision for all machines. */
-function planRaise(c: UtlContext, revision: number, wallMs: number): Raise {
+function planRaise(c: UtlContext, revision: number, wallMs: number): RevisionBump {
   const byClock = clockRevision(revision, wallMs);
   const bump = revisionBump(c, byClock === undefined ? revisionGap : byClock - revision);
   if (c.options.given("bump-revision")) return { bump, warning: revisionWarnings.typed };
@@ -235,7 +235,7 @@ function planRaise(c: UtlContext, revision: number, wallMs: number): Raise {
 }
 
 /** Finds the revision on one machine. It must not depend on the time, because the others restore earlier or later. */
-function memberRaise(c: UtlContext, revision: number, wallMs: number): Raise {
+function memberRaise(c: UtlContext, revision: number, wallMs: number): RevisionBump {
   const planned = plannedToken.exec(c.options.string("initial-cluster-token"))?.[2];
   if (planned === undefined) return { bump: revisionBump(c, revisionGap), warning: revisionWarnings.typed };
   const plannedBump = Number(planned) - revision;
@@ -300,7 +300,7 @@ async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports 
   // With the token of printed commands, a plan prints these commands again.
   const isNewPlan = isPlan && !plannedToken.test(options.string("initial-cluster-token"));
   const { bump, warning } = (isNewPlan ? planRaise : memberRaise)(c, content.revision, clock.wallMs());
-  checkRoom(content.revision, bump);
+  checkRevisionsLeft(content.revision, bump);
   if (warning !== undefined) c.io.err(`Warning: ${warning}\n`);
   const token = tokenOf(c, backupPath, clusterText, content.revision + bump);
   const cluster = newCluster(members, token);

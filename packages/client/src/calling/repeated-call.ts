@@ -2,7 +2,15 @@
 import type { Explained } from "@quorate/api";
 import type { EndpointConnection } from "../connections.ts";
 import { codeOfMessage, deadlineError, noEndpointsError, toCallError } from "../errors.ts";
-import { explainDeadline, givesUp, isShutOut, decideRetry, type Repeat, roundPauseMs, type Why } from "../repeating.ts";
+import {
+  explainDeadline,
+  givesUp,
+  keepsBeingDisconnected,
+  decideRetry,
+  type Repeat,
+  roundPauseMs,
+  type DeadlineCause,
+} from "../repeating.ts";
 import { throwIfAborted } from "../signals.ts";
 import { type Failure, type Fields, isLeaderField } from "../transport.ts";
 import type { CallAttempt, Failover } from "./failover.ts";
@@ -10,9 +18,9 @@ import type { CallerRequest } from "./options.ts";
 
 /** What a call needs of its client. */
 export interface CallOwner {
-  lastFailure: Why | undefined;
+  lastFailure: DeadlineCause | undefined;
   readonly explainOutage: ((endpoint: string) => Explained | undefined) | undefined;
-  nameError(endpoint: string, failure: Failure): Pick<Why, "lastError">;
+  nameError(endpoint: string, failure: Failure): Pick<DeadlineCause, "lastError">;
   nowMs(): number;
   throwIfClosed(): void;
   backOff(ms: number, signal?: AbortSignal): Promise<void>;
@@ -37,7 +45,7 @@ export class RepeatedCall {
   readonly #given: readonly EndpointConnection[] | undefined;
   /** Number of times that the call has left a member. */
   #moves = 0;
-  #why: Why = { explanation: undefined };
+  #why: DeadlineCause = { explanation: undefined };
   /** The last refusal, if it was "no leader". It tells more than the deadline or the lost connection after it. */
   #leaderless: Error | undefined;
 
@@ -110,7 +118,7 @@ export class RepeatedCall {
     if (code !== undefined) this.#leaderless = code === "noLeader" ? toCallError(failure, endpoint) : undefined;
     if (next === "time-out") throw this.#timeOut(failure, endpoint);
     if (next === "fail") throw toCallError(failure, endpoint);
-    const outage = isShutOut(failure, this.#elapsedMs) ? this.#owner.explainOutage?.(endpoint) : undefined;
+    const outage = keepsBeingDisconnected(failure, this.#elapsedMs) ? this.#owner.explainOutage?.(endpoint) : undefined;
     this.#why = explainDeadline(this.#why, outage ?? failure, `${endpoint}: ${failure.message}`);
     if (failure.unsent) this.#why = { ...this.#why, ...this.#owner.nameError(endpoint, failure) };
     this.#owner.lastFailure = this.#why;

@@ -24,8 +24,8 @@ export async function stayRegistered(
 ): Promise<Registration> {
   const { onError } = options;
   const register = async (signal: AbortSignal): Promise<Session> => {
-    const begun = await beginInSession(calls, options, signal, (session, strays) =>
-      new Registrations(calls, session, strays).add(record, signal, { insists: true, onError }),
+    const begun = await beginInSession(calls, options, signal, (session, orphanedKeys) =>
+      new Registrations(calls, session, orphanedKeys).add(record, signal, { insists: true, onError }),
     );
     return begun.session;
   };

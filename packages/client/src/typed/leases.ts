@@ -6,7 +6,7 @@ import { within } from "../limits.ts";
 import { type Calls, cleanUpMs } from "./calls.ts";
 import { type OnError, reportingOnce } from "./handlers.ts";
 import type { CallLimits } from "./input.ts";
-import { Strays } from "./strays.ts";
+import { OrphanedKeys } from "./orphaned-keys.ts";
 
 export interface LiveSessionOptions extends CallLimits {
   /** The keys and locks of a crashed process stay for this time. Default: 15. */
@@ -48,7 +48,7 @@ export async function beginInSession<T>(
   calls: Calls,
   options: { readonly ttlSeconds?: number | undefined; readonly onError?: OnError | undefined },
   signal: AbortSignal,
-  step: (session: Session, strays: Strays) => Promise<T>,
+  step: (session: Session, orphanedKeys: OrphanedKeys) => Promise<T>,
 ): Promise<{ readonly session: Session; readonly result: T }> {
   const { ttlSeconds, onError } = options;
   for (let losses = 0; ; await calls.backOff(losses++, signal)) {
@@ -57,10 +57,10 @@ export async function beginInSession<T>(
       () => openSession(calls, { ttlSeconds, signal }),
       reportingOnce(onError),
     );
-    const strays = new Strays(calls, session);
-    session.signal.addEventListener("abort", () => strays.stop(), { once: true });
+    const orphanedKeys = new OrphanedKeys(calls, session);
+    session.signal.addEventListener("abort", () => orphanedKeys.stop(), { once: true });
     try {
-      return { session, result: await step(session, strays) };
+      return { session, result: await step(session, orphanedKeys) };
     } catch (error) {
       await calls.waitAtMost(cleanUpMs, closeSession(calls, session));
       if (!(error instanceof SessionLostError)) throw error;

@@ -9,7 +9,7 @@ import { type Calls, cleanUpMs } from "./calls.ts";
 import { renewSession } from "./leases.ts";
 import type { LockRequest } from "./lock-request.ts";
 import type { Condition } from "./operations.ts";
-import type { Strays } from "./strays.ts";
+import type { OrphanedKeys } from "./orphaned-keys.ts";
 import { type ReleaseLocalLock, LocalLocks } from "./local-locks.ts";
 
 /** A lock that this process holds, or has held. */
@@ -32,7 +32,7 @@ const watchAfterMs = 50;
 export class SessionLocks {
   readonly #calls: Calls;
   readonly #session: Session;
-  readonly #strays: Strays;
+  readonly #orphanedKeys: OrphanedKeys;
   /** The writers of a session share one key for each name. A task has its turn until it gives up or releases. */
   readonly #turns: LocalLocks = new LocalLocks();
   /** The same, until its key is deleted. */
@@ -43,10 +43,10 @@ export class SessionLocks {
   readonly #held: Set<Promise<void>> = new Set();
   #serial = 0;
 
-  constructor(calls: Calls, session: Session, strays: Strays) {
+  constructor(calls: Calls, session: Session, orphanedKeys: OrphanedKeys) {
     this.#calls = calls;
     this.#session = session;
-    this.#strays = strays;
+    this.#orphanedKeys = orphanedKeys;
   }
 
   /** Waits until the program holds no lock. Returns false if it still does after this time. */
@@ -67,7 +67,7 @@ export class SessionLocks {
       lockMode: request.lockMode,
       serial: ++this.#serial,
       onBlocked: (kv) => request.onBlocked(kv),
-      onDoubt: () => this.#strays.suspect(key.key),
+      onDoubt: () => this.#orphanedKeys.suspect(key.key),
     });
     let endTurn: ReleaseLocalLock | undefined;
     let lock: Lock | undefined;
@@ -114,13 +114,13 @@ export class SessionLocks {
   ): Promise<Lock | undefined> {
     const calls = this.#calls;
     const endWriting = await this.#writers.take(key.key, signal);
-    const endUse = this.#strays.use(key.key, (kv) => key.mayBe(kv));
+    const endUse = this.#orphanedKeys.use(key.key, (kv) => key.mayBe(kv));
     const attempt = calls.persist(signal, () => key.acquire(utf8Encode(request.label), waits, { signal }));
     const release = async (): Promise<void> => {
       try {
         await calls.persist(this.#session.signal, () => key.release());
       } catch (error) {
-        this.#strays.suspect(key.key);
+        this.#orphanedKeys.suspect(key.key);
         if (!this.#session.signal.aborted) throw error;
       } finally {
         endUse();

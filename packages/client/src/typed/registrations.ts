@@ -12,7 +12,7 @@ import { json } from "./codecs.ts";
 import { encodeIn } from "./entries.ts";
 import type { OnError } from "./handlers.ts";
 import { checkName, checkNames } from "./input.ts";
-import type { Strays } from "./strays.ts";
+import type { OrphanedKeys } from "./orphaned-keys.ts";
 import { isUnchanged, leaseOfSession, putOp, throwForLease } from "./txn.ts";
 
 /** An instance of a service, for `register`. */
@@ -37,7 +37,7 @@ export interface InstanceRecord {
   readonly value: Uint8Array;
 }
 
-interface Upkeep {
+interface KeepOptions {
   /** Also writes the key again after another client has deleted it. */
   readonly insists?: boolean;
   readonly onError?: OnError | undefined;
@@ -60,24 +60,24 @@ export async function toRecord(service: string, instance: NewInstance): Promise<
 export class Registrations {
   readonly #calls: Calls;
   readonly #session: Session;
-  readonly #strays: Strays;
+  readonly #orphanedKeys: OrphanedKeys;
   /** Each ends the newest registration of a key. Closing an older one must not delete the key. */
   readonly #newest: Map<string, () => void> = new Map();
   /** The first writes of registrations that have no response yet. */
   readonly #adding: Set<{ readonly name: string; readonly written: Promise<unknown> }> = new Set();
 
-  constructor(calls: Calls, session: Session, strays: Strays) {
+  constructor(calls: Calls, session: Session, orphanedKeys: OrphanedKeys) {
     this.#calls = calls;
     this.#session = session;
-    this.#strays = strays;
+    this.#orphanedKeys = orphanedKeys;
   }
 
   /** @param signal ends only this call. */
-  async add(record: InstanceRecord, signal: AbortSignal, upkeep: Upkeep = {}): Promise<Registration> {
+  async add(record: InstanceRecord, signal: AbortSignal, upkeep: KeepOptions = {}): Promise<Registration> {
     const calls = this.#calls;
     const session = this.#session;
     const { name, value } = record;
-    const endUse = this.#strays.use(name, () => true);
+    const endUse = this.#orphanedKeys.use(name, () => true);
     const over = new AbortController();
     const end = firstOf(over.signal, session.signal);
     const giveUp = (): void => {
@@ -111,14 +111,14 @@ export class Registrations {
 
   #write<T>(name: string, signal: AbortSignal, send: (request: CallerRequest) => Promise<T>): Promise<T> {
     return this.#calls.write("put", name, { signal }, send).catch((error: unknown) => {
-      if (isOutcomeUnknown(error)) this.#strays.suspect(name);
+      if (isOutcomeUnknown(error)) this.#orphanedKeys.suspect(name);
       if (error instanceof KvError && error.code === "leaseNotFound") this.#session.lose();
       return throwForLease(error);
     });
   }
 
   /** A restored backup may lack the key, and a late request may write an older value. */
-  #keepUp({ name, value }: InstanceRecord, writtenAt: number, signal: AbortSignal, upkeep: Upkeep): void {
+  #keepUp({ name, value }: InstanceRecord, writtenAt: number, signal: AbortSignal, upkeep: KeepOptions): void {
     const calls = this.#calls;
     const key = utf8Encode(name);
     const lease = this.#session.leaseId;
@@ -153,10 +153,10 @@ export class Registrations {
     try {
       await calls.waitAtMost(
         calls.caller.timeoutMs,
-        calls.persist(signal, () => this.#strays.remove(name)),
+        calls.persist(signal, () => this.#orphanedKeys.remove(name)),
       );
     } catch (error) {
-      this.#strays.suspect(name);
+      this.#orphanedKeys.suspect(name);
       if (!signal.aborted) throw error;
     }
   }

@@ -8,7 +8,7 @@ import { closeSession, renewSession } from "./leases.ts";
 import { lockNames, type LockOptions, LockRequest } from "./lock-request.ts";
 import { type Lock, SessionLocks } from "./locks.ts";
 import { type NewInstance, type Registration, Registrations, toRecord } from "./registrations.ts";
-import { Strays } from "./strays.ts";
+import { OrphanedKeys } from "./orphaned-keys.ts";
 
 /** A client that closes waits this long for the program to release its locks. */
 const releaseMs = 1000;
@@ -27,13 +27,13 @@ export class LiveSession implements AsyncDisposable {
     this.leaseId = session.leaseId;
     this.#calls = calls;
     this.#session = session;
-    const strays = new Strays(calls, session);
-    this.#locks = new SessionLocks(calls, session, strays);
-    this.#registrations = new Registrations(calls, session, strays);
+    const orphanedKeys = new OrphanedKeys(calls, session);
+    this.#locks = new SessionLocks(calls, session, orphanedKeys);
+    this.#registrations = new Registrations(calls, session, orphanedKeys);
     calls.resources.add(this);
     // The program may drop a lost session without closing it.
     const onEnd = (): void => {
-      strays.stop();
+      orphanedKeys.stop();
       calls.resources.delete(this);
     };
     session.signal.addEventListener("abort", onEnd, { once: true });

@@ -90,8 +90,8 @@ export async function runTerm<Result>(
 ): Promise<Ending<Result>> {
   const request = new LockRequest(name, options);
   const { session, result } = await request.inTime(calls, (end) =>
-    beginInSession(calls, options, end, async (opened, strays) => {
-      const lock = (await new SessionLocks(calls, opened, strays).take(request, true, end)) as Lock;
+    beginInSession(calls, options, end, async (opened, orphanedKeys) => {
+      const lock = (await new SessionLocks(calls, opened, orphanedKeys).take(request, true, end)) as Lock;
       // Another call for this name may have lost the lock, and not stopped its work yet.
       return { lock, endTurn: request.lockMode.mode === "write" ? await turns.take(name, end) : undefined };
     }),

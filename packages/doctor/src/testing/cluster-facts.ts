@@ -230,7 +230,7 @@ export class FakeProber {
 
   async trust({ text }: Endpoint): Promise<PortTrust | undefined> {
     const member = this.#find(({ peerUrls, peerPort }) => peerUrls.includes(text) && peerPort === "open");
-    return member && { chain: Buffer.from(member.issuer), authorities: member.trusts.map((name) => Buffer.from(name)) };
+    return member && { chain: Buffer.from(member.issuer), cas: member.trusts.map((name) => Buffer.from(name)) };
   }
 
   async hash({ endpoint }: EndpointView, revision: number, timeoutMs: number): Promise<HashKVResponse | undefined> {

@@ -83,7 +83,7 @@ export async function usageOfFile(path: string, options: UsageOptions): Promise<
 }
 
 /** A member may have its data on the same disk, so the copy takes at most half of the free space. */
-function requireRoom(disk: Disk, bytes: number): void {
+function checkFreeSpace(disk: Disk, bytes: number): void {
   const [free] = freeSpaceOf(disk, [tmpdir()]);
   if (free === undefined || 2 * bytes <= free.bytes) return;
   throw new NoUsageError(
@@ -105,7 +105,7 @@ export async function usageOfCluster(
     try {
       let written = 0;
       for await (const { blob, remainingBytes } of checkedSnapshot(client.snapshot(options))) {
-        if (written === 0) requireRoom(disk, blob.length + remainingBytes);
+        if (written === 0) checkFreeSpace(disk, blob.length + remainingBytes);
         file.writeAt(blob, written);
         written += blob.length;
         options.onReceived?.(written, written + remainingBytes);

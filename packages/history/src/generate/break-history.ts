@@ -2,7 +2,7 @@ import { SeededRandom } from "@quorate/base";
 import { execute } from "../execute.ts";
 import { ModelStore } from "../model-store.ts";
 import type {
-  History,
+  ClientHistory,
   HistoryResponse,
   OkResult,
   HistoryOperation,
@@ -268,7 +268,7 @@ const table: Readonly<Record<Breakage, Break>> = {
  * @returns undefined when the history has no operation for it. Not every error makes a history wrong: a read may miss a
  * write that was still running.
  */
-export function breakHistory(history: History, breakage: Breakage, seed: number): History | undefined {
+export function breakHistory(history: ClientHistory, breakage: Breakage, seed: number): ClientHistory | undefined {
   const operations = table[breakage](history.operations, new SeededRandom(seed));
   return operations === undefined ? undefined : { ...history, operations };
 }

@@ -1,7 +1,7 @@
 import { SeededRandom } from "@quorate/base";
 import { execute } from "../execute.ts";
 import { ModelStore } from "../model-store.ts";
-import type { History, HistoryRequest, HistoryOperation, OperationResult } from "../operation.ts";
+import type { ClientHistory, HistoryRequest, HistoryOperation, OperationResult } from "../operation.ts";
 import { isSerializable } from "../requests.ts";
 import { type RandomRequestOptions, RequestSource } from "./requests.ts";
 
@@ -98,6 +98,6 @@ class RandomClients {
 }
 
 /** Generates a random linearizable history. Equal options give equal histories on every machine. */
-export function generateHistory(options: GenerateOptions): History {
+export function generateHistory(options: GenerateOptions): ClientHistory {
   return { operations: new RandomClients(options).run() };
 }

@@ -104,7 +104,7 @@ export class MemberHost {
     );
     // A machine that has a cluster to join is a member in a moment.
     const onWaiting = (): void => void setTimeout(this.#onReady, config.electionTimeoutMs);
-    const hooks = plan.hasContacts ? startHooks(onWaiting) : plan.join && toJoinHooks(plan.join, plan.flags);
+    const hooks = plan.hasSeedPeers ? startHooks(onWaiting) : plan.join && toJoinHooks(plan.join, plan.flags);
     const flags = [`--advertise-client-urls=${clients.join()}`, ...plan.flags];
     const { config, notices } =
       hooks === undefined ? configure(flags, listenAsAdvertised) : await configureJoin(flags, hooks);

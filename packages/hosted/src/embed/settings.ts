@@ -62,7 +62,7 @@ export interface MemberPlan {
     | { readonly endpoints: readonly string[]; readonly replace: string | undefined; readonly user: User | undefined }
     | undefined;
   /** It starts as with `quorate start`. */
-  readonly hasContacts: boolean;
+  readonly hasSeedPeers: boolean;
   readonly hasKey: boolean;
   /** The number of members in `cluster`, or 0. */
   readonly firstMembers: number;
@@ -162,13 +162,13 @@ const uselessWith = {
   peers: ["replace"],
 } as const;
 
-function checkWay(settings: MemberSettings): void {
+function checkStartMode(settings: MemberSettings): void {
   const isGiven = (option: keyof MemberSettings): boolean => settings[option] !== undefined;
-  const way = (["cluster", "join", "peers"] as const).find(isGiven);
-  if (way === undefined) throw new InputError("startMember needs peers, or else cluster or join");
-  const useless = uselessWith[way].find(isGiven);
-  if (useless !== undefined) throw new InputError(`${useless} has no effect with ${way}`);
-  if (way === "join" && isGiven("peers") && isGiven("peerUrl"))
+  const mode = (["cluster", "join", "peers"] as const).find(isGiven);
+  if (mode === undefined) throw new InputError("startMember needs peers, or else cluster or join");
+  const useless = uselessWith[mode].find(isGiven);
+  if (useless !== undefined) throw new InputError(`${useless} has no effect with ${mode}`);
+  if (mode === "join" && isGiven("peers") && isGiven("peerUrl"))
     throw new InputError("with join, peers is another name for peerUrl; leave one out");
 }
 
@@ -195,7 +195,7 @@ export function memberPlanOf(settings: MemberSettings): MemberPlan {
   checkFunction("log", log);
   checkFlags(flags);
   for (const [option, value] of Object.entries({ zone, replace })) if (value !== undefined) checkName(option, value);
-  checkWay(settings);
+  checkStartMode(settings);
   if (clients === undefined && flags.some((flag) => /^\s*--?listen-client-urls/.test(flag))) {
     throw new InputError("--listen-client-urls also needs the option clients, the URL that clients use");
   }
@@ -209,7 +209,7 @@ export function memberPlanOf(settings: MemberSettings): MemberPlan {
     ],
     clients: clients === undefined ? [] : memberUrlsOf("clients", clients),
     join: join === undefined ? undefined : { endpoints: urlsOf("join", join), replace, user },
-    hasContacts: cluster === undefined && join === undefined,
+    hasSeedPeers: cluster === undefined && join === undefined,
     hasKey: settings.clusterKey !== undefined,
     firstMembers: Object.keys(cluster ?? {}).length,
     hasLog: log !== undefined,

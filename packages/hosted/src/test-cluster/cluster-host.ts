@@ -163,7 +163,7 @@ export class ClusterHost {
 
   async #start(member: HostedMember): Promise<void> {
     if (member.mustRejoin) {
-      if (this.#quorum.majority()[0]?.side !== member.side) {
+      if (this.#quorum.majority()[0]?.partitionId !== member.partitionId) {
         throw new InputError(
           `${member.name} has lost its data, so it needs a majority of other members to rejoin; restart them first, or call reset()`,
         );
@@ -186,7 +186,7 @@ export class ClusterHost {
       const member = this.#at(index);
       const wasUp = member.isUp;
       const isRemembered = this.#members.some((other) => other !== member && !other.mustRejoin);
-      if (wasUp && isRemembered && this.#quorum.majority(member)[0]?.side !== member.side) {
+      if (wasUp && isRemembered && this.#quorum.majority(member)[0]?.partitionId !== member.partitionId) {
         throw new InputError(
           `${member.name} could not rejoin, because it would reach no majority of other members; to erase its data anyway, call kill() first`,
         );
@@ -207,7 +207,7 @@ export class ClusterHost {
 
   #connect(sides: readonly (readonly number[])[]): void {
     for (const [index, member] of this.#members.entries())
-      member.side = sides.findIndex((side) => side.includes(index)) + 1;
+      member.partitionId = sides.findIndex((side) => side.includes(index)) + 1;
     this.#members[0]?.updateNetwork();
   }
 

@@ -23,7 +23,7 @@ const newDisk = (): MemoryDisk => new MemoryDisk({ wallMs: () => Date.now() });
 export class HostedMember {
   readonly name: string;
   /** Members reach each other only on the same side. */
-  side = 0;
+  partitionId = 0;
   /** The others know another disk of this member. */
   mustRejoin = false;
   /** The member has its vote, and serves clients. */
@@ -54,7 +54,7 @@ export class HostedMember {
     for (const to of this.#cluster.members) {
       const state = (): RelayState => ({
         port: this.#isUp ? to.#server?.ports.peer : undefined,
-        isHeld: this.isPaused || to.isPaused || this.side !== to.side,
+        isHeld: this.isPaused || to.isPaused || this.partitionId !== to.partitionId,
       });
       if (to !== this) this.#links.set(to, await Relay.open(state));
     }
@@ -186,7 +186,7 @@ export class HostedMember {
     this.updateNetwork();
     // Otherwise the others would learn this from a closed port.
     for (const other of this.#links.keys()) {
-      if (other.side === this.side && !other.isPaused) other.core?.reportGone(server.member.id);
+      if (other.partitionId === this.partitionId && !other.isPaused) other.core?.reportGone(server.member.id);
     }
     this.#stopped = server.close().catch(() => undefined);
     return this.#stopped;

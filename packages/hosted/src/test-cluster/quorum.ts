@@ -48,7 +48,7 @@ export class Quorum {
     // Guests count as running, and reach all sides.
     const votesIn = (side: readonly HostedMember[]): number =>
       voters.filter((voter) => voter === undefined || side.includes(voter)).length;
-    const sides = running.map(({ side }) => running.filter((other) => other.side === side));
+    const sides = running.map(({ partitionId }) => running.filter((other) => other.partitionId === partitionId));
     return sides.find((side) => votesIn(side) * 2 > voters.length) ?? [];
   }
 }

@@ -1,5 +1,5 @@
 import { decodeMetadata, encodeMetadata } from "@quorate/api";
-import { type ClusterId, type Disk, DiskError, hexId, LongStep, type MemberId } from "@quorate/base";
+import { type ClusterId, type Disk, DiskError, hexId, LongStep, type MemberId, parentDirectory } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { logStart, Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
 import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
@@ -25,11 +25,11 @@ export interface OpenedLog {
  */
 export async function makeDurableDirectory(disk: Disk, root: string, path: string): Promise<void> {
   const missing: string[] = [];
-  for (let at = path; at !== "" && at !== "." && at !== "/" && disk.info(at) === undefined; at = parentOf(at))
+  for (let at = path; at !== "" && at !== "." && at !== "/" && disk.info(at) === undefined; at = parentDirectory(at))
     missing.push(at);
   disk.makeDirectory(path);
-  for (const made of missing) await disk.syncDirectory(parentOf(made));
-  for (let at = path; ; at = parentOf(at)) {
+  for (const made of missing) await disk.syncDirectory(parentDirectory(made));
+  for (let at = path; ; at = parentDirectory(at)) {
     const isRoot = at.length <= root.length;
     if (!missing.includes(at)) await syncName(disk, at, !isRoot);
     if (isRoot) return;
@@ -44,15 +44,10 @@ const tolerated: readonly string[] = ["EACCES", "EINVAL", "EROFS"];
 
 async function syncName(disk: Disk, path: string, ours: boolean): Promise<void> {
   try {
-    await disk.syncDirectory(parentOf(path));
+    await disk.syncDirectory(parentDirectory(path));
   } catch (error) {
     if (ours || !(error instanceof DiskError) || !tolerated.includes(error.code)) throw error;
   }
-}
-
-function parentOf(path: string): string {
-  const slash = path.replace(/\/+$/, "").lastIndexOf("/");
-  return slash < 0 ? "." : slash === 0 ? "/" : path.slice(0, slash);
 }
 
 function walOptions(options: MemberOptions, { logger, clock, observer }: StoragePorts): WalOptions {

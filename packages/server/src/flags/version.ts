@@ -1,6 +1,6 @@
-/**
- * The version of etcd that this program reports to clients, peers and scripts, and writes to disk. Defined only here.
- */
+// This file imports nothing, so that `--version` of the commands loads nothing else.
+
+/** The version of etcd that this program reports to clients, peers and scripts, and writes to disk. */
 export const etcdVersion = "3.6.14";
 
 /** Major and minor version. It determines features and file formats. */

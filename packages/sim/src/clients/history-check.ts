@@ -5,7 +5,7 @@ import {
   checkHistory,
   execute,
   hasWritten,
-  type History,
+  type ClientHistory,
   type HistoryResponse,
   ModelStore,
   type HistoryOperation,
@@ -109,7 +109,7 @@ function answersOf(operations: readonly HistoryOperation[], effects: Effects): M
  * commit it any more. An operation without effect counts as failed too. Any other operation gets its lost response, but
  * no end time, because its client did not wait for it.
  */
-export function resolveUnknown(history: History, globalLog: GlobalLog, model: KeyValueModel): History {
+export function resolveUnknown(history: ClientHistory, globalLog: GlobalLog, model: KeyValueModel): ClientHistory {
   const all = [...history.operations];
   const effects = effectsOf(all, globalLog, model);
   checkAnswered(all, effects);
@@ -131,7 +131,7 @@ export function resolveUnknown(history: History, globalLog: GlobalLog, model: Ke
  * Checks that the history of the clients is strictly serializable (G1). The log only resolves unknown results, as in
  * etcd's robustness tests. The checker judges all responses by itself.
  */
-export function checkClientHistory(history: History, globalLog: GlobalLog, model: KeyValueModel): void {
+export function checkClientHistory(history: ClientHistory, globalLog: GlobalLog, model: KeyValueModel): void {
   const verdict = checkHistory(resolveUnknown(history, globalLog, model), { judge: "revision" });
   if (verdict.outcome === "not-linearizable") throw new Violation("G1", verdict.violation.reason);
   if (verdict.outcome === "unknown") throw new Violation("G1", `nobody can tell: ${verdict.reason}`);

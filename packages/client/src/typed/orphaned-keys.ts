@@ -28,7 +28,7 @@ const ignore = (): void => undefined;
 /** Tells whether a stored key is, or may be, that of its current user. A backup may have that of an earlier one. */
 type Owns = (kv: KeyValue) => boolean;
 
-export class Strays {
+export class OrphanedKeys {
   readonly #calls: Calls;
   readonly #session: Session;
   /** The users of each key. */
