@@ -7,7 +7,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "Too few voters of {{ $labels.job }} are healthy, so all writes fail. See docs/operations/lost-quorum.md"
+          summary: "Too few voters of {{ $labels.job }} are healthy, so all writes fail. See docs/disaster-recovery.md"
       - alert: QuorateAllMembersDown
         expr: max by (job) (up{job=~".*quorate.*",job!~".*backup.*"}) == 0
         for: 1m
@@ -48,13 +48,13 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not vote, because its disk is in doubt. See docs/operations/lost-disk.md"
+          summary: "{{ $labels.instance }} does not vote, because its disk is in doubt. See docs/disaster-recovery.md"
       - alert: QuorateChoiceWaits
         expr: quorate_choice_waiting == 1
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has detected a split brain. Choose a branch: see docs/operations/two-sides.md"
+          summary: "{{ $labels.instance }} has detected a split brain. Choose a branch: see docs/split-brain.md"
       - alert: QuorateMachineWaiting
         expr: quorate_machine_waiting == 1
         for: 5m
@@ -96,7 +96,7 @@ groups:
         expr: quorate_disk_free_bytes < 64e6
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} stops when its files in {{ $labels.path }} must grow. See docs/operations/disk.md"
+          summary: "{{ $labels.instance }} stops when its files in {{ $labels.path }} must grow. See docs/troubleshooting.md"
       - alert: QuorateDiskNearlyFull
         expr: >-
           (quorate_disk_free_bytes < on (job, instance) group_left () (etcd_mvcc_db_total_size_in_bytes + 512 * 2^20))
@@ -104,12 +104,12 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.path }} on {{ $labels.instance }} will be full. See docs/operations/disk.md"
+          summary: "The disk of {{ $labels.path }} on {{ $labels.instance }} will be full. See docs/troubleshooting.md"
       - alert: QuorateDiskHangs
         expr: quorate_disk_stalled == 1
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} applies no entries, because its disk hangs. See docs/operations/disk.md"
+          summary: "{{ $labels.instance }} applies no entries, because its disk hangs. See docs/troubleshooting.md"
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

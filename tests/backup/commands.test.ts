@@ -208,7 +208,7 @@ test("a target that is away costs bounded memory, shows in the metrics, and gets
   await waitFor("a current backup", async () => (await metric("complete_timestamp_seconds")) > awaySeconds, patient);
   expect(await operator.spans()).toMatchObject([[{ state: "restorable", last }]]);
   expect(agent.output).toMatch(/cannot write to the target.*can write to the target again/s);
-  const page = readFileSync(join(repositoryRoot, "docs/operations/continuous-backup.md"), "utf8");
+  const page = readFileSync(join(repositoryRoot, "docs/reference/metrics.md"), "utf8");
   expect(page.match(/quorate_backup_\w+/g)).toEqual((await metrics()).match(/^quorate_backup_\w+/gm));
 });
 

@@ -1,4 +1,4 @@
-/** Executes docs/operations/continuous-backup.md and undo.md, with the cluster key and authentication. */
+/** Executes docs/backup.md, with the cluster key and authentication. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -9,7 +9,7 @@ import { Operator, patient } from "./support.ts";
 const scope = new Scope();
 afterAll(() => scope.close());
 
-const page = "continuous-backup.md";
+const page = "backup.md";
 
 /** Runs the line of the unit with the documented settings. */
 function startUnit(machines: Machines, flags = ""): Program {
@@ -24,7 +24,7 @@ test.skipIf(!canPlayMachines)(
   { timeout: 300_000 },
   async () => {
     const machines = await Machines.found(scope);
-    await machines.runWhenConnected(blocksOf("../operations.md", "Found the cluster")[1]);
+    await machines.runWhenConnected(blocksOf("systemd.md", "Bootstrap the cluster")[1]);
     const operator = new Operator(scope, [], machines.translate("/var/backups/quorate"));
     const write = async (line: string): Promise<number> =>
       JSON.parse(await machines.run(`quoratectl ${line} -w json`)).header.revision;
@@ -36,7 +36,7 @@ test.skipIf(!canPlayMachines)(
     await agent.waitForOutput(/following the cluster/, patient.timeoutMs);
     await machines.run("quoratectl put app/b 2; quoratectl del --prefix app/");
 
-    const [find, fromHistory] = blocksOf("undo.md", "From the cluster's old revisions");
+    const [fromBackup, find, fromHistory] = blocksOf(page, "Undo a mistake");
     const hint = /--to-revision (\d+) is just before the deletion of 2 keys/.exec(
       (await machines.attempt(find)).stderr,
     );
@@ -49,7 +49,6 @@ test.skipIf(!canPlayMachines)(
     await write("del --prefix app/");
     await machines.run(`quoratectl compact ${await operator.shipped(await write("put other 2"))}`);
     expect((await machines.attempt(undo)).stderr).toMatch(/has compacted revision.*\nAdd --from/);
-    const [fromBackup] = blocksOf("undo.md", "From a backup");
     expect(await machines.run(`echo y | TZ=Asia/Kolkata ${fromBackup.replace("10m ago", time)}`)).toContain(
       "+05:30 is revision",
     );
@@ -57,7 +56,7 @@ test.skipIf(!canPlayMachines)(
     await operator.shipped(await write("put other 3"));
     const [check] = blocksOf(page, "Check the backup");
     expect(await machines.run(check)).toMatch(/can be restored.*the cluster had the same keys/s);
-    const manual = readFileSync(join(repositoryRoot, "docs/operations", page), "utf8");
+    const manual = readFileSync(join(repositoryRoot, "docs", page), "utf8");
     const cron = `env -i PATH="$PATH" ${/\* quorate (.*)/.exec(manual)[1]}`;
     expect(await machines.run(cron)).toContain("the cluster had the same keys");
     await machines.run(
@@ -75,16 +74,18 @@ test.skipIf(!canPlayMachines)(
     }
 
     await Promise.all(names.map((name) => machines.process(name).kill()));
-    const [init, exportFile] = blocksOf(page, "Restore");
+    const [stop, empty, init] = blocksOf(page, "Restore a cluster");
+    const [exportFile] = blocksOf("reference/backup.md", "Times and timelines");
     await machines.run(`${exportFile}quorateutl snapshot status state.db`);
-    await machines.onEach(blocksOf("backup-and-restore.md", "Restore a cluster")[0]);
+    // Each machine runs the same text.
+    for (const block of [stop, empty]) for (const name of names) await machines.run(block, name);
     for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, patient.timeoutMs);
     for (const line of [check, cron])
       expect(await machines.attempt(line)).toMatchObject({
         code: 7,
         stdout: expect.stringMatching(/^warning +not compared/m),
       });
-    const [accept] = /--accept-cluster \w+/.exec(await machines.run(`${init.trim()} --to-time ${time}`)) ?? [];
+    const [accept] = /--accept-cluster \w+/.exec(await machines.run(init.replace("10m ago", time))) ?? [];
     await expectKeys();
     await machines.expectValue("other", "1", ["m3"]);
 

@@ -1,5 +1,5 @@
 // `npm run bench -- --growth`: how the cost grows with the number of keys, members and clients, and with the size of
-// values. `npm run plots` draws the figures in docs/performance.md from the results.
+// values. `npm run plots` draws the figures in docs/figures from the results.
 import { ctlOk, pause, Scope, ServerCluster } from "../support/index.ts";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
 import { probeKey, probeValue, runLoad, type Workload } from "./load.ts";

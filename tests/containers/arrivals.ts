@@ -37,19 +37,19 @@ export async function leaveBitnami(host: Host): Promise<void> {
     ctl put app/k moved; ctl user add root --new-user-password="$password"; ctl user add app:secret; ctl role add app
     ctl role grant-permission app read app/ --prefix; ctl user grant-role app app; ctl auth enable
     kubectl create secret generic etcd --from-literal=etcd-root-password="$password"`);
-  const follow = (heading: string, block = 0): Promise<string> =>
+  const follow = (block: number): Promise<string> =>
     host.run(
-      commandsOf("from-bitnami", heading, block)
+      commandsOf("migrate", "From Bitnami's chart", block)
         .replace("helm install", `$& -f ${valuesFile(host, "store", placed)}`)
         .replaceAll("quoratectl", "$& --command-timeout=1m")
         .replace("etcd:2379", old),
     );
-  await follow("Move the keys and users");
+  await follow(0);
   const live = "for at in 0 1 2; do curl -sf store-quorate-$at.store-quorate.default.svc:2381/livez; done";
   await waitFor("three running pods", () => host.run(live), patient);
-  await follow("Move the keys and users", 1);
+  await follow(1);
   const sum = await host.run("printf 'app/k\\nmoved\\n' | sha256sum");
-  expect(await follow("Check the result")).toBe(`${sum}app\nroot\n`.repeat(2));
+  expect(await follow(2)).toBe(`${sum}app\nroot\n`.repeat(2));
 
   const status = async (): Promise<unknown> =>
     JSON.parse(await host.run("podman exec store-quorate-0 quoratectl --command-timeout=1m member status -w json"));
@@ -117,7 +117,7 @@ export async function installAsSubchart(host: Host): Promise<void> {
 }
 
 export async function syncRestoredNamespace(host: Host): Promise<void> {
-  const commands = commandsOf("kubernetes", "Tools that render the chart").replaceAll("quorate", "sync-quorate");
+  const commands = commandsOf("reference/chart", "Tools that render the chart").replaceAll("quorate", "sync-quorate");
   const sync = (result: string): Promise<string> =>
     host.run(`VALUES=${valuesFile(host, "sync", { ...placed, replicas: 1 })}; ${commands.trim()} &&
       kubectl wait --for=condition=${result} job -l app.kubernetes.io/name=sync-quorate-init --timeout=3m`);

@@ -29,7 +29,7 @@ test("the chart has the version of the package", () => {
 });
 
 test("the chart has each value that the page for Bitnami's users names", () => {
-  const page = textOf("docs/from-bitnami.md");
+  const page = textOf("docs/reference/bitnami-values.md");
   const places = page.match(/(?<= \| ).*|^These values keep.*/gm)?.join() ?? "";
   const paths = [...places.matchAll(/`([\w.]+)`/g)].map(([, path]) => path as string);
   expect(paths.length).toBeGreaterThan(30);
@@ -68,7 +68,7 @@ describe.skipIf(helm === undefined)("Helm", () => {
   });
 
   test("the agent and the job of a restore get service accounts with the role of AWS, and need no Secret", async () => {
-    const [, values] = /^```yaml\n(backup:.*?)^```/ms.exec(textOf("docs/kubernetes.md"));
+    const [, values] = /^```yaml\n(backup:.*?)^```/ms.exec(textOf("docs/reference/chart.md"));
     const { backup } = parse(values);
     const { all, of } = await render(`--set-json=backup=${JSON.stringify(backup)}`, "--set=init.from=s3://b");
     for (const { spec } of [of("Deployment"), all.find(({ metadata }) => metadata.name.includes("-init-"))]) {
@@ -150,7 +150,7 @@ describe.skipIf(helm === undefined)("Helm", () => {
   });
 
   test("all pods get the password of root, and no IDs with the values for OpenShift", async () => {
-    const [, openShift] = /`--set (podSecurityContext.*?)`/.exec(textOf("docs/kubernetes.md")) ?? [];
+    const [, openShift] = /`--set (podSecurityContext.*?)`/.exec(textOf("docs/reference/chart.md")) ?? [];
     const { all } = await render(
       `--set=${openShift},tls.enabled=false,auth.rootPasswordSecret=a,auth.rootPasswordKey=b`,
       withBackup,

@@ -209,7 +209,7 @@ function story(): void {
 
   step("a client of the JSON gateway logs in with the credentials of the chart", async () => {
     // Each later upgrade then starts one pod fewer.
-    await host.run(`${commandsOf("kubernetes", "Passwords").trim()} --set init.enabled=${scaled(false, true)}`);
+    await host.run(`${commandsOf("reference/chart", "Passwords").trim()} --set init.enabled=${scaled(false, true)}`);
     const curl = `cd ${await filesOf("quorate-login")}; curl -sS --cacert ca.pem --cert cert.pem --key key.pem https://quorate-client.default.svc:2379/v3`;
     const { token } = JSON.parse(
       await host.run(`${curl}/auth/authenticate -d '{"name":"app","password":"secret"}'`),
@@ -223,7 +223,7 @@ function story(): void {
     const pods = await podField("metadata.uid");
     const claims = "pvc data-quorate-0 data-quorate-1 data-quorate-2";
     await host.run(`kubectl patch ${claims} --subresource=status -p '{"status":{"phase":"Bound"}}'`);
-    await follow("Larger volumes");
+    await host.run(commandsOf("reference/chart", "Larger volumes"));
     expect(await host.run(`kubectl get ${claims} -o jsonpath={..requests.storage}`)).toBe("16Gi 16Gi 16Gi");
     expect(await podField("metadata.uid")).toEqual(pods);
   });
@@ -369,7 +369,7 @@ function story(): void {
     const ids = (await healthyVoters(3)).map(({ id }) => ({ id }));
     await ctl("put k kept");
     for (const block of [0, 1]) {
-      await follow("Move from `kubernetes.yaml` to the chart", block);
+      await host.run(commandsOf("reference/chart", "Move from `kubernetes.yaml` to the chart", block));
       if (block === 1) await takeCredentials();
       expect(await healthyVoters(3)).toMatchObject(ids);
       expect(await podField("spec.containers[0].args[0]")).toEqual(["start", "start", "start"]);

@@ -1,4 +1,4 @@
-/** Executes "After kubectl delete namespace" of docs/operations/undo.md on the store of a real control plane. */
+/** Executes "After kubectl delete namespace" of docs/reference/backup.md on the store of a real control plane. */
 import { expect } from "vitest";
 import { blocksOf } from "../e2e/support/machines.ts";
 import { waitFor } from "../support/index.ts";
@@ -32,7 +32,7 @@ export async function expectNamespaceUndone(host: Host): Promise<void> {
   const before = await objects();
   await host.run("kubectl delete namespace shop --timeout=3m; kubectl create configmap later");
 
-  const [search, undo] = blocksOf("undo.md", "After kubectl delete namespace")[0].split("\n");
+  const [search, undo] = blocksOf("reference/backup.md", "After kubectl delete namespace")[0].split("\n");
   const { stderr } = await host.try(inStore + search);
   const [, revision] =
     /--to-revision (\d+) is just before the deletion of 3\d\d keys/.exec(stderr) ?? expect.fail(stderr);

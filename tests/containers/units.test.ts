@@ -40,19 +40,19 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
   test("the member's unit runs the settings of 7aa57b88, and those after the move to the one start line", async () => {
     const ctl = "quoratectl --endpoints=10.0.0.1:2379 --command-timeout=1m";
     await run(member(earlier("member-7aa57b88.env")), restart("quorate", serves), `${ctl} put k v`);
-    await run(": > /var/quorate.log", blocksOf("etcd-flags.md", "Move to the one start line")[0]);
+    await run(": > /var/quorate.log", blocksOf("etcd-flags.md", "Move to `quorate start`")[0]);
     expect(await run(logs("quorate", serves), `${ctl} get k`)).toBe("k\nv\n");
     const status = await run("cat /proc/$(systemctl show --value -p MainPID quorate)/status");
     expect(status).toMatch(/^Name:\t(?!sh$).*^CapBnd:\t0+$.*^NoNewPrivs:\t1$.*^Seccomp:\t2$/ms);
   });
 
   test("both units run the manual's set-up, also with earlier settings of the agent and with the strict drop-in", async () => {
-    const [settings, issue, start] = blocksOf("continuous-backup.md", "Run the agent");
+    const [settings, issue, start] = blocksOf("backup.md", "Run the agent");
     await run(
       "cd /etc/quorate; quorateutl cluster-key new cluster.pem; chown quorate cluster.pem",
-      member(documentedSettings("../operations.md")),
+      member(documentedSettings("systemd.md")),
       restart("quorate", waits),
-      blocksOf("../operations.md", "Found the cluster")[0],
+      blocksOf("systemd.md", "Bootstrap the cluster")[0],
       write("backup.env", settings),
       issue,
       start,

@@ -90,7 +90,7 @@ test.each(kinds)(
     show("new");
     expect((await doctor(cluster.endpoints)).names[0]).toBe("peer-certificate-refused");
 
-    // The steps of the finding, which end with those of docs/tls.md.
+    // The steps of the finding, which end with those of docs/certificates.md.
     show("old");
     files.replace("ca.pem", "both-ca.pem");
     for (const member of program === "quorate" ? [] : cluster.members) {

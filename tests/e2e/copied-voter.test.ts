@@ -1,4 +1,4 @@
-/** Follows "Copies of a cluster with one voter" in docs/reference/limits.md. */
+/** Follows "Copies of a cluster with one voter" in docs/reference/known-issues.md. */
 import { cpSync } from "node:fs";
 import { expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";

@@ -80,7 +80,7 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
     const watcher = scope.spawn({ name: "watcher", command: ownBinary("quoratectl"), args });
     await watcher.waitForOutput(/first/, patient.timeoutMs);
     const shell = "export ETCDCTL_CREDENTIALS=job\n";
-    const printed = await cluster.run(shell + blocksOf("../cluster-key.md", "Revoke credentials")[0]);
+    const printed = await cluster.run(shell + blocksOf("security.md", "Revoke credentials")[0]);
     const lacking = async () =>
       (await findings("revocation-missing", shell + printed.trim().split("\n").at(-1))).map(({ subject }) => subject);
     expect(await lacking()).toEqual(["m1", "m2", "m3"]);

@@ -49,7 +49,7 @@ async function ownCount(member: ServerMember, prefix: string): Promise<number> {
 
 const messagesOf = (member: ServerMember): unknown[] => member.process.logLines().map(({ msg }) => msg);
 
-/** Exit of a removed member. docs/operations.md uses the code in `RestartPreventExitStatus`. */
+/** Exit of a removed member. deploy/quorate.service uses the code in `RestartPreventExitStatus`. */
 const removedExit = { code: 80, signal: null };
 
 /**

@@ -1,15 +1,16 @@
 /** Executes the commands of the runbooks that change members. */
 import { afterEach, describe, expect, test } from "vitest";
 import { Scope } from "../support/index.ts";
-import { blocksOf, canPlayMachines, Machines } from "./support/machines.ts";
+import { blocksOf, canPlayMachines, Machines, names, read } from "./support/machines.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
 
 describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
   test("the runbook replaces a member, grows the cluster to five, and shrinks it to three", async () => {
-    const [replace = ""] = blocksOf("etcd-flags.md", "Join and replace");
-    const [, grow = "", shrink = ""] = blocksOf("change-members.md");
+    const [replace = ""] = blocksOf("etcd-flags.md", "Add or replace a member");
+    const [grow = ""] = blocksOf("members.md", "Grow");
+    const [shrink = ""] = blocksOf("members.md", "Shrink");
     const machines = await Machines.start(scope);
     await machines.run("quoratectl put a kept");
 
@@ -36,28 +37,58 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
   }, async () => {
     const machines = await Machines.found(scope);
     await machines.run("quoratectl put a kept");
-    await machines.run(blocksOf("lost-disk.md")[0] ?? "", "m3");
+    await machines.run(blocksOf("disaster-recovery.md", "A lost disk")[0] ?? "", "m3");
     await machines.expectValue("a", "kept");
 
     for (const name of ["m2", "m3"]) await machines.process(name).kill();
-    await machines.run(`echo yes | ${blocksOf("lost-quorum.md", "Recover")[0]}`);
-    const [save = "", , empty = "", restore = ""] = blocksOf("backup-and-restore.md");
-    await machines.run(`${save}systemctl stop quorate`);
-    await machines.onEach(empty);
+    await machines.run(`echo yes | ${blocksOf("disaster-recovery.md", "A lost quorum")[0]}`);
+    const [save = "", restore = ""] = blocksOf("backup.md", "Save a snapshot");
+    const [stop = "", empty = ""] = blocksOf("backup.md", "Restore a cluster");
+    await machines.run(save);
+    // Each machine runs the same text.
+    for (const block of [stop, empty]) for (const name of names) await machines.run(block, name);
     await machines.run(restore);
     await machines.healthy();
 
     const members = ["m1", "m2", "m4"];
-    await machines.run(blocksOf("change-members.md", "Replace")[0] ?? "");
+    await machines.run(blocksOf("members.md", "Replace a running machine")[0] ?? "");
     await machines.add("m4");
     await machines.healthy(members);
     await machines.process("m3").waitForOutput(/was removed, and stays out/);
 
     for (const name of [...members, "m3"]) await machines.process(name).kill();
-    await machines.onEach(blocksOf("new-addresses.md")[0] ?? "", members);
+    await machines.onEach(blocksOf("members.md", "New addresses")[0] ?? "", members);
     await machines.run("export ETCDCTL_ENDPOINTS=10.0.1.4:2379\n");
     await machines.healthy(members);
     await expect.poll(() => machines.run("quoratectl member list"), { timeout: 20_000 }).not.toContain("127.0.0.");
     expect(await machines.run("quoratectl get a")).toBe("a\nkept\n");
+  });
+
+  test("the runbooks end a split brain, and replace a dead machine", { timeout: 240_000 }, async () => {
+    const machines = await Machines.found(scope);
+    const status = (): Promise<string> => machines.run("quoratectl member status");
+    const patient = { timeout: 60_000, interval: 500 };
+    await machines.healthy();
+    await machines.process("m1").kill();
+    await machines.run("quoratectl --command-timeout=20s get only-old; quoratectl put only-old x");
+    for (const name of ["m2", "m3"]) await machines.process(name).kill();
+    await machines.run("systemctl start quorate");
+    await expect.poll(status, patient).toContain("NO QUORUM");
+    await machines.run(`echo yes | ${blocksOf("disaster-recovery.md", "A lost quorum")[0]}quoratectl put only-new y`);
+    await machines.onEach("systemctl start quorate", ["m2", "m3"]);
+    const findings = async (): Promise<string> => (await machines.attempt("quoratectl doctor")).stdout;
+    await expect.poll(findings, patient).toContain("(choice-waits)");
+
+    const [, quoted] = /^```\n(Kept.*?)^```/ms.exec(read("split-brain.md")) ?? expect.fail("the page quotes no plan");
+    expect(await machines.run(`echo yes | ${blocksOf("split-brain.md", "Choose a branch")[0]}`)).toContain(quoted);
+    await machines.healthy();
+    await machines.expectValue("only-new", "y");
+
+    await machines.process("m3").kill();
+    await machines.add("m4");
+    await expect.poll(status, patient).toMatch(/^m4 +\w+ +voter/m);
+    const [, remove] = /remove that member with `(.*?)`/.exec(read("members.md")) ?? [];
+    await machines.run(`echo yes | ${remove}`);
+    await machines.healthy(["m1", "m2", "m4"]);
   });
 });

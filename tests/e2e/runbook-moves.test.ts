@@ -1,4 +1,4 @@
-/** Executes the commands of the runbooks in docs/operations that change the URLs or the credentials of members. */
+/** Executes the commands of the runbooks that change the URLs or the credentials of members. */
 import { Certificates } from "@quorate/platform/testing";
 import { afterEach, describe, expect, test } from "vitest";
 import { Scope } from "../support/index.ts";
@@ -24,7 +24,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
   test("the runbook for new addresses moves one member, and then all others at once", async () => {
     const machines = await Machines.start(scope);
     await machines.run("quoratectl put a kept");
-    const [one = "", all = "", finish = ""] = blocksOf("etcd-flags.md", "New addresses");
+    const [one = "", all = "", finish = ""] = blocksOf("reference/etcd-flags-repairs.md", "New addresses");
     await machines.run(one, "m3");
     await machines.healthy();
     expect(await machines.run("quoratectl member list")).toContain(machines.translate("m3, http://10.0.1.3:2380"));
@@ -42,26 +42,27 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
   test("a cluster moves to the one start line, and then to a cluster key from OpenSSL", async () => {
     const machines = await Machines.start(scope);
     await machines.run("quoratectl put a kept");
-    const [line = "", key = ""] = blocksOf("etcd-flags.md", "Move to the one start line");
+    const [line = "", key = ""] = blocksOf("etcd-flags.md", "Move to `quorate start`");
     for (const name of names) {
       await machines.run(line, name);
       await machines.expectValue("a", "kept", [name]);
     }
-    await machines.run(`${blocksOf("../cluster-key.md", "Make a key with another tool")[0]}mv own.pem cluster.pem`);
+    await machines.run(`${blocksOf("reference/security.md", "Make a key with another tool")[0]}mv own.pem cluster.pem`);
     await machines.onEach("systemctl stop quorate");
     await machines.onEach(key);
-    expect(await machines.run(blocksOf("../operations.md", "Found the cluster")[0] ?? "")).toContain("exists already");
+    expect(await machines.run(blocksOf("systemd.md", "Bootstrap the cluster")[0] ?? "")).toContain("exists already");
     await machines.expectValue("a", "kept");
     await expect.poll(() => machines.run("quoratectl member list"), { timeout: 20_000 }).not.toContain("http:");
   });
 
   test("the manual turns authentication on, and the runbook replaces a lost password of root", async () => {
     const machines = await Machines.start(scope);
-    const [users = ""] = blocksOf("../authentication.md");
+    const [users = ""] = blocksOf("security.md", "Users and roles");
     const typing = (password: string, block: string): string =>
       block.replaceAll(/^.*( user (add|passwd) |--user ).*$/gm, `$& <<EOF\n${password}\n${password}\nEOF`);
     await machines.run(typing("lost", users));
-    for (const block of blocksOf("lost-password.md")) await machines.run(typing("found", block));
+    for (const block of blocksOf("reference/security.md", "A lost password without a cluster key"))
+      await machines.run(typing("found", block));
     expect((await machines.attempt("quoratectl --user root:lost user list")).stderr).toContain("authentication failed");
     await machines.run("export ETCDCTL_USER=root:found\n");
     await machines.expectValue("app/greeting", "hello");
@@ -89,7 +90,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
       }
     };
 
-    const [certify = "", clients = "", members = ""] = blocksOf("move-to-tls.md");
+    const [certify = "", clients = "", members = ""] = blocksOf("certificates.md");
     await round(certify);
     await machines.run(clients);
     await round(members);

@@ -1,4 +1,4 @@
-/** Executes docs/operations/standby.md and its drill, with the cluster key. */
+/** Executes docs/standby.md and its drill, with the cluster key. */
 import { expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
 import { blocksOf, canPlayMachines, Machines, names as main } from "./support/machines.ts";
@@ -16,7 +16,7 @@ test.runIf(canPlayMachines)(
     await machines.healthy(main, distant);
     expect(await machines.run("quoratectl member status")).toMatch(/^m4 +\w+ +standby .* \(\d+\.\d s\)/m);
 
-    expect(await machines.run(blocksOf("two-sides.md", "A drill")[0])).toMatch(/distant .* continues.*serves again/s);
+    expect(await machines.run(blocksOf("standby.md", "A drill")[0])).toMatch(/distant .* continues.*serves again/s);
 
     await machines.run(planned);
     await machines.healthy(distant, main);

@@ -1,4 +1,4 @@
-/** Executes the commands of the runbooks in docs/operations that bring data back. */
+/** Executes the commands of the runbooks that bring data back. */
 import { afterEach, describe, expect, test } from "vitest";
 import { Scope } from "../support/index.ts";
 import { blocksOf, canPlayMachines, Machines, names } from "./support/machines.ts";
@@ -11,6 +11,8 @@ afterEach(async () => {
 
 const lines = (text: string): string[] => text.trim().split("\n");
 const flagsPage = "etcd-flags.md";
+const repairsPage = "reference/etcd-flags-repairs.md";
+const recoveryPage = "disaster-recovery.md";
 const stop = "systemctl stop quorate";
 const start = "systemctl start quorate";
 
@@ -21,14 +23,13 @@ async function wipe(machines: Machines, name: string): Promise<void> {
 
 describe.skipIf(!canPlayMachines)("the runbooks", () => {
   test("the runbook for backups saves a backup and restores a cluster", async () => {
-    const page = "backup-and-restore.md";
     const machines = await Machines.start(scope);
     await machines.run("quoratectl put a 'before the backup'");
     await machines.expectValue("a", "before the backup", ["m1"]);
 
-    const [save = ""] = blocksOf(page, "Save a backup");
+    const [save = ""] = blocksOf("backup.md", "Save a snapshot");
     expect(await machines.run(save)).toMatch(/^Snapshot saved at .*today\.db\n/);
-    const [script = ""] = blocksOf(page, "Scheduled backups");
+    const [script = ""] = blocksOf("reference/backup.md", "Scheduled snapshots");
     expect(await machines.run(script)).toMatch(/^Snapshot saved at .*\d-\d\dZ\.db\n/);
     await machines.run("quoratectl put a 'after the backup'");
     await Promise.all(names.map((name) => machines.run(stop, name)));
@@ -47,7 +48,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     expect(await machines.run(check)).toContain("IS LEADER");
     await machines.expectValue("a", "before the backup");
 
-    for (const block of blocksOf(page, "Restore without a backup")) {
+    for (const block of blocksOf(recoveryPage, "Salvage damaged files")) {
       expect(await machines.run(block + plan.replace(/\S+today/, "salvaged"))).toContain(
         "It can start this new cluster",
       );
@@ -75,7 +76,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     expect(await machines.run("ls /var/lib/quorate/m3.*/member/snap/db", "m3")).not.toBe("");
 
     await wipe(machines, "m3");
-    const [remove = "", add = ""] = lines(blocksOf(page, "Without `--rejoin`")[0] ?? "");
+    const [remove = "", add = ""] = lines(blocksOf(repairsPage, "Replace a member without `--rejoin`")[0] ?? "");
     await machines.runWhenConnected(remove);
     await machines.runWhenConnected(`${add} > added`);
     await machines.run(`grep ^ETCD_ added >> /etc/quorate/member.env\n${start}`, "m3");
@@ -84,7 +85,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
   });
 
   test("the runbook for a restored machine keeps a write that the copy has forgotten, and can end the wait", async () => {
-    const page = "restored-machine.md";
+    const page = recoveryPage;
     const machines = await Machines.start(scope);
     await machines.run(`${stop}\ncp -a /var/lib/quorate/m2 /var/lib/quorate/older\n${start}`, "m2");
     await machines.healthy();
@@ -98,7 +99,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
       "m2",
     );
 
-    const [restored = ""] = blocksOf(page, "Start the copy");
+    const [restored = ""] = blocksOf(page, "A restored machine");
     await machines.run(restored, "m2");
     await machines.run(start, "m3");
     await machines.expectQuoted(page, "m2", /this member is fenced, and waits for other members/);
@@ -112,23 +113,22 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.process("m1").kill();
     await machines.run(restored, "m2");
     await machines.expectQuoted(page, "m2", /this member is fenced, and waits for other members/);
-    await machines.run(blocksOf(flagsPage, "Trust a copy")[0] ?? "", "m2");
+    await machines.run(blocksOf(repairsPage, "Trust a copy")[0] ?? "", "m2");
     await machines.process("m2").waitForOutput(/ready to serve client requests/);
     await machines.expectValue("a", "acknowledged", ["m2", "m3"]);
     expect(await machines.run("cat /etc/quorate/member.env", "m2")).not.toMatch(/RESTORED|TRUST/);
   });
 
   test("the runbook for a lost quorum continues with one member, and grows the cluster again", async () => {
-    const page = "lost-quorum.md";
     const machines = await Machines.start(scope);
     await machines.run("quoratectl put a kept");
     await machines.expectValue("a", "kept");
     await wipe(machines, "m2");
     await machines.process("m3").kill();
 
-    const [status = ""] = blocksOf(page);
-    const [newest = "", force = ""] = blocksOf(flagsPage, "Continue with one member");
-    const [add = ""] = blocksOf(flagsPage, "Add members again");
+    const [status = ""] = blocksOf(recoveryPage);
+    const [newest = "", force = ""] = blocksOf(repairsPage, "Continue with one member");
+    const [add = ""] = blocksOf(repairsPage, "Add members again");
     await expect.poll(() => machines.run(status), { timeout: 20_000 }).toMatch(/no quorum.*m2/is);
     expect(await machines.run(newest)).toMatch(/rank 1: m1 .* last entry \d+ of term \d+/);
     await machines.run(force);

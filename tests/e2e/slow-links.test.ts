@@ -1,4 +1,4 @@
-/** The walk-through of the README, with the defaults of all commands. Each new connection is delayed by two seconds. */
+/** The steps of docs/tutorial.md, with the defaults of all commands. Each new connection is delayed by two seconds. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -63,8 +63,8 @@ test(
     ]);
     const [m1, m2, m3, m4, m5] = members;
     await expect.poll(voters, patience).toBe("m1 m2 m3 m4 m5");
-    await follow(blocksOf("spares.md", "Settings")[0]);
-    await follow(blocksOf("spares.md", "Fewer voters")[0]);
+    await follow(blocksOf("members.md", "Keep spares")[0]);
+    await follow(blocksOf("reference/membership.md", "Fewer voters")[0]);
     expect(await attempt("cluster set replace-after=1s voters=4")).toMatchObject({
       code: 1,
       stderr: expect.stringContaining("Allowed: 1, 3, 5, 7, 9"),
@@ -158,7 +158,7 @@ test(
     expect(await lagAt(m1)).toBeLessThan((performance.now() - sinceMs) / 1000 + 0.5);
 
     if (serverCommand("etcd-3.6") === undefined) return;
-    await follow(blocksOf("migrate.md", "Remove spares before etcd starts")[0].replace("m4", "m2").replace("m5", "m3"));
+    await follow(blocksOf("reference/downgrade.md", "Remove the spares")[0].replace("m4", "m2").replace("m5", "m3"));
     await m1.stop();
     m1.program = "etcd-3.6";
     m1.flags = m1.flags.slice(3);

@@ -1,4 +1,4 @@
-/** What docs/from-etcd3.md says about locks and elections. */
+/** What docs/reference/client.md says about locks and elections. */
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test } from "vitest";
 import { clusterOfTest } from "./support.ts";

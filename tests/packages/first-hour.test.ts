@@ -1,4 +1,4 @@
-/** Runs the first lines of the README from the archive, on machines whose root has a shell and no Node. */
+/** Runs the README's lines for real machines from the archive, on machines whose root has a shell and no Node. */
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -8,9 +8,9 @@ import { repositoryRoot, Scope, waitFor } from "../support/index.ts";
 import { canHaveOwnNetwork, type Machine, OwnNetwork } from "../support/own-network.ts";
 import { run } from "./install.ts";
 
-const firstBlock = (page: string): string =>
-  /```sh\n(.*?)```/s.exec(readFileSync(join(repositoryRoot, page), "utf8"))[1];
-const [newKey, start, init, put] = firstBlock("README.md")
+const firstBlock = (page: string, heading: string): string =>
+  /```sh\n(.*?)```/s.exec(readFileSync(join(repositoryRoot, page), "utf8").split(`## ${heading}`)[1])[1];
+const [newKey, start, init, put] = firstBlock("README.md", "On real machines")
   .split("\n")
   .map((line) => line.replace(/ *#.*/, ""));
 const patient = { timeoutMs: 120_000 };
@@ -48,7 +48,10 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     });
     const archive = (await run(root, process.execPath, outfile, repositoryRoot, root)).trim();
     for (const folder of ["dev", "etc", "tmp", "usr/local/bin"]) mkdirSync(join(root, folder), { recursive: true });
-    const install = firstBlock("docs/install.md").replaceAll(/quorate-\S+\.tar\.gz/g, basename(archive));
+    const install = firstBlock("docs/install.md", "On servers without Node").replaceAll(
+      /quorate-\S+\.tar\.gz/g,
+      basename(archive),
+    );
     await run(root, "sh", "-ec", install.replaceAll(" /", " ./").replace("ln -sf", "ln -sfr"));
     const tools = ["/bin/sh", "/bin/readlink"];
     const libraries = execFileSync("ldd", [process.execPath, ...tools], { encoding: "utf8" }).match(/\/\S+(?= \()/g);

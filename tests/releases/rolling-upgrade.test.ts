@@ -1,4 +1,4 @@
-/** Follows docs/operations/upgrade.md with two releases: 7aa57b88, and b358a180 without zones and identities. */
+/** Follows docs/upgrade.md with two releases: 7aa57b88, and b358a180 without zones and identities. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { addUsers, clientAs } from "../e2e/support/users.ts";
 import { Writers } from "../e2e/support/writers.ts";

@@ -1,4 +1,4 @@
-/** Follows docs/operations/upgrade.md from 0.2.0, with a key, users, a spare, a backup agent and a client that writes. */
+/** Follows docs/upgrade.md from 0.2.0, with a key, users, a spare, a backup agent and a client that writes. */
 import { dirname, join } from "node:path";
 import { connect } from "@quorate/client";
 import { afterAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Follows the ways back of docs/operations/upgrade.md and migrate.md, from `quorate start` with a key and users. */
+/** Follows docs/reference/downgrade.md, from `quorate start` with a key and users. */
 import { afterAll, expect, test } from "vitest";
 import { blocksOf, canPlayMachines, forMember, Machines, names } from "../e2e/support/machines.ts";
 import { realBinary, Scope, waitFor } from "../support/index.ts";
@@ -17,8 +17,8 @@ test.skipIf(!canPlayMachines || !hasRelease(release) || [etcd35, etcd36, etcdctl
   `a cluster with a key goes back to ${release}, returns, and goes back to etcd, with its writes and credentials`,
   { timeout: 600_000 },
   async () => {
-    const [credentials, leave, comeBack] = blocksOf("upgrade.md", "Leave the one start line");
-    const [version, health, downgrade] = blocksOf("migrate.md", "Back to etcd");
+    const [credentials, leave, comeBack] = blocksOf("reference/downgrade.md", "Switch to etcd's flags");
+    const [version, health, downgrade] = blocksOf("reference/downgrade.md", "Back to etcd");
     const old = await buildRelease(scope, release);
     const machines = await Machines.found(scope, 1000);
     const run = (block: string): Promise<string> => machines.run(block.replaceAll(/\betcdctl /g, `'${etcdctl}' `));

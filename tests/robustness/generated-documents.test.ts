@@ -25,7 +25,7 @@ test("a page that has lost the comment of its generated table is an error", () =
 });
 
 test.each([
-  ["a link to a page", "[`x`](operations/a.md#b)", "`x` (`docs/operations/a.md` in the package `quorate`)"],
+  ["a link to a page", "[`x`](reference/a.md#b)", "`x` (`docs/reference/a.md` in the package `quorate`)"],
   ["a link to a folder", "[x](../examples)", "x (`examples` in the package `quorate`)"],
   ["a link to its own heading", "[x](#keys)", "[x](#keys)"],
   ["a link to a web site", "[x](https://example.org/a)", "[x](https://example.org/a)"],

@@ -1,5 +1,5 @@
 /**
- * The machines of the runbooks in docs/operations, on this one. `10.0.X.Y` becomes `127.0.X.Y`, the ports become free
+ * The machines of the runbooks in docs/, on this one. `10.0.X.Y` becomes `127.0.X.Y`, the ports become free
  * ones, and each machine has its own `/etc/quorate` and `/var/lib/quorate`. This file plays the part of systemd.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -16,10 +16,11 @@ import {
   waitFor,
 } from "../../support/index.ts";
 
-const read = (page: string): string =>
-  readFileSync(join(repositoryRoot, "docs/operations", page), "utf8").replaceAll("\r\n", "\n");
+/** Returns a page of docs/. */
+export const read = (page: string): string =>
+  readFileSync(join(repositoryRoot, "docs", page), "utf8").replaceAll("\r\n", "\n");
 
-/** Returns the shell blocks below a heading of a page in docs/operations, or all of them. */
+/** Returns the shell blocks below a heading of a page in docs/, or all of them. */
 export function blocksOf(page: string, heading?: string): string[] {
   const document = read(page);
   const section =
@@ -71,24 +72,24 @@ export class Machines {
     return machines;
   }
 
-  /** Does the same with `quorate start`, as docs/operations.md says. @param program `quorate` of another release. */
+  /** Does the same with `quorate start`, as docs/systemd.md says. @param program `quorate` of another release. */
   static async found(scope: Scope, electionMs = 500, program?: string): Promise<Machines> {
     const machines = new Machines(scope, await freePorts(2));
     machines.#electionMs = electionMs;
     if (program !== undefined) for (const name of names) machines.programs.set(name, program);
     const run = (block = ""): Promise<string> =>
       machines.run(program === undefined ? block : block.replaceAll(/^quorate\w*/gm, `${dirname(program)}/$&.mjs`));
-    await run(blocksOf("../cluster-key.md")[0]);
+    await run(blocksOf("security.md")[0]);
     for (const name of names) await machines.add(name);
     for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, 60_000);
-    await run(blocksOf("../operations.md", "Found the cluster")[0]);
+    await run(blocksOf("systemd.md", "Bootstrap the cluster")[0]);
     return machines;
   }
 
   /** Starts a machine with `quorate start`. It needs its URLs, because it has the addresses of all machines here. */
   add(name: string, firstStart?: string): Promise<void> {
     const urls = "ETCD_LISTEN_PEER_URLS=https://10.0.0.1:2380\nETCD_LISTEN_CLIENT_URLS=https://10.0.0.1:2379\n";
-    return this.#boot(name, documentedSettings("../operations.md") + urls, firstStart);
+    return this.#boot(name, documentedSettings("systemd.md") + urls, firstStart);
   }
 
   async #boot(name: string, settingsOfM1: string, firstStart = "systemctl start quorate"): Promise<void> {
@@ -102,7 +103,7 @@ export class Machines {
   translate(text: string, name = "m1"): string {
     return text
       .replaceAll("chown -R quorate ", "chown -R $(id -u) ")
-      .replaceAll(/(?<=QUORATE_PEERS=)\S+/g, (hosts) => hosts.replaceAll(/[^,]+/g, "$&:2380"))
+      .replaceAll(/(?<=QUORATE_PEERS=|--peers (?=10\.))\S+/g, (hosts) => hosts.replaceAll(/[^,]+/g, "$&:2380"))
       .replaceAll("/etc/quorate/cluster.pem", join(this.#folder, "cluster.pem"))
       .replaceAll(/\b10(\\?\.0\\?\.\d\\?\.)/g, "127$1")
       .replaceAll(/:23(79|80)\b/g, (_, end) => `:${this.#ports[end === "79" ? 0 : 1]}`)

@@ -1,5 +1,5 @@
 /**
- * Executes the commands of docs/operations/clients.md: two proxies behind one address, while the members behind them
+ * Executes the commands of docs/proxies.md: two proxies behind one address, while the members behind them
  * are replaced and killed. A local TCP forwarder takes the place of the virtual IP.
  */
 import { readFileSync } from "node:fs";
@@ -24,7 +24,7 @@ import { haveCtl, quickMemberChanges, replaceMember } from "../etcd/support.ts";
 const scope = new Scope();
 afterAll(() => scope.close());
 
-const document = readFileSync(join(repositoryRoot, "docs/operations/clients.md"), "utf8");
+const document = readFileSync(join(repositoryRoot, "docs/proxies.md"), "utf8");
 const blocks = [...document.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = ""]) => block);
 
 /** Forwards connections to the first of these ports that accepts them. */

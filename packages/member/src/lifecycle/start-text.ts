@@ -26,7 +26,7 @@ export function obstacleText(options: MemberOptions, obstacle: Obstacle): string
         `${other} still runs a cluster with another --initial-cluster-token, in which this machine was member ` +
         `${hexId(obstacle.id)}. To build a new, empty cluster, stop all members of the old one, and start them with the new ` +
         "token and empty directories. This member then goes on by itself. If you want no new cluster, this member has lost " +
-        "its data: see docs/operations/lost-disk.md"
+        "its data: see docs/disaster-recovery.md"
       );
     case "other-cluster":
       return (

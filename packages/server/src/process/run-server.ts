@@ -168,7 +168,7 @@ async function serveOnce(
 /** Tells whether an error is a bug: an `InvariantError` or a `TypeError`. */
 const isBug = (error: Error): boolean => error instanceof TypeError || error.name === "InvariantError";
 
-/** Exit code of a removed member. Supervisors must not restart it (docs/operations.md). */
+/** Exit code of a removed member. Supervisors must not restart it (docs/troubleshooting.md). */
 const removedExitCode = 80;
 
 /** Exit code of a member that has given way to another disk or history. A restart does no harm. */

@@ -148,7 +148,7 @@ export class Judge {
     this.hasForked ||= this.#site.machines.some(({ past }) => past.writes.includes(write.key));
   }
 
-  /** Each answer is an intended loss, or a row of "Lost and older disks" in `docs/reference/limits.md`. */
+  /** Each answer is an intended loss, or a row of "Lost and older disks" in docs/reference/known-issues.md. */
   #excuseFor(key: string, cluster: readonly Machine[]): string | undefined {
     const { machines, members } = this.#site;
     const kinds = cluster.map(({ past }) => past.kind);
