@@ -35,7 +35,7 @@ function fill(folder: string, root: string, node: NodeBuild): void {
   // Some ways to unpack or copy a Node drop its mode.
   chmodSync(join(folder, "lib/node"), 0o755);
   for (const part of ["bin", "dist"]) copy(`packages/cli/${part}`, `lib/${part}`);
-  for (const path of ["LICENSE", "NOTICE", "README.md", "docs", "deploy"]) copy(path);
+  for (const path of ["LICENSE", "NOTICE", "README.md", "CHANGELOG.md", "docs", "deploy"]) copy(path);
   mkdirSync(join(folder, "bin"));
   for (const command of ["quorate", "quoratectl", "quorateutl"])
     writeFileSync(join(folder, "bin", command), launcherOf(command), { mode: 0o755 });
