@@ -125,6 +125,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await listed().toHaveLength(100);
     await page.getByLabel("Filter this folder").fill("admin");
     await listed().toEqual(["z-Admin", "z-admins/"]);
+    expect(await page.getByRole("button", { name: "Delete all…" }).isDisabled()).toBe(true);
     await inspect(page, "filter");
     await page.getByLabel("Filter this folder").fill(".*");
     await see(page, "No name in this folder matches the filter");

@@ -74,9 +74,18 @@ function Children({ route, filter, round }: { route: KeysRoute; filter: string; 
   );
 }
 
-function Folder({ route, round }: { route: KeysRoute; round: string }): JSX.Element {
-  const [typed, setTyped] = useState("");
-  const [filter, setFilter] = useState("");
+function Folder({
+  route,
+  round,
+  typed,
+  onType,
+}: {
+  route: KeysRoute;
+  round: string;
+  typed: string;
+  onType: (filter: string) => void;
+}): JSX.Element {
+  const [filter, setFilter] = useState(typed);
   useEffect(() => {
     const timer = setTimeout(() => setFilter(typed), typingPauseMs);
     return () => clearTimeout(timer);
@@ -89,7 +98,7 @@ function Folder({ route, round }: { route: KeysRoute; round: string }): JSX.Elem
         placeholder="Filter this folder"
         spellcheck={false}
         value={typed}
-        onInput={(event) => setTyped(event.currentTarget.value)}
+        onInput={(event) => onType(event.currentTarget.value)}
       />
       <Children key={filter} route={route} filter={filter} round={round} />
     </>
@@ -127,6 +136,8 @@ export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: 
   const propose = useContext(Propose);
   const { folder: prefix, key: selected } = route;
   const [typed, setTyped] = useState("");
+  const [lastFilter, setLastFilter] = useState({ prefix, text: "" });
+  const filter = lastFilter.prefix === prefix ? lastFilter.text : "";
   const [round, setRound] = useState(0);
   const refresh = (): void => setRound((old) => old + 1);
   const path = pathOf(prefix);
@@ -134,8 +145,13 @@ export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: 
     event.preventDefault();
     navigate(keysHref({ ...route, folder: encodeText(typed) }));
   };
+  // It deletes the whole folder, also the keys that a filter hides.
   const remove = prefix !== "" && (
-    <button type="button" onClick={() => propose({ kind: "delete", key: prefix, isPrefix: true }, refresh)}>
+    <button
+      type="button"
+      disabled={filter !== ""}
+      onClick={() => propose({ kind: "delete", key: prefix, isPrefix: true }, refresh)}
+    >
       Delete all…
     </button>
   );
@@ -166,7 +182,13 @@ export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: 
             </a>
           ))}
         </nav>
-        <Folder key={prefix} route={route} round={`${round} ${hasQuorum}`} />
+        <Folder
+          key={prefix}
+          route={route}
+          round={`${round} ${hasQuorum}`}
+          typed={filter}
+          onType={(text) => setLastFilter({ prefix, text })}
+        />
       </Card>
       <div class="stack">
         {selected !== undefined && (

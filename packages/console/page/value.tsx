@@ -93,7 +93,7 @@ function Editor({
       <textarea
         aria-label="Value"
         aria-invalid={!isValid}
-        rows={10}
+        rows={Math.max(4, Math.min(10, text.split("\n", 10).length + Math.floor(text.length / 60)))}
         spellcheck={false}
         readOnly={isOld}
         value={text}

@@ -37,9 +37,14 @@ function Version({
   route: KeysRoute;
   isNewest: boolean;
 }): JSX.Element {
-  const [isOpen, setOpen] = useState(isNewest);
+  const [chosen, setChosen] = useState<boolean>();
+  const isOpen = chosen ?? isNewest;
   return (
-    <details class="version" open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
+    <details
+      class="version"
+      open={isOpen}
+      onToggle={({ currentTarget: { open } }) => open !== isOpen && setChosen(open)}
+    >
       <summary>
         <strong>Revision {revision}</strong> <span class={change === "deleted" ? "bad" : ""}>{change}</span>{" "}
         {authorship.isKnown ? (
@@ -55,8 +60,11 @@ function Version({
       </summary>
       {isOpen && (
         <div class="stack">
-          {before === undefined && <p class="quiet">The previous value is not available.</p>}
-          {(before !== undefined || change !== "deleted") && <Difference before={before ?? ""} after={value} />}
+          {before === undefined ? (
+            <p class="quiet">The previous value is not available.</p>
+          ) : (
+            <Difference before={before} after={value} />
+          )}
           {!authorship.isKnown && <p class="quiet">The author is unknown: {escaped(authorship.reason)}.</p>}
           {change !== "deleted" && <a href={keysHref({ ...route, revision })}>Open the value at revision {revision}</a>}
         </div>
