@@ -46,6 +46,8 @@ export async function buildAll({ quiet, forPacking = false }) {
       bundleLibraries({ "cluster-key": "packages/platform/src/cluster-key/index.ts" }, dist, "cjs"),
       // And this one only for backups in S3 or with encryption.
       bundleLibraries({ "backup-libraries": "packages/backup/src/backup-libraries.ts" }, dist, "cjs"),
+      // And this one only for import.
+      bundleLibraries({ "key-file-libraries": "packages/keys/src/file/key-file-libraries.ts" }, dist, "cjs"),
       bundleThread({ source: `${hosted}/thread-main.ts`, cached: `${hosted}/cached-thread.ts` }, hostedDist),
       bundleLibraries(libraries, hostedDist, "esm"),
       bundleLibraries(libraries, hostedDist, "cjs"),

@@ -68,8 +68,11 @@ const common = {
   sourcemap: "linked",
   sourcesContent: false,
   logLevel: "silent",
-  // The library's build for Node is CommonJS, which does not work in an ES module.
-  alias: { yaml: "./node_modules/yaml/browser/index.js" },
+  // The builds of these libraries for Node are CommonJS, which does not work in an ES module.
+  alias: {
+    yaml: "./node_modules/yaml/browser/index.js",
+    "jsonc-parser": "./node_modules/jsonc-parser/lib/esm/main.js",
+  },
 };
 
 /**
@@ -148,6 +151,7 @@ const nextToBundle = (filter, path) => ({
 
 const threadSource = nextToBundle(/\/thread-source\.cjs$/, "./thread-source.cjs");
 const backupLibraries = nextToBundle(/\/backup-libraries\.ts$/, "./backup-libraries.cjs");
+const keyFileLibraries = nextToBundle(/\/key-file-libraries\.ts$/, "./key-file-libraries.cjs");
 const clusterKey = nextToBundle(/^@quorate\/platform\/cluster-key$/, "./cluster-key.cjs");
 
 /**
@@ -183,7 +187,12 @@ const cacheable = {
 export async function bundleForCache(entry, outfile) {
   const options = { ...common, ...cacheable, entryPoints: [entry], outfile };
   // esbuild would keep this library, although it removes the code that imports it.
-  const plugins = [nextToBundle(/\/self-signed\.ts$/, "only-for-servers"), clusterKey, backupLibraries];
+  const plugins = [
+    nextToBundle(/\/self-signed\.ts$/, "only-for-servers"),
+    clusterKey,
+    backupLibraries,
+    keyFileLibraries,
+  ];
   const { outputFiles } = await esbuild({ ...options, plugins });
   if (outputFiles[0].text.includes("only-for-servers")) throw new Error(`${entry} creates certificates`);
   return { bytes: outputFiles[0].contents.length, changed: replace(outputFiles[0]) };

@@ -7,6 +7,7 @@ import { runAccess } from "./access.ts";
 import { runAgentBench } from "./agent.ts";
 import { runBackup } from "./backup.ts";
 import { runBounds } from "./bounds/run.ts";
+import { runExport } from "./export.ts";
 import { runGrowth } from "./growth.ts";
 import { runLarge } from "./large-store.ts";
 import { runLibrary } from "./library.ts";
@@ -54,6 +55,12 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   }
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
   if (values["usage"] === true) return runDatabaseUsage;
+  if (values["export"] === true)
+    return () =>
+      runExport(
+        readBackupOptions({ rounds: "3", ...values }),
+        Number(values["keys"] ?? (values["quick"] === true ? 10_000 : 100_000)),
+      );
   if (values["large"] === true) return () => runLarge(readLargeOptions(values));
   if (values["lifecycle"] === true) return () => runLifecycle(Number(values["rounds"] ?? 5));
   if (values["standby"] === true) return () => runStandby(Number(values["rounds"] ?? 5));

@@ -35,6 +35,7 @@ export function readValues(): Values {
       agent: { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
       usage: { type: "boolean", default: false },
+      export: { type: "boolean", default: false },
       large: { type: "boolean", default: false },
       lifecycle: { type: "boolean", default: false },
       standby: { type: "boolean", default: false },

@@ -1,14 +1,10 @@
-/** A command cannot do its job. The message says why, and the advice says what to do next. */
-export class BackupError extends Error {
-  override readonly name = "BackupError";
-  readonly advice: string | undefined;
+import { KeysError } from "@quorate/keys";
+
+/** A backup cannot be written or read. */
+export class BackupError extends KeysError {
+  override readonly name: string = "BackupError";
   /** Lines to show between the message and the advice. */
   details: readonly string[] = [];
-
-  constructor(message: string, advice?: string) {
-    super(message);
-    this.advice = advice;
-  }
 }
 
 /** `away` may pass by itself. `refused` needs an operator. */

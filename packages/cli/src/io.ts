@@ -35,6 +35,8 @@ export interface Io {
   openDisk(): Promise<Disk>;
   /** Whether a person reads standard error as it is written. */
   readonly isTerminal: boolean;
+  /** Whether standard output is a terminal too. */
+  readonly isOutputTerminal: boolean;
   /** The present size of that terminal. */
   readonly terminalSize: () => TerminalSize;
   /** Monotonic milliseconds. */

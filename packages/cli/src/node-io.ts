@@ -109,6 +109,7 @@ export function guestIo(connect: Connect): Io {
     connect,
     openDisk: async () => new NodeDisk(),
     isTerminal: process.stderr.isTTY,
+    isOutputTerminal: process.stdout.isTTY,
     terminalSize: () => sizeOf(process.stderr),
     nowMs: () => performance.now(),
     drained: () => new Promise((resolve) => void process.stdout.write("", () => resolve())),

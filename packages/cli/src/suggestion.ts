@@ -5,7 +5,7 @@ import { distance } from "fastest-levenshtein";
 export const wellKnown: readonly string[] = Object.entries({
   quorate: "start,init,recover,dev,console,join,gateway,grpc-proxy,help,version",
   quoratectl:
-    "put,get,del,watch,txn,lease,lock,elect,member,cluster,endpoint,alarm,compaction,defrag,snapshot save,backup,undo," +
+    "put,get,del,ls,export,import,history,watch,txn,lease,lock,elect,member,cluster,endpoint,alarm,compaction,defrag,snapshot save,backup,undo," +
     "auth,user,role,doctor,usage,move-leader",
   quorateutl: "cluster-key,snapshot restore,snapshot status,salvage,wal",
 }).flatMap(([program, commands]) => commands.split(",").map((command) => `${program} ${command}`));

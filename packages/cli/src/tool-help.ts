@@ -33,6 +33,7 @@ export function wordsAt(args: readonly string[], options: readonly Option[]): nu
 const laterCommands: readonly (readonly string[])[] = [
   ["auth", "check", "completion", "make-mirror", "role", "user"],
   ["undo", "usage"],
+  ["export", "history", "import", "ls"],
 ];
 const arrivalOf = ({ path }: CommandShape): number => laterCommands.findIndex((names) => names.includes(path[0] ?? ""));
 

@@ -1,16 +1,22 @@
-export { applyPlan, StoppedError } from "./apply.ts";
+export { type Applied, applyPlan, StoppedError } from "./apply.ts";
 export { childrenOf } from "./children.ts";
 export { KeysError } from "./errors.ts";
+export { exportKeys } from "./export.ts";
+export { readKeyFile } from "./file/read.ts";
+export { KeyFileError } from "./file/tree.ts";
+export { checkImport, type ImportPlan, type ImportRequest, planImport } from "./import.ts";
 export type { Plan, Skipped } from "./plan.ts";
 export {
   changesOf,
   importLines,
+  jsonText,
   keyText,
   keyWord,
   planLines,
   planSummary,
   shortKeyText,
   skipLine,
+  toBuffer,
   valueText,
 } from "./preview.ts";
 export {
@@ -29,4 +35,4 @@ export {
 export { keysDeletedAfter, lastDeletions } from "./undo/last-deletions.ts";
 export type { Selection } from "./undo/selection.ts";
 export { planUndo } from "./undo/undo.ts";
-export { historyOf, type KeyHistory, type Version } from "./versions.ts";
+export { historyOf, type KeyHistory, neighboursOf, type Version } from "./versions.ts";

@@ -45,25 +45,33 @@ export const isSame = (wanted: KeyValue | undefined, now: KeyValue | undefined):
     ? wanted === now
     : wanted.lease === now.lease && equalBytes(wanted.value, now.value);
 
-export async function differencesOf(wantedKeys: SortedKeys, nowKeys: SortedKeys): Promise<Difference[]> {
+/** @param isNeeded drops a difference at once, so that the keys of a large range need not stay in memory. */
+export async function differencesOf(
+  wantedKeys: SortedKeys,
+  nowKeys: SortedKeys,
+  isNeeded: (difference: Difference) => boolean = () => true,
+): Promise<Difference[]> {
   const take = async (keys: SortedKeys): Promise<KeyValue | undefined> => {
     const next = await keys.next();
     return next.done === true ? undefined : next.value;
   };
   const differences: Difference[] = [];
+  const add = (difference: Difference): void => {
+    if (isNeeded(difference)) differences.push(difference);
+  };
   let wanted = await take(wantedKeys);
   let now = await take(nowKeys);
   for (;;) {
     if (wanted !== undefined && (now === undefined || compareBytes(wanted.key, now.key) < 0)) {
-      differences.push({ key: wanted.key, wanted, now: undefined });
+      add({ key: wanted.key, wanted, now: undefined });
       wanted = await take(wantedKeys);
     } else if (now === undefined) {
       return differences;
     } else if (wanted === undefined || !equalBytes(wanted.key, now.key)) {
-      differences.push({ key: now.key, wanted: undefined, now });
+      add({ key: now.key, wanted: undefined, now });
       now = await take(nowKeys);
     } else {
-      if (!isSame(wanted, now)) differences.push({ key: now.key, wanted, now });
+      if (!isSame(wanted, now)) add({ key: now.key, wanted, now });
       wanted = await take(wantedKeys);
       now = await take(nowKeys);
     }

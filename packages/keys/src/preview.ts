@@ -10,7 +10,7 @@ const contextBytes = 16;
 /** A longer key does not widen the column of the others. */
 const keyColumnsMax = 40;
 
-const toBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+export const toBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** Returns undefined unless the bytes are text that a terminal shows as it is. */
 function printable(bytes: Uint8Array): string | undefined {
@@ -23,6 +23,13 @@ export function keyText(key: Uint8Array): string {
   const text = printable(key);
   return text === undefined || /^[" ]| $/.test(text) ? goQuoteBytes(key) : text;
 }
+
+/** Like `JSON.stringify`, but it also escapes the controls above ASCII, and those that change the direction of text. */
+export const jsonText = (value: unknown): string =>
+  JSON.stringify(value).replace(
+    /[\x7f-\x9f\u2028-\u202e\u2066-\u2069\ufeff]/g,
+    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 
 /** Returns a key for a message. */
 export const shortKeyText = (key: Uint8Array): string => goQuoteBytes(key.subarray(0, 200));

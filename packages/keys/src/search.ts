@@ -29,8 +29,9 @@ export async function searchRange(client: Client, request: WatchRequest, options
   signal?.throwIfAborted();
   const stop = new AbortController();
   const abort = (): void => stop.abort();
-  const silence = setTimeout(abort, silenceMs);
-  const asking = setInterval(() => client.requestProgress(), progressMs);
+  const { time } = client;
+  let silence = time.later(silenceMs, abort);
+  const asking = time.every(progressMs, () => client.requestProgress());
   signal?.addEventListener("abort", abort);
   let compactRevision: number | undefined;
   try {
@@ -38,7 +39,8 @@ export async function searchRange(client: Client, request: WatchRequest, options
       const newest = batch.events.at(-1)?.kv.modRevision;
       if (newest !== undefined) {
         onEvents(batch.events);
-        silence.refresh();
+        silence.cancel();
+        silence = time.later(silenceMs, abort);
       }
       if ((newest ?? batch.header.revision) >= last || (await isLastBatch?.(batch)) === true)
         return { first, isComplete: true };
@@ -47,8 +49,8 @@ export async function searchRange(client: Client, request: WatchRequest, options
     if (error instanceof CompactedError) compactRevision = error.compactRevision;
     else if (!stop.signal.aborted || signal?.aborted === true) throw error;
   } finally {
-    clearTimeout(silence);
-    clearInterval(asking);
+    silence.cancel();
+    asking.cancel();
     signal?.removeEventListener("abort", abort);
   }
   if (compactRevision === undefined) return { first, isComplete: false };

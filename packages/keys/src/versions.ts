@@ -1,6 +1,6 @@
 /** Lists the versions of keys that a cluster still has, also those of deleted keys. */
 import { decodeKeyValue, type KeyValue } from "@quorate/api";
-import { compareBytes, Fifo } from "@quorate/base";
+import { compareBytes, Fifo, textOfBytes } from "@quorate/base";
 import type { Client, WatchBatch, WatchEvent } from "@quorate/client";
 import { againAfterCompaction, type RequestRange, readHead, readKeys, type ReadOptions } from "./ranges.ts";
 import { searchRange } from "./search.ts";
@@ -107,4 +107,18 @@ async function readHistory(client: Client, range: RequestRange, options: History
 /** Returns the versions of one key or of a range. It needs only the permission to read them. */
 export function historyOf(client: Client, range: RequestRange, options: HistoryOptions): Promise<KeyHistory> {
   return againAfterCompaction(() => readHistory(client, range, options));
+}
+
+/** Returns for each version the value to compare it with: the previous value of its key, or else the next one. */
+export function neighboursOf(versions: readonly Version[]): (Uint8Array | undefined)[] {
+  const neighbours = versions.map((): Uint8Array | undefined => undefined);
+  const newer = new Map<string, number>();
+  for (const [at, { type, kv }] of versions.entries()) {
+    if (type === "delete") continue;
+    const name = textOfBytes(kv.key);
+    const next = newer.get(name);
+    if (next !== undefined) [neighbours[next], neighbours[at]] = [kv.value, versions[next]?.kv.value];
+    newer.set(name, at);
+  }
+  return neighbours;
 }

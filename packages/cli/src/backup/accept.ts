@@ -4,11 +4,12 @@ import { escapeControls } from "@quorate/base";
 import { confirm } from "../confirm.ts";
 import type { Context } from "../ctl/context.ts";
 import { Exit } from "../io.ts";
-import { expectArguments, backupFormOf, withTarget } from "./invocation.ts";
+import { expectArguments, writeOutOf } from "../invocation.ts";
+import { withTarget } from "./invocation.ts";
 
 export async function accept(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
-  backupFormOf(c);
+  writeOutOf(c);
   const { target, retained, lines } = await withTarget(c, name, async (opened, work) => {
     const timelines = await opened.existingTimelines();
     return {

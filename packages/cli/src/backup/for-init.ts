@@ -1,8 +1,9 @@
 import { exportSnapshot, withScratchFile } from "@quorate/backup";
-import { type BackupInvocation, printRebuilt, throwExplained, restoreRequestOf, withTarget } from "./invocation.ts";
+import { type FlagContext } from "../invocation.ts";
+import { printRebuilt, throwExplained, restoreRequestOf, withTarget } from "./invocation.ts";
 
 /** Exports the target in `--from` to a temporary snapshot file, for `quorate init`. */
-export function withExport<Result>(c: BackupInvocation, use: (path: string) => Promise<Result>): Promise<Result> {
+export function withExport<Result>(c: FlagContext, use: (path: string) => Promise<Result>): Promise<Result> {
   return withScratchFile(async (path) => {
     const request = restoreRequestOf(c);
     const name = c.options.string("from");

@@ -15,7 +15,8 @@ import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
 import { asciiTable, columns } from "../print/table.ts";
-import { badArgs, expectArguments, backupFormOf, printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
+import { badArgs, expectArguments, writeOutOf } from "../invocation.ts";
+import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
 const stateTexts: Readonly<Record<RevisionSpan["state"], string>> = {
   restorable: "can be restored",
@@ -26,7 +27,7 @@ const stateTexts: Readonly<Record<RevisionSpan["state"], string>> = {
 
 export async function listBackup(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
-  const form = backupFormOf(c, "json", "table");
+  const form = writeOutOf(c, "json", "table");
   const [target, timelines] = await withTarget(
     c,
     name,
@@ -60,7 +61,7 @@ const namesCluster = ({ options, io: { variables } }: Context): boolean =>
 
 export async function verifyBackupTarget(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
-  const form = backupFormOf(c, "json");
+  const form = writeOutOf(c, "json");
   const client = await c.statusClient();
   const checks = await withTarget(c, name, (target, work) => verifyTarget(target, client, work));
   const isUncompared = checks.some((check) => check.isUncompared);
@@ -80,7 +81,7 @@ export async function verifyBackupTarget(c: Context): Promise<number> {
 
 export async function exportFile(c: Context): Promise<number> {
   const [name = "", path = ""] = expectArguments(c.args, "a target", "a file name");
-  backupFormOf(c);
+  writeOutOf(c);
   const request = restoreRequestOf(c);
   if (path === "" || hasOtherBytes(path)) throw badArgs("the file name must be valid UTF-8, and not empty");
   warnOfStrayCharacters("the file name", path, (text) => c.io.err(text));

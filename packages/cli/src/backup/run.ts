@@ -8,7 +8,7 @@ import { limitYoungGeneration, NodeClock } from "@quorate/platform";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
-import { badArgs, expectArguments, backupFormOf, givenText, withWork } from "./invocation.ts";
+import { badArgs, expectArguments, writeOutOf, givenText, withWork } from "../invocation.ts";
 
 /** The alert for an old backup, and the wait of `verify`, assume this limit. */
 const intervalMsMax = 60_000;
@@ -63,7 +63,7 @@ async function serveMetrics(c: Context, text: () => string): Promise<void> {
 
 export async function run(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
-  backupFormOf(c);
+  writeOutOf(c);
   const recipients = c.options.strings("encrypt-to");
   if (c.options.given("encrypt-to") && recipients.length === 0) throw badArgs("--encrypt-to is empty");
   const metrics = newMetrics();

@@ -1,6 +1,7 @@
 /** undo */
 import { keysInBackup } from "@quorate/backup";
 import { plural } from "@quorate/base";
+import { counted } from "@quorate/doctor/finding";
 import type { Client } from "@quorate/client";
 import {
   allKeys,
@@ -20,20 +21,8 @@ import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
-import {
-  badArgs,
-  expectArguments,
-  backupFormOf,
-  givenRevision,
-  givenText,
-  printRebuilt,
-  stepOf,
-  restoreRequestOf,
-  withTarget,
-  withWork,
-} from "./invocation.ts";
-
-const keysText = (count: number): string => `${count} ${plural(count, "key")}`;
+import { badArgs, expectArguments, writeOutOf, givenRevision, givenText, stepOf, withWork } from "../invocation.ts";
+import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
 const unconfirmedText = ({ timeoutMs }: Context): string =>
   `The search may be incomplete: the member has not confirmed its end within ${timeoutMs / 1000} s (--command-timeout).`;
@@ -58,7 +47,7 @@ function rangesOf({ options, args }: Context): RequestRange[] {
 async function withoutRevision(c: Context, client: Client, message: string): Promise<CommandError> {
   const { bursts, first, isComplete } = await lastDeletions(client, rangesOf(c), c.timeoutMs);
   const lines = bursts.map(
-    ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${keysText(keys)}`,
+    ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${counted(keys, "key")}`,
   );
   if (lines.length > 0) {
     lines.unshift("The largest recent deletions there:");
@@ -130,7 +119,7 @@ async function planOf(c: Context, client: Client): Promise<Plan> {
 }
 
 export async function undo(c: Context): Promise<number> {
-  backupFormOf(c);
+  writeOutOf(c);
   const client = await c.client();
   const plan = await planOf(c, client);
   for (const line of planLines(plan)) c.io.out(`${line}\n`);
@@ -156,5 +145,9 @@ export async function undo(c: Context): Promise<number> {
     );
   }
   if (left === 0) return Exit.success;
-  throw new CommandError(Exit.incomplete, `skipped ${keysText(left)}`, "The lines with `skip` name them, and say why.");
+  throw new CommandError(
+    Exit.incomplete,
+    `skipped ${counted(left, "key")}`,
+    "The lines with `skip` name them, and say why.",
+  );
 }

@@ -4,6 +4,7 @@ import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/ve
 import { backupCommands } from "../backup/commands.ts";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
+import { keyCommands } from "../keys/commands.ts";
 import { type Option, Options, takeVariables } from "../pflag.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import type { CommandShape } from "../tool-shape.ts";
@@ -44,6 +45,7 @@ const version: CtlCommand = {
 
 export const ctlCommands: readonly CtlCommand[] = [
   ...kvCommands,
+  ...keyCommands,
   ...txnCommands,
   ...watchCommands,
   ...leaseCommands,

@@ -74,9 +74,17 @@ export function asciiTable(header: readonly string[], rows: readonly (readonly s
   return text + rule;
 }
 
-/** Returns rows as plain columns, aligned to the left. */
-export function columns(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
-  const line = (row: readonly string[]): string => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ");
-  return rows.map((row) => `${line(row).trimEnd()}\n`).join("");
+/** Yields rows as plain columns, aligned to the left. No column is padded beyond 200 characters. */
+export function* columnLines(rows: readonly (readonly string[])[]): Generator<string, void> {
+  const widths = (rows[0] ?? []).map((_, at) =>
+    rows.reduce((most, row) => Math.max(most, Math.min(row[at]?.length ?? 0, 200)), 0),
+  );
+  for (const row of rows)
+    yield row
+      .map((cell, at) => cell.padEnd(widths[at] ?? 0))
+      .join("  ")
+      .trimEnd();
 }
+
+export const columns = (rows: readonly (readonly string[])[]): string =>
+  Array.from(columnLines(rows), (line) => `${line}\n`).join("");

@@ -22,6 +22,7 @@ export class FakeIo implements Io {
   readonly connect: Connect;
   readonly disk: Disk;
   readonly isTerminal: boolean = false;
+  readonly isOutputTerminal: boolean = false;
   readonly terminalSize: Io["terminalSize"] = () => ({ columns: 80, rows: 24 });
   readonly run: Io["run"];
   errors = "";

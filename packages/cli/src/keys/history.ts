@@ -1,0 +1,107 @@
+import { escapeControls, leaseHex } from "@quorate/base";
+import { type Authorship, counted, findAuthors } from "@quorate/doctor";
+import { historyOf, type KeyHistory, keyText, neighboursOf, rangeOfPrefix, valueText } from "@quorate/keys";
+import { textToBytes } from "../byte-text.ts";
+import type { Context } from "../ctl/context.ts";
+import { badArgs, expectArguments } from "../invocation.ts";
+import { CommandError, Exit } from "../io.ts";
+import { columnLines } from "../print/table.ts";
+import { base64Of, jsonWithList, printAll, wantsJson, withProgress } from "./output.ts";
+
+type Authors = ReadonlyMap<number, Authorship>;
+
+const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
+
+function* tableLines({ versions }: KeyHistory, authors: Authors, showsKeys: boolean): Generator<string, void> {
+  const neighbours = neighboursOf(versions);
+  const rows = versions.map(({ type, kv }, at) => {
+    const author = authors.get(kv.modRevision);
+    return [
+      String(kv.modRevision),
+      ...(author?.isKnown === true ? [timeText(author.timeMs), escapeControls(author.by)] : ["unknown", "unknown"]),
+      type,
+      ...(showsKeys ? [keyText(kv.key)] : []),
+      type === "put" ? valueText(kv.value, neighbours[at]) : "",
+    ];
+  });
+  yield* columnLines([["REVISION", "TIME", "BY", "CHANGE", ...(showsKeys ? ["KEY"] : []), "VALUE"], ...rows]);
+}
+
+/** Yields one line for each reason why authors are unknown. */
+function* reasonLines(authors: Authors): Generator<string, void> {
+  const revisions = new Map<string, number[]>();
+  for (const [revision, author] of authors) {
+    if (author.isKnown) continue;
+    const same = revisions.get(author.reason) ?? [];
+    same.push(revision);
+    revisions.set(author.reason, same);
+  }
+  for (const [reason, all] of revisions) {
+    all.sort((a, b) => a - b);
+    const which = all.length === 1 ? `revision ${all[0]}` : `${all.length} revisions from ${all[0]} to ${all.at(-1)}`;
+    yield `Unknown for ${which}: ${escapeControls(reason)}.`;
+  }
+}
+
+function historyJson(history: KeyHistory, authors: Authors): Iterable<string> {
+  const { versions, ...fields } = history;
+  return jsonWithList(fields, "versions", versions, ({ type, kv }) => {
+    const author = authors.get(kv.modRevision);
+    return {
+      revision: kv.modRevision,
+      change: type,
+      key: base64Of(kv.key),
+      value: type === "put" ? base64Of(kv.value) : undefined,
+      lease: kv.lease === 0n ? undefined : leaseHex(kv.lease),
+      ...(author?.isKnown === true
+        ? {
+            time: timeText(author.timeMs),
+            by: author.by,
+            user: author.user,
+            certificate: author.certificate,
+            address: author.address,
+            member: author.member,
+          }
+        : { time: null, by: null, unknownReason: author?.reason }),
+    };
+  });
+}
+
+export async function printHistory(c: Context): Promise<number> {
+  const { io, timeoutMs: silenceMs } = c;
+  const isPrefix = c.options.bool("prefix");
+  const key = textToBytes(expectArguments(c.args, isPrefix ? "one prefix" : "one key")[0] ?? "");
+  if (key.length === 0 && !isPrefix) throw badArgs("the key is empty", "For all keys, add --prefix.");
+  const isJson = wantsJson(c);
+  const client = await c.client();
+  const range = isPrefix ? rangeOfPrefix(key) : { key };
+  const history = await withProgress(io, "Searching revisions:", (progress) =>
+    historyOf(client, range, { ...progress, silenceMs }),
+  );
+  const { versions, compactRevision, isComplete, omitted } = history;
+  const revisions = new Set(versions.map(({ kv }) => kv.modRevision));
+  const authors: Authors =
+    revisions.size === 0 ? new Map() : await findAuthors(client, await c.callerOptions(), revisions);
+  if (isJson) await printAll(io, historyJson(history, authors));
+  else {
+    if (versions.length > 0) await printAll(io, tableLines(history, authors, isPrefix), "\n");
+    else if (isComplete)
+      io.out(`No change was found.${isPrefix || key.at(-1) !== 0x2f ? "" : " For a folder, add --prefix."}\n`);
+    if (compactRevision > 0) io.out(`Changes before revision ${compactRevision} are compacted.\n`);
+    await io.drained();
+    for (const line of reasonLines(authors)) io.err(`${line}\n`);
+  }
+  if (!isComplete) {
+    const problem = `the search did not end: the member sent nothing for ${silenceMs / 1000} s`;
+    const advice =
+      "The newest changes may be missing. Repeat with a longer --command-timeout. etcd before 3.4.25 and 3.5.8 cannot confirm that there is no change.";
+    throw new CommandError(Exit.incomplete, problem, advice);
+  }
+  if (omitted === 0) return Exit.success;
+  const problem = `left out ${counted(omitted, "older change")}, because the history is larger than 256 MiB`;
+  throw new CommandError(
+    Exit.incomplete,
+    problem,
+    "Choose a narrower prefix, or stream the changes with `quoratectl watch --rev`.",
+  );
+}

@@ -1,0 +1,187 @@
+import { errorText, escapeControls } from "@quorate/base";
+import type { Client } from "@quorate/client";
+import { counted } from "@quorate/doctor/finding";
+import {
+  type Applied,
+  applyPlan,
+  changesOf,
+  checkImport,
+  importLines,
+  type ImportPlan,
+  type ImportRequest,
+  KeyFileError,
+  keyWord,
+  planImport,
+  planSummary,
+  readKeyFile,
+  skipLine,
+  StoppedError,
+} from "@quorate/keys";
+import { textToBytes } from "../byte-text.ts";
+import { confirm } from "../confirm.ts";
+import { connectionFlags } from "../ctl/advice.ts";
+import type { Context } from "../ctl/context.ts";
+import { badArgs, expectArguments, stepOf, withWork } from "../invocation.ts";
+import { CommandError, Exit } from "../io.ts";
+import { base64Of, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
+
+/** A longer preview ends with its counts. */
+const shortPlanKeys = 10;
+
+function checkFlags({ options }: Context, prefix: string): void {
+  if (options.number("max-txn-ops") === 0) throw badArgs("--max-txn-ops must be at least 1");
+  // The prefix may be an unset variable in a script.
+  const prunesAll = prefix === "" && options.bool("prune");
+  if (prunesAll && !options.bool("all-keys"))
+    throw badArgs(
+      "the prefix is empty, so --prune would delete all other keys of the cluster",
+      "If you want that, add --all-keys.",
+    );
+  if (!prunesAll && options.bool("all-keys")) throw badArgs("--all-keys needs --prune and the empty prefix");
+}
+
+/** Reads the arguments and the file. It asks no member. */
+async function requestOf(c: Context): Promise<ImportRequest> {
+  const { io, options } = c;
+  const [prefix = "", path = ""] = expectArguments(c.args, "a prefix", "a file or -");
+  checkFlags(c, prefix);
+  const source = path === "-" ? "standard input" : path;
+  let bytes: Uint8Array;
+  try {
+    bytes = path === "-" ? await io.readAll() : io.readFile(path);
+  } catch (error) {
+    throw new CommandError(Exit.invalidInput, escapeControls(errorText(error)));
+  }
+  try {
+    const file = await readKeyFile(bytes, path);
+    const request = {
+      prefix: textToBytes(prefix),
+      file,
+      prunes: options.bool("prune"),
+      txnOpsMax: options.number("max-txn-ops"),
+    };
+    checkImport(request);
+    const warnings = [
+      ...file.warnings,
+      ...(file.isPartial ? ["the file has only some keys of its range"] : []),
+      ...(file.entries.length === 0 ? ["the file has no keys"] : []),
+    ];
+    for (const warning of warnings) io.err(`Warning: ${escapeControls(source)}: ${warning}.\n`);
+    return request;
+  } catch (error) {
+    if (!(error instanceof KeyFileError)) throw error;
+    const advice = ["Nothing was changed.", error.advice].join(" ").trim();
+    throw new CommandError(Exit.invalidInput, escapeControls(`${source}: ${error.message}`), advice);
+  }
+}
+
+function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
+  const { clusterId, transactions, basis, kept } = plan;
+  yield `Cluster ${clusterId} at ${escapeControls(c.endpoints.join())}`;
+  yield* importLines(plan);
+  if (kept > 0) yield `Keeps ${counted(kept, "key")} that the file lacks. Only --prune deletes.`;
+  if (transactions.length > 1 || (transactions[0]?.length ?? 0) > shortPlanKeys) yield planSummary(plan);
+  // A process that is killed between two transactions cannot print the way back.
+  if (transactions.length > 1) yield `The state before this import is revision ${basis}.`;
+}
+
+/** Returns the command that takes the import back, for the same cluster and user. */
+function undoCommand({ options, io }: Context, prefix: Uint8Array, revision: number): string {
+  return [
+    "quoratectl undo",
+    prefix.length === 0 ? "--all-keys" : `--prefix ${keyWord(prefix)}`,
+    `--to-revision ${revision}`,
+    ...(options.given("max-txn-ops") ? [`--max-txn-ops ${options.number("max-txn-ops")}`] : []),
+    ...connectionFlags(options, io.variables),
+  ].join(" ");
+}
+
+async function askAndApply(c: Context, client: Client, prefix: Uint8Array, plan: ImportPlan): Promise<Applied> {
+  if (c.args[1] === "-" && !c.options.bool("yes")) {
+    const advice = "Nothing was changed. Standard input has the file, so it cannot answer. Add --yes.";
+    throw new CommandError(Exit.error, "the plan was not confirmed", advice);
+  }
+  await confirm(c, "");
+  return await withWork(c.io, async (work) => {
+    try {
+      return await applyPlan(client, plan, "import", stepOf(work, "Writing transactions:"));
+    } catch (error) {
+      if (!(error instanceof StoppedError)) throw error;
+      const { revisionBefore, message, advice } = error;
+      const state =
+        revisionBefore === undefined ? "Nothing was changed." : `To go back: ${undoCommand(c, prefix, revisionBefore)}`;
+      const failed = revisionBefore === undefined ? Exit.error : Exit.incomplete;
+      throw new CommandError(
+        work.signal.aborted ? Exit.interrupted : failed,
+        escapeControls(message),
+        `${advice}\n${state}`,
+      );
+    }
+  });
+}
+
+function reportJson(plan: ImportPlan, applied: Applied | undefined, undo: string | undefined): Iterable<string> {
+  const { clusterId, basis: revision, transactions, kept } = plan;
+  const skipped = [...plan.skipped, ...(applied?.skipped ?? [])].map(({ key, why }) => ({
+    key: base64Of(key),
+    reason: why,
+  }));
+  const skippedKeys = new Set(skipped.map(({ key }) => key));
+  const changes = changesOf(plan).filter(({ key }) => !skippedKeys.has(base64Of(key)));
+  const fields = {
+    clusterId,
+    revision,
+    transactions: transactions.length,
+    isApplied: undo !== undefined,
+    undo,
+    kept,
+    skipped,
+  };
+  return jsonWithList(fields, "changes", changes, ({ key, wanted, now }) => ({
+    change: wanted === undefined ? "delete" : "put",
+    key: base64Of(key),
+    value: wanted && base64Of(wanted.value),
+    previousValue: now && base64Of(now.value),
+  }));
+}
+
+function* resultLines(
+  plan: ImportPlan,
+  applied: Applied | undefined,
+  undo: string | undefined,
+): Generator<string, void> {
+  yield* applied?.skipped.map(skipLine) ?? [];
+  const skipped = plan.skipped.length + (applied?.skipped.length ?? 0);
+  if (undo !== undefined) yield `${skipped === 0 ? "Imported." : "Imported the other keys."} To go back: ${undo}`;
+  else if (plan.transactions.length + skipped === 0) yield "Nothing to import: no key differs from the file.";
+  else yield "Nothing was changed.";
+}
+
+export async function importFile(c: Context): Promise<number> {
+  const { io, options } = c;
+  const isJson = wantsJson(c);
+  const request = await requestOf(c);
+  const client = await c.client();
+  const plan = await withProgress(io, "Comparing keys:", (progress) => planImport(client, request, progress));
+  const writes = plan.transactions.length > 0 && !options.bool("check") && !options.bool("dry-run");
+  if (!isJson) await printAll(io, previewLines(c, plan), "\n");
+  else if (writes && !options.bool("yes")) for (const line of previewLines(c, plan)) io.err(`${line}\n`);
+  const odd = plan.transactions.flat().find(({ key }) => slashWarning(request.prefix, key) !== undefined);
+  if (odd !== undefined) io.err(slashWarning(request.prefix, odd.key) ?? "");
+
+  const applied = writes ? await askAndApply(c, client, request.prefix, plan) : undefined;
+  const undo =
+    applied?.revisionBefore === undefined ? undefined : undoCommand(c, request.prefix, applied.revisionBefore);
+  await (isJson ? printAll(io, reportJson(plan, applied, undo)) : printAll(io, resultLines(plan, applied, undo), "\n"));
+
+  const skipped = plan.skipped.length + (applied?.skipped.length ?? 0);
+  const differing = plan.transactions.flat().length + skipped;
+  if (options.bool("check") && differing > 0)
+    throw new CommandError(Exit.error, `the cluster differs from the file in ${counted(differing, "key")}`);
+  if (skipped === 0 || options.bool("dry-run")) return Exit.success;
+  throw new CommandError(
+    Exit.incomplete,
+    `skipped ${counted(skipped, "key")}`,
+    "The output names each one, and says why.",
+  );
+}

@@ -1,0 +1,80 @@
+/** Plans the writes that make the keys below a prefix equal to a file. */
+import { type KeyValue, newKeyValue } from "@quorate/api";
+import { concatBytes, equalBytes } from "@quorate/base";
+import type { Client } from "@quorate/client";
+import type { KeyFile } from "./file/formats.ts";
+import { KeyFileError } from "./file/tree.ts";
+import {
+  batchBytesMax,
+  type Difference,
+  differencesOf,
+  type Plan,
+  type Skipped,
+  toTransactions,
+  txnBytesOf,
+} from "./plan.ts";
+import { againAfterCompaction, rangeOfPrefix, readHead, readKeys, type ReadOptions } from "./ranges.ts";
+
+export interface ImportRequest {
+  readonly prefix: Uint8Array;
+  readonly file: KeyFile;
+  /** Also deletes the keys that the file lacks. */
+  readonly prunes: boolean;
+  readonly txnOpsMax: number;
+}
+
+export interface ImportPlan extends Plan {
+  /** Hexadecimal. */
+  readonly clusterId: string;
+  /** The number of keys that only `prunes` would delete. */
+  readonly kept: number;
+}
+
+/** Refuses a file that is valid, but does not fit the request. It needs no cluster. @throws KeyFileError */
+export function checkImport({ prefix, file, prunes }: ImportRequest): void {
+  const [first] = file.entries;
+  if (prunes && first === undefined) {
+    const advice = "If you want that, use `quoratectl del --prefix`.";
+    throw new KeyFileError(1, "the file is empty, so --prune would delete every key below the prefix", advice);
+  }
+  if (prunes && file.isPartial) {
+    const advice = "Repeat the `get` without --limit, or leave out --prune.";
+    throw new KeyFileError(
+      undefined,
+      "the file has only some keys of its range, so --prune would delete the others",
+      advice,
+    );
+  }
+  if (prefix.length === 0 && first?.name.length === 0)
+    throw new KeyFileError(first.line, "the name and the prefix are both empty, but a key cannot be empty");
+}
+
+function decide({ wanted, now }: Difference, prunes: boolean): "write" | "keep" | "leave" | "hasLease" {
+  if (now !== undefined && now.lease !== 0n)
+    return wanted === undefined || equalBytes(wanted.value, now.value) ? "leave" : "hasLease";
+  return wanted === undefined && !prunes ? "keep" : "write";
+}
+
+/** Only reads. @throws the errors of the client. */
+export function planImport(client: Client, request: ImportRequest, options: ReadOptions = {}): Promise<ImportPlan> {
+  const { prefix, file, prunes, txnOpsMax } = request;
+  const range = rangeOfPrefix(prefix);
+  function* wantedKeys(): Generator<KeyValue, void> {
+    for (const { name, value } of file.entries) yield { ...newKeyValue(), key: concatBytes([prefix, name]), value };
+  }
+  return againAfterCompaction(async () => {
+    const { clusterId, revision: basis } = await readHead(client, options.signal, range.key);
+    const skipped: Skipped[] = [];
+    let kept = 0;
+    const writes = await differencesOf(wantedKeys(), readKeys(client, range, basis, options), (difference) => {
+      const verdict = decide(difference, prunes);
+      if (verdict === "hasLease") skipped.push({ ...difference, why: verdict });
+      if (verdict === "keep") kept += 1;
+      return verdict === "write";
+    });
+    // Only the cluster knows its limit of a request. With the largest value first, it refuses before any write.
+    const oversize = (one: Difference): number => Math.max(txnBytesOf(one), batchBytesMax);
+    writes.sort((a, b) => oversize(b) - oversize(a));
+    return { clusterId, basis, transactions: toTransactions(writes, txnOpsMax), skipped, kept };
+  });
+}

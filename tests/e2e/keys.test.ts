@@ -1,0 +1,207 @@
+/** ls, export, import and history as processes, next to Quorate and real etcd. It also follows docs/keys.md. */
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import {
+  etcdVersions,
+  ownBinary,
+  realBinary,
+  repositoryRoot,
+  runProgram,
+  Scope,
+  ServerCluster,
+  serverCommand,
+} from "../support/index.ts";
+
+const scope = new Scope();
+afterAll(() => scope.close());
+
+/** Returns a user's shell in a new folder, with quoratectl in its path. */
+function shellWith(variables: Record<string, string>) {
+  const [cwd, bin] = [scope.dir(), scope.dir("bin")];
+  symlinkSync(ownBinary("quoratectl"), join(bin, "quoratectl"));
+  const env = { PATH: `${bin}:${process.env["PATH"]}`, ...variables };
+  const sh = async (script: string, code = 0, input = "") => {
+    const result = await runProgram("bash", ["-e", "-o", "pipefail", "-c", script], {
+      cwd,
+      env,
+      input,
+      timeoutMs: 90_000,
+    });
+    expect(result.code, `${script}\n${result.stdout.slice(-2000)}${result.stderr}`).toBe(code);
+    return result;
+  };
+  return { sh, write: (name: string, keys: object) => writeFileSync(join(cwd, name), JSON.stringify(keys)) };
+}
+
+const wayBack = (output: string): string => /To go back: (.*)/.exec(output)?.[1] ?? "false";
+const numbered = (count: number) => Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, "v"]));
+
+describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
+  const it = test.skipIf(serverCommand(program) === undefined);
+  let endpoint: string;
+  let sh: ReturnType<typeof shellWith>["sh"];
+  let write: ReturnType<typeof shellWith>["write"];
+
+  beforeAll(async () => {
+    if (serverCommand(program) === undefined) return;
+    [endpoint] = (await ServerCluster.start(scope, { program, members: 1 })).endpoints;
+    ({ sh, write } = shellWith({ ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_COMMAND_TIMEOUT: "20s" }));
+  });
+
+  it("the commands of the guide print what it shows, and bring the deleted key back", async () => {
+    const guide = readFileSync(join(repositoryRoot, "docs/keys.md"), "utf8");
+    const blocks = (kind: string) =>
+      [...guide.matchAll(new RegExp(`\`\`\`${kind}\n(.*?)\`\`\``, "gs"))].map(([, text]) => text);
+    const [[list, save, copy, script, history, undo, ...others], [listed, preview]] = [blocks("sh"), blocks("text")];
+    expect(others).toEqual([]);
+    await sh(`git init -q; quoratectl put prod/shop/db pool=10; quoratectl put prod/shop/old x; quoratectl compaction 3
+      quoratectl put staging/shop/owner me --lease $(quoratectl lease grant 600 | cut -d' ' -f2)`);
+    expect((await sh(list)).stdout).toBe(`OK\nOK\nstaging/shop/db\npool=50\n${listed}staging/shop/owner\n`);
+    expect(await sh(`${save}cat shop.json`)).toMatchObject({
+      stdout: blocks("json")[0],
+      stderr: "Exported 2 keys at revision 6. Left out 1 key with a lease.\n",
+    });
+    await sh(`quoratectl put prod/shop/flags/beta on; ${copy.trim()} --check`, 1);
+    const { stdout } = await sh(`exec 2>&1; ${copy}`, 0, "y\n");
+    expect(stdout.replace(/^Cluster [\da-f]+ /, "Cluster 5482f0e6e66695ee ")).toBe(
+      preview.replace("a:2379", endpoint).replace("y\n", "").replace("97", "7"),
+    );
+    expect((await sh(script)).stdout.match(/Nothing to import/g)).toHaveLength(2);
+    const changes = await sh(history);
+    const author = program === "quorate" ? "\\S+Z +127.0.0.1" : "unknown +unknown";
+    expect(changes.stdout).toMatch(
+      new RegExp(
+        `^1\nREVISION +TIME +BY +CHANGE  VALUE\n9 +${author} +delete\n8 +${author} +put     "pool=50"\n2 +${author} +put     "pool=10"\nChanges before revision 3 are compacted.\n$`,
+      ),
+    );
+    expect(changes.stderr).toMatch(program === "quorate" ? /^$/ : /^Unknown for 3 revisions from 2 to 9: .*runs etcd/);
+    await sh(undo.replace("98", "8"), 0, "y\n");
+    expect((await sh("quoratectl get prod/shop/db --print-value-only")).stdout).toBe("pool=50\n");
+  });
+
+  it("an import takes a value near the request limit, and names a larger one before any write", async () => {
+    write("large.json", { a: "1", z: "x".repeat(1536 * 1024 - 200) });
+    await sh(
+      "quoratectl import large/ large.json --yes; quoratectl export large/ | quoratectl import large/ - --check",
+    );
+    write("larger.json", { a: "2", z: "x".repeat(1600 * 1024) });
+    expect((await sh("quoratectl import large/ larger.json --yes", 1)).stderr).toMatch(
+      /"large\/z" has 1638400 bytes.*Nothing was changed/s,
+    );
+    await sh("quoratectl import large/ large.json --check");
+  });
+
+  it("a history has all changes of a deleted key with more than 1,000 revisions", async () => {
+    write("many.json", numbered(1100));
+    await sh("quoratectl import many/ many.json --yes --max-txn-ops 1; quoratectl del many/k0; quoratectl put other v");
+    const { versions, isComplete } = JSON.parse((await sh("quoratectl history many/ --prefix -w json")).stdout);
+    expect([versions.length, versions[0].change, isComplete]).toEqual([1101, "delete", true]);
+  });
+
+  it("a history of an unknown key exits with 7 only if the member cannot confirm the end of the search", async () => {
+    const isOld = /Version: 3\.4\.(1?\d|2[0-4])\n/.test((await sh(`${serverCommand(program)} --version`)).stdout);
+    await sh(`${isOld ? "ETCDCTL_COMMAND_TIMEOUT=2s" : ""} quoratectl history never`, isOld ? 7 : 0);
+  });
+
+  it("a user whose role covers only the prefix can use all four commands, and go back", async () => {
+    write("own.json", { a: "1" });
+    await sh(`quoratectl user add root:pw; quoratectl user grant-role root root; quoratectl user add ada:secret; quoratectl role add own
+      quoratectl role grant-permission own readwrite own/ --prefix; quoratectl user grant-role ada own; quoratectl auth enable`);
+    const ada = "quoratectl --user ada:secret";
+    const back = wayBack((await sh(`${ada} import own/ own.json --prune --yes`)).stdout);
+    expect(back).toMatch(/^quoratectl undo --prefix own\/ --to-revision \d+ --user ada$/);
+    const { stdout, stderr } = await sh(`${ada} ls own/; ${ada} export own/; ${ada} history own/ --prefix`);
+    expect(stdout).toMatch(/^own\/a\n\{\n {2}"a": "1"\n\}\nREVISION.*\n\d+ +unknown +unknown +put +own\/a +"1"\n/);
+    expect(stderr).toContain(program === "quorate" ? "only a user with the role root" : "Unknown for revision");
+    await sh(back, 0, "secret\ny\n");
+    expect((await sh(`${ada} ls own/ -w json`)).stdout).toBe('{"children":[]}\n');
+    expect((await sh(`${ada} export ""`, 1)).stderr).toContain("permission denied");
+  });
+});
+
+describe("in a shell", () => {
+  let endpoint: string;
+  let sh: ReturnType<typeof shellWith>["sh"];
+  let write: ReturnType<typeof shellWith>["write"];
+
+  beforeAll(async () => {
+    [endpoint] = (await ServerCluster.start(scope, { program: "quorate", members: 1 })).endpoints;
+    ({ sh, write } = shellWith({ ETCDCTL_ENDPOINTS: endpoint }));
+    write("one.json", { a: "1" });
+    write("many.json", numbered(3000));
+  });
+
+  test.each([
+    ["quoratectl import no/ one.json", 1, "Answer y, or add --yes"],
+    ["quoratectl import no/ - < one.json", 1, "Standard input has the file"],
+    ["quoratectl import no/ one.json --dry-run --yes", 0, "Nothing was changed"],
+    ["quoratectl import no one.json --dry-run", 0, "does not end with a slash, so this includes the key noa"],
+    ["echo {} | quoratectl import no/ - --prune --yes", 3, "standard input: line 1: the file is empty"],
+    ["quoratectl import no/ missing.json --yes", 3, "no such file"],
+    ['quoratectl import "" one.json --prune --yes', 128, "add --all-keys"],
+    ["quoratectl import no/ many.json --yes --max-txn-ops 200", 1, "a lower --max-txn-ops"],
+    ["quoratectl import no/ many.json --yes | true", 141, ""],
+    ["quoratectl export no/ --rev 999999", 1, "in the future"],
+    ["quoratectl history no/ -w table", 4, "simple, json"],
+  ])("%s exits with %i, and writes nothing", async (line, code, text) => {
+    const { stdout, stderr } = await sh(line, code);
+    expect(stdout + stderr).toContain(text);
+    expect((await sh("quoratectl ls no")).stdout).toBe("");
+  });
+
+  test.skipIf(!existsSync("/dev/full"))("an export to a full disk fails", async () => {
+    expect((await sh("quoratectl export no/ > /dev/full", 1)).stderr).toBe(
+      "Error: write /dev/stdout: no space left on device\n",
+    );
+  });
+
+  test.each([`"it's \\$(a) b/"`, "$'\\xff\\x1b/'", "-dash/", '""'])(
+    "the way back from an import below %s keeps the endpoints, and works in a shell",
+    async (prefix) => {
+      const before = (await sh('quoratectl get "" --prefix')).stdout;
+      const { stdout } = await sh(
+        `unset ETCDCTL_ENDPOINTS; quoratectl --endpoints ${endpoint} import -y -w json -- ${prefix} one.json`,
+      );
+      expect(JSON.parse(stdout)).toMatchObject({ isApplied: true, changes: [{ change: "put", value: "MQ==" }] });
+      expect((await sh(`unset ETCDCTL_ENDPOINTS; ${JSON.parse(stdout).undo} --yes`)).stdout).toContain("1 to delete");
+      expect((await sh('quoratectl get "" --prefix')).stdout).toBe(before);
+    },
+  );
+
+  test("after an interruption, the same line finishes the import, and the first way back removes all of it", async () => {
+    const line = "quoratectl import cut/ many.json --yes --max-txn-ops 2";
+    const { stderr } = await sh(
+      `${line} & quoratectl watch cut/k0 --rev 1 -- sh -c "kill $!; kill \\$PPID" || true; wait $!`,
+      5,
+    );
+    expect(stderr).toMatch(/stopped after \d+ of 1500 transactions: it was interrupted/);
+    await sh(`${line}; ${line} --check; ${wayBack(stderr)} --yes --max-txn-ops 128`);
+    expect((await sh("quoratectl ls cut/")).stdout).toBe("");
+  });
+
+  test("an export and an import copy each byte", async () => {
+    const copied = await sh(String.raw`put() { printf "$2" | quoratectl put "from/$1" > /dev/null; }
+      put "" '\xef\xbb\xbfa\r\n'; put __proto__ '\xff\0'; put $'\e\n' '\xc2\x9b\xf0\x9f\x98\x80'; put 007 1.10
+      quoratectl export from/ | quoratectl import to/ - --yes > /dev/null
+      quoratectl get from/ to0 --hex`);
+    const lines = copied.stdout
+      .trimEnd()
+      .split("\n")
+      .map((line) => Buffer.from(line.replaceAll("\\x", ""), "hex").toString("latin1"));
+    const pairs = (prefix: string) =>
+      lines.flatMap((line, at) => (line.startsWith(prefix) ? [[line.slice(prefix.length), lines[at + 1]]] : []));
+    expect(pairs("from/")).toHaveLength(4);
+    expect(pairs("to/")).toEqual(pairs("from/"));
+  });
+
+  test.skipIf(realBinary("etcdctl-3.7") === undefined)(
+    "an import copies binary keys from the output of etcdctl",
+    async () => {
+      await sh(`quoratectl put $'bin/\\xff' $'\\x1b'; quoratectl put bin/empty ""`);
+      expect((await sh("quoratectl export bin/", 1)).stderr).toContain('"bin/\\xff" is not UTF-8');
+      await sh(`${realBinary("etcdctl-3.7")} get bin/ --prefix -w json | quoratectl import copy/ - --yes`);
+      expect((await sh("quoratectl ls copy/bin/")).stdout).toBe('copy/bin/empty\n"copy/bin/\\xff"\n');
+    },
+  );
+});
