@@ -1,12 +1,16 @@
 /** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
 import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
+import type { Handshake } from "../asking/handshake.ts";
 import { clusterOf } from "../asking/init-plan.ts";
 import type { Applicant, Decision } from "../asking/rejoin-messages.ts";
+import { ofKind } from "../asking/reports.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
 import { noMemory, readStartMemory, writeStartMemory } from "../data-dir/start-memory.ts";
 import type { MemberOptions, RemoteCluster } from "../options.ts";
 import { memberIdFor } from "../records/ids.ts";
+import { hasDivergentWrites, haveDiverged } from "../running/handshake/divergence.ts";
+import { outcomeOf } from "../running/split-brain/decide.ts";
 import { checkDescription, planJoin, planNew, tellOfEmptyStart } from "./bootstrap.ts";
 import type { PeersFacts } from "./peers-verdict.ts";
 import type { StartPorts } from "./start-ports.ts";
@@ -94,6 +98,16 @@ async function tellOfLoss(ports: StartPorts, obstacle: Obstacle, peerUrls: Urls)
     await tellOfEmptyStart(cluster, obstacle.id, ports);
 }
 
+/** A machine quarantines its files when the leader at `urls` lets it join. */
+function assertLeavesNoWrite({ leaving, removed, reports }: PeersFacts, urls: Urls): void {
+  const asked = ofKind(reports, "member").flatMap(({ url, handshake }) => (urls.includes(url) ? handshake : []));
+  const mustJoin = leaving === undefined || asked.some((one) => outcomeOf(leaving, one) === "joins");
+  invariant(mustJoin, "a member leaves its branch for one that it need not join");
+  const lacksWrites = (one: Handshake): boolean =>
+    removed?.clusterId === one.clusterId && haveDiverged(removed, one) && hasDivergentWrites(removed, one);
+  invariant(!asked.every(lacksWrites), "a removed member quarantines divergent writes");
+}
+
 async function act(
   options: MemberOptions,
   ports: StartPorts,
@@ -116,6 +130,7 @@ async function act(
       return "waitsFor" in place ? { kind: "wait", reason: place.waitsFor } : joinPlan(place, place.memberId);
     }
     case "ask-leader": {
+      if (facts.line === "start") assertLeavesNoWrite(facts, action.urls);
       const decision = await askLeader(machine.applicant, ports, action.urls);
       if (decision.kind === "absent") {
         if (facts.line !== "start") return await act(options, ports, { ...facts, rejoin: "declined" }, machine);
@@ -129,6 +144,7 @@ async function act(
       throw new BootError(`${line}: ${decision.reason}; stop it first, or give this member another name and peer URL`);
     }
     case "keep-pledge": {
+      invariant(machine.directory.condition === "empty", "a machine with files bootstraps a cluster");
       const reply = await machine.reservations?.decide(action.reservation.id);
       if (reply?.kind !== "done") return { kind: "wait", reason: reply?.why ?? "" };
       const { clusterId, members } = clusterOf(action.reservation);
@@ -137,6 +153,7 @@ async function act(
       throw new BootError(`quorate init has met --data-dir ${options.dataDir} under another name; correct --name`);
     }
     case "enter": {
+      invariant(machine.directory.condition === "empty", "a machine quarantines its files for a cluster of etcd");
       const reason = await machine.checkVersion(action.cluster.members);
       return reason === undefined ? joinPlan(action.cluster, action.id) : { kind: "wait", reason };
     }

@@ -10,7 +10,7 @@
  *
  * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be repeated.
  */
-import { sleepOn, type Timer } from "@quorate/base";
+import { invariant, sleepOn, type Timer } from "@quorate/base";
 import { byNewestLog, type Handshake } from "../asking/handshake.ts";
 import type { Reply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
@@ -122,20 +122,20 @@ const interrupted = (message: string): LifecycleError =>
     "Nothing was dropped, but the other side may have stopped serving. Run this command again, for either side.",
   );
 
+/** Tells whether a machine may still take writes that the branch of `kept` lacks. */
+const mayWriteApart = (one: At, kept: Handshake): boolean =>
+  one.kind === "member" ? !one.handshake.branch.isStopped && haveDiverged(one.handshake, kept) : one.kind !== "waiting";
+
 /** A member serves again while its side has a quorum, so all must be seen stopped at once. @returns their reports. */
 async function stopOthers(tool: Tool, { kept: [{ handshake: kept }], leaving }: KeepPlan): Promise<At[]> {
   const { clock, machines } = tool;
-  const mayWrite = (one: At): boolean =>
-    one.kind === "member"
-      ? !one.handshake.branch.isStopped && haveDiverged(one.handshake, kept)
-      : one.kind !== "waiting";
   const stop = async ({ url }: At): Promise<void> => {
     const reply = await order(tool, url, "stop", { kept });
     if (reply.kind === "refused") throw interrupted(`the member at ${url} cannot stop serving: ${reply.why}`);
   };
   for (const endMs = clock.nowMs() + servingMs; ; await sleepOn(clock, retryMs)) {
     const reports = await Promise.all(answering(leaving).map((url) => askReport(machines, url, { against: kept })));
-    const [first, ...more] = reports.filter(mayWrite);
+    const [first, ...more] = reports.filter((one) => mayWriteApart(one, kept));
     if (first === undefined) return reports;
     if (clock.nowMs() >= endMs) throw interrupted(`the member at ${first.url} has not stopped serving`);
     await Promise.all(ofKind([first, ...more], "member").map(stop));
@@ -161,6 +161,8 @@ async function whilePaused<T>(tool: Tool, members: readonly Survivor[], work: ()
 
 /** Takes step 3, with the final logs of both sides. */
 async function store(tool: Tool, agreed: KeepPlan, others: readonly At[]): Promise<KeepResult> {
+  const areFinal = !others.some((one) => mayWriteApart(one, agreed.kept[0].handshake));
+  invariant(areFinal, "a choice is stored while the other branch may still write");
   const question = { confirm: agreed.recovery === undefined };
   const kept = await Promise.all(agreed.kept.map(({ url }) => askReport(tool.machines, url, question)));
   const isSame = (one: At, at: number): boolean =>
@@ -170,12 +172,15 @@ async function store(tool: Tool, agreed: KeepPlan, others: readonly At[]): Promi
   if (plan.kind !== "keep" || !kept.every(isSame) || (plan.recovery === undefined) !== question.confirm)
     throw interrupted("the kept side has changed since the plan was made");
   const {
-    kept: [{ url, handshake }],
+    kept: [{ url, handshake, compactRevision }],
     dropped: logs,
     leaving,
     recovery,
   } = plan;
+  invariant(leaving.length === 0 || logs.length > 0, "a branch is dropped without the end of its log");
   if (recovery !== undefined) return { leaving, revision: await carryOut(tool, recovery, interrupted) };
+  const hasJumped = logs.every(({ revision }) => revision < compactRevision);
+  invariant(hasJumped, "the revision would fall for the clients of the dropped branch");
   const reply = await order(tool, url, "drop", { runId: handshake.runId, logs });
   if (reply.kind === "done") return { leaving, revision: handshake.revision };
   throw new LifecycleError(

@@ -10,7 +10,7 @@
  * Raft does the rest. So a command that is interrupted has either changed nothing, or can be repeated.
  */
 import { memberText } from "@quorate/api";
-import { compareIds, sleepOn } from "@quorate/base";
+import { compareIds, invariant, sleepOn } from "@quorate/base";
 import { isEmpty } from "../asking/handshake.ts";
 import type { Reply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
@@ -153,6 +153,9 @@ export async function carryOut(tool: Tool, plan: RecoveryPlan, errorOf: typeof o
     if (reply.kind !== "done") throw errorOf(`${memberText(handshake)}: ${reply.why}`);
   };
   const { from, survivors, trusted, missing, dropped } = plan;
+  invariant(survivors.includes(from), "a recovery continues from a member that is no survivor");
+  const evictsSurvivor = missing.some(({ id }) => survivors.some(({ handshake }) => handshake.id === id));
+  invariant(!evictsSurvivor, "a recovery evicts a survivor");
   const seen = ({ handshake: { runId, lastTerm, lastIndex } }: Survivor) => {
     return { runId, lastTerm, lastIndex, from: from.handshake.id, missing: missing.map(({ id }) => id) };
   };

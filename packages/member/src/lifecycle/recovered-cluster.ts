@@ -9,7 +9,7 @@
  * their IDs, and get their votes back when they have caught up. If a trusted copy completes the quorum, there is only the jump.
  * If no voter has survived, the standbys become pending voters too.
  */
-import { hexId, type MemberId, noMember } from "@quorate/base";
+import { hexId, invariant, type MemberId, noMember } from "@quorate/base";
 import { memberKey, type MemberRecord, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import type { OpenedLog } from "../data-dir/log-opening.ts";
@@ -70,6 +70,9 @@ export async function recoverLog(
     ...(demoted.length === 0 ? [] : demotion),
   ];
   const recovered = await appendCommitted(opened, changes, term);
+  const keepsLog = recovered.entries[opened.entries.length]?.index === index;
+  invariant(keepsLog, "a recovery does not continue at the end of the old log");
+  invariant(recovered.hardState.commit >= index, "a recovery leaves old entries uncommitted");
   logger.log("warn", "quorate recover: the cluster continues from this member", {
     "last-index": index - 1,
     "removed-members": lost.map(({ id }) => hexId(id)),

@@ -1,5 +1,5 @@
 /** The side of an empty machine in `quorate init`. `founding.ts` has the protocol. */
-import { DiskError, toHex } from "@quorate/base";
+import { DiskError, invariant, toHex } from "@quorate/base";
 import { type InitPlan, pieceHeadBytes, type Reservation } from "../asking/init-plan.ts";
 import { done, type Reply } from "../asking/orders.ts";
 import { reach } from "../asking/reach.ts";
@@ -93,6 +93,10 @@ export class Reservations {
   }
 
   async #store(reservation: Reservation): Promise<void> {
+    if (this.reservation?.isDecided === true) {
+      invariant(reservation.id === this.reservation.id, "a machine bootstraps two clusters");
+      invariant(reservation.isDecided, "a machine takes back its decision to bootstrap");
+    }
     await storeReservation(this.#options, this.#ports.disk, reservation);
     this.reservation = reservation;
     this.#heardMs = this.#ports.clock.nowMs();
