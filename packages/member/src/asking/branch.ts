@@ -1,14 +1,26 @@
 /** A *side* is a history with its members. Two sides of one cluster exist after a recovery or a restore. */
 import type { LogIndex, MemberId } from "@quorate/base";
+import * as v from "valibot";
 import type { RemoteMember } from "../options.ts";
-import type { Fields } from "../records/json.ts";
+import {
+  count,
+  flag,
+  type JsonSchema,
+  listOrEmpty,
+  maybe,
+  memberId,
+  memberIds,
+  object,
+  text,
+  texts,
+} from "../records/json.ts";
 import {
   type Ancestor,
+  ancestorSchema,
   type DropRecord,
-  readAncestor,
-  readDrop,
-  readRecoveryRecord,
+  dropRecordSchema,
   type RecoveryRecord,
+  recoveryRecordSchema,
 } from "../records/recoveries.ts";
 
 /** The part of a card that decides between two sides. */
@@ -59,28 +71,24 @@ export const unknownBranch = (lastIndex: LogIndex): Branch => ({
   isQuorumDisconnected: false,
 });
 
-export const readBranch = (f: Fields): Branch => ({
-  writtenAt: f.count("writtenAt"),
-  members: f.objects("members", (one) => ({
-    id: one.id("id"),
-    name: one.text("name"),
-    peerUrls: one.texts("peerUrls"),
-  })),
-  recovery: f.optional("recovery", readRecoveryRecord),
-  ancestor: f.optional("ancestor", readAncestor),
-  evictedPeers: f.has("givenUp") ? f.texts("givenUp") : [],
-  drops: f.objects("drops", readDrop),
-  removedMembers: f.ids("disowned"),
-  seedPeers: f.has("contacts") ? f.texts("contacts") : undefined,
-  leftUrls: f.texts("leftUrls"),
-  isStopped: f.flag("isStopped"),
-  isQuorumDisconnected: f.flag("isDeserted"),
+export const branchSchema: JsonSchema<Branch> = object({
+  writtenAt: count,
+  members: v.array(object({ id: memberId, name: text, peerUrls: texts })),
+  recovery: maybe(recoveryRecordSchema),
+  ancestor: maybe(ancestorSchema),
+  evictedPeers: listOrEmpty(text),
+  drops: v.array(dropRecordSchema),
+  removedMembers: memberIds,
+  seedPeers: maybe(texts),
+  leftUrls: texts,
+  isStopped: flag,
+  isQuorumDisconnected: flag,
 });
 
-export const readDivergentWrites = (f: Fields): DivergentWrites => ({
-  count: f.count("count"),
-  keys: f.texts("keys"),
-  hasMoreKeys: f.flag("hasMoreKeys"),
-  isOnlyOfKeys: f.flag("isOnlyOfKeys"),
-  ...(f.has("access") && { access: f.count("access") }),
+export const divergentWritesSchema: JsonSchema<DivergentWrites> = object({
+  count,
+  keys: texts,
+  hasMoreKeys: flag,
+  isOnlyOfKeys: flag,
+  access: v.exactOptional(count),
 });

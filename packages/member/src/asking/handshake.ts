@@ -1,9 +1,23 @@
 /** What members tell each other about their disks and histories. It travels as JSON, with hexadecimal IDs. */
 import { type ClusterId, type LogIndex, type MemberId, noMember, parseHexId, type Term } from "@quorate/base";
-import { type Span, spansFromJson } from "@quorate/state";
+import type { Span } from "@quorate/state";
+import * as v from "valibot";
 import type { Incarnation, Position } from "../data-dir/identity-file.ts";
-import type { Fields } from "../records/json.ts";
-import { readBranch, type Branch, unknownBranch } from "./branch.ts";
+import {
+  count,
+  flag,
+  id64,
+  type JsonSchema,
+  listOrEmpty,
+  maybe,
+  memberId,
+  memberIds,
+  object,
+  spans,
+  text,
+  texts,
+} from "../records/json.ts";
+import { type Branch, branchSchema, unknownBranch } from "./branch.ts";
 
 /** What the sender of a card knows about its receiver. */
 export interface Knowledge {
@@ -95,60 +109,69 @@ export const byNewestLog = (a: Handshake, b: Handshake): number => b.lastTerm - 
 export const memberOfRunId = (runId: string): MemberId | undefined =>
   parseHexId(runId.split(".", 1).join("")) as MemberId | undefined;
 
-const readDisk = (f: Fields): Incarnation => ({
-  name: f.text("name"),
-  generation: f.count("generation"),
-  ...(f.has("copyGeneration") && { copyGeneration: f.count("copyGeneration") }),
+const diskSchema: JsonSchema<Incarnation> = object({
+  name: text,
+  generation: count,
+  copyGeneration: v.exactOptional(count),
 });
 
-export const readPosition = (f: Fields): Position => ({ term: f.count("term"), index: f.count("index") });
+export const positionSchema: JsonSchema<Position> = object({ term: count, index: count });
 
-function readKnowledge(f: Fields): Knowledge {
-  const standing = f.text("standing");
+const knowledgeSchema: JsonSchema<Knowledge> = v.pipe(
+  object({
+    id: memberId,
+    standing: v.pipe(text, v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
+    claim: maybe(v.fallback(v.nullable(v.picklist(["started", "awaited", "none"])), "none")),
+    peerUrls: listOrEmpty(text),
+    runId: text,
+    disk: maybe(diskSchema),
+    isPublished: flag,
+    isAwaitedInitialMember: flag,
+    forcedAt: count,
+    acknowledged: count,
+  }),
   // Version 0.1.0 sends no claim, and knows members only by their IDs.
-  const claim = f.raw("claim") ?? (f.flag("isPublished") ? "started" : f.flag("isAwaitedFounder") && "awaited");
-  return {
-    id: f.id("id"),
-    standing: standing === "member" || standing === "removed" ? standing : "unknown",
-    claim: claim === "started" || claim === "awaited" ? claim : "none",
-    peerUrls: f.has("peerUrls") ? f.texts("peerUrls") : [],
-    runId: f.text("badge"),
-    disk: f.optional("disk", readDisk),
-    isPublished: f.flag("isPublished"),
-    isAwaitedInitialMember: f.flag("isAwaitedFounder"),
-    forcedAt: f.count("forcedAt"),
-    acknowledged: f.count("acknowledged"),
-  };
-}
+  v.transform((about) => ({
+    ...about,
+    claim: about.claim ?? (about.isPublished ? "started" : about.isAwaitedInitialMember ? "awaited" : "none"),
+  })),
+);
 
-export const readHandshake = (f: Fields): Handshake => ({
-  runId: f.text("badge"),
-  serial: f.count("serial"),
-  clusterId: f.id("clusterId") as bigint as ClusterId,
-  id: f.id("id"),
-  name: f.text("name"),
-  zone: f.text("zone"),
-  peerUrls: f.texts("peerUrls"),
-  disk: f.object("disk", readDisk),
-  isPublished: f.flag("isPublished"),
-  isConfirmed: f.flag("isConfirmed"),
-  term: f.count("term"),
-  lead: f.id("lead"),
-  commit: f.count("commit"),
-  commitTerm: f.count("commitTerm"),
-  applied: f.count("applied"),
-  lastIndex: f.count("lastIndex"),
-  lastTerm: f.count("lastTerm"),
-  revision: f.count("revision"),
-  hasWrites: f.flag("hasWrites") || f.count("revision") > 1,
-  bootstrapIndex: f.has("foundedAt") ? f.count("foundedAt") : 0,
-  reach: f.object("reach", readPosition),
-  spans: spansFromJson(f.raw("spans")),
-  voters: f.ids("voters"),
-  laterVoters: f.ids("laterVoters"),
-  isJoint: f.flag("isJoint"),
-  features: f.raw("features") === undefined ? undefined : f.texts("features"),
-  fence: f.raw("fence") === undefined ? undefined : f.text("fence"),
-  branch: f.optional("side", readBranch) ?? unknownBranch(f.count("lastIndex")),
-  about: f.optional("about", readKnowledge),
-});
+export const handshakeSchema: JsonSchema<Handshake> = v.pipe(
+  object({
+    runId: text,
+    serial: count,
+    clusterId: id64 as JsonSchema<ClusterId>,
+    id: memberId,
+    name: text,
+    zone: text,
+    peerUrls: texts,
+    disk: diskSchema,
+    isPublished: flag,
+    isConfirmed: flag,
+    term: count,
+    lead: memberId,
+    commit: count,
+    commitTerm: count,
+    applied: count,
+    lastIndex: count,
+    lastTerm: count,
+    revision: count,
+    hasWrites: flag,
+    bootstrapIndex: v.optional(count, 0),
+    reach: positionSchema,
+    spans,
+    voters: memberIds,
+    laterVoters: memberIds,
+    isJoint: flag,
+    features: maybe(texts),
+    fence: maybe(text),
+    branch: maybe(branchSchema),
+    about: maybe(knowledgeSchema),
+  }),
+  v.transform((handshake) => ({
+    ...handshake,
+    hasWrites: handshake.hasWrites || handshake.revision > 1,
+    branch: handshake.branch ?? unknownBranch(handshake.lastIndex),
+  })),
+);

@@ -11,8 +11,9 @@
  * has made sure that the old one is never decided. Machines that get no vote pledge too, but then join as spares.
  */
 import { hexId } from "@quorate/base";
+import * as v from "valibot";
 import { newCluster, type NewCluster } from "../data-dir/first-log.ts";
-import type { Fields } from "../records/json.ts";
+import { count, flag, id64, type JsonSchema, maybe, object, text, texts } from "../records/json.ts";
 
 export interface InitialMember {
   readonly name: string;
@@ -38,24 +39,26 @@ export interface Reservation extends InitPlan {
   readonly isDecided: boolean;
 }
 
+export interface ReservationRequest extends InitPlan {
+  /** The ID of the reservation that the command has seen on the machine, or 0. */
+  readonly replaces: bigint;
+}
+
 export const clusterOf = ({ id, initialMembers }: InitPlan): NewCluster =>
   newCluster(new Map(initialMembers.map(({ name, peerUrls }) => [name, peerUrls])), `init-${hexId(id)}`);
 
-const readInitialMember = (f: Fields): InitialMember => ({
-  name: f.text("name"),
-  zone: f.text("zone"),
-  peerUrls: f.texts("peerUrls"),
-  token: f.text("token"),
-});
+const initialMemberSchema: JsonSchema<InitialMember> = object({ name: text, zone: text, peerUrls: texts, token: text });
 
-export const readReservation = (f: Fields): Reservation => ({
-  id: f.id("id"),
-  initialMembers: f.objects("founders", readInitialMember),
-  spares: f.objects("spares", readInitialMember),
-  ...(f.has("givenUp") && { evictedPeers: f.texts("givenUp") }),
-  backup: f.optional("backup", (one) => ({ bytes: one.count("bytes"), bump: one.count("bump") })),
-  isDecided: f.flag("isDecided"),
-});
+const planFields = {
+  id: id64,
+  initialMembers: v.array(initialMemberSchema),
+  spares: v.array(initialMemberSchema),
+  evictedPeers: v.exactOptional(texts),
+  backup: maybe(object({ bytes: count, bump: count })),
+};
+
+export const reservationSchema: JsonSchema<Reservation> = object({ ...planFields, isDecided: flag });
+export const reservationRequestSchema: JsonSchema<ReservationRequest> = object({ ...planFields, replaces: id64 });
 
 /**
  * A backup travels in pieces, each in one post to this path:

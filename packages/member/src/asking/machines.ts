@@ -1,14 +1,5 @@
 /** Asks other machines at their peer URLs. No method rejects. */
-import {
-  answered,
-  type Asked,
-  Asker,
-  brokenOff,
-  type ClusterId,
-  type Deadlines,
-  type MemberId,
-  type Wait,
-} from "@quorate/base";
+import { type Asked, Asker, brokenOff, type ClusterId, type Deadlines, type MemberId, type Wait } from "@quorate/base";
 import type {
   ClusterDirectory,
   Connection,
@@ -17,9 +8,9 @@ import type {
   RemoteCluster,
   RemoteVersions,
 } from "../options.ts";
-import { Fields, toJson } from "../records/json.ts";
+import { toJson } from "../records/json.ts";
 import type { LeftUrls } from "./left-urls.ts";
-import { type QuestionKind, type RequestOf, type ResponseOf, responseReaders } from "./questions.ts";
+import { parseResponse, type QuestionKind, type RequestOf, type ResponseOf } from "./questions.ts";
 
 type Urls = readonly string[];
 
@@ -70,8 +61,7 @@ export class Machines {
     // Each release with this path knows cards.
     if (status === 404 || (status === 400 && kind !== "handshake")) return { kind: "foreign" };
     if (status !== 200) return brokenOff(`it answers with the status ${status}`, true);
-    const read = (fields: Fields): Asked<ResponseOf<Kind>> => answered(responseReaders[kind](fields));
-    return Fields.parse(body, read) ?? brokenOff("it is starting, waiting or stopping", true);
+    return parseResponse(kind, body) ?? brokenOff("it is starting, waiting or stopping", true);
   }
 
   members(urls: Urls, wait?: Wait): Promise<Asked<RemoteCluster>> {

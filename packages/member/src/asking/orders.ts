@@ -1,8 +1,9 @@
 /** The requests with which `quorate init` and `quorate recover` change a machine, and its reply. */
 import type { LogIndex, MemberId, Term } from "@quorate/base";
+import * as v from "valibot";
 import type { Recovery } from "../options.ts";
-import type { Fields } from "../records/json.ts";
-import { readDroppedLog } from "../records/recoveries.ts";
+import { count, type JsonSchema, listOrEmpty, maybe, memberId, memberIds, object, text } from "../records/json.ts";
+import { droppedLogSchema } from "../records/recoveries.ts";
 
 export type Reply =
   | { readonly kind: "done" }
@@ -11,10 +12,10 @@ export type Reply =
 
 export const done: Reply = { kind: "done" };
 
-export function readReply(f: Fields): Reply {
-  const kind = f.choice("kind", ["done", "refused", "overtaken"]);
-  return kind === "done" ? done : { kind, why: f.text("why") };
-}
+export const replySchema: JsonSchema<Reply> = v.union([
+  object({ kind: v.literal("done") }),
+  object({ kind: v.picklist(["refused", "overtaken"]), why: text }),
+]);
 
 /** The member as the plan has seen it, and the main facts of that plan. */
 export interface Seen {
@@ -25,17 +26,20 @@ export interface Seen {
   readonly missing: readonly MemberId[];
 }
 
-export const readSeen = (f: Fields): Seen => ({
-  runId: f.text("badge"),
-  lastTerm: f.count("lastTerm"),
-  lastIndex: f.count("lastIndex"),
-  from: f.id("from"),
-  missing: f.ids("missing"),
+export type HoldOrder = Seen & { readonly replaces: MemberId };
+export type RecoverOrder = Seen & { readonly recovery?: Recovery };
+
+const seenFields = { runId: text, lastTerm: count, lastIndex: count, from: memberId, missing: memberIds };
+
+const recoverySchema: JsonSchema<Recovery> = object({
+  kept: maybe(memberIds),
+  term: count,
+  survivors: listOrEmpty(memberId),
+  dropped: listOrEmpty(droppedLogSchema),
 });
 
-export const readRecovery = (f: Fields): Recovery => ({
-  kept: f.has("kept") ? f.ids("kept") : undefined,
-  term: f.count("term"),
-  survivors: f.has("survivors") ? f.ids("survivors") : [],
-  dropped: f.has("dropped") ? f.objects("dropped", readDroppedLog) : [],
+export const holdOrderSchema: JsonSchema<HoldOrder> = object({ ...seenFields, replaces: memberId });
+export const recoverOrderSchema: JsonSchema<RecoverOrder> = object({
+  ...seenFields,
+  recovery: v.exactOptional(recoverySchema),
 });

@@ -3,15 +3,43 @@
  * in `running/messages/answers.ts`, and other machines in `lifecycle/waiting-machine.ts`.
  */
 import type { Explained, KvErrorCode } from "@quorate/api";
-import { fromHex, type MemberId, toHex } from "@quorate/base";
+import { answered, type Asked, fromHex, type MemberId, toHex } from "@quorate/base";
+import * as v from "valibot";
 import type { Floor } from "../data-dir/identity-file.ts";
-import type { DroppedLog, Recovery } from "../options.ts";
-import type { Fields } from "../records/json.ts";
-import { type Handshake, readHandshake, readPosition } from "./handshake.ts";
-import type { InitPlan } from "./init-plan.ts";
-import { readReply, type Reply, type Seen } from "./orders.ts";
-import { type Applicant, type Decision, type Finding, readDecision, readFinding } from "./rejoin-messages.ts";
-import { type MemberReport, type Question, readReport, type WaitingReport } from "./reports.ts";
+import type { DroppedLog } from "../options.ts";
+import {
+  count,
+  flag,
+  fromJson,
+  fromJsonValue,
+  id64,
+  type JsonSchema,
+  maybe,
+  memberId,
+  object,
+  text,
+  texts,
+} from "../records/json.ts";
+import { droppedLogSchema } from "../records/recoveries.ts";
+import { type Handshake, handshakeSchema, positionSchema } from "./handshake.ts";
+import { type ReservationRequest, reservationRequestSchema } from "./init-plan.ts";
+import {
+  type HoldOrder,
+  holdOrderSchema,
+  type RecoverOrder,
+  recoverOrderSchema,
+  type Reply,
+  replySchema,
+} from "./orders.ts";
+import {
+  type Applicant,
+  applicantSchema,
+  type Decision,
+  decisionSchema,
+  type Finding,
+  findingSchema,
+} from "./rejoin-messages.ts";
+import { type MemberReport, type Question, reportRequestSchema, reportSchema, type WaitingReport } from "./reports.ts";
 
 export interface SpaceReport {
   /** It defragments, or is asking the others whether it may. */
@@ -19,7 +47,7 @@ export interface SpaceReport {
   readonly hasRoom: boolean;
 }
 
-export const operationCalls = ["plan", "apply", "cancel", "get"] as const;
+const operationCalls = ["plan", "apply", "cancel", "get"] as const;
 export type OperationCall = (typeof operationCalls)[number];
 
 /** What the leader tells a member that has forwarded a call. It is empty if the member must ask again. */
@@ -36,7 +64,7 @@ export interface Reach {
 }
 
 /** `new` is the first start of a member. */
-export const phases = ["new", "restarted", "stopping"] as const;
+const phases = ["new", "restarted", "stopping"] as const;
 export type Phase = (typeof phases)[number];
 
 type Nothing = Readonly<Record<string, never>>;
@@ -56,58 +84,99 @@ interface Questions {
   report: [Question, WaitingReport | MemberReport];
   applicant: [Nothing, { token: unknown }];
   reach: [InCluster<{ urls: Urls; token: string }>, Reach];
-  operation: [InCluster<{ call: OperationCall; request: string }>, ForwardedAnswer];
+  /** `call` is undefined if only a later release knows it. */
+  operation: [InCluster<{ call: OperationCall | undefined; request: string }>, ForwardedAnswer];
   leave: [AboutMember, Nothing];
   votes: [AboutMember & { runId: string; phase: Phase }, { areSettled: boolean }];
   space: [AboutMember, { space: SpaceReport }];
   limits: [Nothing, { learnersMax: number }];
   token: [{ token: string }, { isSame: boolean }];
-  hold: [Seen & { replaces: MemberId }, Reply];
-  recover: [Seen & { recovery?: Recovery }, Reply];
+  hold: [HoldOrder, Reply];
+  recover: [RecoverOrder, Reply];
   pause: [{ runId: string; term: number }, Reply];
   stop: [{ kept: Handshake }, Reply];
   drop: [{ runId: string; logs: readonly DroppedLog[] }, Reply];
-  reservation: [InitPlan & { replaces: bigint }, Reply];
+  reservation: [ReservationRequest, Reply];
   seal: [{ id: bigint; sha256: string }, Reply];
-  found: [{ id: bigint }, Reply];
+  bootstrap: [{ id: bigint }, Reply];
 }
 
 export type QuestionKind = keyof Questions;
-export type InitKind = "reservation" | "seal" | "found";
+export type InitKind = "reservation" | "seal" | "bootstrap";
 export type OrderKind = "hold" | "recover" | "pause" | "stop" | "drop" | InitKind;
 export type RequestOf<Kind extends QuestionKind> = Questions[Kind][0];
 export type ResponseOf<Kind extends QuestionKind> = Questions[Kind][1];
 
-const readNothing = (): Nothing => ({});
+const nothing: JsonSchema<Nothing> = object({});
+const aboutMember = { clusterId: id64, id: memberId };
+const hex = v.pipe(text, v.transform(fromHex), v.transform(toHex));
 
-/** Each throws if the response has another form. */
-export const responseReaders: { readonly [Kind in QuestionKind]: (f: Fields) => ResponseOf<Kind> } = {
-  handshake: (f) => ({ handshake: f.object("card", readHandshake) }),
-  newDisk: (f) => ({
-    floor: f.optional("floor", (one) => ({ term: one.count("term"), log: one.object("log", readPosition) })),
-  }),
-  emptyStart: readNothing,
-  rival: readNothing,
-  find: (f) => (f.raw("kind") === "waiting" ? undefined : readFinding(f)),
-  rejoin: readDecision,
-  report: readReport,
-  applicant: (f) => ({ token: f.raw("token") }),
-  reach: (f) => ({ why: f.text("why"), isLate: f.flag("isLate") }),
-  operation: (f) => ({
-    response: f.has("response") ? toHex(fromHex(f.text("response"))) : undefined,
-    refusal: f.raw("refusal") as ForwardedAnswer["refusal"],
-  }),
-  leave: readNothing,
-  votes: (f) => ({ areSettled: f.flag("areSettled") }),
-  space: (f) => ({ space: f.object("space", (one) => ({ isBusy: one.flag("isBusy"), hasRoom: one.flag("hasRoom") })) }),
-  limits: (f) => ({ learnersMax: f.count("learnersMax") }),
-  token: (f) => ({ isSame: f.flag("isSame") }),
-  hold: readReply,
-  recover: readReply,
-  pause: readReply,
-  stop: readReply,
-  drop: readReply,
-  reservation: readReply,
-  seal: readReply,
-  found: readReply,
+const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, JsonSchema<ResponseOf<Kind>>] } = {
+  handshake: [handshakeSchema, object({ handshake: handshakeSchema })],
+  newDisk: [object(aboutMember), object({ floor: maybe(object({ term: count, log: positionSchema })) })],
+  emptyStart: [object(aboutMember), nothing],
+  rival: [object({ clusterId: id64, urls: texts }), nothing],
+  find: [
+    applicantSchema,
+    v.union([
+      v.pipe(
+        object({ kind: v.literal("waiting") }),
+        v.transform(() => undefined),
+      ),
+      findingSchema,
+    ]),
+  ],
+  rejoin: [applicantSchema, decisionSchema],
+  report: [reportRequestSchema, reportSchema],
+  applicant: [nothing, object({ token: maybe(v.unknown()) })],
+  reach: [object({ clusterId: id64, urls: texts, token: text }), object({ why: text, isLate: flag })],
+  operation: [
+    object({
+      clusterId: id64,
+      call: v.pipe(
+        text,
+        v.transform((call) => operationCalls.find((one) => one === call)),
+      ),
+      request: hex,
+    }),
+    object({ response: maybe(hex), refusal: maybe(v.unknown() as JsonSchema<ForwardedAnswer["refusal"]>) }),
+  ],
+  leave: [object(aboutMember), nothing],
+  votes: [object({ ...aboutMember, runId: text, phase: v.picklist(phases) }), object({ areSettled: flag })],
+  space: [object(aboutMember), object({ space: object({ isBusy: flag, hasRoom: flag }) })],
+  limits: [nothing, object({ learnersMax: count })],
+  token: [object({ token: text }), object({ isSame: flag })],
+  hold: [holdOrderSchema, replySchema],
+  recover: [recoverOrderSchema, replySchema],
+  pause: [object({ runId: text, term: count }), replySchema],
+  stop: [object({ kept: handshakeSchema }), replySchema],
+  drop: [object({ runId: text, logs: v.array(droppedLogSchema) }), replySchema],
+  reservation: [reservationRequestSchema, replySchema],
+  seal: [object({ id: id64, sha256: text }), replySchema],
+  bootstrap: [object({ id: id64 }), replySchema],
 };
+
+export type ParsedRequest<Kinds extends QuestionKind = QuestionKind> = {
+  [Kind in Kinds]: { readonly kind: Kind; readonly request: RequestOf<Kind> };
+}[Kinds];
+
+const kinds = Object.keys(schemas) as QuestionKind[];
+const requestSchema = object(Object.fromEntries(kinds.map((kind) => [kind, v.exactOptional(schemas[kind][0])])));
+
+/** Returns undefined if the request is malformed, or of an unknown kind. */
+export function parseRequest(body: string): ParsedRequest | undefined {
+  const [kind, request] = Object.entries(fromJson(requestSchema, body) ?? {})[0] ?? [];
+  return kind === undefined ? undefined : ({ kind, request } as ParsedRequest);
+}
+
+/** Returns undefined if the response has another form. */
+export function parseResponse<Kind extends QuestionKind>(
+  kind: Kind,
+  body: string,
+): Asked<ResponseOf<Kind>> | undefined {
+  try {
+    return answered(fromJsonValue(schemas[kind][1], JSON.parse(body)));
+  } catch {
+    return undefined;
+  }
+}

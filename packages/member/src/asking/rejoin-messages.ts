@@ -1,8 +1,9 @@
 /** The requests and responses with which `--rejoin` and `quorate start` ask for a place. */
 import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import { type FormerMember, readFormerMember } from "../data-dir/ended-mark.ts";
-import type { Fields } from "../records/json.ts";
+import * as v from "valibot";
+import { type FormerMember, formerMemberSchema } from "../data-dir/ended-mark.ts";
+import { flag, id64, type JsonSchema, maybe, memberId, object, text, texts } from "../records/json.ts";
 
 interface StartClaim {
   readonly token: string;
@@ -48,41 +49,36 @@ export type Decision =
       readonly members: readonly MemberRecord[];
     };
 
-export const readApplicant = (f: Fields): Applicant => ({
-  name: f.text("name"),
-  peerUrls: f.texts("peerUrls"),
-  start: f.optional("start", (one) => ({
-    token: one.text("token"),
-    former: one.optional("former", readFormerMember),
-    rejoinsRemoved: one.flag("rejoinsRemoved"),
-    obstacle: one.has("obstacle") ? one.text("obstacle") : undefined,
-    isLeaving: one.flag("isLeaving"),
-  })),
-  isStandby: f.flag("isStandby"),
+export const applicantSchema: JsonSchema<Applicant> = object({
+  name: text,
+  peerUrls: texts,
+  start: maybe(
+    object({
+      token: text,
+      former: maybe(formerMemberSchema),
+      rejoinsRemoved: flag,
+      obstacle: maybe(text),
+      isLeaving: flag,
+    }),
+  ),
+  isStandby: flag,
 });
 
-export function readFinding(f: Fields): Finding {
-  return {
-    state: f.choice("state", ["absent", "awaited", "lost", "removed"]),
-    clusterId: f.id("clusterId"),
-    id: f.id("id"),
-    hasLeader: f.flag("hasLeader"),
-    isLeader: f.flag("isLeader"),
-  };
-}
+export const findingSchema: JsonSchema<Finding> = object({
+  state: v.picklist(["absent", "awaited", "lost", "removed"]),
+  clusterId: id64,
+  id: memberId,
+  hasLeader: flag,
+  isLeader: flag,
+});
 
-export const readMembers = (f: Fields): MemberRecord[] =>
-  f.objects("members", (member) => ({
-    id: member.id("id"),
-    name: member.text("name"),
-    peerUrls: member.texts("peerUrls"),
-    clientUrls: member.texts("clientUrls"),
-    isLearner: member.flag("isLearner"),
-  }));
+export const membersSchema: JsonSchema<MemberRecord[]> = v.array(
+  object({ id: memberId, name: text, peerUrls: texts, clientUrls: texts, isLearner: flag }),
+);
 
-export function readDecision(f: Fields): Decision {
-  const kind = f.text("kind");
-  if (kind === "absent") return { kind };
-  if (kind !== "join") return { kind: kind === "refused" ? kind : "wait", reason: f.text("reason") };
-  return { kind, clusterId: f.id("clusterId"), id: f.id("id"), members: readMembers(f) };
-}
+export const decisionSchema: JsonSchema<Decision> = v.union([
+  object({ kind: v.literal("absent") }),
+  object({ kind: v.literal("join"), clusterId: id64, id: memberId, members: membersSchema }),
+  // An unknown kind means that the applicant must wait.
+  object({ kind: v.pipe(text, v.notValue("join"), v.fallback(v.picklist(["refused", "wait"]), "wait")), reason: text }),
+]);

@@ -1,11 +1,23 @@
 /** What a machine says about itself on its peer port. `quorate start`, `init` and `recover` decide by these reports. */
 import { type Deadlines, type MemberId, noMember } from "@quorate/base";
+import * as v from "valibot";
 import type { KeyTrust, RemoteCluster, RemoteMember } from "../options.ts";
-import type { Fields } from "../records/json.ts";
-import { type Handshake, readHandshake } from "./handshake.ts";
-import { type Reservation, readReservation } from "./init-plan.ts";
-import { type Applicant, type Finding, readFinding, readMembers } from "./rejoin-messages.ts";
-import { readDivergentWrites, type DivergentWrites } from "./branch.ts";
+import {
+  count,
+  flag,
+  type JsonSchema,
+  listOrEmpty,
+  maybe,
+  memberId,
+  memberIds,
+  object,
+  text,
+  texts,
+} from "../records/json.ts";
+import { type Handshake, handshakeSchema } from "./handshake.ts";
+import { type Reservation, reservationSchema } from "./init-plan.ts";
+import { type Applicant, applicantSchema, type Finding, findingSchema, membersSchema } from "./rejoin-messages.ts";
+import { type DivergentWrites, divergentWritesSchema } from "./branch.ts";
 
 /** Why a machine runs no member. `ended`: its member was removed, or its history was given up. */
 export const conditions = ["empty", "damaged", "ended"] as const;
@@ -33,9 +45,9 @@ export interface DivergedMember {
   readonly divergentWrites: DivergentWrites | undefined;
 }
 
-export const readDivergedMember = (f: Fields): DivergedMember => ({
-  handshake: f.object("card", readHandshake),
-  divergentWrites: f.optional("stake", readDivergentWrites),
+export const divergedMemberSchema: JsonSchema<DivergedMember> = object({
+  handshake: handshakeSchema,
+  divergentWrites: maybe(divergentWritesSchema),
 });
 
 export interface MemberReport {
@@ -58,7 +70,7 @@ export interface MemberReport {
   /** Its writes that the member `against` in the question lacks, if they are of different histories. */
   readonly divergentWrites: DivergentWrites | undefined;
   /** Empty in the answer to a member. */
-  readonly opposites: readonly DivergedMember[];
+  readonly divergedMembers: readonly DivergedMember[];
   readonly compactRevision: number;
   /** Undefined unless the question asks for it, without a cluster key, and for releases up to 0.3.0. */
   readonly trust?: KeyTrust | undefined;
@@ -94,40 +106,53 @@ export const callersMax = 16;
 /** A member waits this long for its quorum. */
 export const confirmMs = ({ firstMs }: Deadlines): number => firstMs / 2;
 
-export function readReport(f: Fields): WaitingReport | MemberReport {
-  if (f.text("kind") === "member") {
-    return {
-      kind: "member",
-      handshake: f.object("card", readHandshake),
-      members: readMembers(f),
-      callers: f.ids("callers"),
-      connected: f.ids("connected"),
-      isConfirmed: f.flag("isConfirmed"),
-      isPendingVoter: f.flag("isPendingVoter"),
-      recoversFrom: f.id("recoversFrom"),
-      finding: f.optional("finding", readFinding),
-      refusal: f.has("refusal") ? f.text("refusal") : undefined,
-      divergentWrites: f.optional("stake", readDivergentWrites),
-      opposites: f.has("opposites") ? f.objects("opposites", readDivergedMember) : [],
-      compactRevision: f.has("compactRevision") ? f.count("compactRevision") : 0,
-      trust: f.has("trust")
-        ? f.objects("trust", (one) => ({ fingerprint: one.text("fingerprint"), revocations: one.texts("revocations") }))
-        : undefined,
-    };
-  }
-  return {
-    kind: "waiting",
-    token: f.text("token"),
-    name: f.text("name"),
-    zone: f.text("zone"),
-    isStandby: f.flag("isStandby"),
-    peerUrls: f.texts("peerUrls"),
-    peers: f.texts(f.has("peers") ? "peers" : "contacts"),
-    seedPeers: f.texts("contacts"),
-    condition: f.choice("condition", conditions),
-    reservation: f.optional("pledge", readReservation),
-  };
-}
+export const reportRequestSchema: JsonSchema<Question> = object({
+  applicant: v.exactOptional(applicantSchema),
+  from: v.exactOptional(texts),
+  confirm: flag,
+  trust: flag,
+  against: v.exactOptional(handshakeSchema),
+  met: v.exactOptional(v.array(handshakeSchema)),
+});
+
+const memberReportSchema: JsonSchema<MemberReport> = object({
+  kind: v.literal("member"),
+  handshake: handshakeSchema,
+  members: membersSchema,
+  callers: memberIds,
+  connected: memberIds,
+  isConfirmed: flag,
+  isPendingVoter: flag,
+  recoversFrom: memberId,
+  finding: maybe(findingSchema),
+  refusal: maybe(text),
+  divergentWrites: maybe(divergentWritesSchema),
+  divergedMembers: listOrEmpty(divergedMemberSchema),
+  compactRevision: v.optional(count, 0),
+  trust: maybe(v.array(object({ fingerprint: text, revocations: texts }))),
+});
+
+const waitingReportSchema: JsonSchema<WaitingReport> = v.pipe(
+  object({
+    kind: v.pipe(text, v.notValue("member")),
+    token: text,
+    name: text,
+    zone: text,
+    isStandby: flag,
+    peerUrls: texts,
+    peers: maybe(texts),
+    seedPeers: texts,
+    condition: v.picklist(conditions),
+    reservation: maybe(reservationSchema),
+  }),
+  // An earlier release sends only one list.
+  v.transform((report) => ({ ...report, kind: "waiting" as const, peers: report.peers ?? report.seedPeers })),
+);
+
+export const reportSchema: JsonSchema<WaitingReport | MemberReport> = v.union([
+  memberReportSchema,
+  waitingReportSchema,
+]);
 
 export const ofKind = <Kind extends Report["kind"]>(
   reports: readonly At[],

@@ -24,7 +24,7 @@ function urlsIn(report: Report): readonly string[] {
   if (report.kind === "silent") return [];
   if (report.kind === "foreign") return report.members.flatMap(({ peerUrls }) => peerUrls);
   if (report.kind === "member") {
-    const known = [...report.members, ...report.opposites.map(({ handshake }) => handshake)].flatMap(
+    const known = [...report.members, ...report.divergedMembers.map(({ handshake }) => handshake)].flatMap(
       ({ peerUrls }) => peerUrls,
     );
     return known.filter((url) => !report.handshake.branch.leftUrls.includes(url));

@@ -3,7 +3,17 @@
  * member in it.
  */
 import type { Disk, MemberId } from "@quorate/base";
-import { Fields, toJson } from "../records/json.ts";
+import {
+  fromJsonValue,
+  id64,
+  type JsonSchema,
+  maybe,
+  memberId,
+  object,
+  text,
+  texts,
+  toJsonValue,
+} from "../records/json.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
 
 /** The member that has run in a directory. */
@@ -12,7 +22,7 @@ export interface FormerMember {
   readonly id: MemberId;
 }
 
-export const readFormerMember = (f: Fields): FormerMember => ({ clusterId: f.id("clusterId"), id: f.id("id") });
+export const formerMemberSchema: JsonSchema<FormerMember> = object({ clusterId: id64, id: memberId });
 
 export interface EndedMark {
   readonly former: FormerMember;
@@ -24,21 +34,20 @@ export interface EndedMark {
   readonly own?: { readonly name: string; readonly peerUrls: readonly string[] } | undefined;
 }
 
+const endedMarkSchema: JsonSchema<EndedMark> = object({
+  own: maybe(object({ name: text, peerUrls: texts })),
+  former: formerMemberSchema,
+  seedPeers: texts,
+  handshake: maybe(text),
+});
+
 const endedMarkIn = (dataDir: string): string => `${dataDir}/member/ended`;
 
 export function readEndedMark(disk: Disk, dataDir: string): EndedMark | undefined {
   const json = readCheckedJson(disk, endedMarkIn(dataDir));
-  if (json === undefined) return undefined;
-  const fields = new Fields(json);
-  const own = fields.optional("own", (f) => ({ name: f.text("name"), peerUrls: f.texts("peerUrls") }));
-  return {
-    own,
-    former: fields.object("former", readFormerMember),
-    seedPeers: fields.texts("contacts"),
-    handshake: fields.has("card") ? fields.text("card") : undefined,
-  };
+  return json === undefined ? undefined : fromJsonValue(endedMarkSchema, json);
 }
 
 export async function writeEndedMark(disk: Disk, dataDir: string, mark: EndedMark): Promise<void> {
-  await writeCheckedJson(disk, endedMarkIn(dataDir), true, (): unknown => JSON.parse(toJson(mark)));
+  await writeCheckedJson(disk, endedMarkIn(dataDir), true, () => toJsonValue(mark));
 }

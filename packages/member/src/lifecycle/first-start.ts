@@ -120,7 +120,7 @@ async function act(
     machine.reservations.isApplying = action.kind === "ask-leader" || action.kind === "enter";
   await writeStartMemory(options, ports.disk, memory);
   switch (action.kind) {
-    case "found":
+    case "bootstrap":
       return await planNew(options, ports);
     case "take-place":
       return await planJoin(options, ports);

@@ -7,26 +7,26 @@
  * ```
  */
 import type { Disk, MemberId } from "@quorate/base";
-import { clusterOf, type Reservation, readReservation } from "../asking/init-plan.ts";
+import { clusterOf, type Reservation, reservationSchema } from "../asking/init-plan.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { readCheckedJson, writeCheckedJson } from "../data-dir/checked-json.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";
 import { removeLeftovers, removeOwn, unfinishedRestore } from "../data-dir/removing.ts";
 import { createMember, type RestorePorts } from "../data-dir/restore.ts";
 import type { MemberOptions } from "../options.ts";
-import { Fields, toJson } from "../records/json.ts";
+import { fromJsonValue, toJsonValue } from "../records/json.ts";
 
 const folderIn = ({ dataDir }: MemberOptions): string => `${dataDir}/founding`;
 export const receivedBackup = (options: MemberOptions): string => `${folderIn(options)}/backup`;
 
 export function storedReservation(options: MemberOptions, disk: Disk): Reservation | undefined {
   const json = readCheckedJson(disk, `${folderIn(options)}/pledge`);
-  return json === undefined ? undefined : readReservation(new Fields(json));
+  return json === undefined ? undefined : fromJsonValue(reservationSchema, json);
 }
 
 export async function storeReservation(options: MemberOptions, disk: Disk, reservation: Reservation): Promise<void> {
   await makeDurableDirectory(disk, options.dataDir, folderIn(options));
-  await writeCheckedJson(disk, `${folderIn(options)}/pledge`, true, (): unknown => JSON.parse(toJson(reservation)));
+  await writeCheckedJson(disk, `${folderIn(options)}/pledge`, true, () => toJsonValue(reservation));
 }
 
 /** A member never runs next to its pledge. Otherwise it would found the cluster again after the loss of its files. */

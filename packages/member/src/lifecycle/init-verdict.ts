@@ -8,7 +8,7 @@ import { allSeedPeers, isAtOneOf, formerCluster, withoutNeighbours } from "./bel
 export type InitVerdict =
   /** `machines` are in the order in which they pledge. `voters` are some of them, sorted by name. */
   | {
-      readonly kind: "found";
+      readonly kind: "bootstrap";
       readonly machines: readonly At<WaitingReport>[];
       readonly voters: readonly At<WaitingReport>[];
     }
@@ -86,5 +86,5 @@ export function decideInit(
   if (voters.length === 0) return { kind: "only-standbys" };
   // The others keep an old pledge until the machine that could decide it has given it up.
   const couldDecide = (one: WaitingReport): number => Number(one.reservation?.initialMembers[0]?.name === one.name);
-  return { kind: "found", machines: machines.toSorted((a, b) => couldDecide(b) - couldDecide(a)), voters };
+  return { kind: "bootstrap", machines: machines.toSorted((a, b) => couldDecide(b) - couldDecide(a)), voters };
 }

@@ -63,7 +63,7 @@ const unchanged = "No cluster was founded.";
 const machinesText = (machines: readonly Machine[]): string =>
   machines.map(({ name, url }) => `${name} at ${url}`).join(", ");
 
-function refusalOf(verdict: Exclude<InitVerdict, { kind: "found" | "exists" }>): LifecycleError {
+function refusalOf(verdict: Exclude<InitVerdict, { kind: "bootstrap" | "exists" }>): LifecycleError {
   const refusal = (message: string, advice: string) => new LifecycleError(message, `${unchanged} ${advice}`);
   switch (verdict.kind) {
     case "starting":
@@ -150,7 +150,7 @@ async function sendBackup(
 /** @returns undefined if the founding is decided. */
 async function found(
   tool: Tool,
-  { machines, voters }: Extract<InitVerdict, { kind: "found" }>,
+  { machines, voters }: Extract<InitVerdict, { kind: "bootstrap" }>,
   founding: InitPlan,
   { backup, beforeFounding }: InitOptions,
 ): Promise<LifecycleError | undefined> {
@@ -167,9 +167,9 @@ async function found(
   const unsent = backup && (await sendBackup(tool, voters, id, backup));
   if (unsent !== undefined) return unsent;
   await beforeFounding?.();
-  const obstacle = obstacleIn(await order(tool, decider.url, "found", { id }), decider);
+  const obstacle = obstacleIn(await order(tool, decider.url, "bootstrap", { id }), decider);
   // They would also notice it by themselves.
-  if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(tool, url, "found", { id })));
+  if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(tool, url, "bootstrap", { id })));
   return obstacle;
 }
 
@@ -202,7 +202,7 @@ async function look(tool: Tool, endMs: number): Promise<{ readonly reports: At[]
   const reports = await survey(machines, seedPeers, {}, { leftMs: endMs - clock.nowMs() });
   const verdict = decideInit(seedPeers, reports, (url) => without.some((host) => host.has(url)));
   const unused = without.find((host) => !allSeedPeers(seedPeers, reports).some((url) => host.has(url)));
-  if (verdict.kind === "found" && unused !== undefined)
+  if (verdict.kind === "bootstrap" && unused !== undefined)
     throw new LifecycleError(
       `--without ${unused.text} is no contact of the command or of a machine`,
       `${unchanged} Correct it, or leave it out.`,
@@ -217,7 +217,7 @@ export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, 2 * retryMs)) {
     const { verdict } = await look(tool, endMs);
     if (verdict.kind === "exists") return verdict.cluster.clusterId;
-    if (verdict.kind === "found") return undefined;
+    if (verdict.kind === "bootstrap") return undefined;
     if (!mayPass(verdict) || clock.nowMs() >= endMs) throw refusalOf(verdict);
   }
 }
@@ -235,7 +235,7 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
       // Otherwise only the answer to the last attempt was lost.
       if (last === undefined || clusterOf(last.founding).clusterId !== verdict.cluster.clusterId)
         return resultOf(verdict.cluster.clusterId, reports, false);
-    } else if (verdict.kind === "found") {
+    } else if (verdict.kind === "bootstrap") {
       const { machines, voters } = verdict;
       const toInitialMember = ({ name, zone, peerUrls, token }: Machine): InitialMember => ({
         name,

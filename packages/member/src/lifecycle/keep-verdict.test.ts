@@ -15,7 +15,7 @@ const stoppedHandshake = (n, more = {}) =>
 const old = (n, more) => reportOf(stoppedHandshake(n, more));
 const recovered = (more) => reportOf(recoveredHandshake(4), more);
 const remembering = (handshake, divergentWrites = { count: 1 }) =>
-  recovered({ opposites: [{ handshake, divergentWrites }] });
+  recovered({ divergedMembers: [{ handshake, divergentWrites }] });
 const neighbour = reportOf(restoredHandshake(5, { branch: { members: membersOf(5) } }));
 const names = (list) => list.map((one) => (one.handshake ?? one).name).join();
 
@@ -48,7 +48,7 @@ test.each(
     ["m1", [old(1), old(2)], "m1,m2 drop ; jump without "],
     ["m1", [reportOf(stoppedHandshake(1), { connected: [2n] }), recovered()], "hidden"],
     ["m1", [reportOf(oldHandshake(1)), neighbour], "no-choice"],
-    ["m4", [recovered({ opposites: [{ handshake: stoppedHandshake(1) }] })], "no-choice"],
+    ["m4", [recovered({ divergedMembers: [{ handshake: stoppedHandshake(1) }] })], "no-choice"],
     ["m1", [old(1, { fence: "its data is lost" }), recovered()], "m1 drop m4; jump without m2,m3,m4"],
     ["m1", [old(1, { lastTerm: 1, hasWrites: false }), recovered()], "no-data"],
     ["m1", [old(1), reportOf(recoveredHandshake(4, { name: "m1" }))], "ambiguous"],

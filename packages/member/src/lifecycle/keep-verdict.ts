@@ -117,7 +117,7 @@ export function decideKeep(wanted: string, reports: readonly At[]): KeepVerdict 
   const kept = [best, ...members.filter(stays)] as const;
   // The operator agrees only to writes that the command can show.
   const remembered = kept
-    .flatMap(({ opposites }) => opposites)
+    .flatMap(({ divergedMembers }) => divergedMembers)
     .filter(({ divergentWrites }) => divergentWrites !== undefined);
   const leaving = [...members, ...remembered.toSorted((a, b) => byNewestLog(a.handshake, b.handshake))]
     .filter(

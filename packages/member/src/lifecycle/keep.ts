@@ -167,7 +167,7 @@ async function store(tool: Tool, agreed: KeepPlan, others: readonly At[]): Promi
   const kept = await Promise.all(agreed.kept.map(({ url }) => askReport(tool.machines, url, question)));
   const isSame = (one: At, at: number): boolean =>
     one.kind === "member" && one.handshake.runId === agreed.kept[at]?.handshake.runId;
-  const reports = ofKind(kept, "member").map((one) => ({ ...one, opposites: agreed.leaving }));
+  const reports = ofKind(kept, "member").map((one) => ({ ...one, divergedMembers: agreed.leaving }));
   const plan = decideKeep(agreed.kept[0].handshake.peerUrls[0] ?? "", [...reports, ...others]);
   if (plan.kind !== "keep" || !kept.every(isSame) || (plan.recovery === undefined) !== question.confirm)
     throw interrupted("the kept side has changed since the plan was made");

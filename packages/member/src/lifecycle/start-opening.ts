@@ -1,7 +1,7 @@
 /** The start of each line: opens the data directory. If that runs no member, the machine first waits for its place. */
 import { type Disk, DiskError, type FileLock, hexId, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
-import { readHandshake } from "../asking/handshake.ts";
+import { handshakeSchema } from "../asking/handshake.ts";
 import type { Reservation } from "../asking/init-plan.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { holdsClientWrite } from "../data-dir/client-entries.ts";
@@ -15,7 +15,7 @@ import { writeStartMemory } from "../data-dir/start-memory.ts";
 import { Storage } from "../data-dir/storage.ts";
 import { storedMember } from "../inspection/stored-member.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-import { Fields } from "../records/json.ts";
+import { fromJsonValue } from "../records/json.ts";
 import { evictedPeersRows } from "../records/recoveries.ts";
 import { bootstrapRow } from "../records/settings.ts";
 import { checkAttributes } from "./bootstrap.ts";
@@ -34,7 +34,7 @@ import {
 } from "./waiting-machine.ts";
 
 function leavingDirectory({ handshake, urls }: NonNullable<MemberOptions["leaving"]>): IdleDirectory {
-  const leaving = readHandshake(new Fields(JSON.parse(handshake)));
+  const leaving = fromJsonValue(handshakeSchema, JSON.parse(handshake));
   const former = { clusterId: leaving.clusterId, id: leaving.id };
   return { condition: "ended", text: "another side of its cluster has gone on", leaving, former, seedPeers: urls };
 }

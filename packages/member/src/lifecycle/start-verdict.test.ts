@@ -23,11 +23,11 @@ const warned = { memory: { witnesses: [["m1"]], hasLostData: false } };
 const lost = { memory: { witnesses: [["m1"]], hasLostData: true } };
 
 test.each([
-  ["nobody answers", [silent, silent], {}, "found", ""],
-  ["the others are empty", [empty, empty], {}, "found", ""],
-  ["another empty member has a typo in its list", [says(200n, listed(1n, "m1")), silent], {}, "found", ""],
-  ["its cluster has started without it", [awaits, silent], {}, "found", ""],
-  ["its cluster has started, and one member is a stray", [alone, awaits], {}, "found", ""],
+  ["nobody answers", [silent, silent], {}, "bootstrap", ""],
+  ["the others are empty", [empty, empty], {}, "bootstrap", ""],
+  ["another empty member has a typo in its list", [says(200n, listed(1n, "m1")), silent], {}, "bootstrap", ""],
+  ["its cluster has started without it", [awaits, silent], {}, "bootstrap", ""],
+  ["its cluster has started, and one member is a stray", [alone, awaits], {}, "bootstrap", ""],
   ["a listed member runs alone", [alone, empty], {}, "refuse other-cluster", "m1"],
   [
     "that member has declined --rejoin",
@@ -37,7 +37,7 @@ test.each([
     "m1",
   ],
   ["that member is down at the next start", [silent, empty], warned, "refuse silent-witness", "m1"],
-  ["that member has been emptied", [empty, silent], warned, "found", ""],
+  ["that member has been emptied", [empty, silent], warned, "bootstrap", ""],
   ["the cluster knows it", [joining, knows], {}, "refuse lost", "m2 lost"],
   ["a grown cluster knows its URL", [says(200n, ran(1n, "m1"), ran(9n, "m3")), silent], {}, "refuse lost", "m1 lost"],
   ["member add has given it an ID", [says(100n, listed(9n, "m3", "")), silent], {}, "refuse added", "m1"],
@@ -51,8 +51,8 @@ test.each([
   ],
   ["its witness is down", [silent, empty], lost, "refuse silent-witness", "m1 lost"],
   ["its witness has no list yet", [joining, empty], lost, "refuse silent-witness", "m1 lost"],
-  ["its witness is empty too", [empty, silent], lost, "found", "lost"],
-  ["--rejoin finds nobody", [silent, silent], rejoin, "found", ""],
+  ["its witness is empty too", [empty, silent], lost, "bootstrap", "lost"],
+  ["--rejoin finds nobody", [silent, silent], rejoin, "bootstrap", ""],
   ["--rejoin finds no quorum", [finds(knows, "lost"), silent], rejoin, "wait lost", "m1 lost"],
   ["--rejoin misses its witness", [silent, empty], { ...rejoin, ...lost }, "wait silent-witness", "m1 lost"],
   ["--rejoin finds only etcd", [knows, silent], rejoin, "refuse lost", "m1 lost"],

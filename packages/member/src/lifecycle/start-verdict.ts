@@ -43,7 +43,7 @@ export type Obstacle =
 
 export type StartAction =
   /** If the memory says that its data is lost, it takes no part in Raft until all other members have shown that they are empty too. */
-  | { readonly kind: "found" }
+  | { readonly kind: "bootstrap" }
   /** Takes the place that `member add` has prepared. */
   | { readonly kind: "take-place" }
   /** Asks the cluster for a new place. */
@@ -112,13 +112,13 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
   const isLate = seedPeers.some(
     ({ cluster }) => cluster?.clusterId === founding.clusterId && cluster.members.some(hasRun),
   );
-  if (isLate) return { kind: "found" };
+  if (isLate) return { kind: "bootstrap" };
   const old = first("other-token");
   if (old !== undefined) return { kind: "wait", obstacle: old };
   const obstacle = first("other-cluster") ?? silent;
   if (obstacle !== undefined) return { kind: "refuse", obstacle };
   invariant(obstacles.length === 0, "an empty directory founds a cluster despite an obstacle");
-  return { kind: "found" };
+  return { kind: "bootstrap" };
 }
 
 /** Tells whether the verdict depends on the answers of the contacts. */
@@ -136,5 +136,5 @@ export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
   );
   const memory = { witnesses, hasLostData: facts.memory.hasLostData || obstacles.some(({ kind }) => kind === "lost") };
   const action = actionOf(facts, obstacles, memory);
-  return { action, memory: action.kind === "found" ? { ...memory, witnesses: [] } : memory };
+  return { action, memory: action.kind === "bootstrap" ? { ...memory, witnesses: [] } : memory };
 }

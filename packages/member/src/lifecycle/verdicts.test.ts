@@ -149,8 +149,8 @@ test.each([
 });
 
 test.each([
-  ["empty machines", [waiting(2), waiting(3)], "found"],
-  ["a silent machine that is no contact", [waiting(2), waiting(3), silent(4)], "found"],
+  ["empty machines", [waiting(2), waiting(3)], "bootstrap"],
+  ["a silent machine that is no contact", [waiting(2), waiting(3), silent(4)], "bootstrap"],
   ["a silent contact", [waiting(2), silent(3)], "silent"],
   ["a silent contact of a machine", [waiting(2, { peers: [urlOf(1)] }), waiting(3), silent(1)], "silent"],
   [
@@ -158,16 +158,16 @@ test.each([
     [waiting(2, { peers: [urlOf(4)] }), waiting(4, { peers: [urlOf(1)] }), silent(1)],
     "silent",
   ],
-  ["a silent contact that is given up", [waiting(2, { peers: [urlOf(9)] }), waiting(3), silent(9)], "found"],
+  ["a silent contact that is given up", [waiting(2, { peers: [urlOf(9)] }), waiting(3), silent(9)], "bootstrap"],
   [
     "a machine that answers under another name",
     [waiting(2, { peers: [urlOf(1)], peerUrls: [urlOf(1)] }), silent(1)],
-    "found",
+    "bootstrap",
   ],
   [
     "a neighbour with a damaged machine",
     [waiting(2), neighbour(listed(5, 6)), waiting(6, { condition: "damaged" })],
-    "found",
+    "bootstrap",
   ],
   [
     "renamed machines that are all contacts of a cluster",
@@ -177,7 +177,7 @@ test.each([
   [
     "machines at addresses that a neighbour still calls",
     [waiting(2, { name: "x" }), waiting(3, { name: "y" }), member(1, calling(1, 2, 3))],
-    "found",
+    "bootstrap",
   ],
   [
     "machines that a recovered standby calls",
@@ -199,7 +199,7 @@ test.each([
   ["one URL twice", [waiting(2), waiting(3, { peerUrls: [urlOf(2)] })], "same-url"],
   ["an earlier init that has decided", [waiting(2, { reservation: decided }), waiting(3)], "starting"],
   ["an earlier init whose first machine is silent", [silent(1), waiting(2, { reservation }), waiting(3)], "undecided"],
-  ["an earlier init that has not decided", [1, 2, 3].map((n) => waiting(n, { reservation })), "found"],
+  ["an earlier init that has not decided", [1, 2, 3].map((n) => waiting(n, { reservation })), "bootstrap"],
 ])("init with %s", (_, reports, expected) => {
   expect(decideInit([2, 3].map(urlOf), reports).kind).toBe(expected);
 });

@@ -1,9 +1,10 @@
 /** A machine that runs no member yet. It answers on its ports, and with `quorate start` it obeys `quorate init`. */
 import { hexId, sleepOn } from "@quorate/base";
-import { type Handshake, readHandshake } from "../asking/handshake.ts";
-import { clusterOf, readReservation } from "../asking/init-plan.ts";
+import { type Handshake, handshakeSchema } from "../asking/handshake.ts";
+import { clusterOf } from "../asking/init-plan.ts";
 import type { Reply } from "../asking/orders.ts";
 import { isOfOtherService } from "../asking/other-pods.ts";
+import { type ParsedRequest, parseRequest } from "../asking/questions.ts";
 import { reach, unreachable } from "../asking/reach.ts";
 import type { Applicant } from "../asking/rejoin-messages.ts";
 import { type At, callersMax, clustersIn, type Condition, type WaitingReport } from "../asking/reports.ts";
@@ -11,7 +12,7 @@ import { survey } from "../asking/survey.ts";
 import type { EndedMark } from "../data-dir/ended-mark.ts";
 import { whyNotAside } from "../data-dir/removing.ts";
 import type { LeaseAnswer, MemberOptions, PeersPort, RemoteMember, WaitingHost } from "../options.ts";
-import { Fields, toJson } from "../records/json.ts";
+import { fromJson, toJson } from "../records/json.ts";
 import { isAtOneOf } from "./belonging.ts";
 import { hasClusterVersion } from "./bootstrap.ts";
 import type { PeersFacts } from "./peers-verdict.ts";
@@ -42,6 +43,12 @@ export class DirectoryChanged extends Error {
 }
 
 const otherLine: Reply = { kind: "refused", why: "it does not run quorate start, and waits for an existing cluster" };
+
+/** Returns the peer URLs of the member that asks. */
+function callerUrlsIn(question: ParsedRequest | undefined): readonly string[] {
+  if (question?.kind === "handshake") return question.request.peerUrls;
+  return question?.kind === "report" ? (question.request.from ?? []) : [];
+}
 
 export class WaitingMachine implements WaitingHost {
   reason = "It is asking its contacts.";
@@ -152,8 +159,7 @@ export class WaitingMachine implements WaitingHost {
       peerUrls: this.#options.advertisePeerUrls,
       peers: this.#seedPeers,
       callers: this.#callers,
-      removed:
-        this.directory.handshake === undefined ? undefined : Fields.parse(this.directory.handshake, readHandshake),
+      removed: this.directory.handshake === undefined ? undefined : fromJson(handshakeSchema, this.directory.handshake),
       rounds: ++this.#rounds,
       leaving: this.directory.leaving,
       reservation: this.reservations?.reservation,
@@ -185,27 +191,24 @@ export class WaitingMachine implements WaitingHost {
     };
   }
 
-  #obey(f: Fields): Promise<Reply> | Reply | undefined {
+  #obey(question: ParsedRequest | undefined): Promise<Reply> | Reply | undefined {
     const { reservations } = this;
-    if (reservations === undefined) return f.has("pledge") ? otherLine : undefined;
+    if (reservations === undefined) return question?.kind === "reservation" ? otherLine : undefined;
     if (this.directory.condition !== "empty") return undefined;
-    return (
-      f.optional("pledge", (one) => reservations.accept(readReservation(one), one.id("replaces"))) ??
-      f.optional("seal", (one) => reservations.seal(one.id("id"), one.text("sha256"))) ??
-      f.optional("found", (one) => reservations.decide(one.id("id")))
-    );
+    if (question?.kind === "seal") return reservations.seal(question.request.id, question.request.sha256);
+    if (question?.kind === "bootstrap") return reservations.decide(question.request.id);
+    if (question?.kind !== "reservation") return undefined;
+    const { replaces, ...plan } = question.request;
+    return reservations.accept(plan, replaces);
   }
 
   /** Each request but those of `quorate init` gets the report. Its token proves the address. */
   async answer(body: string): Promise<string> {
     // For the caller, an answer without a report means that the machine is starting.
     if (this.directory.hasChanged()) return toJson({});
-    const urls =
-      Fields.parse(body, (fields) => fields.object("card", readHandshake).peerUrls) ??
-      Fields.parse(body, (fields) => fields.object("report", (question) => question.texts("from"))) ??
-      [];
-    this.#callers = [...new Set([...this.#callers, ...urls])].slice(-callersMax);
-    return toJson((await Fields.parse(body, (fields) => this.#obey(fields))) ?? this.#report());
+    const question = parseRequest(body);
+    this.#callers = [...new Set([...this.#callers, ...callerUrlsIn(question)])].slice(-callersMax);
+    return toJson((await this.#obey(question)) ?? this.#report());
   }
 
   async receive(piece: Uint8Array): Promise<LeaseAnswer> {

@@ -1,11 +1,22 @@
-/** The JSON of questions between members, and of small files. IDs are hexadecimal texts. */
+/**
+ * The JSON of the questions between machines, and of small files and rows. Each message has a valibot schema next to its
+ * type. `isolatedDeclarations` cannot derive an exported type from a schema, so the compiler checks one against the other.
+ *
+ * Releases must understand each other. So a schema ignores unknown fields, and has a default for each field that an earlier
+ * release does not send.
+ */
 import { hexId, type MemberId, parseHexId } from "@quorate/base";
-import { type Span, spansToJson } from "@quorate/state";
+import { type Span, spansFromJson, spansToJson } from "@quorate/state";
+import * as v from "valibot";
 
-/** The fields that have another name in JSON than in the code. Earlier releases read and write the JSON names. */
+export type JsonSchema<T> = v.GenericSchema<unknown, T>;
+
+/** The fields that have another name in JSON than in the code, in all messages. Earlier releases know only the JSON name. */
 const jsonNames: ReadonlyMap<string, string> = new Map([
+  ["bootstrap", "found"],
   ["bootstrapIndex", "foundedAt"],
   ["branch", "side"],
+  ["divergedMembers", "opposites"],
   ["divergentWrites", "stake"],
   ["evictedPeers", "givenUp"],
   ["handshake", "card"],
@@ -18,99 +29,67 @@ const jsonNames: ReadonlyMap<string, string> = new Map([
   ["seedPeers", "contacts"],
 ]);
 
-export const jsonName = (name: string): string => jsonNames.get(name) ?? name;
+const jsonName = (name: string): string => jsonNames.get(name) ?? name;
 
-function encode(value: unknown): unknown {
+/** Use this instead of `v.object`. It reads each field under its JSON name. */
+export function object<Entries extends v.ObjectEntries>(
+  entries: Entries,
+): JsonSchema<v.InferOutput<v.ObjectSchema<Entries, undefined>>> {
+  const names = Object.keys(entries);
+  if (!names.some((name) => jsonNames.has(name))) return v.object(entries);
+  const withCodeNames = (json: unknown): unknown => {
+    if (typeof json !== "object" || json === null) return json;
+    const fields: Record<string, unknown> = {};
+    for (const name of names) {
+      const field: unknown = Reflect.get(json, jsonName(name));
+      if (field !== undefined) fields[name] = field;
+    }
+    return fields;
+  };
+  return v.pipe(v.unknown(), v.transform(withCodeNames), v.object(entries));
+}
+
+/** A field that may be missing. It is then undefined. */
+export const maybe = <T>(schema: JsonSchema<T>): v.OptionalSchema<JsonSchema<T>, () => undefined> =>
+  v.optional(schema, () => undefined);
+
+/** A list that may be missing. It is then empty. */
+export const listOrEmpty = <T>(item: JsonSchema<T>): v.OptionalSchema<JsonSchema<T[]>, () => []> =>
+  v.optional(v.array(item), (): [] => []);
+
+export const text: JsonSchema<string> = v.string();
+export const texts: JsonSchema<string[]> = v.array(text);
+export const count: JsonSchema<number> = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+/** All but `true` is false, also a missing field. */
+export const flag: JsonSchema<boolean> = v.fallback(v.boolean(), false);
+/** A 64-bit ID is a hexadecimal text. */
+export const id64: JsonSchema<bigint> = v.pipe(text, v.transform(parseHexId), v.bigint());
+export const memberId = id64 as JsonSchema<MemberId>;
+export const memberIds: JsonSchema<MemberId[]> = v.array(memberId);
+export const spans: JsonSchema<Span[]> = v.pipe(v.unknown(), v.transform(spansFromJson));
+
+/** Returns a value with the names and forms that it has in JSON. */
+export function toJsonValue(value: unknown): unknown {
   if (typeof value === "bigint") return hexId(value);
   if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) return value.map(encode);
+  if (Array.isArray(value)) return value.map(toJsonValue);
   const json: Record<string, unknown> = {};
   for (const [name, field] of Object.entries(value))
-    json[jsonName(name)] = name === "spans" ? spansToJson(field as readonly Span[]) : encode(field);
+    json[jsonName(name)] = name === "spans" ? spansToJson(field as readonly Span[]) : toJsonValue(field);
   return json;
 }
 
-/** Encodes a value with IDs and lineages. */
-export const toJson = (value: object): string => JSON.stringify(encode(value));
+export const toJson = (value: object): string => JSON.stringify(toJsonValue(value));
 
-/** Reads the fields of a JSON object. Each method throws a `TypeError` if its field has another type. */
-export class Fields {
-  readonly #json: Readonly<Record<string, unknown>>;
+/** Throws if `json` does not fit the schema. */
+export const fromJsonValue = <T>(schema: JsonSchema<T>, json: unknown): T =>
+  v.parse(schema, json, { abortEarly: true });
 
-  constructor(json: unknown) {
-    if (typeof json !== "object" || json === null) throw new TypeError("an object is missing");
-    this.#json = json as Record<string, unknown>;
+/** Returns undefined if `body` is no JSON, or does not fit the schema. */
+export function fromJson<T>(schema: JsonSchema<T>, body: string): T | undefined {
+  try {
+    return fromJsonValue(schema, JSON.parse(body));
+  } catch {
+    return undefined;
   }
-
-  /** Returns undefined if `body` is no JSON, or if `read` throws. */
-  static parse<T>(body: string, read: (fields: Fields) => T): T | undefined {
-    try {
-      return read(new Fields(JSON.parse(body)));
-    } catch {
-      return undefined;
-    }
-  }
-
-  raw(name: string): unknown {
-    return this.#json[name];
-  }
-
-  has(name: string): boolean {
-    return this.#json[name] !== undefined;
-  }
-
-  text(name: string): string {
-    return textOf(this.#json[name]);
-  }
-
-  texts(name: string): string[] {
-    return (this.#json[name] as readonly unknown[]).map(textOf);
-  }
-
-  count(name: string): number {
-    const value = this.#json[name];
-    if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throw new TypeError(`bad ${name}`);
-    return value;
-  }
-
-  flag(name: string): boolean {
-    return this.#json[name] === true;
-  }
-
-  id(name: string): MemberId {
-    return idOf(this.text(name));
-  }
-
-  ids(name: string): MemberId[] {
-    return this.texts(name).map(idOf);
-  }
-
-  choice<const Text extends string>(name: string, texts: readonly Text[]): Text {
-    const text = texts.find((one) => one === this.#json[name]);
-    if (text === undefined) throw new TypeError(`unknown ${name}`);
-    return text;
-  }
-
-  object<T>(name: string, read: (fields: Fields) => T): T {
-    return read(new Fields(this.#json[name]));
-  }
-
-  objects<T>(name: string, read: (fields: Fields) => T): T[] {
-    return (this.#json[name] as readonly unknown[]).map((json) => read(new Fields(json)));
-  }
-
-  optional<T>(name: string, read: (fields: Fields) => T): T | undefined {
-    return this.#json[name] === undefined ? undefined : this.object(name, read);
-  }
-}
-
-function textOf(value: unknown): string {
-  if (typeof value !== "string") throw new TypeError("a text is missing");
-  return value;
-}
-
-function idOf(text: string): MemberId {
-  const id = parseHexId(text);
-  if (id === undefined) throw new TypeError("an ID is malformed");
-  return id as MemberId;
 }

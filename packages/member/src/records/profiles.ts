@@ -1,8 +1,10 @@
 /** What each member of Quorate publishes about itself, in addition to etcd's attributes. */
 import type { MemberId } from "@quorate/base";
 import { memberKey, type OwnRow, profileKind, type StateMachine } from "@quorate/state";
+import * as v from "valibot";
 import type { MemberOptions, Reserve } from "../options.ts";
 import { ownFeatures } from "./features.ts";
+import { fromJson, type JsonSchema, maybe, object, text, toJson } from "./json.ts";
 
 export interface Profile {
   /** Empty if the member is a zone of its own. */
@@ -14,29 +16,28 @@ export interface Profile {
   readonly certificateNames?: readonly string[] | undefined;
 }
 
+const names = v.array(v.pipe(v.unknown(), v.transform(String)));
+const orIgnored = <T>(schema: JsonSchema<T>) => v.fallback(maybe(schema), undefined);
+
+const profileSchema: JsonSchema<Profile> = object({
+  zone: text,
+  features: names,
+  reserve: orIgnored(v.picklist(["spare", "standby"])),
+  requiresCertificates: orIgnored(v.boolean()),
+  certificateNames: orIgnored(names),
+});
+
 /** Returns the row with the profile of this member. */
 export function profileRow(localId: MemberId, options: MemberOptions): OwnRow {
   const { zone = "", reserve, requiresCertificates, certificateNames } = options;
   const profile: Profile = { zone, features: ownFeatures, reserve, requiresCertificates, certificateNames };
-  return { key: memberKey(profileKind, localId), value: JSON.stringify(profile) };
+  return { key: memberKey(profileKind, localId), value: toJson(profile) };
 }
 
 /** Returns undefined if the member has last run as etcd or as an earlier release, or has never published. */
 export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Profile | undefined {
-  try {
-    const fields = JSON.parse(own.get(memberKey(profileKind, id)) ?? "{}") as Record<string, unknown>;
-    const { zone, features, reserve, requiresCertificates, certificateNames } = fields;
-    if (typeof zone !== "string" || !Array.isArray(features)) return undefined;
-    return {
-      zone,
-      features: features.map(String),
-      ...((reserve === "spare" || reserve === "standby") && { reserve }),
-      ...(typeof requiresCertificates === "boolean" && { requiresCertificates }),
-      ...(Array.isArray(certificateNames) && { certificateNames: certificateNames.map(String) }),
-    };
-  } catch {
-    return undefined;
-  }
+  const json = own.get(memberKey(profileKind, id));
+  return json === undefined ? undefined : fromJson(profileSchema, json);
 }
 
 /** The row with the zone that an operation has planned for a new member. */

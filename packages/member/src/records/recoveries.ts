@@ -1,8 +1,20 @@
 /** The rows that tell how an operator has continued this history, and which other histories the operator has dropped. */
 import { type LogIndex, type MemberId, parseHexId } from "@quorate/base";
-import { type OwnRow, type OwnState, restoredFromKey, type Span, spansFromJson } from "@quorate/state";
+import { type OwnRow, type OwnState, restoredFromKey, type Span } from "@quorate/state";
+import * as v from "valibot";
 import type { DroppedLog } from "../options.ts";
-import { Fields, toJson } from "./json.ts";
+import {
+  count,
+  fromJson,
+  id64,
+  type JsonSchema,
+  listOrEmpty,
+  memberId,
+  memberIds,
+  object,
+  spans,
+  toJson,
+} from "./json.ts";
 
 type Rows = Pick<OwnState, "get">;
 
@@ -33,33 +45,28 @@ const evictedPeersKey = "given-up";
 /** Each card has them. A member that only an older one covers waits for a new choice. */
 const dropsMax = 6;
 
-export const readRecoveryRecord = (f: Fields): RecoveryRecord => ({
-  at: f.count("at"),
-  wallMs: f.count("wallMs"),
-  by: f.id("by"),
-  survivors: f.ids("survivors"),
+export const recoveryRecordSchema: JsonSchema<RecoveryRecord> = object({
+  at: count,
+  wallMs: count,
+  by: memberId,
+  survivors: memberIds,
 });
 
-export const readDroppedLog = (f: Fields): DroppedLog => ({
-  clusterId: f.id("clusterId"),
-  bootstrapIndex: f.count("foundedAt"),
-  revision: f.count("revision"),
-  spans: spansFromJson(f.raw("spans")),
-  absent: f.ids("absent"),
-});
-
-export const readDrop = (f: Fields): DropRecord => ({ ...readDroppedLog(f), at: f.count("at") });
+const droppedLogFields = { clusterId: id64, bootstrapIndex: count, revision: count, spans, absent: memberIds };
+export const droppedLogSchema: JsonSchema<DroppedLog> = object(droppedLogFields);
+export const dropRecordSchema: JsonSchema<DropRecord> = object({ ...droppedLogFields, at: count });
+const dropsRowSchema = object({ drops: v.array(dropRecordSchema) });
 
 export const recoveryRow = (record: RecoveryRecord): OwnRow => ({ key: recoveryKey, value: toJson(record) });
 
 export function recoveryOf(rows: Rows): RecoveryRecord | undefined {
   const json = rows.get(recoveryKey);
-  return json === undefined ? undefined : Fields.parse(json, readRecoveryRecord);
+  return json === undefined ? undefined : fromJson(recoveryRecordSchema, json);
 }
 
 export function dropsOf(rows: Rows): DropRecord[] {
   const json = rows.get(dropsKey);
-  return json === undefined ? [] : (Fields.parse(json, (f) => f.objects("drops", readDrop)) ?? []);
+  return json === undefined ? [] : (fromJson(dropsRowSchema, json)?.drops ?? []);
 }
 
 export function dropsRow(rows: Rows, logs: readonly DroppedLog[], at: LogIndex): OwnRow {
@@ -67,12 +74,10 @@ export function dropsRow(rows: Rows, logs: readonly DroppedLog[], at: LogIndex):
   return { key: dropsKey, value: toJson({ drops: drops.slice(-Math.max(dropsMax, logs.length)) }) };
 }
 
-export const readAncestor = (f: Fields): Ancestor => ({
-  clusterId: f.id("clusterId"),
-  revision: f.count("revision"),
-  recoveries: f.has("recoveries")
-    ? f.objects("recoveries", (one) => ({ mark: one.count("mark"), revision: one.count("revision") }))
-    : [],
+export const ancestorSchema: JsonSchema<Ancestor> = object({
+  clusterId: id64,
+  revision: count,
+  recoveries: listOrEmpty(object({ mark: count, revision: count })),
 });
 
 export function ancestorOf(rows: Rows): Ancestor | undefined {

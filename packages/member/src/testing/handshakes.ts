@@ -100,7 +100,7 @@ export const reportOf = (handshake: Handshake, more = {}) => ({
   ...{
     connected: [],
     isConfirmed: handshake.lead === handshake.id,
-    opposites: [],
+    divergedMembers: [],
     compactRevision: handshake.bootstrapIndex > 0 ? 1000 : 0,
     ...more,
   },

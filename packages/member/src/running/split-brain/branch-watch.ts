@@ -11,10 +11,10 @@
  */
 import { invariant, noMember } from "@quorate/base";
 import { byNewestLog, type Handshake } from "../../asking/handshake.ts";
-import { type DivergedMember, readDivergedMember } from "../../asking/reports.ts";
+import { type DivergedMember, divergedMemberSchema } from "../../asking/reports.ts";
 import type { DivergentWrites } from "../../asking/branch.ts";
 import { askReport } from "../../asking/survey.ts";
-import { Fields, toJson } from "../../records/json.ts";
+import { fromJson, toJson } from "../../records/json.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { CoreContext } from "../core-context.ts";
 import { covers, hasDivergentWrites, haveDiverged, runsStart, shareMachine } from "../handshake/divergence.ts";
@@ -83,7 +83,7 @@ export class BranchWatch {
     this.#own = own;
     this.#listener = listener;
     const stored = (context.storage.identity.record.opposites ?? []).flatMap(
-      (json) => Fields.parse(json, readDivergedMember) ?? [],
+      (json) => fromJson(divergedMemberSchema, json) ?? [],
     );
     this.#diverged = new Map(stored.map((one) => [addressOf(one.handshake), one]));
     for (const { handshake } of stored) own.onMet(handshake);
