@@ -22,7 +22,7 @@ test.runIf(canHaveOwnNetwork)(
 
     expect((await shell.waitForExit(280_000)).code, shell.output).toBe(0);
     expect(shell.output).toMatch(
-      /greeting\nhello\n.*Healthy voters: 3 of 3.* remove .* add-learner .*serves again.*greeting\nhello\n/s,
+      /greeting\nhello\n.*Healthy voters: 3 of 3.* remove m2 .* promote m2 .*serves again.*greeting\nhello\n/s,
     );
   },
 );
