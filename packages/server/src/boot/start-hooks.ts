@@ -37,6 +37,8 @@ export interface Supervised {
 }
 
 export interface StartHooks {
+  /** `quorate start` replaces no command of etcd, so its log may differ from etcd's. */
+  readonly isQuorateStart?: boolean;
   /** Starts the server with the settings that fit the machine now. When they no longer fit, `onStop` asks for a new start. */
   supervise?<Server extends Supervised>(
     logger: Logger,

@@ -14,7 +14,7 @@ export interface Notice {
  *
  * - `usage`: the command line is invalid. The server prints the message and the usage, and exits with 2.
  * - `verify`: the values are invalid or contradict each other. It logs "failed to verify flags" and exits with 1.
- * - `start`: a problem that etcd finds during the start. It logs the fatal line "discovery failed" and exits with 1.
+ * - `start`: a problem that etcd finds during the start. It logs a fatal line and exits with 1.
  */
 export interface FlagProblem {
   readonly stage: "usage" | "verify" | "start";

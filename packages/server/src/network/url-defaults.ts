@@ -14,6 +14,9 @@ import {
 } from "../flags/index.ts";
 import { urlText } from "./url-text.ts";
 
+/** Stands for the address of this machine until it is known. */
+export const unknownHost = "unknown.invalid";
+
 /** Returns the address from which this machine reaches an endpoint. Nothing is sent. Undefined if there is no route. */
 export async function localAddressTo({
   host,

@@ -1,3 +1,4 @@
+import { isatty } from "node:tty";
 import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, diskErrorText, type StopReason } from "@quorate/member";
 import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
@@ -11,10 +12,12 @@ import {
   type ServerCommand,
   type ServerConfig,
   versionText,
+  withoutStart,
 } from "../flags/index.ts";
 import { readCommand, goErrorText } from "../flags/read-command.ts";
 import { QuorateServer } from "../server.ts";
 import { startFields } from "./settings-log.ts";
+import { logFlags, TerminalLog } from "./terminal-log.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -28,9 +31,16 @@ export async function runServer(args: readonly string[], env: Environment, hooks
   // The YAML library takes time to load, so it is loaded only when needed.
   const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
   const parseYaml = namesFile ? (await import("../flags/yaml.ts")).parseYaml : undefined;
-  const read = (completeFlags?: CompleteFlags): ServerCommand =>
-    readCommand(args, { variables: env, parseYaml, completeFlags });
+  let hasLogFlags = false;
+  const read = (complete: CompleteFlags = withoutStart): ServerCommand => {
+    const completeFlags: CompleteFlags = (flags) => {
+      hasLogFlags = logFlags.some((name) => flags.isGiven(name));
+      return complete(flags);
+    };
+    return readCommand(args, { variables: env, parseYaml, completeFlags });
+  };
   const command = hooks === undefined ? read() : await hooks.readCommand(read);
+  const terminal = hooks?.isQuorateStart === true && !hasLogFlags && isatty(2) ? openTerminal() : undefined;
   switch (command.kind) {
     case "version":
       process.stdout.write(
@@ -42,35 +52,57 @@ export async function runServer(args: readonly string[], env: Environment, hooks
       return 0;
     case "refused": {
       process.stderr.write(command.stderr);
-      const logger = new ZapLogger(new LogOutputs(["stderr"]), { level: "info", format: "json" }, "etcdmain/etcd.go:1");
+      const logger = new ZapLogger(
+        terminal ?? new LogOutputs(["stderr"]),
+        { level: "info", format: "json" },
+        "etcdmain/etcd.go:1",
+      );
       for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
-      if (command.stderr === "") reportProblems(logger, command.problems);
+      if (command.stderr === "") reportProblems(logger, command.problems, hooks);
       return command.exitCode;
     }
     case "serve": {
-      const logger = openLogger(command.config);
+      const logger = openLogger(command.config, terminal);
       if (typeof logger === "string") {
         process.stderr.write(`${logger}\n`);
         return 1;
       }
+      terminal?.showSettings(command.config);
       logger.log("info", "Running: ", { args: ["quorate", ...hideSecrets(args)] });
       for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
       tuneV8(command.config.memoryLimitBytes);
-      return await serve(command.config, logger, env, hooks);
+      return await serve(command.config, logger, env, { hooks, terminal });
     }
   }
 }
 
-function reportProblems(logger: ZapLogger, problems: readonly FlagProblem[]): void {
+/** etcd reports each failure of a start as "discovery failed", and scripts may search for that. */
+const startFailure = (hooks: StartHooks | undefined): string =>
+  hooks?.isQuorateStart === true ? "failed to start" : "discovery failed";
+
+function reportProblems(logger: ZapLogger, problems: readonly FlagProblem[], hooks: StartHooks | undefined): void {
   for (const problem of problems) {
-    const message = problem.stage === "start" ? "discovery failed" : "failed to verify flags";
+    const message = problem.stage === "start" ? startFailure(hooks) : "failed to verify flags";
     logger.log(problem.stage === "start" ? "fatal" : "error", message, { flag: problem.flag, error: problem.message });
   }
 }
 
-function openLogger(config: ServerConfig): ZapLogger | string {
+function openTerminal(): TerminalLog {
+  const stderr = new LogOutputs(["stderr"]);
+  return new TerminalLog({
+    write: (text) => stderr.write(text),
+    columns: () => process.stderr.columns || 80,
+    wallMs: () => Date.now(),
+  });
+}
+
+function openLogger(config: ServerConfig, terminal: TerminalLog | undefined): ZapLogger | string {
   try {
-    return new ZapLogger(new LogOutputs(config.log.outputs, config.log.rotation), config.log, "etcdmain/etcd.go:1");
+    return new ZapLogger(
+      terminal ?? new LogOutputs(config.log.outputs, config.log.rotation),
+      config.log,
+      "etcdmain/etcd.go:1",
+    );
   } catch (error) {
     return `--log-outputs ${config.log.outputs.join(",")}: ${goErrorText(error)}`;
   }
@@ -84,7 +116,7 @@ async function serve(
   config: ServerConfig,
   logger: ZapLogger,
   env: Environment,
-  hooks: StartHooks | undefined,
+  { hooks, terminal }: { readonly hooks: StartHooks | undefined; readonly terminal: TerminalLog | undefined },
 ): Promise<number> {
   for (const name of signalsWithoutMeaning) process.on(name, () => undefined);
   const { auditLog, rotation } = config.log;
@@ -96,7 +128,7 @@ async function serve(
     return 1;
   }
   for (let once: Restart["once"]; ; ) {
-    const end = await serveOnce(config, logger, env, { hooks, once, audit });
+    const end = await serveOnce(config, logger, env, { hooks, once, audit }, terminal);
     if (typeof end === "number") {
       await audit?.drain();
       return end;
@@ -113,6 +145,7 @@ async function serveOnce(
   logger: ZapLogger,
   env: Environment,
   overrides: ServerOverrides,
+  terminal: TerminalLog | undefined,
 ): Promise<number | Restart> {
   let stopped: (end: number | Restart) => void = () => undefined;
   const exit = new Promise<number | Restart>((resolve) => {
@@ -130,12 +163,13 @@ async function serveOnce(
       overrides,
     );
   } catch (error) {
-    logger.log("fatal", "discovery failed", { error: errorText(error) });
+    logger.log("fatal", startFailure(overrides.hooks), { error: errorText(error) });
     if (!(error instanceof BootError) && error instanceof Error && error.stack !== undefined && isBug(error)) {
       process.stderr.write(`${error.stack}\n`);
     }
     return 1;
   }
+  if (terminal !== undefined) terminal.server = server;
   // One Ctrl-C can send two signals: one from the terminal and one from a parent process. Only the first counts.
   let stopping = false;
   const stopListening = (): void => {
@@ -171,7 +205,7 @@ const isBug = (error: Error): boolean => error instanceof TypeError || error.nam
 /** Exit code of a removed member. Supervisors must not restart it (docs/troubleshooting.md). */
 const removedExitCode = 80;
 
-/** Exit code of a member that has given way to another disk or history. A restart does no harm. */
+/** Exit code of a member that has stopped for another disk or timeline. A restart does no harm. */
 const conflictExitCode = 81;
 
 const removedError = "the member has been permanently removed from the cluster";

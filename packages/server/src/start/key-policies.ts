@@ -1,4 +1,5 @@
 /** The TLS settings of a machine with `--cluster-key`. */
+import { shellCommand } from "@quorate/api";
 import { errorText, type Logger } from "@quorate/base";
 import { hostName, isHost, localAddresses } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
@@ -26,6 +27,13 @@ function hostsOf(config: ServerConfig): string[] {
     .filter(isHost);
 }
 
+function keyErrorText(file: string, error: unknown): string {
+  const system = error instanceof Error ? (error.cause as NodeJS.ErrnoException | undefined) : undefined;
+  if (system?.code !== "ENOENT") return errorText(error);
+  const create = shellCommand("quorateutl", "cluster-key", "new", file);
+  return `${file} does not exist; copy the key of the cluster there, or create one for a new cluster with \`${create}\``;
+}
+
 /** @param earlier from the last start in this process. @throws Error of one line if the file cannot be used. */
 export async function openKeyPolicies(
   config: ServerConfig,
@@ -37,7 +45,7 @@ export async function openKeyPolicies(
   await earlier?.ring?.reissue(machine);
   if (earlier !== undefined) return earlier;
   const ring = await KeyRing.open(machine, logger).catch((cause: unknown) => {
-    throw new Error(`--cluster-key: ${errorText(cause)}`, { cause });
+    throw new Error(`--cluster-key: ${keyErrorText(config.clusterKey, cause)}`, { cause });
   });
   const client = ring.policy("clients");
   return { peer: ring.policy("members"), client, metrics: client, ring };

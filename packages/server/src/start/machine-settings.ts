@@ -6,7 +6,7 @@ import { DiskError, type MemberId } from "@quorate/base";
 import { loggedMemberId, missingVolume, storedMember } from "@quorate/member";
 import { hostName, localNetworks, NodeClock, PinnedDisk } from "@quorate/platform";
 import type { CompleteFlags, ServerCommand, ServerConfig } from "../flags/index.ts";
-import { tcpUrlsOf } from "../network/url-defaults.ts";
+import { tcpUrlsOf, unknownHost } from "../network/url-defaults.ts";
 import { AddressSearch } from "./address-search.ts";
 import { type DirectoryQuestion, DirectorySearch, hasFiles } from "./directory-search.ts";
 import type { HostPort } from "./own-address.ts";
@@ -15,9 +15,6 @@ import { parseSeedPeers } from "./seed-peers.ts";
 import { completeStartFlags } from "./start-flags.ts";
 
 export type ReadCommand = (completeFlags: CompleteFlags) => ServerCommand;
-
-/** Stands for the address until it is known. */
-const unknownHost = "unknown.invalid";
 
 const addressAdvice =
   "If it has moved for good, put its new address into --peers, or set --initial-advertise-peer-urls.";

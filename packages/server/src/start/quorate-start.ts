@@ -14,6 +14,7 @@ export function startHooks(onWaiting?: () => void): StartHooks {
   let hasServed = false;
   const memory = {};
   return {
+    isQuorateStart: true,
     onWaiting,
     onServing: () => {
       hasServed = true;
