@@ -1,6 +1,6 @@
 import { invariant, type LogIndex, type MemberId, type Term, utf8Encode } from "@quorate/base";
 import type { VirtualClock } from "@quorate/base/testing";
-import { Member, openMember, type StopReason, Storage } from "@quorate/member";
+import { Member, openMember, type MemberStopReason, Storage } from "@quorate/member";
 import { type Message, MessageType, newMessage } from "@quorate/raft";
 import { GuaranteeLog, type Guarantees } from "./guarantees.ts";
 import type { LogCommand } from "./log-commands.ts";
@@ -21,7 +21,7 @@ export class MemberHarness {
   readonly reference: Reference;
   readonly setting: RunSetting;
   readonly guaranteeLog: GuaranteeLog;
-  stopped: StopReason | undefined;
+  stopped: MemberStopReason | undefined;
   #member: Member | undefined;
   /** Last index of the leader's log that was sent to the member. */
   #sent: LogIndex = 0;

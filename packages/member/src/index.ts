@@ -50,7 +50,7 @@ export { asRequested, isPendingVoter } from "./records/pending-voters.ts";
 export { profileOf, zoneOf } from "./records/profiles.ts";
 export * from "./lifecycle/index.ts";
 export { Member } from "./running/member.ts";
-export type { StopReason } from "./running/stop-reason.ts";
+export type { MemberStopReason } from "./running/stop-reason.ts";
 export type {
   ClusterDirectory,
   IdentityAnswer,

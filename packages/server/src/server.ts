@@ -1,6 +1,6 @@
 import { type Disk, hexId, LogLimit, type MemberId, type SharedMemoryBudget } from "@quorate/base";
 import { logWhenFull } from "@quorate/calls";
-import { Member, type MemberPorts, type StopReason, whyNotAside } from "@quorate/member";
+import { Member, type MemberPorts, type MemberStopReason, whyNotAside } from "@quorate/member";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
 import { peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import { AuditLog } from "./audit/audit-log.ts";
@@ -67,7 +67,7 @@ export class QuorateServer {
     config: ServerConfig,
     logger: ZapLogger,
     { options, ports, storage, tls, access, dial, metrics, jwt, overrides }: ServerParts,
-    onStop: (reason: StopReason) => void,
+    onStop: (reason: MemberStopReason) => void,
   ) {
     this.config = config;
     this.#logger = logger;
@@ -191,7 +191,7 @@ export class QuorateServer {
     { clock, scheduler, random }: MemberPorts,
     { onWrite }: ServerOverrides,
     { ring }: TlsPolicies,
-    onStop: (reason: StopReason) => void,
+    onStop: (reason: MemberStopReason) => void,
   ): OpenStreams {
     const { grpc } = this.#listeners;
     const refusals = new Refusals(this.member, this.#status, this.#logger);
@@ -237,7 +237,7 @@ export class QuorateServer {
   static start(
     config: ServerConfig,
     logger: ZapLogger,
-    onStop: (reason: StopReason) => void,
+    onStop: (reason: MemberStopReason) => void,
     overrides: ServerOverrides = {},
   ): Promise<QuorateServer> {
     const attempt = ({ disk, isChanged, ...given }: StartAttempt): Promise<QuorateServer> => {
@@ -252,7 +252,7 @@ export class QuorateServer {
   static async #start(
     config: ServerConfig,
     logger: ZapLogger,
-    onStop: (reason: StopReason) => void,
+    onStop: (reason: MemberStopReason) => void,
     overrides: ServerOverrides,
     hold?: StartAttempt["hold"],
   ): Promise<QuorateServer> {

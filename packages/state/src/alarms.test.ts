@@ -16,7 +16,7 @@ import { MvccStore } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import { expect, test } from "vitest";
 import { StateMachine } from "./machine.ts";
-import type { Outcome } from "./outcome.ts";
+import type { ApplyResult } from "./apply-result.ts";
 import type { Tables } from "./ports.ts";
 import { RequestKind } from "./request.ts";
 import { memoryTables } from "./testing/memory-tables.ts";
@@ -50,7 +50,7 @@ class TestState {
     runAtOnce(this.machine.load());
   }
 
-  apply(kind: number, body: Uint8Array): Outcome {
+  apply(kind: number, body: Uint8Array): ApplyResult {
     this.#index += 1;
     const request = { origin: 0, serial: 0, kind, body, username: "", authRevision: 0 };
     return this.machine.apply(this.#index, 1, request, true);
@@ -72,7 +72,7 @@ class TestState {
   }
 }
 
-const codeOf = (outcome: Outcome): string => (outcome.kind === "refused" ? outcome.code : "ok");
+const codeOf = (outcome: ApplyResult): string => (outcome.kind === "refused" ? outcome.code : "ok");
 const requestPut = { ...newPutRequest(), key: utf8Encode("k") };
 const requestDeleteRange = { ...newDeleteRangeRequest(), key: utf8Encode("k") };
 

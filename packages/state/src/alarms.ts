@@ -1,6 +1,6 @@
 import { type AlarmMember, AlarmType, decodeAlarmMember, encodeAlarmMember } from "@quorate/api";
 import { copyBytes, emptyBytes, type MemberId, type Steps } from "@quorate/base";
-import type { Table } from "./ports.ts";
+import type { StateTable } from "./ports.ts";
 import { eachRow } from "./table-rows.ts";
 
 const nameOf = (memberId: MemberId, type: number): string => `${type} ${memberId}`;
@@ -10,13 +10,13 @@ const nameOf = (memberId: MemberId, type: number): string => `${type} ${memberId
  * activate any number of alarms, also of unknown types and members.
  */
 export class Alarms {
-  readonly #table: Table;
+  readonly #table: StateTable;
   readonly #active: Map<string, AlarmMember> = new Map();
   /** The number of active alarms of each type. */
   readonly #counts: Map<number, number> = new Map();
 
   /** Call `load` before the first use if the bucket may have alarms. */
-  constructor(table: Table) {
+  constructor(table: StateTable) {
     this.#table = table;
   }
 

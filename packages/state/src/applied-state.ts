@@ -10,14 +10,14 @@ import {
   utf8Encode,
 } from "@quorate/base";
 import type { ConfState } from "@quorate/raft";
-import type { Table } from "./ports.ts";
-import { compareMinor, parseVersion, type Version } from "./version.ts";
+import type { StateTable } from "./ports.ts";
+import { compareMinor, parseVersion, type SemanticVersion } from "./version.ts";
 
 const indexKey = utf8Encode("consistent_index");
 const termKey = utf8Encode("term");
 const confStateKey = utf8Encode("confState");
 const storageVersionKey = utf8Encode("storageVersion");
-const firstWithStorageVersion: Version = { major: 3, minor: 6, patch: 0 };
+const firstWithStorageVersion: SemanticVersion = { major: 3, minor: 6, patch: 0 };
 
 function fromU64(bytes: Uint8Array | undefined): number {
   if (bytes === undefined || bytes.length !== 8) return 0;
@@ -37,7 +37,7 @@ function toU64(value: number): Uint8Array {
  * entry. Before each commit of the database, `write` stores them in the `meta` bucket.
  */
 export class AppliedState {
-  readonly #meta: Table;
+  readonly #meta: StateTable;
   #index: LogIndex;
   #term: Term;
   #written: LogIndex;
@@ -46,7 +46,7 @@ export class AppliedState {
   #storageVersion: string;
   #storageVersionDirty = false;
 
-  constructor(meta: Table) {
+  constructor(meta: StateTable) {
     this.#meta = meta;
     this.#index = fromU64(meta.get(indexKey));
     this.#term = fromU64(meta.get(termKey));

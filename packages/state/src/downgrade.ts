@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from "@quorate/base";
-import type { Table } from "./ports.ts";
+import type { StateTable } from "./ports.ts";
 
 const rowKey = utf8Encode("downgrade");
 
@@ -8,11 +8,11 @@ const rowKey = utf8Encode("downgrade");
  * not raise the cluster version.
  */
 export class Downgrade {
-  readonly #cluster: Table;
+  readonly #cluster: StateTable;
   #targetVersion = "";
 
   /** @param cluster the bucket `cluster`. */
-  constructor(cluster: Table) {
+  constructor(cluster: StateTable) {
     this.#cluster = cluster;
     const row = cluster.get(rowKey);
     if (row === undefined) return;

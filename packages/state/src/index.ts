@@ -10,7 +10,7 @@ export * from "./lineage.ts";
 export * from "./machine.ts";
 export * from "./member-record.ts";
 export * from "./membership.ts";
-export * from "./outcome.ts";
+export * from "./apply-result.ts";
 export * from "./own-state.ts";
 export { toRangeQuery } from "./range-reader.ts";
 export * from "./ports.ts";

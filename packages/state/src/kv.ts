@@ -14,7 +14,7 @@ import type { Leases } from "./leases.ts";
 import { LeaseUpdater } from "./lease-updater.ts";
 import { inSteps, type LongChange } from "./long-change.ts";
 import { OperationCounts } from "./operation-counts.ts";
-import type { Outcome } from "./outcome.ts";
+import type { ApplyResult } from "./apply-result.ts";
 import { RangeReader, revisionErrorCode, toRangeQuery } from "./range-reader.ts";
 import { PathChooser, type TxnPath } from "./txn-path.ts";
 import { responseOp, type KvHost, TxnRun } from "./txn-run.ts";
@@ -51,7 +51,7 @@ export class KvMachine implements KvHost {
     return this.store.revision;
   }
 
-  #refused(code: KvErrorCode): Outcome {
+  #refused(code: KvErrorCode): ApplyResult {
     return { kind: "refused", revision: this.store.revision, code };
   }
 
@@ -63,7 +63,7 @@ export class KvMachine implements KvHost {
     this.onChanges?.(txn.count === changes.length ? changes : undefined, txn.revision);
   }
 
-  range(request: RangeRequest): Outcome {
+  range(request: RangeRequest): ApplyResult {
     this.counts.add("range");
     this.counts.endTxn();
     const outcome = this.store.range(toRangeQuery(request));
@@ -72,7 +72,7 @@ export class KvMachine implements KvHost {
     return { kind: "range", revision, response: { kvs: rows as Uint8Array[], more, count } };
   }
 
-  put(request: PutRequest): Outcome {
+  put(request: PutRequest): ApplyResult {
     if (request.lease !== noLease && !this.leases.has(request.lease)) return this.#refused("leaseNotFound");
     const txn = this.store.begin();
     if (request.prevKv || request.ignoreValue || request.ignoreLease) this.counts.add("range");
@@ -109,22 +109,22 @@ export class KvMachine implements KvHost {
   }
 
   /** Deletes a range. With very many keys, this takes several turns. @param needsResponse as for `txn`. */
-  deleteRange(request: DeleteRangeRequest, needsResponse = true): Outcome | LongChange {
+  deleteRange(request: DeleteRangeRequest, needsResponse = true): ApplyResult | LongChange {
     return inSteps(this.#deleteRange(request, needsResponse));
   }
 
-  *#deleteRange(request: DeleteRangeRequest, needsResponse: boolean): Steps<Outcome> {
+  *#deleteRange(request: DeleteRangeRequest, needsResponse: boolean): Steps<ApplyResult> {
     const run = new TxnRun(this, needsResponse);
     const response = yield* run.deleteRange(request);
     return run.end((revision, bytes) => ({ kind: "deleteRange", revision, response, bytes }));
   }
 
   /** Revokes a lease: deletes its keys at one revision, and then the lease. With very many keys, this takes several turns. */
-  revokeLease(id: LeaseId): Outcome | LongChange {
+  revokeLease(id: LeaseId): ApplyResult | LongChange {
     return this.leases.has(id) ? inSteps(this.#revokeLease(id)) : this.#refused("leaseNotFound");
   }
 
-  *#revokeLease(id: LeaseId): Steps<Outcome> {
+  *#revokeLease(id: LeaseId): Steps<ApplyResult> {
     const slots = this.leases.slotsOf(id);
     if (slots.length > 0) {
       const meter = new PartMeter(this.keysAtOnce);
@@ -159,7 +159,7 @@ export class KvMachine implements KvHost {
     return order;
   }
 
-  compact(request: CompactionRequest): Outcome {
+  compact(request: CompactionRequest): ApplyResult {
     const result = this.store.compact(request.revision);
     if (result.kind !== "ok") return this.#refused(revisionErrorCode(result));
     return { kind: "compaction", revision: this.store.revision, response: {} };
@@ -174,11 +174,11 @@ export class KvMachine implements KvHost {
    * @param needsResponse false if no client of this member waits for the response.
    * @param strict the transaction changes nothing if a top-level range cannot be read. Clusters from 3.7 on do this.
    */
-  txn(request: TxnRequest, needsResponse: boolean, strict: boolean): Outcome | LongChange {
+  txn(request: TxnRequest, needsResponse: boolean, strict: boolean): ApplyResult | LongChange {
     return inSteps(this.#txn(request, needsResponse, strict));
   }
 
-  *#txn(request: TxnRequest, needsResponse: boolean, strict: boolean): Steps<Outcome> {
+  *#txn(request: TxnRequest, needsResponse: boolean, strict: boolean): Steps<ApplyResult> {
     const meter = new PartMeter(this.keysAtOnce);
     const path = yield* new PathChooser(this.store, this.counts, meter).choose(request);
     const refusal = yield* this.#checkPath(path, !strict, meter);
@@ -213,7 +213,7 @@ export class KvMachine implements KvHost {
   }
 
   /** Executes a transaction without writes. All parts read the revision that is the newest one at the start. */
-  *readOnlyTxn(request: TxnRequest): Steps<Outcome> {
+  *readOnlyTxn(request: TxnRequest): Steps<ApplyResult> {
     const { revision } = this.store;
     const release = this.store.pinNewest();
     try {

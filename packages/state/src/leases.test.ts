@@ -21,7 +21,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { leaseTtlSecondsMax } from "./leases.ts";
 import { StateMachine } from "./machine.ts";
-import type { Outcome } from "./outcome.ts";
+import type { ApplyResult } from "./apply-result.ts";
 import type { Tables } from "./ports.ts";
 import { RequestKind } from "./request.ts";
 import { memoryTables } from "./testing/memory-tables.ts";
@@ -65,25 +65,25 @@ class TestState {
     this.machine = this.#start();
   }
 
-  apply(kind: number, body: Uint8Array): Outcome {
+  apply(kind: number, body: Uint8Array): ApplyResult {
     this.#index += 1;
     const request = { origin: 0, serial: 0, kind, body, username: "", authRevision: 0 };
     return this.machine.apply(this.#index, 1, request, true);
   }
 
-  grant(id: bigint, ttl: number): Outcome {
+  grant(id: bigint, ttl: number): ApplyResult {
     return this.apply(RequestKind.leaseGrant, encodeLeaseGrantRequest({ id: toLeaseId(id), ttl }));
   }
 
-  revoke(id: bigint): Outcome {
+  revoke(id: bigint): ApplyResult {
     return this.apply(RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id: toLeaseId(id) }));
   }
 
-  put(key: string, lease: bigint, more: { ignoreLease?: boolean } = {}): Outcome {
+  put(key: string, lease: bigint, more: { ignoreLease?: boolean } = {}): ApplyResult {
     return this.apply(RequestKind.put, encodePutRequest({ key: bytes(key), lease: toLeaseId(lease), ...more }));
   }
 
-  delete(key: string, rangeEnd = ""): Outcome {
+  delete(key: string, rangeEnd = ""): ApplyResult {
     return this.apply(
       RequestKind.deleteRange,
       encodeDeleteRangeRequest({ key: bytes(key), rangeEnd: bytes(rangeEnd) }),
@@ -115,7 +115,7 @@ class TestState {
   }
 }
 
-const codeOf = (outcome: Outcome): string => (outcome.kind === "refused" ? outcome.code : "ok");
+const codeOf = (outcome: ApplyResult): string => (outcome.kind === "refused" ? outcome.code : "ok");
 
 describe("leases", () => {
   test("a grant increases a short time to live, returns it, and is stored in etcd's format", () => {
@@ -310,7 +310,7 @@ class NaiveLeases {
   }
 }
 
-function applyTo(state: TestState, op: Exclude<Op, { kind: "restart" }>): Outcome {
+function applyTo(state: TestState, op: Exclude<Op, { kind: "restart" }>): ApplyResult {
   switch (op.kind) {
     case "grant":
       return state.grant(BigInt(op.id), 10);

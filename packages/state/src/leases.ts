@@ -2,7 +2,7 @@ import { type KvErrorCode, leasepb } from "@quorate/api";
 import { compareBytes, compareIds, IdMap, type LeaseId, PartMeter, type Steps } from "@quorate/base";
 import type { KeyChange, LeasedSlot, MvccStore } from "@quorate/mvcc";
 import { AttachedKeys, type AttachedLease, noSlots } from "./attached-keys.ts";
-import type { Table } from "./ports.ts";
+import type { StateTable } from "./ports.ts";
 import { eachRow } from "./table-rows.ts";
 
 const noLease = 0n as LeaseId;
@@ -63,7 +63,7 @@ function rowKey(id: LeaseId): Uint8Array {
  * contains the ID of its lease.
  */
 export class Leases {
-  readonly #table: Table;
+  readonly #table: StateTable;
   readonly #index: Pick<MvccStore["index"], "find" | "keyOf">;
   readonly #ttlSecondsMin: number;
   readonly #leases: IdMap<LeaseId, Lease> = new IdMap();
@@ -78,7 +78,7 @@ export class Leases {
    * @param index has the keys.
    * @param ttlSecondsMin minimum time to live. Shorter times are increased to it.
    */
-  constructor(table: Table, index: Pick<MvccStore["index"], "find" | "keyOf">, ttlSecondsMin: number) {
+  constructor(table: StateTable, index: Pick<MvccStore["index"], "find" | "keyOf">, ttlSecondsMin: number) {
     this.#table = table;
     this.#index = index;
     this.#ttlSecondsMin = ttlSecondsMin;

@@ -31,18 +31,18 @@ import { Leases } from "./leases.ts";
 import { inSteps, type LongChange } from "./long-change.ts";
 import type { ChangeMarks } from "./member-record.ts";
 import { ClusterMembership, type MembershipChange, type MembershipEffect } from "./membership.ts";
-import type { Outcome } from "./outcome.ts";
+import type { ApplyResult } from "./apply-result.ts";
 import { memberKey, type OwnStamp, OwnState, pendingKind, profileKind, spareKind } from "./own-state.ts";
 import type { Tables } from "./ports.ts";
 import { type RaftRequest, RequestKind } from "./request.ts";
-import { compareMinor, parseVersion, type Version } from "./version.ts";
+import { compareMinor, parseVersion, type SemanticVersion } from "./version.ts";
 
 /** From this version on, a transaction changes nothing if a top-level range cannot be read. */
-const strictTxns: Version = { major: 3, minor: 7, patch: 0 };
+const strictTxns: SemanticVersion = { major: 3, minor: 7, patch: 0 };
 const keysAtOnceDefault = 1000;
 
 /** From this version on, all members store the remaining time of leases. */
-const withRemainingTtl: Version = { major: 3, minor: 6, patch: 0 };
+const withRemainingTtl: SemanticVersion = { major: 3, minor: 6, patch: 0 };
 
 /** The log or the database uses a feature that this version does not support. Ignoring it would let members diverge. */
 export class UnsupportedEntryError extends Error {
@@ -128,7 +128,7 @@ export class StateMachine {
    *
    * @param needsResponse false if no client of this member waits for the response. Reads are then skipped.
    */
-  apply(index: LogIndex, term: Term, request: RaftRequest, needsResponse: boolean): Outcome {
+  apply(index: LogIndex, term: Term, request: RaftRequest, needsResponse: boolean): ApplyResult {
     const result = this.begin(index, term, request, needsResponse);
     if ("kind" in result) return result;
     for (;;) {
@@ -138,7 +138,7 @@ export class StateMachine {
   }
 
   /** Like `apply`, but a request that deletes very many keys is only started. Complete it before the next entry. */
-  begin(index: LogIndex, term: Term, request: RaftRequest, needsResponse: boolean): Outcome | LongChange {
+  begin(index: LogIndex, term: Term, request: RaftRequest, needsResponse: boolean): ApplyResult | LongChange {
     if (request.own !== undefined) this.own.apply(request.own, index);
     const { revision } = this.kv;
     const result = this.#dispatch(index, request, needsResponse);
@@ -158,13 +158,13 @@ export class StateMachine {
     };
   }
 
-  #hasWritten(request: RaftRequest, outcome: Outcome, revisionBefore: number): boolean {
+  #hasWritten(request: RaftRequest, outcome: ApplyResult, revisionBefore: number): boolean {
     return isAboutKeys(request)
       ? this.kv.revision > revisionBefore
       : outcome.kind !== "refused" && mayBeClientWrite(request);
   }
 
-  #dispatch(index: LogIndex, request: RaftRequest, needsResponse: boolean): Outcome | LongChange {
+  #dispatch(index: LogIndex, request: RaftRequest, needsResponse: boolean): ApplyResult | LongChange {
     switch (request.kind) {
       case RequestKind.put:
         return this.#put(request);
@@ -218,20 +218,20 @@ export class StateMachine {
     }
   }
 
-  #done(): Outcome {
+  #done(): ApplyResult {
     return { kind: "done", revision: this.kv.revision };
   }
 
-  #changeAuth(request: RaftRequest): Outcome {
+  #changeAuth(request: RaftRequest): ApplyResult {
     const denial = applyAuthChange(this.auth, request, this.#options.auth ?? offlineAuth);
     return denial === undefined ? this.#done() : this.#refused(denial);
   }
 
-  #refused(code: KvErrorCode): Outcome {
+  #refused(code: KvErrorCode): ApplyResult {
     return { kind: "refused", revision: this.kv.revision, code };
   }
 
-  #put(request: RaftRequest): Outcome {
+  #put(request: RaftRequest): ApplyResult {
     const put = decodeCommitted(readPutRequest, request.body);
     if (this.alarms.corrupt) return this.#refused("corrupt");
     if (this.alarms.noSpace) return this.#refused("noSpace");
@@ -239,13 +239,13 @@ export class StateMachine {
     return denial === undefined ? this.#withQuota(putCost(put), this.kv.put(put)) : this.#refused(denial);
   }
 
-  #txn(request: RaftRequest, needsResponse: boolean): Outcome | LongChange {
+  #txn(request: RaftRequest, needsResponse: boolean): ApplyResult | LongChange {
     const { body } = request;
     if (body.length > txnBytesAtOnce) return inSteps(this.#largeTxn(request, needsResponse));
     return this.#execute(request, decodeCommitted(readTxnRequest, body), needsResponse);
   }
 
-  *#largeTxn(request: RaftRequest, needsResponse: boolean): Steps<Outcome> {
+  *#largeTxn(request: RaftRequest, needsResponse: boolean): Steps<ApplyResult> {
     const result = this.#execute(request, yield* decodeCommittedTxn(request.body), needsResponse);
     if ("kind" in result) return result;
     for (;;) {
@@ -255,7 +255,7 @@ export class StateMachine {
     }
   }
 
-  #execute(who: Requester, txn: TxnRequest, needsResponse: boolean): Outcome | LongChange {
+  #execute(who: Requester, txn: TxnRequest, needsResponse: boolean): ApplyResult | LongChange {
     const cost = txnCost(txn);
     if (this.alarms.corrupt) return this.#refused("corrupt");
     if (this.alarms.noSpace && cost > 0) return this.#refused("noSpace");
@@ -272,7 +272,7 @@ export class StateMachine {
   }
 
   /** A request above the quota is applied, but its response is an error. Later requests are refused by the alarm. */
-  #withQuota(cost: number, outcome: Outcome): Outcome {
+  #withQuota(cost: number, outcome: ApplyResult): ApplyResult {
     // A response that is too large for this member does not undo the writes.
     const isApplied = outcome.kind !== "refused" || outcome.code === "responseTooLarge";
     if (!isApplied || !this.overQuota(cost)) return outcome;
@@ -286,7 +286,7 @@ export class StateMachine {
     return quotaBytes > 0 && cost > 0 && this.#options.databaseSize() + cost >= quotaBytes;
   }
 
-  #grantLease(request: RaftRequest): Outcome {
+  #grantLease(request: RaftRequest): ApplyResult {
     if (this.alarms.corrupt) return this.#refused("corrupt");
     if (this.alarms.noSpace) return this.#refused("noSpace");
     const { id, ttl } = decodeCommitted(readLeaseGrantRequest, request.body);
@@ -297,7 +297,7 @@ export class StateMachine {
     return this.#withQuota(leaseCost, { kind: "leaseGrant", revision, response });
   }
 
-  #checkpointLeases(request: RaftRequest): Outcome {
+  #checkpointLeases(request: RaftRequest): ApplyResult {
     const persist = this.#options.persistCheckpoints === true || this.#clusterIs(withRemainingTtl);
     for (const { id, remainingTtl } of decodeCommitted(readLeaseCheckpointRequest, request.body).checkpoints) {
       this.leases.checkpoint(id, remainingTtl, persist);
@@ -306,12 +306,12 @@ export class StateMachine {
   }
 
   /** Tells whether the cluster version is at least `least`. */
-  #clusterIs(least: Version): boolean {
+  #clusterIs(least: SemanticVersion): boolean {
     const version = parseVersion(this.membership.clusterVersion);
     return version !== undefined && compareMinor(version, least) >= 0;
   }
 
-  #alarm(request: RaftRequest, needsResponse: boolean): Outcome {
+  #alarm(request: RaftRequest, needsResponse: boolean): ApplyResult {
     const { action, memberId, alarm } = decodeCommitted(readAlarmRequest, request.body);
     if (action === AlarmAction.GET && !needsResponse) return this.#done();
     const alarms =
@@ -325,7 +325,7 @@ export class StateMachine {
     return { kind: "alarm", revision: this.kv.revision, response: { alarms } };
   }
 
-  #announce(index: LogIndex, request: RaftRequest): Outcome {
+  #announce(index: LogIndex, request: RaftRequest): ApplyResult {
     const announcement = announcementOf(request);
     if (announcement?.kind === "attributes") {
       this.membership.setAttributes(announcement.id, announcement.name, announcement.clientUrls);

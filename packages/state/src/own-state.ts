@@ -16,12 +16,12 @@
 import { type ClusterId, hexId, type LogIndex, type MemberId, type Term, utf8Decode, utf8Encode } from "@quorate/base";
 import { exportMarkOf } from "@quorate/mvcc";
 import { isByOperator, Lineage, spansFromJson, spansToJson } from "./lineage.ts";
-import type { Table } from "./ports.ts";
+import type { StateTable } from "./ports.ts";
 
 export const ownBucketName = "quorate";
 
 /** Access to the bucket. Its keys are never deleted. */
-export type OwnTable = Pick<Table, "get" | "put">;
+export type OwnTable = Pick<StateTable, "get" | "put">;
 
 /** A row. An empty value deletes it. */
 export interface OwnRow {

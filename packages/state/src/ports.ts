@@ -4,7 +4,7 @@
  */
 
 /** One bucket. Returned keys and values may be parts of database pages. They are valid until the next write. */
-export interface Table {
+export interface StateTable {
   get(key: Uint8Array): Uint8Array | undefined;
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
@@ -37,4 +37,4 @@ export const bucketNames = [
 export type BucketName = (typeof bucketNames)[number];
 
 /** The tables by name. */
-export type Tables = Readonly<Record<BucketName, Table>>;
+export type Tables = Readonly<Record<BucketName, StateTable>>;

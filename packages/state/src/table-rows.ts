@@ -1,5 +1,5 @@
 import { concatBytes, emptyBytes, type Steps } from "@quorate/base";
-import type { Table } from "./ports.ts";
+import type { StateTable } from "./ports.ts";
 
 /** A part ends after this number of rows, or after rows of this size. */
 const rowsPerPart = 500;
@@ -11,7 +11,7 @@ const bytesPerPart = 256 * 1024;
  * @param visit returns false to stop.
  */
 export function* eachRow(
-  table: Pick<Table, "range">,
+  table: Pick<StateTable, "range">,
   visit: (key: Uint8Array, value: Uint8Array) => boolean,
 ): Steps<void> {
   let next: Uint8Array | undefined = emptyBytes;

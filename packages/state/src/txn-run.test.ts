@@ -12,7 +12,7 @@ import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import { expect, test, vi } from "vitest";
 import { KvMachine } from "./kv.ts";
 import type { LongChange } from "./long-change.ts";
-import type { Outcome } from "./outcome.ts";
+import type { ApplyResult } from "./apply-result.ts";
 import { Leases } from "./leases.ts";
 import { RangeReader } from "./range-reader.ts";
 import { memoryTables } from "./testing/memory-tables.ts";
@@ -28,7 +28,7 @@ function storeWith(count: number, valueBytes: number): KvMachine {
 }
 
 /** Returns in how many parts a change is made. */
-function partsOfChange(change: Outcome | LongChange): number {
+function partsOfChange(change: ApplyResult | LongChange): number {
   if ("kind" in change) return 1;
   let parts = 2;
   while (change.step() === undefined) parts += 1;

@@ -15,7 +15,7 @@ import type { KeyChange, MvccStore, WriteTxn } from "@quorate/mvcc";
 import type { Leases } from "./leases.ts";
 import { LeaseUpdater } from "./lease-updater.ts";
 import type { OperationCounts } from "./operation-counts.ts";
-import type { Outcome } from "./outcome.ts";
+import type { ApplyResult } from "./apply-result.ts";
 import { bytesPerWork, header, RangeReader } from "./range-reader.ts";
 import type { TxnPath } from "./txn-path.ts";
 
@@ -165,7 +165,7 @@ export class TxnRun {
   }
 
   /** Ends the transaction. @param outcome returns the outcome for a revision and the memory of the response, unless it is an error. */
-  end(outcome: (revision: number, bytes: number) => Outcome): Outcome {
+  end(outcome: (revision: number, bytes: number) => ApplyResult): ApplyResult {
     const revision = this.#txn.readRevision;
     this.#host.end(this.#txn, this.#leases.known);
     return this.#refusal === undefined

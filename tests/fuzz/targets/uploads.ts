@@ -21,7 +21,7 @@ import { changedDatabase, databaseOf, TestCluster } from "@quorate/member/testin
 import { encodeKeyValue, revisionKey } from "@quorate/mvcc";
 import { messageWith } from "@quorate/peer/testing";
 import { type Message, MessageType } from "@quorate/raft";
-import { type BucketName, bucketNames, type Outcome, RequestKind } from "@quorate/state";
+import { type BucketName, bucketNames, type ApplyResult, RequestKind } from "@quorate/state";
 import { restart, running, upload } from "../engine/one-member.ts";
 import { mutatedJson } from "../engine/json.ts";
 import { mutatedMessage } from "../engine/protobuf.ts";
@@ -88,7 +88,7 @@ async function use(cluster: TestCluster): Promise<void> {
   await cluster.clock.until(() => running(cluster).isLeader || hasOthers());
   if (hasOthers()) return;
   const member = running(cluster);
-  const propose = (kind: number, body: Uint8Array): Promise<Outcome | undefined> =>
+  const propose = (kind: number, body: Uint8Array): Promise<ApplyResult | undefined> =>
     cluster.settle(
       new Promise((settle, fail) => {
         const onError = (error: Error): void => (error instanceof KvError ? settle(undefined) : fail(error));

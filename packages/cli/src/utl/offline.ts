@@ -12,7 +12,7 @@ import {
   salvageBackup,
 } from "@quorate/member";
 import { NodeClock } from "@quorate/platform";
-import { parseVersion, UnsupportedEntryError, type Version } from "@quorate/state";
+import { parseVersion, UnsupportedEntryError, type SemanticVersion } from "@quorate/state";
 import { WalCorruptError, WalError } from "@quorate/wal";
 import { CommandError, Exit } from "../io.ts";
 import { asciiTable } from "../print/table.ts";
@@ -116,7 +116,7 @@ export async function runDefrag(c: UtlContext): Promise<number> {
 }
 
 /** Parses `--target-version`. @throws CommandError */
-function targetVersion(text: string): Version {
+function targetVersion(text: string): SemanticVersion {
   const version = /^\d+\.\d+$/.test(text) ? parseVersion(`${text}.0`) : undefined;
   if (version === undefined) {
     throw new CommandError(Exit.badArgs, `wrong target version format, expected "X.Y", got ${JSON.stringify(text)}`);

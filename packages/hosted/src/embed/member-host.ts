@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@quorate/base";
 import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quorate/client";
-import { diskErrorText, type StopReason as MemberStop } from "@quorate/member";
+import { diskErrorText, type MemberStopReason as MemberStop } from "@quorate/member";
 import { ZapLogger } from "@quorate/platform";
 import {
   type StartHooks,

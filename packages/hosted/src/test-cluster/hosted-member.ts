@@ -1,6 +1,6 @@
 /** One member of a test cluster: the real server, with memory as its disk, behind relays. */
 import { type Call, errorText, hexId, MemoryDisk } from "@quorate/base";
-import type { Member, RemoteMember, StopReason } from "@quorate/member";
+import type { Member, RemoteMember, MemberStopReason } from "@quorate/member";
 import { type TlsPolicy, ZapLogger } from "@quorate/platform";
 import { QuorateServer, runJob, type ServerOverrides } from "@quorate/server";
 import { configure, toFlags } from "../configure.ts";
@@ -148,7 +148,7 @@ export class HostedMember {
     const output = { write: (line: string): void => void (this.problem = line.trim()), close: (): void => undefined };
     const logger = new ZapLogger(output, { level: "error", format: "json" });
     try {
-      const onStop = (reason: StopReason): void => this.#onStop(reason);
+      const onStop = (reason: MemberStopReason): void => this.#onStop(reason);
       const server = await QuorateServer.start(configure(this.#flags()).config, logger, onStop, {
         ...this.#surroundings(),
         once,
@@ -166,7 +166,7 @@ export class HostedMember {
     }
   }
 
-  #onStop(reason: StopReason): void {
+  #onStop(reason: MemberStopReason): void {
     const onFailed = (error: unknown): void => void (this.problem = errorText(error));
     this.kill().catch(onFailed);
     if (reason.kind === "rejoin") this.start(reason.once).catch(onFailed);

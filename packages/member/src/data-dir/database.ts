@@ -19,7 +19,7 @@ import {
   decodeV2StoreInParts,
   type MachineOptions,
   StateMachine,
-  type Table,
+  type StateTable,
   type Tables,
   UnsupportedEntryError,
 } from "@quorate/state";
@@ -29,7 +29,7 @@ import type { MemberOptions, StoragePorts } from "../options.ts";
 /** Returns the tables of a database, one per bucket. Creates missing buckets. */
 export function tablesOf(backend: Backend): Tables {
   const { batch } = backend;
-  const tables: Partial<Record<BucketName, Table>> = {};
+  const tables: Partial<Record<BucketName, StateTable>> = {};
   for (const name of bucketNames) {
     const bucket: Bucket = batch.createBucket(utf8Encode(name));
     tables[name] = {
@@ -51,7 +51,7 @@ export function readOnlyTablesOf({ batch }: Backend): Tables {
   const refuse = (): never => {
     throw new InvariantError("the database is open for reading only");
   };
-  const tables: Partial<Record<BucketName, Table>> = {};
+  const tables: Partial<Record<BucketName, StateTable>> = {};
   for (const name of bucketNames) {
     const bucket = batch.bucket(utf8Encode(name));
     tables[name] = {

@@ -11,7 +11,7 @@ import {
   parseRaftRequest,
   parseVersion,
   RequestKind,
-  type Version,
+  type SemanticVersion,
 } from "@quorate/state";
 import { logStart, readWal, validSnapshots } from "@quorate/wal";
 import { newestRevision, rowsOf, tablesOf } from "./database.ts";
@@ -112,7 +112,7 @@ export class MigrationError extends Error {
 }
 
 /** Returns the oldest version that understands all entries since the last snapshot. */
-function versionOfLog(disk: Disk, walDir: string): Version {
+function versionOfLog(disk: Disk, walDir: string): SemanticVersion {
   const from = validSnapshots(disk, walDir).at(-1) ?? logStart;
   const { entries } = readWal(disk, walDir, { index: from.index, term: from.term });
   const isNew = entries.some(
@@ -121,7 +121,12 @@ function versionOfLog(disk: Disk, walDir: string): Version {
   return { major: 3, minor: isNew ? 6 : 5, patch: 0 };
 }
 
-function checkMigration(current: Version | undefined, target: Version, dataDir: string, disk: Disk): void {
+function checkMigration(
+  current: SemanticVersion | undefined,
+  target: SemanticVersion,
+  dataDir: string,
+  disk: Disk,
+): void {
   if (current === undefined) throw new MigrationError("missing term information");
   for (const version of [target, current]) {
     if (compareMinor(version, newestClusterVersion) <= 0) continue;
@@ -146,7 +151,7 @@ function checkMigration(current: Version | undefined, target: Version, dataDir: 
  */
 export async function migrateStorage(
   dataDir: string,
-  target: Version,
+  target: SemanticVersion,
   force: boolean,
   ports: OfflinePorts,
 ): Promise<boolean> {

@@ -15,14 +15,19 @@ import {
   type MembershipChange,
   parseRaftRequest,
   type StateMachine,
-  type Table,
+  type StateTable,
   type Tables,
   toJointChange,
 } from "@quorate/state";
 import { parseMembershipChange } from "../records/membership-entries.ts";
 
 /** A table without storage. `Membership` also keeps its members in memory, which is enough here. */
-const noTable: Table = { get: () => undefined, put: () => undefined, delete: () => undefined, range: () => undefined };
+const noTable: StateTable = {
+  get: () => undefined,
+  put: () => undefined,
+  delete: () => undefined,
+  range: () => undefined,
+};
 
 const noTables: Tables = {
   alarm: noTable,

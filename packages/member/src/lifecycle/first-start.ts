@@ -10,7 +10,7 @@ import { noMemory, readStartMemory, writeStartMemory } from "../data-dir/start-m
 import type { MemberOptions, RemoteCluster } from "../options.ts";
 import { memberIdFor } from "../records/ids.ts";
 import { hasDivergentWrites, haveDiverged } from "../running/handshake/divergence.ts";
-import { outcomeOf } from "../running/split-brain/decide.ts";
+import { branchOutcomeOf } from "../running/split-brain/decide.ts";
 import { checkDescription, planJoin, planNew, tellOfEmptyStart } from "./bootstrap.ts";
 import type { PeersFacts } from "./peers-verdict.ts";
 import type { StartPorts } from "./start-ports.ts";
@@ -101,7 +101,7 @@ async function tellOfLoss(ports: StartPorts, obstacle: Obstacle, peerUrls: Urls)
 /** A machine quarantines its files when the leader at `urls` lets it join. */
 function assertLeavesNoWrite({ leaving, removed, reports }: PeersFacts, urls: Urls): void {
   const asked = ofKind(reports, "member").flatMap(({ url, handshake }) => (urls.includes(url) ? handshake : []));
-  const mustJoin = leaving === undefined || asked.some((one) => outcomeOf(leaving, one) === "joins");
+  const mustJoin = leaving === undefined || asked.some((one) => branchOutcomeOf(leaving, one) === "joins");
   invariant(mustJoin, "a member leaves its branch for one that it need not join");
   const lacksWrites = (one: Handshake): boolean =>
     removed?.clusterId === one.clusterId && haveDiverged(removed, one) && hasDivergentWrites(removed, one);

@@ -6,7 +6,7 @@ import { isUnlistedLoopback } from "../asking/reach.ts";
 import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
 import type { KeyTrust, RemoteCluster } from "../options.ts";
 import { hasDivergentWrites, haveDiverged } from "../running/handshake/divergence.ts";
-import { outcomeOf } from "../running/split-brain/decide.ts";
+import { branchOutcomeOf } from "../running/split-brain/decide.ts";
 import { withoutNeighbours } from "./belonging.ts";
 import { findOutdatedKey, type OutdatedKey } from "./outdated-key.ts";
 
@@ -85,11 +85,13 @@ function placeAmongForeign({ peerUrls, condition }: PeersFacts, reports: readonl
 function joinable(facts: PeersFacts): At[] {
   const { leaving } = facts;
   if (leaving !== undefined)
-    return ofKind(facts.reports, "member").filter((one) => isLed(one) && outcomeOf(leaving, one.handshake) === "joins");
+    return ofKind(facts.reports, "member").filter(
+      (one) => isLed(one) && branchOutcomeOf(leaving, one.handshake) === "joins",
+    );
   const reports = withoutNeighbours([facts], facts.reports);
   const led = ofKind(reports, "member").filter(isLed);
   const waitsForChoice = ofKind(reports, "member").filter(
-    (one) => !isLed(one) && led.some(({ handshake }) => outcomeOf(one.handshake, handshake) !== undefined),
+    (one) => !isLed(one) && led.some(({ handshake }) => branchOutcomeOf(one.handshake, handshake) !== undefined),
   );
   return reports.filter((one) => !waitsForChoice.some((other) => other === one));
 }

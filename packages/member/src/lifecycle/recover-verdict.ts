@@ -7,7 +7,7 @@ import { relationOf } from "../asking/lineage.ts";
 import { type At, type MemberReport, ofKind, type WaitingReport } from "../asking/reports.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
 import { haveDiverged } from "../running/handshake/divergence.ts";
-import { isRecoverySplit, outcomeOf } from "../running/split-brain/decide.ts";
+import { isRecoverySplit, branchOutcomeOf } from "../running/split-brain/decide.ts";
 
 export type Survivor = At<MemberReport>;
 
@@ -109,7 +109,7 @@ export function decideRecovery(reports: readonly At[]): RecoverVerdict {
   const all = ofKind(reports, "member");
   // These join the other side as soon as it has a quorum.
   const members = all.filter(
-    ({ handshake }) => !all.some((other) => outcomeOf(handshake, other.handshake) === "joins"),
+    ({ handshake }) => !all.some((other) => branchOutcomeOf(handshake, other.handshake) === "joins"),
   );
   const histories = waitingChoice(members);
   if (histories !== undefined) return { kind: "choose", histories };

@@ -6,7 +6,7 @@
  * such as a new kind of configuration change, await `Member.features.require` before the proposal.
  */
 import { invariant } from "@quorate/base";
-import { compareMinor, RequestKind, type StateMachine, type Version } from "@quorate/state";
+import { compareMinor, RequestKind, type StateMachine, type SemanticVersion } from "@quorate/state";
 
 /** Members announce these names to each other. Never change the meaning of one. */
 export type Feature =
@@ -25,7 +25,7 @@ interface FeatureRule {
    * Tells whether a server that announces nothing has the feature. This is etcd, or the release b358a180, which reports
    * the version 3.6. A feature that b358a180 lacks must not be concluded from this version.
    */
-  isImpliedBy(version: Version, isFromNode: boolean): boolean;
+  isImpliedBy(version: SemanticVersion, isFromNode: boolean): boolean;
   /** Tells whether the log may have such entries already. Then a member that does not answer is no obstacle. */
   isInUse(machine: StateMachine): boolean;
 }

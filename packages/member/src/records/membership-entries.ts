@@ -10,7 +10,7 @@ import {
   toJointChange,
   understands,
   type V2Cluster,
-  type Version,
+  type SemanticVersion,
 } from "@quorate/state";
 import { areAttributesTooLong, arePeerUrlsTooLong, isPeerUrl } from "./member-data.ts";
 
@@ -24,7 +24,7 @@ export const snapshotMembersMax = 1000;
 export const removedMembersMax = 40_000;
 
 /** The version is formatted again, because the text in a message can be long. */
-export const unsupportedText = (version: Version): string =>
+export const unsupportedText = (version: SemanticVersion): string =>
   `this version does not support cluster version ${clusterVersionText(version)}`;
 
 /** Returns why a snapshot with these members and this cluster version cannot be used. Undefined if it can. */

@@ -14,7 +14,7 @@ import {
   toLeaseId,
 } from "@quorate/base";
 import type { Message, MessageChannel, RaftStatus } from "@quorate/raft";
-import { encodeMemberJson, type Outcome, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
+import { encodeMemberJson, type ApplyResult, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
 import type { LeftUrls } from "../asking/left-urls.ts";
 import type { Storage } from "../data-dir/index.ts";
@@ -43,7 +43,7 @@ import type { Proposer } from "./requests/author.ts";
 import type { FeatureCheck } from "./requests/feature-check.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
-import { stayingUp, type StopReason } from "./stop-reason.ts";
+import { stayingUp, type MemberStopReason } from "./stop-reason.ts";
 
 /** One member of a cluster, without network code: Raft, log, state, and changes of members. */
 export class Member {
@@ -86,7 +86,7 @@ export class Member {
   onLeaving: (() => Promise<void>) | undefined;
   /** Called at each heartbeat interval while the member runs. */
   onTick: (() => void) | undefined;
-  readonly #onStop: (reason: StopReason) => void;
+  readonly #onStop: (reason: MemberStopReason) => void;
   #ticker: Timer | undefined;
   #stopped = false;
 
@@ -99,7 +99,7 @@ export class Member {
     ports: MemberPorts,
     storage: Storage,
     link: PeerLink,
-    onStop: (reason: StopReason) => void,
+    onStop: (reason: MemberStopReason) => void,
   ) {
     this.options = options;
     this.id = storage.memberId;
@@ -325,14 +325,14 @@ export class Member {
   }
 
   /** See `Requests.propose`. */
-  propose(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Requester, onlyTerm?: Term): void {
+  propose(kind: number, body: Uint8Array, waiter: Waiter<ApplyResult>, who: Requester, onlyTerm?: Term): void {
     this.#parts.requests.propose(kind, body, waiter, who, onlyTerm);
   }
 
   /** The same as a promise. Rejects with `KvError` if the request is refused, also when it is applied. */
-  whenProposed(kind: number, body: Uint8Array, who: Proposer): Promise<Outcome> {
+  whenProposed(kind: number, body: Uint8Array, who: Proposer): Promise<ApplyResult> {
     return new Promise((resolve, fail) => {
-      const settle = (outcome: Outcome): void =>
+      const settle = (outcome: ApplyResult): void =>
         outcome.kind === "refused" ? fail(new KvError(outcome.code)) : resolve(outcome);
       this.propose(kind, body, { settle, fail, author: who.author }, who);
     });
@@ -436,7 +436,7 @@ export class Member {
     this.#stopItself({ kind: "fatal", error });
   }
 
-  #stopItself(reason: StopReason): void {
+  #stopItself(reason: MemberStopReason): void {
     if (this.#stopped) return;
     this.#halt();
     this.#onStop(reason);

@@ -13,13 +13,13 @@ export type SelfStop =
   | { readonly kind: "rejoin"; readonly once?: Partial<MemberOptions> };
 
 /** Why a member stopped by itself. */
-export type StopReason =
+export type MemberStopReason =
   /** `known`: the remaining members have confirmed that they know about the removal. */
   | { readonly kind: "removed"; readonly known: boolean }
   | { readonly kind: "fatal"; readonly error: unknown }
   | SelfStop;
 
-type OnStop = (reason: StopReason) => void;
+type OnStop = (reason: MemberStopReason) => void;
 
 const isDeleted = (error: unknown): boolean => error instanceof DiskError && ["ENOENT", "ESTALE"].includes(error.code);
 

@@ -13,13 +13,13 @@ import {
 } from "@quorate/base";
 import { MemoryDisk, type Unsynced, VirtualClock } from "@quorate/base/testing";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
-import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { Storage } from "../data-dir/storage.ts";
 import { openMember } from "../lifecycle/start-opening.ts";
 import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { ownFeatures } from "../records/features.ts";
 import { Member } from "../running/member.ts";
-import type { StopReason } from "../running/stop-reason.ts";
+import type { MemberStopReason } from "../running/stop-reason.ts";
 
 /** Delivery time of a message. */
 const deliveryMs = 1;
@@ -30,7 +30,7 @@ export class Node {
   readonly disk: MemoryDisk;
   readonly url: string;
   member: Member | undefined;
-  stopped: StopReason | undefined;
+  stopped: MemberStopReason | undefined;
   /** What the member tells others about its program. */
   program: { readonly server: string; readonly features?: readonly string[]; readonly hasLeases?: false } = {
     server: "3.6.14",
@@ -324,7 +324,7 @@ export class TestCluster {
   }
 
   /** Proposes a put at `member`, and resolves with its outcome. */
-  put(member: Member, key: string, value: string): Promise<Outcome> {
+  put(member: Member, key: string, value: string): Promise<ApplyResult> {
     const body = encodePutRequest({ ...newPutRequest(), key: utf8Encode(key), value: utf8Encode(value) });
     return new Promise((resolve, reject) => {
       member.propose(RequestKind.put, body, { settle: resolve, fail: reject }, anonymous);

@@ -15,7 +15,7 @@ import { Storage } from "../data-dir/storage.ts";
 import { openMember } from "../lifecycle/start-opening.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 import { Member } from "../running/member.ts";
-import type { StopReason } from "../running/stop-reason.ts";
+import type { MemberStopReason } from "../running/stop-reason.ts";
 
 /** A key in the JSON format of etcdctl. */
 export interface GoldenKey {
@@ -84,7 +84,7 @@ export class GoldenBoot {
   readonly #scope: Scope;
   #storage: Storage | undefined;
   #member: Member | undefined;
-  stopped: StopReason | undefined;
+  stopped: MemberStopReason | undefined;
 
   constructor(scope: Scope, dataDir: string, overrides: Partial<MemberOptions> = {}) {
     this.#scope = scope;
@@ -172,7 +172,7 @@ export class GoldenBoot {
   }
 }
 
-function stopError(reason: StopReason): Error {
+function stopError(reason: MemberStopReason): Error {
   if (reason.kind !== "fatal") return new Error(reason.kind === "removed" ? "the member was removed" : reason.kind);
   return reason.error instanceof Error ? reason.error : new Error(String(reason.error));
 }

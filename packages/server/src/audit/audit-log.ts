@@ -9,7 +9,7 @@ import { decodeKeyValue } from "@quorate/mvcc";
 import {
   type MembershipEffect,
   namedRequest,
-  type Outcome,
+  type ApplyResult,
   permissionGrantRequest,
   permissionRevokeRequest,
   type RaftRequest,
@@ -110,7 +110,7 @@ export class AuditLog implements ApplyListener {
     this.#output.write(`${escaped(JSON.stringify(line))}\n`);
   }
 
-  onRequest({ kind, body }: RaftRequest, outcome: Outcome, author: Author, revision: number): void {
+  onRequest({ kind, body }: RaftRequest, outcome: ApplyResult, author: Author, revision: number): void {
     const row = revision > 0 ? keyRequests[kind] : outcome.kind === "refused" ? undefined : authRequests[kind];
     if (row === undefined) return;
     const [operation, fieldsOf] = row;

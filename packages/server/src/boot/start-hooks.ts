@@ -1,6 +1,6 @@
 /** What `quorate join` and `quorate start` add to the start of a server. */
 import type { Disk, Logger, MemberId } from "@quorate/base";
-import type { Joiner, MemberPorts, PeersPort, StopReason } from "@quorate/member";
+import type { Joiner, MemberPorts, PeersPort, MemberStopReason } from "@quorate/member";
 import type { CompleteFlags, ServerCommand, ServerConfig } from "../flags/index.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
 
@@ -27,7 +27,7 @@ export interface StartAttempt {
   readonly disk: Disk;
   /** The settings were chosen again, so the options that the last member has asked for no longer apply. */
   readonly isChanged: boolean;
-  readonly onStop: (reason: StopReason) => void;
+  readonly onStop: (reason: MemberStopReason) => void;
   /** Called before the data directory is opened. If the machine lacks an address or a volume, it waits, and then rejects. */
   readonly hold: (ports: Pick<MemberPorts, "listen">) => Promise<void>;
 }
@@ -42,7 +42,7 @@ export interface StartHooks {
   /** Starts the server with the settings that fit the machine now. When they no longer fit, `onStop` asks for a new start. */
   supervise?<Server extends Supervised>(
     logger: Logger,
-    onStop: (reason: StopReason) => void,
+    onStop: (reason: MemberStopReason) => void,
     attempt: (given: StartAttempt) => Promise<Server>,
   ): Promise<Server>;
   /** Reads the settings with the defaults of the command. It may call `read` several times. */

@@ -1,7 +1,7 @@
 import { AbortError, type CallPeer, type UnaryCall } from "@quorate/base";
 import { failCall, type Write } from "@quorate/calls";
 import type { Author, Requester, Waiter } from "@quorate/member";
-import type { Outcome } from "@quorate/state";
+import type { ApplyResult } from "@quorate/state";
 import { authorOf } from "./author.ts";
 import type { CallContext } from "./context.ts";
 
@@ -12,10 +12,10 @@ export interface WriteRequest {
   readonly kind: number;
   readonly body: Uint8Array;
   /** The applier calls this, so it must not throw. */
-  readonly answer: (call: UnaryCall, outcome: Outcome) => void;
+  readonly answer: (call: UnaryCall, outcome: ApplyResult) => void;
 }
 
-class ClientWrite implements Write, Waiter<Outcome> {
+class ClientWrite implements Write, Waiter<ApplyResult> {
   readonly peer: CallPeer;
   readonly author: Author;
   readonly bytes: number;
@@ -48,7 +48,7 @@ class ClientWrite implements Write, Waiter<Outcome> {
     }
   }
 
-  settle(outcome: Outcome): void {
+  settle(outcome: ApplyResult): void {
     this.#context.writeQueue.end(this, true);
     this.#answer(this.#call, outcome);
   }

@@ -1,6 +1,6 @@
 import { isatty } from "node:tty";
 import { errorText, hideSecrets } from "@quorate/base";
-import { BootError, diskErrorText, type StopReason } from "@quorate/member";
+import { BootError, diskErrorText, type MemberStopReason } from "@quorate/member";
 import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
 import { AuditOutput } from "../audit/audit-output.ts";
 import { hasWal } from "../boot/member-options.ts";
@@ -137,7 +137,7 @@ async function serve(
   }
 }
 
-type Restart = Extract<StopReason, { kind: "rejoin" }>;
+type Restart = Extract<MemberStopReason, { kind: "rejoin" }>;
 
 /** Returns the exit code, unless the member must start again. */
 async function serveOnce(
@@ -211,7 +211,7 @@ const conflictExitCode = 81;
 const removedError = "the member has been permanently removed from the cluster";
 
 /** Logs why the member stopped by itself. Returns the exit code. */
-function report(logger: ZapLogger, reason: Exclude<StopReason, { kind: "rejoin" }>): number {
+function report(logger: ZapLogger, reason: Exclude<MemberStopReason, { kind: "rejoin" }>): number {
   if (reason.kind === "conflict") {
     if (reason.isFinal) logger.log("warn", "server error", { error: removedError });
     logger.log("fatal", "this member stops, and keeps its data", { error: reason.message });

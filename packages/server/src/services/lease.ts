@@ -12,7 +12,7 @@ import {
 import type { Call, LeaseId, Steps, StreamCall, UnaryCall } from "@quorate/base";
 import { failCall, type StreamHandler } from "@quorate/calls";
 import type { Requester, Waiter } from "@quorate/member";
-import { type Outcome, RequestKind } from "@quorate/state";
+import { type ApplyResult, RequestKind } from "@quorate/state";
 import { refuse } from "../auth/users.ts";
 import { authorOf } from "../calls/author.ts";
 import { queueWrite } from "../calls/client-write.ts";
@@ -27,8 +27,8 @@ function answerWhenApplied(
   context: CallContext,
   call: UnaryCall,
   who: Requester,
-  encode: (outcome: Outcome) => Uint8Array,
-): Waiter<Outcome> {
+  encode: (outcome: ApplyResult) => Uint8Array,
+): Waiter<ApplyResult> {
   const fail = (error: Error): void => failCall(context, call, error);
   return {
     peer: call.peer,
@@ -52,7 +52,7 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
   routes.unary(LeaseMethods.leaseGrant, ({ id: asked, ttl }, call, who) => {
     quota.checkLease();
     const id = asked === noLease ? member.newLeaseId() : asked;
-    const answer = (_call: UnaryCall, outcome: Outcome): void => {
+    const answer = (_call: UnaryCall, outcome: ApplyResult): void => {
       if (outcome.kind === "refused") return failCall(context, call, new KvError(outcome.code));
       const granted = outcome.kind === "leaseGrant" ? (outcome.response.ttl ?? ttl) : ttl;
       call.respond(encodeLeaseGrantResponse({ header: headers.now(), id, ttl: granted }));

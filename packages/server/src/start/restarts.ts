@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { shellWord } from "@quorate/api";
 import { errorText, InvariantError, type Logger, type MemberId } from "@quorate/base";
-import { BootError, DirectoryChanged, type MemberPorts, type StopReason } from "@quorate/member";
+import { BootError, DirectoryChanged, type MemberPorts, type MemberStopReason } from "@quorate/member";
 import { warnOfNoFlock } from "../boot/directory-warnings.ts";
 import type { StartAttempt, Supervised } from "../boot/start-hooks.ts";
 import type { ServerConfig } from "../flags/index.ts";
@@ -35,11 +35,11 @@ export class Restarts {
   /** See `Joining.supervise`. */
   async start<Server extends Supervised>(
     logger: Logger,
-    onStop: (reason: StopReason) => void,
+    onStop: (reason: MemberStopReason) => void,
     attempt: (given: StartAttempt) => Promise<Server>,
   ): Promise<Server> {
     let isStopped = false;
-    const stop = (reason: StopReason): void => {
+    const stop = (reason: MemberStopReason): void => {
       if (isStopped) return;
       isStopped = true;
       // After a mount, the member fails at its next new file.

@@ -1,6 +1,6 @@
 import { runAtOnce } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import type { Outcome } from "@quorate/state";
+import type { ApplyResult } from "@quorate/state";
 import {
   type HistoryRequest,
   HistoryRecorder,
@@ -47,7 +47,7 @@ export class Clients {
    * Responses wait here until the end of the event that produced them. Only then does the model contain the committed
    * entries.
    */
-  #answers: { readonly call: Call; readonly outcome: Outcome }[] = [];
+  #answers: { readonly call: Call; readonly outcome: ApplyResult }[] = [];
   #values = 0;
 
   constructor(world: World) {
@@ -126,7 +126,7 @@ export class Clients {
     this.#answer(call, member.machine.kv.range(wireRange(request)));
   }
 
-  #answer(call: Call, outcome: Outcome): void {
+  #answer(call: Call, outcome: ApplyResult): void {
     if (call.done || !call.process.alive) return;
     this.#finish(call);
     this.#answers.push({ call, outcome });
@@ -160,7 +160,7 @@ export class Clients {
     for (const { call, outcome } of answers) this.#handleAnswer(call, outcome);
   }
 
-  #handleAnswer(call: Call, outcome: Outcome): void {
+  #handleAnswer(call: Call, outcome: ApplyResult): void {
     const { world } = this;
     const nowUs = world.scheduler.nowUs;
     call.client.later();
@@ -180,7 +180,7 @@ export class Clients {
   }
 
   /** Checks a response against the committed history. */
-  #check(call: Call, outcome: Outcome): void {
+  #check(call: Call, outcome: ApplyResult): void {
     const { request, floor } = call;
     const { model, checks } = this.world;
     const { revision } = outcome;

@@ -19,7 +19,7 @@ import {
 } from "@quorate/api";
 import { utf8Decode, utf8Encode } from "@quorate/base";
 import { decodeKeyValue } from "@quorate/mvcc";
-import { type Outcome, RequestKind } from "@quorate/state";
+import { type ApplyResult, RequestKind } from "@quorate/state";
 import type {
   Compare,
   DeleteRequest,
@@ -148,7 +148,7 @@ function seenTxn(response: Partial<WireTxnResponse>): TxnResponse {
 }
 
 /** Converts an outcome to the form of a history. Returns undefined for a refusal. */
-export function seenOutcome(request: HistoryRequest, outcome: Outcome): HistoryResponse | undefined {
+export function seenOutcome(request: HistoryRequest, outcome: ApplyResult): HistoryResponse | undefined {
   switch (outcome.kind) {
     case "put": {
       const wantsPrevious = request.kind === "put" && request.prevKv === true;

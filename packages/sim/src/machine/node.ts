@@ -14,7 +14,7 @@ import {
   type MemberOptions,
   type MemberPorts,
   openMember,
-  type StopReason,
+  type MemberStopReason,
   Storage,
   type WaitingHost,
 } from "@quorate/member";
@@ -331,7 +331,7 @@ export class SimNode implements Host {
     this.#world.watcher.onDown(this);
   }
 
-  #onStop(reason: StopReason): void {
+  #onStop(reason: MemberStopReason): void {
     const { watcher } = this.#world;
     if (reason.kind === "conflict" || reason.kind === "rejoin") {
       this.#stopServing(reason);
@@ -348,7 +348,7 @@ export class SimNode implements Host {
   }
 
   /** The member has met another disk or timeline, and shuts down gracefully. */
-  #stopServing(reason: Extract<StopReason, { kind: "conflict" | "rejoin" }>): void {
+  #stopServing(reason: Extract<MemberStopReason, { kind: "conflict" | "rejoin" }>): void {
     const { watcher } = this.#world;
     const { member } = this;
     if (member === undefined) return;

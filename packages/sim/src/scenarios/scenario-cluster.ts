@@ -1,7 +1,7 @@
 import { type LogIndex, type MemberId, utf8Decode, utf8Encode } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { valueOf } from "@quorate/mvcc";
-import type { Outcome } from "@quorate/state";
+import type { ApplyResult } from "@quorate/state";
 import { Clients } from "../clients/clients.ts";
 import type { CrashMode } from "../disk/disk.ts";
 import { checkClientHistory } from "../clients/history-check.ts";
@@ -192,7 +192,7 @@ export class ScenarioCluster implements Steppable {
   }
 
   /** Proposes a put and records it in the history of the clients. Rejects when the outcome is unknown. */
-  async put(name: string, key: string, value: string): Promise<Outcome> {
+  async put(name: string, key: string, value: string): Promise<ApplyResult> {
     const request = { kind: "put", key, value } as const;
     const proposal = proposalOf(request) as { kind: number; body: Uint8Array };
     const { recorder } = this.clients;
@@ -208,7 +208,7 @@ export class ScenarioCluster implements Steppable {
   }
 
   /** Proposes any request. `kind` is its field number in `InternalRaftRequest`. */
-  propose(name: string, kind: number, body: Uint8Array): Promise<Outcome> {
+  propose(name: string, kind: number, body: Uint8Array): Promise<ApplyResult> {
     const member = this.member(name);
     return new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous));
   }

@@ -1,6 +1,6 @@
 /** The rows of the buckets `authUsers` and `authRoles`: `authpb.User` and `authpb.Role`. */
 import { bytesOfText } from "@quorate/base";
-import type { Table } from "../ports.ts";
+import type { StateTable } from "../ports.ts";
 import {
   bytesField,
   byteText,
@@ -66,10 +66,10 @@ const roleCodec: ProtoCodec<RoleRecord> = messageCodec({
 
 /** A bucket with records by name. */
 export class Records<T extends { readonly name: string }> {
-  readonly #table: Table;
+  readonly #table: StateTable;
   readonly #codec: ProtoCodec<T>;
 
-  constructor(table: Table, codec: ProtoCodec<T>) {
+  constructor(table: StateTable, codec: ProtoCodec<T>) {
     this.#table = table;
     this.#codec = codec;
   }
@@ -95,6 +95,6 @@ export class Records<T extends { readonly name: string }> {
   }
 }
 
-export const userRecords = (table: Table): Records<UserRecord> => new Records(table, userCodec);
+export const userRecords = (table: StateTable): Records<UserRecord> => new Records(table, userCodec);
 
-export const roleRecords = (table: Table): Records<RoleRecord> => new Records(table, roleCodec);
+export const roleRecords = (table: StateTable): Records<RoleRecord> => new Records(table, roleCodec);

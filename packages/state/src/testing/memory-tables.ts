@@ -1,8 +1,8 @@
 import { compareBytes, toHex } from "@quorate/base";
-import { type BucketName, bucketNames, type Table, type Tables } from "../ports.ts";
+import { type BucketName, bucketNames, type StateTable, type Tables } from "../ports.ts";
 
 /** A table in memory. Sorts its rows at each scan. */
-class MemoryTable implements Table {
+class MemoryTable implements StateTable {
   readonly #rows: Map<string, readonly [Uint8Array, Uint8Array]> = new Map();
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -32,7 +32,7 @@ class MemoryTable implements Table {
 
 /** Returns empty tables. */
 export function memoryTables(): Tables {
-  const tables: Partial<Record<BucketName, Table>> = {};
+  const tables: Partial<Record<BucketName, StateTable>> = {};
   for (const name of bucketNames) tables[name] = new MemoryTable();
   return tables as Tables;
 }

@@ -2,7 +2,7 @@ import { KvError } from "@quorate/api";
 import { type Clock, emptyBytes, largestLimits } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { type Entry, EntryType, newEntry } from "@quorate/raft";
-import { encodeRaftRequest, type Outcome, RequestKind, type StateMachine, OwnState } from "@quorate/state";
+import { encodeRaftRequest, type ApplyResult, RequestKind, type StateMachine, OwnState } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import { Applier } from "./applier.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
@@ -13,7 +13,7 @@ const withLineage = (machine: StateMachine): StateMachine =>
   Object.assign(machine, { own: new OwnState(() => false), store: { revision: 1 } });
 
 /** Returns an applier for `machine`. All requests have the same waiter. */
-function applierOf(clock: Clock, machine: StateMachine, waiter?: Waiter<Outcome>): Applier {
+function applierOf(clock: Clock, machine: StateMachine, waiter?: Waiter<ApplyResult>): Applier {
   const storage = {
     machine: withLineage(machine),
     initial: { applied: 0 },

@@ -4,7 +4,7 @@ import { EntryType, type Entry } from "@quorate/raft";
 import {
   type LongChange,
   type MembershipEffect,
-  type Outcome,
+  type ApplyResult,
   parseRaftRequest,
   type RaftRequest,
   type StateMachine,
@@ -35,7 +35,7 @@ export interface ApplyListener {
    *
    * @param revision the revision that it has created, or 0 if it has changed no key.
    */
-  onRequest(request: RaftRequest, outcome: Outcome, author: Author, revision: number): void;
+  onRequest(request: RaftRequest, outcome: ApplyResult, author: Author, revision: number): void;
   /** The entry at `index` has changed the members. All members apply it. */
   onMembersChanged(index: LogIndex, change: MembershipEffect): void;
 }
@@ -43,9 +43,9 @@ export interface ApplyListener {
 /** An entry whose change takes several turns. */
 interface UnfinishedEntry {
   readonly change: LongChange;
-  readonly waiter: Waiter<Outcome> | undefined;
+  readonly waiter: Waiter<ApplyResult> | undefined;
   /** Ends the entry and settles its waiter. */
-  readonly end: (outcome: Outcome) => void;
+  readonly end: (outcome: ApplyResult) => void;
 }
 
 /** The time is checked after this amount of work. An entry counts as one unit, plus one for every 512 bytes of data. */
@@ -296,7 +296,7 @@ export class Applier {
       throw new CorruptError("raft log", `entry ${entry.index} cannot be decoded`, { cause: error });
     }
     const waiter = this.#waiters.requests.proposals.take(request.origin, request.serial);
-    let result: Outcome | LongChange;
+    let result: ApplyResult | LongChange;
     this.#times?.before(request.kind);
     this.#revisionBefore = this.#machine.store.revision;
     try {
@@ -319,13 +319,13 @@ export class Applier {
     };
   }
 
-  #settle(request: RaftRequest, outcome: Outcome, waiter: Waiter<Outcome> | undefined): void {
+  #settle(request: RaftRequest, outcome: ApplyResult, waiter: Waiter<ApplyResult> | undefined): void {
     this.#times?.after(request.kind, outcome.kind !== "refused" || outcome.code === "compacted", request, waiter?.peer);
     this.#recordAuthor(request, outcome, waiter);
     waiter?.settle(outcome);
   }
 
-  #recordAuthor(request: RaftRequest, outcome: Outcome, waiter: Waiter<Outcome> | undefined): void {
+  #recordAuthor(request: RaftRequest, outcome: ApplyResult, waiter: Waiter<ApplyResult> | undefined): void {
     const author =
       waiter === undefined
         ? this.#waiters.requests.proposals.takeLateAuthor(request.origin, request.serial)

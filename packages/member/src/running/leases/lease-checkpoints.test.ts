@@ -1,17 +1,17 @@
 import { decodeLeaseCheckpointRequest } from "@quorate/api";
 import { toLeaseId } from "@quorate/base";
-import type { LeaseState, Outcome } from "@quorate/state";
+import type { LeaseState, ApplyResult } from "@quorate/state";
 import { expect, test } from "vitest";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
 
 const id = toLeaseId(7n);
-const applied: Outcome = { kind: "done", revision: 1 };
+const applied: ApplyResult = { kind: "done", revision: 1 };
 
 /** The checkpoints of one lease of 600 s. The test applies the entries of the log. */
 class CheckpointTest {
   lease: LeaseState = { id, ttlSeconds: 600, remainingTtlSeconds: 0 };
-  readonly log: { remainingTtl: number; waiter: Waiter<Outcome> }[] = [];
+  readonly log: { remainingTtl: number; waiter: Waiter<ApplyResult> }[] = [];
   readonly checkpoints = new LeaseCheckpoints({ leaseCheckpoints: true }, (body, waiter) => {
     const [checkpoint] = decodeLeaseCheckpointRequest(body).checkpoints;
     this.log.push({ remainingTtl: checkpoint?.remainingTtl ?? -1, waiter });

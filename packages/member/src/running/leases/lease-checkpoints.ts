@@ -1,6 +1,6 @@
 import { encodeLeaseCheckpointRequest } from "@quorate/api";
 import { IdMap, type LeaseId } from "@quorate/base";
-import type { LeaseState, Outcome } from "@quorate/state";
+import type { LeaseState, ApplyResult } from "@quorate/state";
 import type { MemberOptions } from "../../options.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
 
@@ -31,7 +31,7 @@ export interface LeaseExpiry {
 export class LeaseCheckpoints {
   /** 0 means that there are no checkpoints. */
   readonly #intervalMs: number;
-  readonly #propose: (body: Uint8Array, waiter: Waiter<Outcome>) => void;
+  readonly #propose: (body: Uint8Array, waiter: Waiter<ApplyResult>) => void;
   #due: LeaseExpiry[] = [];
   /** Leases with a checkpoint that only other members may know, and the number of the request that contained it. */
   #uncertain: IdMap<LeaseId, number> = new IdMap();
@@ -40,7 +40,7 @@ export class LeaseCheckpoints {
   /** @param propose proposes a `LeaseCheckpointRequest` in the leader's term, in the order of the calls. */
   constructor(
     { leaseCheckpoints, leaseCheckpointMs }: Pick<MemberOptions, "leaseCheckpoints" | "leaseCheckpointMs">,
-    propose: (body: Uint8Array, waiter: Waiter<Outcome>) => void,
+    propose: (body: Uint8Array, waiter: Waiter<ApplyResult>) => void,
   ) {
     this.#intervalMs = leaseCheckpoints === true ? (leaseCheckpointMs ?? intervalMsDefault) : 0;
     this.#propose = propose;
@@ -109,7 +109,7 @@ export class LeaseCheckpoints {
       const serial = this.#uncertain.get(id);
       if (remainingTtlSeconds === 0 && serial === undefined) return;
       const body = encodeLeaseCheckpointRequest({ checkpoints: [{ id, remainingTtl: 0 }] });
-      await new Promise<Outcome>((settle, fail) => this.#propose(body, { settle, fail }));
+      await new Promise<ApplyResult>((settle, fail) => this.#propose(body, { settle, fail }));
       this.#onApplied(id, serial);
     }
   }

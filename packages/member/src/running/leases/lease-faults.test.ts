@@ -1,15 +1,15 @@
 import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest } from "@quorate/api";
 import { type LeaseId, toLeaseId } from "@quorate/base";
-import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import { Requests } from "../requests/requests.ts";
 import { TestCluster } from "../../testing/cluster.ts";
 
-const propose = (member: Member, kind: number, body: Uint8Array): Promise<Outcome> =>
+const propose = (member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> =>
   new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous));
 
-const grant = (member: Member, id: LeaseId, ttl: number): Promise<Outcome> =>
+const grant = (member: Member, id: LeaseId, ttl: number): Promise<ApplyResult> =>
   propose(member, RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }));
 
 const leaseIds = (count: number): LeaseId[] => Array.from({ length: count }, (_, i) => toLeaseId(BigInt(i + 1)));

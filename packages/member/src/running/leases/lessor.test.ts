@@ -1,7 +1,7 @@
 import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest, encodePutRequest, KvError, leasepb } from "@quorate/api";
 import { type LeaseId, toLeaseId, utf8Encode } from "@quorate/base";
 import { largestMapIn, TurnCounter, VirtualClock, VisitedEntries } from "@quorate/base/testing";
-import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { describe, expect, test, vi } from "vitest";
 import { LeaseClock } from "./lease-clock.ts";
 import { leasePaths } from "../../asking/lease-paths.ts";
@@ -12,13 +12,13 @@ import { Requests } from "../requests/requests.ts";
 
 const id = toLeaseId(7n);
 
-function propose(cluster: TestCluster, member: Member, kind: number, body: Uint8Array): Promise<Outcome> {
+function propose(cluster: TestCluster, member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> {
   return cluster.settle(
     new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous)),
   );
 }
 
-const grant = (cluster: TestCluster, member: Member, ttl: number, lease = id): Promise<Outcome> =>
+const grant = (cluster: TestCluster, member: Member, ttl: number, lease = id): Promise<ApplyResult> =>
   propose(cluster, member, RequestKind.leaseGrant, encodeLeaseGrantRequest({ id: lease, ttl }));
 
 function followerOf(cluster: TestCluster): Member {
@@ -399,7 +399,7 @@ test("thousands of renewals of a lease that cannot be revoked fail in several tu
   const cluster = await TestCluster.start(1);
   const leader = leaderOf(cluster);
   await grant(cluster, leader, 3);
-  const revocations: Waiter<Outcome>[] = [];
+  const revocations: Waiter<ApplyResult>[] = [];
   const propose = vi.spyOn(Requests.prototype, "proposeExpiry").mockImplementation((_body, waiter) => {
     revocations.push(waiter);
   });

@@ -1,7 +1,14 @@
 import { encodeLeaseRevokeRequest, KvError, type KvErrorCode } from "@quorate/api";
 import { IdMap, type LeaseId, type Steps, type Term } from "@quorate/base";
 import { SortedRuns } from "@quorate/mvcc";
-import { anonymous, type LeaseListener, type Leases, type LeaseState, type Outcome, RequestKind } from "@quorate/state";
+import {
+  anonymous,
+  type LeaseListener,
+  type Leases,
+  type LeaseState,
+  type ApplyResult,
+  RequestKind,
+} from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { LeadConfirmation } from "./lead-confirmation.ts";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
@@ -270,7 +277,7 @@ export class Lessor implements LeaseListener {
       else this.#revokeLater(deadline);
       this.#checkPassedLater();
     };
-    const waiter: Waiter<Outcome> = {
+    const waiter: Waiter<ApplyResult> = {
       settle: (outcome) => done(outcome.kind !== "refused" || outcome.code === "leaseNotFound"),
       fail: () => done(false),
     };

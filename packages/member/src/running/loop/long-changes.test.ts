@@ -9,7 +9,7 @@ import {
   newRequestOp,
 } from "@quorate/api";
 import { toLeaseId, utf8Encode } from "@quorate/base";
-import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../../options.ts";
@@ -19,7 +19,7 @@ const keys = 2000;
 const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const lease = toLeaseId(9n);
 
-const propose = (member: Member, kind: number, body: Uint8Array): Promise<Outcome> =>
+const propose = (member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> =>
   new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous));
 
 const countIn = (member: Member): number => {

@@ -1,6 +1,6 @@
 import { KvError, membershippb } from "@quorate/api";
 import { errorText, hexId } from "@quorate/base";
-import { goString, type Outcome, type OwnChange, RequestKind } from "@quorate/state";
+import { goString, type ApplyResult, type OwnChange, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import { excludesV2Requests, memberVersions, needsV2Requests } from "./member-versions.ts";
@@ -87,7 +87,7 @@ export class AttributePublisher {
     await this.#whenJoined();
     const isV2 = await this.#needsV2Requests();
     await new Promise<void>((resolve, reject) => {
-      const waiter: Waiter<Outcome> = { settle: () => resolve(), fail: reject };
+      const waiter: Waiter<ApplyResult> = { settle: () => resolve(), fail: reject };
       if (isV2) {
         const urls = options.advertiseClientUrls.map(goString).join(",");
         const val = `{"name":${goString(options.name)},"clientURLs":[${urls}]}`;

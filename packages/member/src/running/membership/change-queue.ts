@@ -12,7 +12,7 @@ import { profileOf } from "../../records/profiles.ts";
 import { viewOf } from "./reconfiguration.ts";
 
 /** The outcome of a change of members. `refused` is the reason if the members refused it when they applied it. */
-export type AppliedChange = { readonly refused: KvErrorCode } | { readonly refused: undefined };
+export type MemberChangeOutcome = { readonly refused: KvErrorCode } | { readonly refused: undefined };
 
 /** Maximum of waiting changes, and of requests that wait for other members. Above it, requests are refused. */
 export const changesMax = 64;
@@ -34,7 +34,7 @@ export interface WantedChange extends Pick<ConfChange, "type" | "nodeId"> {
 
 interface PendingChange extends Pick<WantedChange, "check" | "isInForce"> {
   readonly change: ConfChange;
-  readonly settle: (outcome: AppliedChange) => void;
+  readonly settle: (outcome: MemberChangeOutcome) => void;
   readonly fail: (error: Error) => void;
   proposedMs: number;
   /** How often Raft has accepted the proposal. Each time, its entry may have reached the log. */
@@ -97,7 +97,7 @@ export class ChangeQueue {
       if (nodeId === noMember) throw toChangeError(appliedRefusal(this.#context, "memberNotFound", nodeId));
       throw new KvError("memberBadUrls", { explanation: `${fault}; give fewer or shorter URLs.` });
     }
-    const { refused } = await new Promise<AppliedChange>((resolve, reject) => {
+    const { refused } = await new Promise<MemberChangeOutcome>((resolve, reject) => {
       const pending: PendingChange = {
         change,
         settle: resolve,
@@ -183,7 +183,7 @@ export class ChangeQueue {
   }
 
   /** Called when the entry of a change is applied. Returns its waiter if the change was proposed here. */
-  take(id: bigint): { settle(outcome: AppliedChange): void } | undefined {
+  take(id: bigint): { settle(outcome: MemberChangeOutcome): void } | undefined {
     if (this.#applied.push(id) > appliedMax) this.#applied.shift();
     const at = this.#queue.findIndex((pending) => pending.change.id === id);
     if (at < 0) return undefined;

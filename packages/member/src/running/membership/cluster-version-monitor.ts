@@ -4,10 +4,10 @@ import {
   anonymous,
   clusterVersionText,
   compareMinor,
-  type Outcome,
+  type ApplyResult,
   parseVersion,
   RequestKind,
-  type Version,
+  type SemanticVersion,
 } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberVersions, needsV2Requests } from "./member-versions.ts";
@@ -17,8 +17,8 @@ import type { Requests } from "../requests/requests.ts";
 const intervalMs = 4000;
 
 /** Returns the lowest version, or undefined if one is unknown. */
-function lowestOf(versions: readonly (Version | undefined)[]): Version | undefined {
-  let lowest: Version | undefined;
+function lowestOf(versions: readonly (SemanticVersion | undefined)[]): SemanticVersion | undefined {
+  let lowest: SemanticVersion | undefined;
   for (const version of versions) {
     if (version === undefined) return undefined;
     if (lowest === undefined || compareMinor(version, lowest) < 0) lowest = version;
@@ -74,7 +74,7 @@ export class ClusterVersionMonitor {
   }
 
   /** The version cannot rise above that of this member, so the others need not be asked. */
-  #isFinal(current: Version): boolean {
+  #isFinal(current: SemanticVersion): boolean {
     const { options, storage } = this.#context;
     const own = parseVersion(options.serverVersion);
     return storage.machine.downgrade.targetVersion === "" && own !== undefined && compareMinor(own, current) <= 0;
@@ -110,7 +110,7 @@ export class ClusterVersionMonitor {
     const { logger } = this.#context;
     logger.log("info", `setting up initial cluster version using ${isV2 ? "v2" : "v3"} API`, fields);
     await new Promise<void>((resolve, reject) => {
-      const waiter: Waiter<Outcome> = { settle: () => resolve(), fail: reject };
+      const waiter: Waiter<ApplyResult> = { settle: () => resolve(), fail: reject };
       if (isV2) {
         this.#requests.proposeV2("/0/version", text, waiter);
         return;

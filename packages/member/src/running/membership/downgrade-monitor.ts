@@ -1,6 +1,6 @@
 import { membershippb } from "@quorate/api";
 import { errorText, type Timer } from "@quorate/base";
-import { anonymous, compareMinor, type Outcome, parseVersion, RequestKind } from "@quorate/state";
+import { anonymous, compareMinor, type ApplyResult, parseVersion, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberVersions } from "./member-versions.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -49,7 +49,7 @@ export class DowngradeMonitor {
       target !== undefined && versions.every((one) => one !== undefined && compareMinor(one, target) === 0);
     if (!isComplete || !this.#isInCharge) return;
     const body = membershippb.encodeDowngradeInfoSetRequest({ enabled: false });
-    await new Promise<Outcome>((resolve, reject) => {
+    await new Promise<ApplyResult>((resolve, reject) => {
       this.#requests.propose(RequestKind.downgradeInfoSet, body, { settle: resolve, fail: reject }, anonymous);
     });
     logger.log("info", "the cluster has been downgraded", { "cluster-version": targetVersion });

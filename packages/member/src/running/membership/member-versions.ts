@@ -1,15 +1,15 @@
 import type { Wait } from "@quorate/base";
-import { compareMinor, parseVersion, reportedVersion, type Version } from "@quorate/state";
+import { compareMinor, parseVersion, reportedVersion, type SemanticVersion } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 
 /** The first version that understands v3 requests for member attributes and the cluster version. */
-const firstWithV3Requests: Version = { major: 3, minor: 5, patch: 0 };
+const firstWithV3Requests: SemanticVersion = { major: 3, minor: 5, patch: 0 };
 
 /** Returns the versions that the members report. A member that does not answer has the version undefined. */
 export async function memberVersions(
   { localId, options, machines, membership }: MemberContext,
   wait?: Wait,
-): Promise<(Version | undefined)[]> {
+): Promise<(SemanticVersion | undefined)[]> {
   return await Promise.all(
     membership.list().map(async ({ id, peerUrls }) => {
       if (id === localId) return parseVersion(reportedVersion(options.serverVersion, membership.clusterVersion));
@@ -20,10 +20,10 @@ export async function memberVersions(
 }
 
 /** etcd 3.5 still writes the v2 form. etcd 3.7 crashes if the log has such a request. */
-export const firstWithoutV2Requests: Version = { major: 3, minor: 6, patch: 0 };
+export const firstWithoutV2Requests: SemanticVersion = { major: 3, minor: 6, patch: 0 };
 
 /** Tells whether the members of a new cluster have not all reported their versions yet. */
-export const isProvisional = (clusterVersion: Version): boolean => clusterVersion.minor === 0;
+export const isProvisional = (clusterVersion: SemanticVersion): boolean => clusterVersion.minor === 0;
 
 /**
  * Tells whether a member may run etcd 3.4. It would crash on the v3 form of these requests, so they must have the v2 form.
@@ -31,7 +31,7 @@ export const isProvisional = (clusterVersion: Version): boolean => clusterVersio
  * A member that does not answer can be as old as the cluster version. In a new cluster it counts as newer, because etcd
  * 3.7 would crash on the v2 form.
  */
-export function needsV2Requests(versions: readonly (Version | undefined)[], clusterVersion: string): boolean {
+export function needsV2Requests(versions: readonly (SemanticVersion | undefined)[], clusterVersion: string): boolean {
   const cluster = parseVersion(clusterVersion);
   const assumed = cluster === undefined || isProvisional(cluster) ? firstWithV3Requests : cluster;
   return versions.some((version = assumed) => compareMinor(version, firstWithV3Requests) < 0);

@@ -1,6 +1,6 @@
 import { membershippb } from "@quorate/api";
 import { InvariantError } from "@quorate/base";
-import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { type Node, TestCluster } from "../../testing/cluster.ts";
@@ -16,7 +16,7 @@ async function start(): Promise<{ cluster: TestCluster; leader: Member; other: N
   return { cluster, leader, other };
 }
 
-function setDowngrade(cluster: TestCluster, member: Member, enabled: boolean): Promise<Outcome> {
+function setDowngrade(cluster: TestCluster, member: Member, enabled: boolean): Promise<ApplyResult> {
   const body = membershippb.encodeDowngradeInfoSetRequest({ enabled, ver: enabled ? "3.5.0" : "" });
   return cluster.settle(
     new Promise((settle, fail) => member.propose(RequestKind.downgradeInfoSet, body, { settle, fail }, anonymous)),
@@ -84,7 +84,7 @@ test("a learner that has not started prevents a downgrade", async () => {
 
 test("a request of 10 MiB is refused next to f625f28, whose log cannot take it, and accepted while a member is down", async () => {
   const { cluster, leader, other } = await start();
-  const put = (bytes: number): Promise<Outcome> => cluster.settle(cluster.put(leader, "k", "x".repeat(bytes)));
+  const put = (bytes: number): Promise<ApplyResult> => cluster.settle(cluster.put(leader, "k", "x".repeat(bytes)));
   other.program = f625f28;
   await expect(put(10 * 1024 * 1024)).rejects.toMatchObject(refusal(other, "runs the release f625f28"));
   expect((await put(10 * 1024 * 1024 - 2048)).kind).toBe("put");

@@ -4,7 +4,7 @@ import {
   anonymous,
   encodeOwnChange,
   encodeRaftRequest,
-  type Outcome,
+  type ApplyResult,
   type OwnChange,
   type OwnRow,
   type Requester,
@@ -35,7 +35,7 @@ const noRows = encodeOwnChange({ rows: [] });
 
 /** Accepts proposals and linearizable reads while this member serves clients. The loop passes them to Raft. */
 export class Requests {
-  readonly proposals: PendingProposals<Outcome>;
+  readonly proposals: PendingProposals<ApplyResult>;
   readonly reads: LinearizableReads;
   readonly errors: ProposalErrors;
   readonly features: FeatureCheck;
@@ -63,7 +63,7 @@ export class Requests {
    * @param body the encoded request, which is copied.
    * @param onlyTerm if not 0, the request fails unless this member is leader in this term.
    */
-  propose(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Requester, onlyTerm: Term = 0): void {
+  propose(kind: number, body: Uint8Array, waiter: Waiter<ApplyResult>, who: Requester, onlyTerm: Term = 0): void {
     const feature = neededFeature(kind, body.length);
     if (feature === undefined || !this.features.mustAsk(feature)) return this.#queue(kind, body, waiter, who, onlyTerm);
     const copy = copyBytes(body);
@@ -73,7 +73,7 @@ export class Requests {
       .catch((error: unknown) => (error instanceof KvError ? waiter.fail(error) : this.#context.fail(error)));
   }
 
-  #queue(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: OwnRequester, onlyTerm: Term): void {
+  #queue(kind: number, body: Uint8Array, waiter: Waiter<ApplyResult>, who: OwnRequester, onlyTerm: Term): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     const { ids, node, options } = this.#context;
     const { proposals } = this;
@@ -93,7 +93,7 @@ export class Requests {
   }
 
   /** Proposes a request of this member, with a change of the state that etcd does not have in the same entry. */
-  proposeWithOwn(kind: number, body: Uint8Array, change: OwnChange, waiter: Waiter<Outcome>): void {
+  proposeWithOwn(kind: number, body: Uint8Array, change: OwnChange, waiter: Waiter<ApplyResult>): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     const { ids } = this.#context;
     const serial = ids.nextSerial();
@@ -103,7 +103,7 @@ export class Requests {
   }
 
   /** Revokes a lease whose time is over, while this member leads in `term`. The entry shows that no client has asked. */
-  proposeExpiry(body: Uint8Array, waiter: Waiter<Outcome>, term: Term): void {
+  proposeExpiry(body: Uint8Array, waiter: Waiter<ApplyResult>, term: Term): void {
     this.#queue(
       RequestKind.leaseRevoke,
       body,
@@ -129,7 +129,7 @@ export class Requests {
   }
 
   /** Proposes a change in the format of etcd 3.4: a value at a path of the v2 store. */
-  proposeV2(path: string, val: string, waiter: Waiter<Outcome>): void {
+  proposeV2(path: string, val: string, waiter: Waiter<ApplyResult>): void {
     const { ids } = this.#context;
     const serial = ids.nextSerial();
     const request = { ...newRequest(), id: toRequestId(ids.whole(serial)), method: "PUT", path, val };
@@ -137,7 +137,7 @@ export class Requests {
     this.#context.schedule();
   }
 
-  #refuse(waiter: Waiter<Outcome>, code: KvErrorCode): void {
+  #refuse(waiter: Waiter<ApplyResult>, code: KvErrorCode): void {
     waiter.fail(this.errors.refusal(code));
   }
 

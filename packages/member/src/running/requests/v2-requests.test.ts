@@ -1,5 +1,5 @@
 import { membershippb } from "@quorate/api";
-import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import { TestCluster } from "../../testing/cluster.ts";
 
@@ -8,7 +8,7 @@ test("after an upgrade from etcd 3.5, the log has no requests that would end mem
   const cluster = await TestCluster.start(1, { overrides });
   const [member] = cluster.up();
   if (member === undefined) throw new Error("the member does not run");
-  const setVersion = (ver: string): Promise<Outcome> =>
+  const setVersion = (ver: string): Promise<ApplyResult> =>
     new Promise((resolve, reject) => {
       const body = membershippb.encodeClusterVersionSetRequest({ ver });
       member.propose(RequestKind.clusterVersionSet, body, { settle: resolve, fail: reject }, anonymous);

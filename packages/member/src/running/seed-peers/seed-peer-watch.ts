@@ -9,7 +9,7 @@ import { askReport } from "../../asking/survey.ts";
 import type { PeersPort } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
 import type { SelfStop } from "../stop-reason.ts";
-import { outcomeOf } from "../split-brain/decide.ts";
+import { branchOutcomeOf } from "../split-brain/decide.ts";
 import type { AddressChange } from "../membership/address-change.ts";
 import { decideOnSeedPeer } from "./verdict.ts";
 
@@ -135,7 +135,7 @@ export class SeedPeerWatch {
     }
     if (identity.branches.meet(handshake, seedPeer)) {
       // A branch that need only join is not watched. But a firewall may keep it from asking here, and it would serve on.
-      if (outcomeOf(handshake, own) === "joins")
+      if (branchOutcomeOf(handshake, own) === "joins")
         await askReport(this.#context.machines, url, { against: own, met: [] });
       return;
     }

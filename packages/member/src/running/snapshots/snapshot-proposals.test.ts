@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import type { Outcome } from "@quorate/state";
+import type { ApplyResult } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { startBeforeLag, isSwap, lagging, type Lagging, valueAt } from "../../testing/lagging.ts";
@@ -45,7 +45,7 @@ describe("requests during the installation of a snapshot", () => {
     const { cluster } = lag;
     const m3 = cluster.node("m3").running;
     const startedMs = cluster.clock.nowMs();
-    const result = resultOf<Outcome>(lag, cluster.put(m3, "mine", "1"));
+    const result = resultOf<ApplyResult>(lag, cluster.put(m3, "mine", "1"));
     await isolateAfterSending(lag);
     await lag.missRows();
     expect(result.error).toBeUndefined();
@@ -66,11 +66,11 @@ describe("requests during the installation of a snapshot", () => {
     const lag = await lagging();
     const { cluster, watched } = lag;
     const m3 = cluster.node("m3").running;
-    let result: Result<Outcome> | undefined;
+    let result: Result<ApplyResult> | undefined;
     watched.onStep = (step) => {
       if (!isSwap(step)) return;
       watched.syncMs = 300;
-      result = resultOf<Outcome>(lag, cluster.put(m3, "during", "1"));
+      result = resultOf<ApplyResult>(lag, cluster.put(m3, "during", "1"));
     };
     await install(lag, m3);
     watched.syncMs = 0;

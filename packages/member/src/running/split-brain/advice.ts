@@ -10,7 +10,7 @@ import type { CoreContext } from "../core-context.ts";
 import { lostDataText, nameWithId, ownRecover, wayBack } from "../fencing/advice.ts";
 import type { Rival } from "../handshake/rival.ts";
 import { keysAfter, keysText, writesText } from "./divergent-writes.ts";
-import type { Exit } from "./facts.ts";
+import type { ConflictExit } from "./facts.ts";
 
 const rivalNames = (rivals: readonly Rival[]): string =>
   rivals.map(({ handshake }) => nameWithId(handshake.id, handshake.name)).join(", ");
@@ -103,7 +103,7 @@ export function conflictText(context: CoreContext, own: Handshake, rivals: reado
   return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other branch, ${adviseSelf(options, ...how)}.`;
 }
 
-export function exitText(context: CoreContext, own: Handshake, { rule, rivals }: Exit): string {
+export function exitText(context: CoreContext, own: Handshake, { rule, rivals }: ConflictExit): string {
   const [{ handshake, conflict }] = rivals;
   const names = rivalNames(rivals);
   if (rule === "outranked" && handshake.about?.claim !== "started") {

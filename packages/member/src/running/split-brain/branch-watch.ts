@@ -21,7 +21,7 @@ import { covers, hasDivergentWrites, haveDiverged, runsStart, shareMachine } fro
 import type { OwnHandshake } from "../handshake/own-handshake.ts";
 import type { SelfStop } from "../stop-reason.ts";
 import { choiceText, droppedText } from "./advice.ts";
-import { decideSplitBrain, outcomeOf, rulingOf } from "./decide.ts";
+import { decideSplitBrain, branchOutcomeOf, rulingOf } from "./decide.ts";
 
 /** A handshake decides only for this number of election timeouts. */
 const freshElections = 3;
@@ -219,7 +219,7 @@ export class BranchWatch {
       ([address, one]) => this.#diverged.has(address) && this.#isFresh(one.directMs),
     );
     const passed = heard.map(([, { handshake }]) => handshake).toSorted(byNewestLog);
-    const confirm = this.diverged.some(({ handshake }) => outcomeOf(own, handshake) === "joins");
+    const confirm = this.diverged.some(({ handshake }) => branchOutcomeOf(own, handshake) === "joins");
     const report = await askReport(machines, url, { confirm, against: own, met: passed.slice(0, passedMax) });
     const elections = this.isStopped || confirm || own.lead === noMember ? 1 : calmElections;
     this.#dueMs.set(url, clock.nowMs() + elections * options.electionMs);

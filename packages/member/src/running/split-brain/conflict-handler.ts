@@ -11,7 +11,7 @@ import { isBootstrapBlockedBy, type Rival } from "../handshake/rival.ts";
 import type { SelfStop } from "../stop-reason.ts";
 import { blockedBootstrapText, conflictText, exitText, goingOnText } from "./advice.ts";
 import { decideSplitBrain, isRecoverySplit } from "./decide.ts";
-import type { ConflictFacts, Exit } from "./facts.ts";
+import type { ConflictFacts, ConflictExit } from "./facts.ts";
 
 export interface ConflictListener {
   /** See `RejoinWatch`. */
@@ -103,7 +103,7 @@ export class ConflictHandler {
     });
   }
 
-  #exit({ own, allies, hasLeader }: ConflictFacts, exit: Exit): void {
+  #exit({ own, allies, hasLeader }: ConflictFacts, exit: ConflictExit): void {
     const { clusterId, machines, options } = this.#context;
     const [{ handshake }] = exit.rivals;
     invariant(!isRecoverySplit(own, handshake), "a rule for accidents decides after a recovery");

@@ -194,7 +194,7 @@ export function rulingOf(a: Handshake, b: Handshake): Ruling | undefined {
 }
 
 /** Returns what R demands of `own`. Undefined if it goes on. */
-export function outcomeOf(own: Handshake, other: Handshake): Ruling["outcome"] | undefined {
+export function branchOutcomeOf(own: Handshake, other: Handshake): Ruling["outcome"] | undefined {
   const ruling = rulingOf(own, other);
   return ruling?.loser === own ? ruling.outcome : undefined;
 }

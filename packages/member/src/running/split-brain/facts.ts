@@ -23,7 +23,7 @@ export interface ConflictFacts {
 
 export type ExitRule = "forced-out" | "claimed" | "outnumbered" | "outranked";
 
-export interface Exit {
+export interface ConflictExit {
   readonly kind: "exit";
   readonly rule: ExitRule;
   readonly rivals: readonly [Rival, ...Rival[]];
@@ -35,7 +35,7 @@ export type ConflictStep =
   | { readonly kind: "stay" }
   | { readonly kind: "moved" | "replaced"; readonly witness: Handshake }
   | { readonly kind: "rejoin"; readonly rival: Rival }
-  | Exit;
+  | ConflictExit;
 
 /** `fencedBy`: this rival has shown that the directory must take no part in Raft, also after a restart. */
 export type ConflictDecision = ConflictStep & { readonly fencedBy: Rival | undefined };

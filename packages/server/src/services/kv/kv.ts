@@ -29,7 +29,7 @@ import {
   hasRangeRevision,
   isReadOnlyTxn,
   isSerializableTxn,
-  type Outcome,
+  type ApplyResult,
   putCost,
   readsTooMuch,
   RequestKind,
@@ -117,7 +117,7 @@ export class KvService {
   }
 
   /** Answers a write. The applier calls this, so an error here must not stop it. */
-  readonly #settle = (call: UnaryCall, outcome: Outcome): void => {
+  readonly #settle = (call: UnaryCall, outcome: ApplyResult): void => {
     if (outcome.kind !== "refused") this.#context.onWrite?.(call);
     this.#guard(call, () => this.answer(call, outcome, true));
   };
@@ -211,7 +211,7 @@ export class KvService {
 
   readTxn(call: UnaryCall, who: Requester, request: TxnRequest): void {
     const { member, users } = this.#context;
-    const begin = (): Steps<Outcome> => member.machine.kv.readOnlyTxn(request);
+    const begin = (): Steps<ApplyResult> => member.machine.kv.readOnlyTxn(request);
     const readAgain = (): void => this.readTxn(call, who, request);
     this.#guard(call, () => {
       refuse(users.auth.checkTxn(users.current(call, who), request));
@@ -334,7 +334,7 @@ export class KvService {
     );
   }
 
-  answer(call: UnaryCall, outcome: Outcome, isCommitted = false): void {
+  answer(call: UnaryCall, outcome: ApplyResult, isCommitted = false): void {
     const header = this.#context.headers.at(outcome.revision);
     switch (outcome.kind) {
       case "put":

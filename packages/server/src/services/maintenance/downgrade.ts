@@ -1,21 +1,21 @@
 /** `Maintenance.Downgrade`: prepares a cluster for members of the previous minor version. */
 import { DowngradeAction as Action, type Explained, KvError, MaintenanceMethods, membershippb } from "@quorate/api";
 import type { Member, Requester } from "@quorate/member";
-import { clusterVersionText, isDowngradeTarget, parseVersion, RequestKind, type Version } from "@quorate/state";
+import { clusterVersionText, isDowngradeTarget, parseVersion, RequestKind, type SemanticVersion } from "@quorate/state";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { adviceHere } from "../../calls/refusals/members.ts";
 
 type Step = "validate" | "enable";
 
 /** Parses `3.5` or `3.5.1`. @throws KvError */
-function parseTarget(text: string): Version {
+function parseTarget(text: string): SemanticVersion {
   const version = parseVersion(/^\d+\.\d+$/.test(text) ? `${text}.0` : text);
   if (version === undefined) throw new KvError("wrongDowngradeVersionFormat");
   return version;
 }
 
 /** Names the only version to which the cluster can go. */
-function explainTarget(member: Member, cluster: Version, action: Step): Explained {
+function explainTarget(member: Member, cluster: SemanticVersion, action: Step): Explained {
   const clusterVersion = `${cluster.major}.${cluster.minor}`;
   const previous = { ...cluster, minor: cluster.minor - 1 };
   if (!isDowngradeTarget(previous)) {
@@ -36,7 +36,7 @@ function explainTarget(member: Member, cluster: Version, action: Step): Explaine
  *
  * @throws KvError
  */
-async function validate(member: Member, text: string, action: Step): Promise<Version> {
+async function validate(member: Member, text: string, action: Step): Promise<SemanticVersion> {
   const target = parseTarget(text);
   await member.whenLinearizable();
   const { membership, downgrade } = member.machine;
@@ -57,7 +57,7 @@ async function validate(member: Member, text: string, action: Step): Promise<Ver
   return target;
 }
 
-async function set(member: Member, who: Requester, target: Version | undefined): Promise<void> {
+async function set(member: Member, who: Requester, target: SemanticVersion | undefined): Promise<void> {
   const ver = target === undefined ? "" : clusterVersionText(target);
   const body = membershippb.encodeDowngradeInfoSetRequest({ enabled: target !== undefined, ver });
   await member.whenProposed(RequestKind.downgradeInfoSet, body, who);

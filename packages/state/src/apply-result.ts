@@ -15,7 +15,7 @@ import type {
  * request has changed nothing, unless the code is `noSpace` and the request exceeded the quota: then it was applied.
  * So was a request with the code `responseTooLarge`. `bytes` is the memory of the pairs in a response.
  */
-export type Outcome =
+export type ApplyResult =
   | { readonly kind: "put"; readonly revision: number; readonly response: Partial<PutResponse> }
   | {
       readonly kind: "deleteRange";
