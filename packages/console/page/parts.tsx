@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import type { CanLose, StepRow } from "../src/messages.ts";
 import { OfflineError, type Polled } from "./server.ts";
 
-export const canLoseText = ({ members, zones }: CanLose, hasZones = true): string =>
+export const toleranceCell = ({ members, zones }: CanLose, hasZones = true): string =>
   `${counted(members, "member")}${hasZones ? `, ${counted(zones, "zone")}` : ""}`;
 
 export function Card({
@@ -109,7 +109,7 @@ export function Steps({ steps, done }: { steps: readonly StepRow[]; done?: numbe
               .map((half) => half.join(", "))
               .join(" and ")}
           </td>
-          <td class={canLose.members === 0 ? "tight warn" : "tight"}>{canLoseText(canLose)}</td>
+          <td class={canLose.members === 0 ? "tight warn" : "tight"}>{toleranceCell(canLose)}</td>
           <td>{description === "now" ? "" : isReversible ? "yes" : "no"}</td>
         </tr>
       ))}

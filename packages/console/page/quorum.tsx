@@ -6,7 +6,7 @@ import { useContext, useState } from "preact/hooks";
 import type { ClusterState, Downtime, Health, MemberRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure, isWorking, signOf } from "./figure.tsx";
-import { canLoseText, Card, Command, Loaded, Table } from "./parts.tsx";
+import { toleranceCell, Card, Command, Loaded, Table } from "./parts.tsx";
 import type { Polled } from "./server.ts";
 
 const hasZones = ({ members }: ClusterState): boolean => members.some(({ zone }) => zone !== "");
@@ -39,7 +39,7 @@ function Verdict({ state, alarms }: { state: ClusterState; alarms: readonly stri
                 : "No quorum: the cluster cannot write"}
         </h1>
         <p class="lead">
-          {state.hasQuorum ? `Can lose ${canLoseText(canLose, hasZones(state))}` : state.quorumDoubt || count}
+          {state.hasQuorum ? `Can lose ${toleranceCell(canLose, hasZones(state))}` : state.quorumDoubt || count}
         </p>
         {alarms.map((alarm) => (
           <p>
@@ -75,7 +75,7 @@ function WhatIf({ state }: { state: ClusterState }): JSX.Element {
   );
   const result =
     state.hasQuorum && hasQuorum(sets)
-      ? `would still write, and could lose ${canLoseText(toleranceOf(sets), hasZones(state))} more`
+      ? `would still write, and could lose ${toleranceCell(toleranceOf(sets), hasZones(state))} more`
       : "would not write";
   return (
     <Card

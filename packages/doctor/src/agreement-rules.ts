@@ -1,5 +1,5 @@
 /** Finds addresses that lead nowhere or to another cluster, and members that disagree. */
-import { connectionFaultOf, historiesToKeep } from "@quorate/api";
+import { connectionFaultOf, timelinesToKeep } from "@quorate/api";
 import { hexId, noMember } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { repairNames } from "./connection-rules.ts";
@@ -44,7 +44,7 @@ function clusterFindings(c: RuleContext): Finding[] {
   );
   const groups = byId.length > 1 ? byId : twinsIn(own);
   if (groups === undefined) return [];
-  const [written, ...alsoWritten] = historiesToKeep(
+  const [written, ...alsoWritten] = timelinesToKeep(
     groups.map((views) => views.map((view) => ({ ...view, hasWrites: view.status?.header?.revision !== 1 }))),
   );
   const steps = [

@@ -1,17 +1,17 @@
 /** The remedy for stopped directories, as steps. */
 import {
-  type Action,
+  type OperatorAction,
   actionSteps,
-  type History,
+  type TimelineRemedy,
   isRecoverable,
   type LastResort,
-  type Machine,
+  type AdvisedMachine,
   ranked,
   recoverCommand,
   type Remedy,
   shellCommand,
   shellWord,
-  type StartLine,
+  type StartMode,
 } from "@quorate/api";
 import { type FreeSpace, hexId, type MemberId } from "@quorate/base";
 import { type DirectoryHolder, type DirectoryInspection, isUnreadable, partsOf } from "@quorate/member";
@@ -37,7 +37,7 @@ export const stoppedMemberName = (one: StoppedMember): string =>
   recordIn(one, one.id)?.name || (one.id === undefined ? one.directory.path : hexId(one.id));
 
 /** Returns the start mode of a member as this directory knows it. Only `quorate start` publishes a reserve. */
-function lineIn(directory: DirectoryInspection, id: MemberId | undefined): StartLine {
+function startModeIn(directory: DirectoryInspection, id: MemberId | undefined): StartMode {
   const profile = id && partsOf(directory).database?.own?.profiles.get(id);
   if (profile) return profile.reserve === undefined ? "flags" : "start";
   return directory.identity === undefined ? "etcd" : "unknown";
@@ -47,16 +47,16 @@ const ctlOf = (one: StoppedMember): string =>
   shellCommand("quoratectl", "--endpoints", recordIn(one, one.id)?.clientUrls.join() || "CLIENT_URL");
 
 /** @param guide a directory of the cluster that goes on. It knows the members, while a damaged one may not. */
-export function machineOf(one: StoppedMember, guide: StoppedMember = one): Machine {
+export function machineOf(one: StoppedMember, guide: StoppedMember = one): AdvisedMachine {
   const { id, directory } = one;
   const source = recordIn(guide, id) === undefined ? one : guide;
   const { name, peerUrls = [] } = recordIn(source, id) ?? {};
   const walDir = directory.walDir === `${directory.path}/member/wal` ? undefined : directory.walDir;
-  const line = lineIn(source.directory, id);
+  const startMode = startModeIn(source.directory, id);
   return {
     id,
     name: name || stoppedMemberName(one),
-    line,
+    startMode,
     peerUrls,
     dataDir: directory.path,
     walDir,
@@ -64,7 +64,7 @@ export function machineOf(one: StoppedMember, guide: StoppedMember = one): Machi
   };
 }
 
-const forEach = (all: readonly StoppedMember[], act: Action): Step[] =>
+const forEach = (all: readonly StoppedMember[], act: OperatorAction): Step[] =>
   all.flatMap((one) => {
     const isRefused = act === "start" && one.directory.identity?.refusedFor !== undefined;
     return actionSteps(machineOf(one), [isRefused ? "trust-copy" : act]);
@@ -72,11 +72,11 @@ const forEach = (all: readonly StoppedMember[], act: Action): Step[] =>
 const dataLossWarning = "Keep the other machines off. Writes that only they had are lost.";
 
 /** Returns the machines of the voters that have ever started. */
-function votersOf(best: StoppedMember, all: readonly StoppedMember[]): Machine[] {
+function votersOf(best: StoppedMember, all: readonly StoppedMember[]): AdvisedMachine[] {
   const started = membersOf(best).filter(({ isLearner, name }) => !isLearner && name !== "");
   return started.map(({ id, name, peerUrls }) => {
     const own = started.length === 1 && best.id === undefined ? best : [best, ...all].find((one) => one.id === id);
-    return { ...(own && machineOf(own)), name, peerUrls, line: lineIn(best.directory, id), ctl: ctlOf(best) };
+    return { ...(own && machineOf(own)), name, peerUrls, startMode: startModeIn(best.directory, id), ctl: ctlOf(best) };
   });
 }
 
@@ -107,7 +107,7 @@ function recoverSteps(survivors: readonly StoppedMember[]): Step[] | undefined {
   const peerUrls = machines.flatMap((machine) => machine.peerUrls).filter((url) => url.startsWith("http"));
   const isTls = peerUrls[0]?.startsWith("https") === true;
   const command = recoverCommand({ peerUrls, accessFlags: isTls ? ["--cluster-key", "FILE"] : ["--insecure"] });
-  if (command === undefined || machines.some(({ line }) => line === "etcd")) return undefined;
+  if (command === undefined || machines.some(({ startMode }) => startMode === "etcd")) return undefined;
   const files = isTls ? " Without a cluster key, give it the --peer-… flags for TLS of a member." : "";
   const text = `Continue with what runs. This shows its plan, and asks.${files}`;
   return [...forEach(survivors, "start"), { text, command }];
@@ -122,7 +122,7 @@ function forceSteps(best: StoppedMember, all: readonly StoppedMember[], recover:
   const others = votersOf(best, all).filter(({ name }) => name !== machine.name);
   return [
     { text: `${dataLossWarning} Continue from ${machine.name}, which holds the most.` },
-    ...(machine.line === "etcd" && doubtful > 0 ? [dropped] : []),
+    ...(machine.startMode === "etcd" && doubtful > 0 ? [dropped] : []),
     ...(recover ?? actionSteps(machine, ["keep-copy", "force"])),
     ...others.flatMap((other) => actionSteps(other, ["move-away", "add"])),
   ];
@@ -136,12 +136,12 @@ function salvageCommand(databasePath: string | undefined, walDir: string | undef
   return shellCommand("quorateutl", "salvage", salvaged, ...sources);
 }
 
-export function restoreSteps(backup: string, machines: readonly Machine[]): Step[] {
+export function restoreSteps(backup: string, machines: readonly AdvisedMachine[]): Step[] {
   const cluster = machines.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`)).join();
   const text = "Move all data directories away, and start the machines. Then run this with their --peers and key";
   const command = `quorate init --from ${backup}`;
-  const mayInit = machines.every(({ line }) => line === "start" || line === "unknown");
-  if (mayInit && machines.some(({ line }) => line === "start")) return [{ text: `${text}.`, command }];
+  const mayInit = machines.every(({ startMode }) => startMode === "start" || startMode === "unknown");
+  if (mayInit && machines.some(({ startMode }) => startMode === "start")) return [{ text: `${text}.`, command }];
   const onlyIf = "the members run `quorate start`";
   return [
     ...(mayInit ? [{ text: `${text}, in place of all further steps.`, command, onlyIf }] : []),
@@ -201,14 +201,14 @@ function lastResortSteps(remedy: LastResort<StoppedMember>, all: readonly Stoppe
   }
   const { from } = remedy;
   const stranded = strandedSteps(
-    all.filter(({ history }) => history === from.history),
+    all.filter(({ timeline }) => timeline === from.timeline),
     from.last.index,
   );
   const replay = stranded.length === 0 ? replaySteps(from) : undefined;
   if (replay !== undefined) return replay;
   const recover = isRecoverable(remedy) ? recoverSteps([from]) : undefined;
   // `quorate start` refuses a forced start.
-  if (remedy.kind === "force" && (recover !== undefined || machineOf(from).line !== "start"))
+  if (remedy.kind === "force" && (recover !== undefined || machineOf(from).startMode !== "start"))
     return [...stranded, ...forceSteps(from, all, recover)];
   return [
     ...stranded,
@@ -259,23 +259,24 @@ function rankText(one: StoppedMember, at: number): string {
 export function recoveryAdvice(remedy: Remedy<StoppedMember>, all: readonly StoppedMember[]): DoctorReport["recovery"] {
   if (remedy.kind === "choose") return undefined;
   const written = all.find(({ hasWrites, condition }) => hasWrites && condition !== "empty");
-  const compared = ranked(all.filter(({ history }) => history === (written?.history ?? history)));
+  const compared = ranked(all.filter(({ timeline }) => timeline === (written?.timeline ?? timeline)));
   return { evidence: compared.map(rankText), steps: stepsOf(remedy, all) };
 }
 
 /** Returns one step for each timeline, with the writes that its choice quarantines. */
-export function choiceSteps(histories: readonly History<StoppedMember>[]): Step[] {
-  const pathsOf = ({ holders }: History<StoppedMember>): string[] => holders.map(({ directory }) => directory.path);
-  const writesOf = (history: History<StoppedMember>): string => {
-    const revisions = history.holders.map(({ directory }) => partsOf(directory).database?.revision ?? 1);
-    return `${pathsOf(history).join(", ")} since the timelines diverged, up to revision ${Math.max(...revisions)} or later`;
+export function choiceSteps(timelines: readonly TimelineRemedy<StoppedMember>[]): Step[] {
+  const pathsOf = ({ holders }: TimelineRemedy<StoppedMember>): string[] =>
+    holders.map(({ directory }) => directory.path);
+  const writesOf = (timeline: TimelineRemedy<StoppedMember>): string => {
+    const revisions = timeline.holders.map(({ directory }) => partsOf(directory).database?.revision ?? 1);
+    return `${pathsOf(timeline).join(", ")} since the timelines diverged, up to revision ${Math.max(...revisions)} or later`;
   };
-  return histories.map((history) => ({
-    text: `Ask for the steps with this timeline. They quarantine the writes in ${histories
-      .filter((other) => other !== history)
+  return timelines.map((timeline) => ({
+    text: `Ask for the steps with this timeline. They quarantine the writes in ${timelines
+      .filter((other) => other !== timeline)
       .map(writesOf)
       .join(", and in ")}.`,
-    command: shellCommand("quorateutl", "doctor", ...pathsOf(history)),
-    onlyIf: `the data in ${pathsOf(history).join(", ")} is meant`,
+    command: shellCommand("quorateutl", "doctor", ...pathsOf(timeline)),
+    onlyIf: `the data in ${pathsOf(timeline).join(", ")} is meant`,
   }));
 }

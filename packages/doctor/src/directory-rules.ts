@@ -1,10 +1,10 @@
 /** Finds what is wrong with the directories of stopped members, and ranks them by what they hold. */
 import {
-  type Action,
+  type OperatorAction,
   actionSteps,
   AlarmType,
   clauseFor,
-  type Machine,
+  type AdvisedMachine,
   ranked,
   type Remedy,
   remedyFor,
@@ -56,13 +56,17 @@ export const isIntact = (one: ExaminedDirectory): one is IntactDirectory => one.
 const pathsOf = (group: readonly ExaminedDirectory[]): string => group.map(({ path }) => path).join(", ");
 
 /** A finding describes the way in one sentence, because the end of the report has its steps. */
-function returnStep(machine: Machine, actions: Action[] = ["move-away", "rejoin"], lead = "Let the member"): Step {
-  const ofEtcd = machine.line === "unknown" ? " etcd needs `member remove` and `member add` instead." : "";
+function returnStep(
+  machine: AdvisedMachine,
+  actions: OperatorAction[] = ["move-away", "rejoin"],
+  lead = "Let the member",
+): Step {
+  const ofEtcd = machine.startMode === "unknown" ? " etcd needs `member remove` and `member add` instead." : "";
   const text = `${lead} return as a new one: ${clauseFor(machine, ...actions)}.${ofEtcd}`;
   return { text, onlyIf: "the others have a quorum" };
 }
 
-function damageOf(one: ExaminedDirectory, machine: Machine, remedy: Remedy<StoppedMember>): Finding {
+function damageOf(one: ExaminedDirectory, machine: AdvisedMachine, remedy: Remedy<StoppedMember>): Finding {
   const { path, log, database } = one;
   const parts = [database, log].filter(isUnreadable);
   const evidence = parts.map(({ text }) => text);
@@ -161,7 +165,7 @@ function timelineFindings(holders: readonly StoppedMember[], remedy: Remedy<Stop
   const which = written.length === 0 ? "None of them has a write" : `All writes are in ${pathsOf(written)}`;
   const steps =
     remedy.kind === "choose"
-      ? [choose, ...choiceSteps(remedy.histories)]
+      ? [choose, ...choiceSteps(remedy.timelines)]
       : [{ text: `${which}. Take the steps at the end of this report.` }];
   const idOf = (one: ExaminedDirectory): bigint | undefined => clusterIdOf(partsOf(one));
   const clusters = groupsOf(
@@ -191,7 +195,7 @@ function timelineFindings(holders: readonly StoppedMember[], remedy: Remedy<Stop
   return evidence.length === 0 ? [] : [critical("split-cluster", "", { title, evidence, steps })];
 }
 
-function dataFindings(all: readonly IntactDirectory[], hashes: Hashes, machine: Machine): Finding[] {
+function dataFindings(all: readonly IntactDirectory[], hashes: Hashes, machine: AdvisedMachine): Finding[] {
   const [comparable = []] = groupsOf(
     all.filter((one) => hashes.has(one)),
     (one) => hashes.get(one)?.compactRevision,
@@ -221,7 +225,7 @@ function twinFindings(holders: readonly StoppedMember[]): Finding[] {
     );
 }
 
-function refusalFindings({ path, identity }: ExaminedDirectory, machine: Machine): Finding[] {
+function refusalFindings({ path, identity }: ExaminedDirectory, machine: AdvisedMachine): Finding[] {
   if (identity?.refusedFor === undefined) return [];
   return [
     warning("copy-refused", path, {
@@ -233,7 +237,7 @@ function refusalFindings({ path, identity }: ExaminedDirectory, machine: Machine
 }
 
 /** A member that cannot start returns as a new one only if others hold the data, or may do so. */
-function rejoinSteps({ kind }: Remedy<StoppedMember>, machine: Machine): Step[] {
+function rejoinSteps({ kind }: Remedy<StoppedMember>, machine: AdvisedMachine): Step[] {
   const rejoin = returnStep(machine);
   if (kind === "start") return [rejoin];
   if (kind === "choose") return [{ text: "Choose a timeline first." }];
@@ -251,8 +255,12 @@ export function directoryReport(directories: readonly ExaminedDirectory[], hashe
   const holders = holdersOf(directories.filter((one) => !isUnseen(one)));
   const remedy = remedyFor(holders);
   const guide = ranked(holders).find(({ directory }) => isIntact(directory));
-  const some: Machine = { name: "NAME", peerUrls: [], line: guide === undefined ? "unknown" : machineOf(guide).line };
-  const machineAt = (one: ExaminedDirectory): Machine => {
+  const some: AdvisedMachine = {
+    name: "NAME",
+    peerUrls: [],
+    startMode: guide === undefined ? "unknown" : machineOf(guide).startMode,
+  };
+  const machineAt = (one: ExaminedDirectory): AdvisedMachine => {
     const held = holders.find(({ directory, id }) => directory === one && id !== undefined);
     return held === undefined ? { ...some, dataDir: one.path } : machineOf(held, guide);
   };

@@ -10,7 +10,7 @@ import {
   remedyFor,
   type StatusHolder,
   statusHolders,
-  usesStartLine,
+  usesQuorateStart,
   withoutMissing,
 } from "@quorate/api";
 import type { RuleContext } from "./rule-context.ts";
@@ -55,7 +55,7 @@ function forceSteps(c: RuleContext, best: ObservedMember, holders: readonly Surv
 
 /** Returns how the members come back that `quorate recover` has removed. */
 function returnSteps(c: RuleContext, from: ObservedMember, survivors: readonly ObservedMember[]): Step[] {
-  if (usesStartLine(c.observation.members))
+  if (usesQuorateStart(c.observation.members))
     return [{ text: "Then start those machines, or new ones, with the usual command line. They join by themselves." }];
   return startedVoters(c, survivors).flatMap((one) => (one.isForeign ? addAgain(c, one, from) : c.replacement(one)));
 }
@@ -63,7 +63,7 @@ function returnSteps(c: RuleContext, from: ObservedMember, survivors: readonly O
 function lastResortSteps(c: RuleContext, remedy: Remedy<Survivor>, holders: readonly Survivor[]): Step[] {
   const last = withoutMissing(remedy);
   const again = { text: "When the cluster has a leader, run doctor again. It tells how to replace the lost members." };
-  const survivors = holders.filter(({ history }) => history === 0).map(({ row }) => row);
+  const survivors = holders.filter(({ timeline }) => timeline === 0).map(({ row }) => row);
   const [from] = survivors;
   const [command] = survivors.map(recoverCommand);
   // A survivor lacks the command if it runs etcd or an earlier release.
@@ -72,7 +72,8 @@ function lastResortSteps(c: RuleContext, remedy: Remedy<Survivor>, holders: read
     const after = last.kind === "force" ? returnSteps(c, from, survivors) : [again];
     return [{ text: `${dataLossWarning} ${unlessFiles}` }, { text, command, on: from.label }, ...after];
   }
-  if (last.kind === "force" && c.machine(last.from.row).line !== "start") return forceSteps(c, last.from.row, holders);
+  if (last.kind === "force" && c.machine(last.from.row).startMode !== "start")
+    return forceSteps(c, last.from.row, holders);
   if (last.kind !== "trust-copy") return last.kind === "start" || holders.length === 0 ? [] : [compareDirectories];
   const trust = last.trust.flatMap(({ row }) => c.steps(row, "stop", "trust-copy"));
   return [{ text: `${dataLossWarning} The running members keep all that they hold. ${unlessFiles}` }, ...trust, again];

@@ -13,7 +13,7 @@ import {
   newMachineWords,
   podAt,
   shellCommand,
-  usesStartLine,
+  usesQuorateStart,
 } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
@@ -202,12 +202,12 @@ function toleranceFindings(c: RuleContext): Finding[] {
     "NAME",
   );
   const grow =
-    usesStartLine(members) && members.every(({ peerUrls }) => podAt(peerUrls) !== undefined)
+    usesQuorateStart(members) && members.every(({ peerUrls }) => podAt(peerUrls) !== undefined)
       ? { text: "Add a voter. Raise the number of replicas." }
       : { text: "Add a voter. Run this on a new machine, with its name.", command };
   const apply = c.ctl(["member", "apply", "--remove", "OLD", "--add", "NAME=PEER_URL@ZONE"]);
   const replace = "Replace a voter of that zone by one in another zone. Run this";
-  const move = usesStartLine(members)
+  const move = usesQuorateStart(members)
     ? { text: `${replace}, and then start the new machine.`, command: apply }
     : { text: `${replace} on the new machine.`, command: `${command} --zone ZONE --replace OLD` };
   const findings = (status.operation === "" ? layoutWarnings(members) : []).map(({ code, problem, advice }) =>

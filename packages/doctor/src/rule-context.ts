@@ -1,9 +1,9 @@
 /** What the rules for a running cluster work with. */
 import {
-  type Action,
+  type OperatorAction,
   adviceSteps,
   devTokenPrefix,
-  type Machine,
+  type AdvisedMachine,
   machineIn,
   memberAdvice,
   replacementOf,
@@ -25,7 +25,7 @@ export function flagOf({ args }: Pick<EndpointView, "args">, name: string): stri
 }
 
 /** The command line of any member of `quorate dev` also tells the facts about a member that is down. */
-function devFactsOf({ name }: ObservedMember, views: readonly EndpointView[]): Pick<Machine, "dev" | "dataDir"> {
+function devFactsOf({ name }: ObservedMember, views: readonly EndpointView[]): Pick<AdvisedMachine, "dev" | "dataDir"> {
   const view = views.find((one) => flagOf(one, "initial-cluster-token")?.startsWith(devTokenPrefix) === true);
   if (view === undefined) return {};
   const at = (flagOf(view, "initial-cluster") ?? "").split(",").findIndex((one) => one.startsWith(`${name}=`));
@@ -67,7 +67,7 @@ export class RuleContext {
     return [this.#start(endpoints), ...words.map(shellWord)].join(" ");
   }
 
-  machine(member: ObservedMember): Machine {
+  machine(member: ObservedMember): AdvisedMachine {
     const seen = [member, ...this.earlier.flatMap(({ members }) => members.filter(({ id }) => id === member.id))];
     const dataDir = seen.map(({ view }) => view && flagOf(view, "data-dir")).find((path) => path?.startsWith("/"));
     const machine = machineIn(this.observation.members, member, member.label, this.ctl([], member));
@@ -75,7 +75,7 @@ export class RuleContext {
     return { ...machine, dataDir, ...devFactsOf(member, views) };
   }
 
-  steps(member: ObservedMember, ...actions: readonly Action[]): Step[] {
+  steps(member: ObservedMember, ...actions: readonly OperatorAction[]): Step[] {
     return adviceSteps(this.machine(member), [{ actions }]);
   }
 

@@ -20,13 +20,13 @@ export {
   type RestoreOptions,
   type RestorePorts,
   verifyBackup,
-  asideIn,
+  quarantinedIn,
   Storage,
   missingVolume,
   toBootError,
   adviseOther,
   adviseSelf,
-  whyNotAside,
+  whyNoQuarantine,
 } from "./data-dir/index.ts";
 export type { DatabaseFacts } from "./inspection/database-facts.ts";
 export { clusterIdOf, forkOf } from "./inspection/forks.ts";

@@ -84,7 +84,7 @@ export interface MemberOptions {
   /** The member of this directory was removed, and the cluster waits for this machine again. */
   readonly removedId?: MemberId | undefined;
   /** The cluster continues from this member. */
-  readonly recovery?: Recovery;
+  readonly recovery?: RecoverySettings;
   /** The member of this directory has just stopped to join the side at `urls`. `handshake` is its last card, as JSON. */
   readonly leaving?: { readonly handshake: string; readonly urls: readonly string[] } | undefined;
   /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
@@ -125,7 +125,7 @@ export interface MemberOptions {
 /** The policy gives a `spare` a vote when the cluster needs one. Only an operator gives one to a `standby`. */
 export type Reserve = "spare" | "standby";
 
-export interface Recovery {
+export interface RecoverySettings {
   /** All other members are removed. Undefined removes nobody. */
   readonly kept: readonly MemberId[] | undefined;
   /** The highest term of the survivors. */
@@ -193,7 +193,7 @@ export interface WaitingHost {
   /** Answers `/quorate/identity`. */
   answer(body: string): Promise<string>;
   /** Takes a piece of a backup. */
-  receive(piece: Uint8Array): Promise<LeaseAnswer>;
+  receive(chunk: Uint8Array): Promise<LeaseAnswer>;
 }
 
 /** `quorate join`: the identity and the members come from the cluster, not from `initialCluster`. */
@@ -301,12 +301,12 @@ export interface ClusterDirectory {
   /** Asks the leader at `urls` to promote a learner. */
   promote(urls: readonly string[], id: MemberId, timeoutMs: number, token?: string): Promise<PromoteAnswer>;
   /** Posts JSON to `/quorate/identity` at all `urls` of one member. On a kept connection, it may arrive twice. */
-  identity(urls: readonly string[], body: string, timeoutMs: number, over: Connection): Promise<IdentityAnswer>;
+  identity(urls: readonly string[], body: string, timeoutMs: number, over: ConnectionUse): Promise<IdentityAnswer>;
   /** Posts bytes, such as a request about a lease, over a connection that stays open. */
   lease(urls: readonly string[], path: string, body: Uint8Array, timeoutMs: number): Promise<LeaseAnswer>;
 }
 
-export type Connection = "kept" | "new";
+export type ConnectionUse = "kept" | "new";
 
 /** The response at `/quorate/identity`. etcd has the status 404 there, and an earlier release 400 for a later question. */
 export type IdentityAnswer = Asked<{ readonly status: number; readonly body: string }>;

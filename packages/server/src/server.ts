@@ -1,6 +1,6 @@
 import { type Disk, hexId, LogLimit, type MemberId, type SharedMemoryBudget } from "@quorate/base";
 import { logWhenFull } from "@quorate/calls";
-import { Member, type MemberPorts, type MemberStopReason, whyNotAside } from "@quorate/member";
+import { Member, type MemberPorts, type MemberStopReason, whyNoQuarantine } from "@quorate/member";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
 import { peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import { AuditLog } from "./audit/audit-log.ts";
@@ -285,7 +285,7 @@ export class QuorateServer {
     const { id, clusterId, options } = this.member;
     const isAdded = await joiner.isAddedAgain(clusterId, { id, hasServed: this.#hasServed });
     if (!isAdded || this.#closing !== undefined) return false;
-    const obstacle = whyNotAside(disk, options.dataDir);
+    const obstacle = whyNoQuarantine(disk, options.dataDir);
     const outcome = obstacle === undefined ? "it starts again" : `it cannot set its old files aside: ${obstacle}`;
     this.#logger.log("warn", `join: this member was removed and added again; ${outcome}`, {
       "removed-member-id": hexId(id),

@@ -30,8 +30,8 @@ export const isAddition = (edit: MemberEdit): boolean => addsMember[actionOf(edi
 /** Returns an edit as the flag of `member apply`. */
 export function editText(edit: MemberEdit): string {
   const { action, member, peerUrls, zone } = edit;
-  const place = peerUrls.length === 0 ? "" : `=${peerUrls.join()}${zone === "" ? "" : `@${zone}`}`;
-  return `--${action} ${shellWord(member + place)}`;
+  const address = peerUrls.length === 0 ? "" : `=${peerUrls.join()}${zone === "" ? "" : `@${zone}`}`;
+  return `--${action} ${shellWord(member + address)}`;
 }
 
 function refuse(code: KvErrorCode, explanation: string, reason?: RefusalReason, about?: LayoutMember): never {

@@ -32,14 +32,14 @@ export const nameOrId = ({ name, id }: Pick<LayoutMember, "name" | "id">): strin
   name.slice(0, shownNameMax) || hexId(id);
 
 /** Sorts `m2` before `m10`. The order does not depend on the locale, because members store the result. */
-export function namesOf(members: readonly LayoutMember[]): string[] {
+export function layoutNamesOf(members: readonly LayoutMember[]): string[] {
   return members.map(nameOrId).sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
 }
 
 /** Returns a sentence without its end for each cut link between healthy members. */
 export function cutLinksIn(members: readonly LayoutMember[]): string[] {
   const pairs = members.flatMap((a, at) => members.slice(at + 1).flatMap((b) => (areCut(a, b) ? [[a, b]] : [])));
-  return pairs.map((pair) => `${namesOf(pair).join(" and ")} have no connection`).sort();
+  return pairs.map((pair) => `${layoutNamesOf(pair).join(" and ")} have no connection`).sort();
 }
 
 export const cutLinkAdvice =
@@ -57,10 +57,10 @@ export function stateOf(members: readonly LayoutMember[]): PlanStep {
   return {
     action: "",
     description: "",
-    voters: namesOf(halves[0] ?? []),
-    outgoing: namesOf(halves[1] ?? []),
+    voters: layoutNamesOf(halves[0] ?? []),
+    outgoing: layoutNamesOf(halves[1] ?? []),
     canLose: toleranceOf(halves),
-    mustBeUp: namesOf([...new Set(tight.flat())]),
+    mustBeUp: layoutNamesOf([...new Set(tight.flat())]),
     reversible: true,
   };
 }

@@ -3,7 +3,15 @@ import { describe, expect, test } from "vitest";
 import { type MemberEdit, newOperation, newPlan, newPlanStep, type PlanStep } from "../gen/quorate.gen.ts";
 import { add, edit, layout, refusalOf, urlOf } from "../testing/layouts.ts";
 import { editText, isAddition, resolveEdits } from "./edits.ts";
-import { canLoseText, configurationOf, type Layout, layoutOfStatus, namesOf, stateOf, survivesLess } from "./layout.ts";
+import {
+  canLoseText,
+  configurationOf,
+  type Layout,
+  layoutOfStatus,
+  layoutNamesOf,
+  stateOf,
+  survivesLess,
+} from "./layout.ts";
 import { outcomeText } from "./outcome.ts";
 import { checkConfiguration, checkTolerance, foreignChange, makePlan, planFor } from "./plan.ts";
 import { actionOf, asRunning, isKnownPlan, knownEditsOf, stateOfOperation } from "./states.ts";
@@ -414,7 +422,7 @@ describe("layouts and states", () => {
   });
 
   test("names are sorted by length and then by their characters", () => {
-    expect(namesOf(["m10", "m2", "M3", "m1", ""].map((name) => ({ name, id: 0xfn }) as never))).toEqual([
+    expect(layoutNamesOf(["m10", "m2", "M3", "m1", ""].map((name) => ({ name, id: 0xfn }) as never))).toEqual([
       "f",
       "M3",
       "m1",

@@ -11,18 +11,18 @@ import {
   cutLinksIn,
   type Layout,
   nameOrId,
-  namesOf,
+  layoutNamesOf,
   stateOf,
   survivesLess,
 } from "./layout.ts";
 import type { KnownEdit, KnownPlan } from "./states.ts";
-import { type Step, stepsFor } from "./steps.ts";
+import { type PlannedStep, stepsFor } from "./steps.ts";
 
 /** How long an operation waits for a member that is not catching up, unless its request says otherwise. */
 export const waitTimeoutMsDefault: number = 10 * 60_000;
 
 /** Removes what only the executor of a step needs. */
-const shown = ({ edits: _edits, keepsQuorum: _keepsQuorum, ...step }: Step): PlanStep => step;
+const shown = ({ edits: _edits, keepsQuorum: _keepsQuorum, ...step }: PlannedStep): PlanStep => step;
 
 /** Returns the plan for edits that `resolveEdits` has checked. Some of them may be done. */
 export function planFor(layout: Layout, edits: readonly KnownEdit[]): KnownPlan {
@@ -59,7 +59,7 @@ export function makePlan(layout: Layout, given: readonly MemberEdit[]): KnownPla
   }
   const fatal = stepsFor(layout, edits).find(({ keepsQuorum }) => !keepsQuorum);
   if (fatal === undefined) return planFor(layout, edits);
-  const down = namesOf(layout.members.filter(({ role, isHealthy }) => role === "voter" && !isHealthy)).join(", ");
+  const down = layoutNamesOf(layout.members.filter(({ role, isHealthy }) => role === "voter" && !isHealthy)).join(", ");
   const cuts = cutLinksIn(layout.members).join("; ");
   const repairs = [
     ...(cuts === "" ? [] : [`${cuts}. ${cutLinkAdvice}`]),

@@ -13,7 +13,7 @@ const operationStates = ["running", "succeeded", "cancelled", "failed"] as const
 export type OperationState = (typeof operationStates)[number];
 
 /** The state that an operation takes after it has removed its learners. */
-export type Ending = Extract<OperationState, "cancelled" | "failed">;
+export type OperationEnding = Extract<OperationState, "cancelled" | "failed">;
 
 /** The edits that an operator can ask for. */
 export const editActions = ["add", "add-learner", "remove", "promote", "demote"] as const;
@@ -51,7 +51,7 @@ export interface KnownPlan extends Plan {
 /** An operation as this release writes it. */
 export interface KnownOperation extends Operation {
   state: OperationState;
-  ending: Ending | "";
+  ending: OperationEnding | "";
 }
 
 /** An operation with an `unknown` state counts as ended. */

@@ -14,10 +14,10 @@ import { halvesOf } from "../cluster-status.ts";
 import type { PlanStep } from "../gen/quorate.gen.ts";
 import { hasQuorum, toleranceOf } from "../tolerance.ts";
 import { isAddition } from "./edits.ts";
-import { type Layout, type LayoutMember, nameOrId, namesOf, stateOf } from "./layout.ts";
+import { type Layout, type LayoutMember, nameOrId, layoutNamesOf, stateOf } from "./layout.ts";
 import type { KnownEdit, StepAction } from "./states.ts";
 
-export interface Step extends PlanStep {
+export interface PlannedStep extends PlanStep {
   action: StepAction;
   /** The edits that the step serves. */
   readonly edits: readonly KnownEdit[];
@@ -36,34 +36,37 @@ const isReversible: Readonly<Record<StepAction, boolean>> = {
 };
 
 /** A member while the steps are played through. */
-type Piece = { -readonly [Key in keyof LayoutMember]: LayoutMember[Key] } & { readonly edit: KnownEdit | undefined };
+type PlannedMember = { -readonly [Key in keyof LayoutMember]: LayoutMember[Key] } & {
+  readonly edit: KnownEdit | undefined;
+};
 
-const isVoter = ({ role }: Piece): boolean => role === "voter";
-const isRemoved = ({ edit }: Piece): boolean => edit?.action === "remove";
-const gainsVote = (piece: Piece): boolean =>
-  !isVoter(piece) && (piece.edit?.action === "add" || piece.edit?.action === "promote");
-const losesVote = (piece: Piece): boolean => isVoter(piece) && (isRemoved(piece) || piece.edit?.action === "demote");
-const list = (pieces: readonly Piece[]): string => namesOf(pieces).join(", ");
+const isVoter = ({ role }: PlannedMember): boolean => role === "voter";
+const isRemoved = ({ edit }: PlannedMember): boolean => edit?.action === "remove";
+const gainsVote = (planned: PlannedMember): boolean =>
+  !isVoter(planned) && (planned.edit?.action === "add" || planned.edit?.action === "promote");
+const losesVote = (planned: PlannedMember): boolean =>
+  isVoter(planned) && (isRemoved(planned) || planned.edit?.action === "demote");
+const list = (present: readonly PlannedMember[]): string => layoutNamesOf(present).join(", ");
 
 /** A number that is higher for a configuration that survives more. Negative without a quorum. */
-function scoreOf(pieces: readonly Piece[]): number {
-  const { members, zones } = toleranceOf(halvesOf(pieces));
-  return hasQuorum(halvesOf(pieces)) ? members * 1000 + zones : -1;
+function scoreOf(present: readonly PlannedMember[]): number {
+  const { members, zones } = toleranceOf(halvesOf(present));
+  return hasQuorum(halvesOf(present)) ? members * 1000 + zones : -1;
 }
 
 class Planner {
-  readonly steps: Step[] = [];
-  #pieces: Piece[];
+  readonly steps: PlannedStep[] = [];
+  #present: PlannedMember[];
   #leader: MemberId;
   readonly #edits: readonly KnownEdit[];
   /** The additions that are not made yet. */
   readonly #additions: KnownEdit[];
-  readonly #caughtUp: Set<Piece> = new Set();
+  readonly #caughtUp: Set<PlannedMember> = new Set();
 
   constructor({ members, leader }: Layout, edits: readonly KnownEdit[]) {
     this.#edits = edits;
     this.#leader = leader;
-    this.#pieces = members.map((member) => {
+    this.#present = members.map((member) => {
       const edit = edits.find(({ id }) => id === member.id);
       return { ...member, edit, name: edit !== undefined && isAddition(edit) ? this.#newName(edit) : member.name };
     });
@@ -71,7 +74,7 @@ class Planner {
   }
 
   get #isJoint(): boolean {
-    return this.#pieces.some(({ half }) => half !== "");
+    return this.#present.some(({ half }) => half !== "");
   }
 
   #newName(edit: KnownEdit): string {
@@ -79,101 +82,111 @@ class Planner {
     return isReused ? `${edit.member} (new)` : edit.member;
   }
 
-  #note(action: StepAction, description: string, about: readonly Piece[]): void {
+  #note(action: StepAction, description: string, about: readonly PlannedMember[]): void {
     const mayBeJoint = action === "enter-joint" || action === "move-leader";
     invariant(mayBeJoint || !this.#isJoint, "a plan changes members inside a joint configuration", () => ({ action }));
-    const state = stateOf(this.#pieces);
+    const state = stateOf(this.#present);
     this.steps.push({
       ...state,
       action,
       description,
-      mustBeUp: action === "catch-up" ? [...state.mustBeUp, ...namesOf(about)] : state.mustBeUp,
+      mustBeUp: action === "catch-up" ? [...state.mustBeUp, ...layoutNamesOf(about)] : state.mustBeUp,
       reversible: isReversible[action],
       edits: about.flatMap(({ edit }) => edit ?? []),
-      keepsQuorum: scoreOf(this.#pieces) >= 0,
+      keepsQuorum: scoreOf(this.#present) >= 0,
     });
   }
 
   #freeUrlsOf({ peerUrls }: KnownEdit): void {
-    const holds = (piece: Piece): boolean => isRemoved(piece) && piece.peerUrls.some((url) => peerUrls.includes(url));
-    for (const holder of this.#pieces.filter(holds)) this.#remove(holder);
+    const holds = (planned: PlannedMember): boolean =>
+      isRemoved(planned) && planned.peerUrls.some((url) => peerUrls.includes(url));
+    for (const holder of this.#present.filter(holds)) this.#remove(holder);
   }
 
   #add(edit: KnownEdit): void {
     this.#freeUrlsOf(edit);
-    const piece: Piece = { ...edit, name: this.#newName(edit), role: "learner", half: "", isHealthy: false, edit };
-    this.#pieces.push(piece);
-    this.#note("add-learner", `add ${nameOrId(piece)} as a learner`, [piece]);
+    const planned: PlannedMember = {
+      ...edit,
+      name: this.#newName(edit),
+      role: "learner",
+      half: "",
+      isHealthy: false,
+      edit,
+    };
+    this.#present.push(planned);
+    this.#note("add-learner", `add ${nameOrId(planned)} as a learner`, [planned]);
   }
 
-  #catchUp(learners: readonly Piece[]): void {
-    const behind = learners.filter((piece) => !this.#caughtUp.has(piece));
+  #catchUp(learners: readonly PlannedMember[]): void {
+    const behind = learners.filter((planned) => !this.#caughtUp.has(planned));
     if (behind.length === 0) return;
-    for (const piece of behind) {
-      piece.isHealthy = true;
-      this.#caughtUp.add(piece);
+    for (const planned of behind) {
+      planned.isHealthy = true;
+      this.#caughtUp.add(planned);
     }
     this.#note("catch-up", `wait until ${list(behind)} ${plural(behind.length, "has", "have")} caught up`, behind);
   }
 
   /** Without a voter that can take over, a later step moves the leader. */
-  #moveLeaderFrom(leaving: readonly Piece[]): void {
+  #moveLeaderFrom(leaving: readonly PlannedMember[]): void {
     const leader = leaving.find(({ id }) => id === this.#leader && id !== noMember);
-    const heirs = this.#pieces.filter((piece) => isVoter(piece) && piece.isHealthy && !leaving.includes(piece));
-    if (leader === undefined || heirs.length === 0) return;
+    const successors = this.#present.filter(
+      (planned) => isVoter(planned) && planned.isHealthy && !leaving.includes(planned),
+    );
+    if (leader === undefined || successors.length === 0) return;
     this.#leader = noMember;
     this.#note("move-leader", `hand over the leadership of ${nameOrId(leader)}`, [leader]);
   }
 
-  #remove(piece: Piece): void {
-    invariant(isRemoved(piece), "a plan removes a member that no edit removes", () => ({ id: piece.id }));
-    this.#moveLeaderFrom([piece]);
-    this.#pieces = this.#pieces.filter((other) => other !== piece);
-    this.#note("remove", `remove ${nameOrId(piece)}`, [piece]);
+  #remove(planned: PlannedMember): void {
+    invariant(isRemoved(planned), "a plan removes a member that no edit removes", () => ({ id: planned.id }));
+    this.#moveLeaderFrom([planned]);
+    this.#present = this.#present.filter((other) => other !== planned);
+    this.#note("remove", `remove ${nameOrId(planned)}`, [planned]);
   }
 
-  #giveVote(piece: Piece, half: "incoming" | ""): void {
-    invariant(gainsVote(piece), "a plan gives a vote that no edit asks for", () => ({ id: piece.id }));
-    invariant(this.#caughtUp.has(piece), "a plan gives a vote before the catch-up", () => ({ id: piece.id }));
-    Object.assign(piece, { role: "voter", half });
+  #giveVote(planned: PlannedMember, half: "incoming" | ""): void {
+    invariant(gainsVote(planned), "a plan gives a vote that no edit asks for", () => ({ id: planned.id }));
+    invariant(this.#caughtUp.has(planned), "a plan gives a vote before the catch-up", () => ({ id: planned.id }));
+    Object.assign(planned, { role: "voter", half });
   }
 
-  #promote(piece: Piece): void {
-    this.#giveVote(piece, "");
-    this.#note("promote", `give ${nameOrId(piece)} a vote`, [piece]);
+  #promote(planned: PlannedMember): void {
+    this.#giveVote(planned, "");
+    this.#note("promote", `give ${nameOrId(planned)} a vote`, [planned]);
   }
 
   #removeLearners(): void {
-    for (const piece of this.#pieces.filter((one) => isRemoved(one) && !isVoter(one))) this.#remove(piece);
+    for (const planned of this.#present.filter((one) => isRemoved(one) && !isVoter(one))) this.#remove(planned);
   }
 
-  #newLearners(): Piece[] {
-    return this.#pieces.filter((piece) => !isVoter(piece) && piece.edit?.action === "add-learner");
+  #newLearners(): PlannedMember[] {
+    return this.#present.filter((planned) => !isVoter(planned) && planned.edit?.action === "add-learner");
   }
 
   #changeVoters(): void {
-    const gaining = this.#pieces.filter(gainsVote);
-    const losing = this.#pieces.filter(losesVote);
+    const gaining = this.#present.filter(gainsVote);
+    const losing = this.#present.filter(losesVote);
     const [first, second] = [...gaining, ...losing];
     if (first === undefined) return;
     if (second === undefined && gainsVote(first)) return this.#promote(first);
     // A running member needs the joint configuration also alone, because it sends its clients away meanwhile.
     if (second === undefined && isRemoved(first) && !first.isHealthy) return this.#remove(first);
     this.#moveLeaderFrom(losing);
-    for (const piece of gaining) this.#giveVote(piece, "incoming");
-    for (const piece of losing) piece.half = "outgoing";
+    for (const planned of gaining) this.#giveVote(planned, "incoming");
+    for (const planned of losing) planned.half = "outgoing";
     this.#note("enter-joint", "enter the joint configuration", [...gaining, ...losing]);
     this.#leaveJoint();
   }
 
   #leaveJoint(): void {
-    const losing = this.#pieces.filter(({ half }) => half === "outgoing");
+    const losing = this.#present.filter(({ half }) => half === "outgoing");
     this.#moveLeaderFrom(losing);
-    for (const piece of losing) piece.role = "learner";
-    for (const piece of this.#pieces) piece.half = "";
+    for (const planned of losing) planned.role = "learner";
+    for (const planned of this.#present) planned.half = "";
     const removed = losing.filter(isRemoved);
-    const demoted = losing.filter((piece) => !isRemoved(piece));
-    this.#pieces = this.#pieces.filter((piece) => !removed.includes(piece));
+    const demoted = losing.filter((planned) => !isRemoved(planned));
+    this.#present = this.#present.filter((planned) => !removed.includes(planned));
     const effects = [
       ...(removed.length === 0 ? [] : [`; remove ${list(removed)}`]),
       ...(demoted.length === 0 ? [] : [`; demote ${list(demoted)}`]),
@@ -185,7 +198,7 @@ class Planner {
     if (this.#isJoint) this.#leaveJoint();
     for (const edit of this.#additions) this.#freeUrlsOf(edit);
     for (const edit of this.#additions) this.#add(edit);
-    this.#catchUp([...this.#pieces.filter(gainsVote), ...this.#newLearners()]);
+    this.#catchUp([...this.#present.filter(gainsVote), ...this.#newLearners()]);
     this.#changeVoters();
     this.#removeLearners();
   }
@@ -194,12 +207,12 @@ class Planner {
   singly(): void {
     if (this.#isJoint) this.#leaveJoint();
     this.#removeLearners();
-    for (const piece of this.#pieces.filter((one) => isRemoved(one) && !one.isHealthy)) this.#remove(piece);
+    for (const planned of this.#present.filter((one) => isRemoved(one) && !one.isHealthy)) this.#remove(planned);
     const voters = this.#additions.filter(({ action }) => action === "add");
     for (;;) {
-      const next = this.#pieces.some(gainsVote) ? undefined : voters.shift();
+      const next = this.#present.some(gainsVote) ? undefined : voters.shift();
       if (next !== undefined) this.#add(next);
-      this.#catchUp(this.#pieces.filter(gainsVote));
+      this.#catchUp(this.#present.filter(gainsVote));
       const safest = this.#safestChange();
       if (safest === undefined) break;
       if (gainsVote(safest)) this.#promote(safest);
@@ -212,26 +225,26 @@ class Planner {
   /** Asserts that the steps lead to the wanted members. */
   verify(): void {
     invariant(!this.#isJoint, "a plan ends in a joint configuration");
-    invariant(!this.#pieces.some(gainsVote), "a plan leaves out a promotion");
-    invariant(!this.#pieces.some(isRemoved), "a plan leaves out a removal");
-    const isAdded = (addition: KnownEdit): boolean => this.#pieces.some(({ edit }) => edit === addition);
+    invariant(!this.#present.some(gainsVote), "a plan leaves out a promotion");
+    invariant(!this.#present.some(isRemoved), "a plan leaves out a removal");
+    const isAdded = (addition: KnownEdit): boolean => this.#present.some(({ edit }) => edit === addition);
     invariant(this.#additions.every(isAdded), "a plan leaves out an addition");
   }
 
   /** Of equally safe changes, promotions come first, and the leader goes last. */
-  #safestChange(): Piece | undefined {
-    const leaving = this.#pieces.filter(isRemoved);
+  #safestChange(): PlannedMember | undefined {
+    const leaving = this.#present.filter(isRemoved);
     leaving.sort((a, b) => Number(a.id === this.#leader) - Number(b.id === this.#leader));
-    const scoreAfter = (piece: Piece): number => {
-      const others = this.#pieces.filter((other) => other !== piece);
-      return scoreOf(isRemoved(piece) ? others : [...others, { ...piece, role: "voter" }]);
+    const scoreAfter = (planned: PlannedMember): number => {
+      const others = this.#present.filter((other) => other !== planned);
+      return scoreOf(isRemoved(planned) ? others : [...others, { ...planned, role: "voter" }]);
     };
-    return [...this.#pieces.filter(gainsVote), ...leaving].sort((a, b) => scoreAfter(b) - scoreAfter(a))[0];
+    return [...this.#present.filter(gainsVote), ...leaving].sort((a, b) => scoreAfter(b) - scoreAfter(a))[0];
   }
 }
 
 /** Returns the steps that are left. @param edits from `resolveEdits`. Single steps cannot demote. */
-export function stepsFor(layout: Layout, edits: readonly KnownEdit[]): Step[] {
+export function stepsFor(layout: Layout, edits: readonly KnownEdit[]): PlannedStep[] {
   const planner = new Planner(layout, edits);
   if (layout.isSingleSteps) planner.singly();
   else planner.jointly();

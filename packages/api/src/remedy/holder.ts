@@ -26,7 +26,7 @@ export interface Holder {
   /** Undefined if the files do not tell it. */
   readonly id: MemberId | undefined;
   /** The same number for all holders whose logs have not forked. */
-  readonly history: number;
+  readonly timeline: number;
   readonly condition: HolderCondition;
   readonly last: LogEnd;
   readonly commit: LogIndex;

@@ -4,12 +4,12 @@ import { shellCommand } from "../advice.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
 
 /** `flags` is Quorate with etcd's flags or `quorate join`. `unknown` is Quorate, if damaged files do not tell its line. */
-export type StartLine = "etcd" | "flags" | "start" | "unknown";
+export type StartMode = "etcd" | "flags" | "start" | "unknown";
 
 /** A step has a placeholder for each fact that is missing. */
-export interface Machine {
+export interface AdvisedMachine {
   readonly name: string;
-  readonly line: StartLine;
+  readonly startMode: StartMode;
   readonly peerUrls: readonly string[];
   readonly id?: MemberId | undefined;
   readonly pod?: { readonly name: string; readonly namespace: string } | undefined;
@@ -28,21 +28,22 @@ export interface Machine {
 export const devTokenPrefix = "quorate-dev-";
 
 /** A pod of a StatefulSet has the host name `POD.SERVICE.NAMESPACE.svc`. That is known also while it does not answer. */
-export function podAt([url = ""]: readonly string[]): Machine["pod"] {
+export function podAt([url = ""]: readonly string[]): AdvisedMachine["pod"] {
   const [, name, namespace] = /\/\/(\w[\w-]*)\.[\w-]+\.(\w[\w-]*)\.svc[.:]/.exec(url) ?? [];
   return name === undefined || namespace === undefined ? undefined : { name, namespace };
 }
 
-export const usesStartLine = (rows: readonly MemberHealth[]): boolean => rows.some(({ contacts }) => contacts !== "");
+export const usesQuorateStart = (rows: readonly MemberHealth[]): boolean =>
+  rows.some(({ contacts }) => contacts !== "");
 
 export const usesClusterKey = (rows: readonly MemberHealth[]): boolean =>
   rows.some(({ accessFlags }) => accessFlags.includes("--cluster-key"));
 
 /** A member that has not told its flags is taken to start as the others do. */
-export function machineIn(rows: readonly MemberHealth[], row: MemberHealth, name: string, ctl: string): Machine {
+export function machineIn(rows: readonly MemberHealth[], row: MemberHealth, name: string, ctl: string): AdvisedMachine {
   const { id, peerUrls, isForeign, accessFlags, state } = row;
-  const isStart = usesStartLine(accessFlags.length > 0 ? [row] : rows) && (!isForeign || state === "unstarted");
-  return { id, name, peerUrls, ctl, pod: podAt(peerUrls), line: isStart ? "start" : isForeign ? "etcd" : "flags" };
+  const isStart = usesQuorateStart(accessFlags.length > 0 ? [row] : rows) && (!isForeign || state === "unstarted");
+  return { id, name, peerUrls, ctl, pod: podAt(peerUrls), startMode: isStart ? "start" : isForeign ? "etcd" : "flags" };
 }
 
 /** Returns the command for the machine of this member, which names all others. Undefined if the member lacks it. */

@@ -3,13 +3,13 @@ import { hexId } from "@quorate/base";
 import { shellCommand } from "../advice.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
 import { fenceKindOf } from "../wire-texts.ts";
-import { newMachineWords, podAt, usesStartLine } from "./machine.ts";
-import type { Action, Advice, AdviceStep } from "./printer.ts";
-import { writesAtStake } from "./status-holders.ts";
+import { newMachineWords, podAt, usesQuorateStart } from "./machine.ts";
+import type { OperatorAction, Advice, AdviceStep } from "./printer.ts";
+import { writesAtRisk } from "./status-holders.ts";
 
 type Rows = readonly MemberHealth[];
 
-const when = (onlyIf: string, ...actions: Action[]): Advice => ({ onlyIf, actions });
+const when = (onlyIf: string, ...actions: OperatorAction[]): Advice => ({ onlyIf, actions });
 
 export const compareDirectories: AdviceStep = {
   text: "Stop all members, and compare their data directories. This prints the next steps.",
@@ -17,7 +17,7 @@ export const compareDirectories: AdviceStep = {
 };
 
 /** Lets a member return as a new one. Only another member of Quorate can grant `--rejoin`. */
-export function replacementOf(rows: Rows, { id }: MemberHealth): Action[] {
+export function replacementOf(rows: Rows, { id }: MemberHealth): OperatorAction[] {
   return rows.some((one) => one.id !== id && !one.isForeign) ? ["replace"] : ["stop", "move-away", "remove", "add"];
 }
 
@@ -31,7 +31,7 @@ function succession(rows: Rows, { id, name, role, zone, isForeign, peerUrls }: M
   const working = rows.filter((one) => one.role === "voter" && one.state === "healthy");
   if (isForeign && working.every((one) => one.isForeign)) return [when(gone, "remove", "add-another")];
   const urls = working.flatMap(({ clientUrls }) => clientUrls);
-  const [note, ...flags] = usesStartLine(rows)
+  const [note, ...flags] = usesQuorateStart(rows)
     ? ["Add the other flags of the members.", `--name=${name}`]
     : ["Add its --data-dir, and the flags for TLS and --user if needed.", "--name", "NAME", "--replace", hexId(id)];
   const run = shellCommand(...newMachineWords(rows, urls), ...flags, ...(zone === "" ? [] : [`--zone=${zone}`]));
@@ -41,21 +41,24 @@ function succession(rows: Rows, { id, name, role, zone, isForeign, peerUrls }: M
 function forFenced(rows: Rows, member: MemberHealth, hasQuorum: boolean): Advice[] {
   if (fenceKindOf(member.reason) === "copy")
     return [{ text: "Start the other members. It votes again by itself when enough of them have told it their logs." }];
-  const atStake = writesAtStake(rows, member);
+  const atRisk = writesAtRisk(rows, member);
   const text = `${member.name || "It"} has keys, and the other members have none. Keep its data directory in place.`;
-  if (atStake === "all") return [{ text }, compareDirectories];
+  if (atRisk === "all") return [{ text }, compareDirectories];
   const old = when("its old data still exists, for example on a volume that is not mounted", "start-old");
   const onlyIf = [
     ...(hasQuorum ? [] : ["its old data is lost and the quorum is back"]),
-    ...(atStake === "none" ? [] : [`its own writes up to revision ${member.revision} can be set aside`]),
+    ...(atRisk === "none" ? [] : [`its own writes up to revision ${member.revision} can be set aside`]),
   ].join(", and ");
-  const keep = atStake === "none" ? [] : [{ ...compareDirectories, onlyIf: "its data is the one to keep" }];
+  const keep = atRisk === "none" ? [] : [{ ...compareDirectories, onlyIf: "its data is the one to keep" }];
   return [old, ...keep, when(onlyIf, ...replacementOf(rows, member))];
 }
 
 /** Empty for a state that needs no start and no change of members. Without a quorum, no such change works. */
 export function memberAdvice(rows: Rows, member: MemberHealth, hasQuorum: boolean): Advice[] {
-  const ways = (first: Action, ...changes: Advice[]): Advice[] => [{ actions: [first] }, ...(hasQuorum ? changes : [])];
+  const ways = (first: OperatorAction, ...changes: Advice[]): Advice[] => [
+    { actions: [first] },
+    ...(hasQuorum ? changes : []),
+  ];
   if (member.state === "unstarted") return ways("first-start", when("it was added by mistake", "remove"));
   if (member.state === "crash-looping") return ways("read-log", when("it cannot be repaired", "remove"));
   if (member.state === "fenced") return forFenced(rows, member, hasQuorum);

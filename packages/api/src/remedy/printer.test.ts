@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { newMemberHealth } from "../gen/quorate.gen.ts";
-import { type Machine, machineIn, podAt, type StartLine } from "./machine.ts";
+import { type AdvisedMachine, machineIn, podAt, type StartMode } from "./machine.ts";
 import { memberAdvice } from "./member-advice.ts";
 import { type ActionName, actionSteps, adviceSentences, adviceSteps, clauseFor } from "./printer.ts";
 import { lastResortOf } from "./remedy-text.ts";
 
 const urls = { host: "http://m1:2380", pod: "https://q-1.q.prod.svc:2380" };
-type Place = keyof typeof urls;
+type Host = keyof typeof urls;
 
-const never: Record<StartLine | Place | "all", RegExp> = {
+const never: Record<StartMode | Host | "all", RegExp> = {
   all: /undefined|\brm\b|delete pvc/,
   etcd: /--rejoin|quorate (start|join|recover)|(stop|restart|-u) quorate/,
   flags: /quorate start|(stop|restart|-u) etcd/,
@@ -21,7 +21,7 @@ const never: Record<StartLine | Place | "all", RegExp> = {
 const usual = /as usual/;
 const added = /member add --peer-urls=\S+ -- m1.*has printed/;
 /** The start line chooses the pattern, then the place, and then `other`. */
-const wanted: Record<ActionName, Partial<Record<StartLine | Place, RegExp>> & { other: RegExp }> = {
+const wanted: Record<ActionName, Partial<Record<StartMode | Host, RegExp>> & { other: RegExp }> = {
   stop: { pod: /pod stopped/, other: /systemctl stop/ },
   restart: { pod: /persistent volume.*kubectl -n prod delete pod q-1/, other: /systemctl restart/ },
   "read-log": { pod: /kubectl -n prod logs --tail=100 q-1/, other: /journalctl -u/ },
@@ -42,41 +42,53 @@ const wanted: Record<ActionName, Partial<Record<StartLine | Place, RegExp>> & { 
 };
 
 const textOf = (steps): string => steps.map(({ text, command = "" }) => `${text} ${command}`).join(" ");
-const inPlaces = (...lines: StartLine[]) => lines.flatMap((line) => Object.keys(urls).map((place) => [line, place]));
+const onHosts = (...lines: StartMode[]) =>
+  lines.flatMap((startMode) => Object.keys(urls).map((host) => [startMode, host]));
 
-function expectFit(text: string, line: StartLine, place: Place): void {
-  for (const pattern of [never.all, never[line], never[place]]) expect(text).not.toMatch(pattern);
+function expectFit(text: string, startMode: StartMode, host: Host): void {
+  for (const pattern of [never.all, never[startMode], never[host]]) expect(text).not.toMatch(pattern);
 }
 
-test.each(inPlaces("etcd", "flags", "start", "unknown"))("each action fits the line %s on a %s", (line, place) => {
-  const peerUrls = [urls[place]];
+test.each(onHosts("etcd", "flags", "start", "unknown"))("each action fits the line %s on a %s", (startMode, host) => {
+  const peerUrls = [urls[host]];
   const paths = { dataDir: "/d", walDir: "/w" };
-  const machine: Machine = { id: 0xa1n, name: "m1", ctl: "ctl", line, peerUrls, pod: podAt(peerUrls), ...paths };
+  const machine: AdvisedMachine = {
+    id: 0xa1n,
+    name: "m1",
+    ctl: "ctl",
+    startMode,
+    peerUrls,
+    pod: podAt(peerUrls),
+    ...paths,
+  };
   for (const [action, patterns] of Object.entries(wanted)) {
     const text = textOf(actionSteps(machine, [action]));
-    expect(text, action).toMatch(patterns[line] ?? patterns[place] ?? patterns.other);
+    expect(text, action).toMatch(patterns[startMode] ?? patterns[host] ?? patterns.other);
     const own = clauseFor({ ...machine, own: { listsOthers: false } }, action);
-    expectFit([text, clauseFor(machine, action), own].join("\n"), line, place);
+    expectFit([text, clauseFor(machine, action), own].join("\n"), startMode, host);
   }
 });
 
 const row = (id: bigint, more = {}) => ({ ...newMemberHealth(), id, role: "voter", state: "healthy", ...more });
 
-test.each(inPlaces("etcd", "flags", "start"))("the advice for each state fits the line %s on a %s", (line, place) => {
-  const all = { peerUrls: [urls[place]], isForeign: line === "etcd" };
-  const told = { ...all, contacts: line === "start" ? "m" : "" };
-  for (const state of ["unstarted", "unreachable", "crash-looping", "fenced"]) {
-    const rows = [row(1n, { ...all, state }), row(2n, told), row(3n, told)];
-    const machine = machineIn(rows, rows[0], "m1", "ctl");
-    const advice = memberAdvice(rows, rows[0], true);
-    expect(advice).not.toEqual([]);
-    expectFit(textOf(adviceSteps(machine, advice)) + adviceSentences(machine, advice).join(), line, place);
-  }
-});
+test.each(onHosts("etcd", "flags", "start"))(
+  "the advice for each state fits the line %s on a %s",
+  (startMode, host) => {
+    const all = { peerUrls: [urls[host]], isForeign: startMode === "etcd" };
+    const told = { ...all, contacts: startMode === "start" ? "m" : "" };
+    for (const state of ["unstarted", "unreachable", "crash-looping", "fenced"]) {
+      const rows = [row(1n, { ...all, state }), row(2n, told), row(3n, told)];
+      const machine = machineIn(rows, rows[0], "m1", "ctl");
+      const advice = memberAdvice(rows, rows[0], true);
+      expect(advice).not.toEqual([]);
+      expectFit(textOf(adviceSteps(machine, advice)) + adviceSentences(machine, advice).join(), startMode, host);
+    }
+  },
+);
 
 test("a member that tells etcd's flags gets their steps among members with quorate start", () => {
   const rows = [row(1n, { accessFlags: ["--insecure"] }), row(2n, { contacts: "m" }), row(3n)];
-  expect(rows.map((one) => machineIn(rows, one, "", "").line)).toEqual(["flags", "start", "start"]);
+  expect(rows.map((one) => machineIn(rows, one, "", "").startMode)).toEqual(["flags", "start", "start"]);
 });
 
 test("the last resort for quorate start is no forced start, also if recover is not possible", () => {
@@ -94,7 +106,7 @@ test.each([
 
 test("no action for a member of quorate dev names a service manager, and its log is a file", () => {
   const dev = { key: 1, logFile: "/my dir/m1.log" };
-  const machine: Machine = { name: "m1", line: "flags", peerUrls: [urls.host], dev };
+  const machine: AdvisedMachine = { name: "m1", startMode: "flags", peerUrls: [urls.host], dev };
   for (const one of [machine, { ...machine, dev: {} }])
     expect(textOf(actionSteps(one, Object.keys(wanted)))).not.toMatch(/systemctl|journalctl|undefined/);
   expect(actionSteps(machine, ["read-log"])[0].command).toBe("tail -n 100 '/my dir/m1.log'");

@@ -4,7 +4,7 @@
  */
 import { hexId } from "@quorate/base";
 import { shellCommand, shellWord } from "../advice.ts";
-import type { Machine } from "./machine.ts";
+import type { AdvisedMachine } from "./machine.ts";
 
 export interface Wording {
   /** An imperative in lower case, without a full stop. */
@@ -25,7 +25,7 @@ type MemberAction = "rejoin" | "add" | "join" | "replace" | "add-another" | "rem
 export type ActionName = ProcessAction | FileAction | StartAction | MemberAction;
 
 /** A verdict words an action itself if no other verdict has it. */
-export type Action = ActionName | Wording;
+export type OperatorAction = ActionName | Wording;
 
 export const forceFlags = "--force-new-cluster --jump-revision";
 
@@ -33,17 +33,21 @@ export const forceFlags = "--force-new-cluster --jump-revision";
 export const directoryWord = (path: string | undefined): string =>
   path === undefined ? '"${DATA_DIR:?}"' : shellWord(path.replace(/(?<=.)\/+$/, ""));
 
-const unit = ({ line }: Machine): string => (line === "etcd" ? "etcd" : "quorate");
-const idOf = ({ id }: Machine): string => (id === undefined ? "ID" : hexId(id));
-const kubectl = ({ pod }: Machine, verb: string): string | undefined =>
+const unit = ({ startMode }: AdvisedMachine): string => (startMode === "etcd" ? "etcd" : "quorate");
+const idOf = ({ id }: AdvisedMachine): string => (id === undefined ? "ID" : hexId(id));
+const kubectl = ({ pod }: AdvisedMachine, verb: string): string | undefined =>
   pod && `kubectl -n ${pod.namespace} ${verb} ${pod.name}`;
-const change = ({ ctl = "quoratectl --endpoints CLIENT_URL" }: Machine, ...words: string[]): string =>
+const change = ({ ctl = "quoratectl --endpoints CLIENT_URL" }: AdvisedMachine, ...words: string[]): string =>
   `${ctl} member ${shellCommand(...words)}`;
 
-const start = (m: Machine, how: string): string => `start ${m.own ? "this member" : "it"} ${how}`;
+const start = (m: AdvisedMachine, how: string): string => `start ${m.own ? "this member" : "it"} ${how}`;
 
 /** Returns the same step for the data directory, and for a separate directory of the log. */
-function forDirectories(m: Machine, clause: (what: string) => string, local: (dir: string) => string): Wording[] {
+function forDirectories(
+  m: AdvisedMachine,
+  clause: (what: string) => string,
+  local: (dir: string) => string,
+): Wording[] {
   if (m.own) return [{ clause: clause(m.walDir ? "--data-dir with --wal-dir" : "--data-dir") }];
   const note = m.dataDir === undefined ? "First set DATA_DIR to its path, without a slash at the end." : undefined;
   const ofLog = m.walDir ? [{ clause: clause("its --wal-dir"), local: local(directoryWord(m.walDir)) }] : [];
@@ -51,7 +55,7 @@ function forDirectories(m: Machine, clause: (what: string) => string, local: (di
 }
 
 /** `quorate dev` stops and starts a member with one key. Without a terminal, it prints the command that starts one. */
-const devStep = (verb: "stop" | "start", { key }: NonNullable<Machine["dev"]>): Wording => ({
+const devStep = (verb: "stop" | "start", { key }: NonNullable<AdvisedMachine["dev"]>): Wording => ({
   clause: key === undefined ? `${verb} it` : `${verb} it: press ${key} in the terminal of \`quorate dev\``,
   note:
     key !== undefined && verb === "start"
@@ -59,7 +63,7 @@ const devStep = (verb: "stop" | "start", { key }: NonNullable<Machine["dev"]>): 
       : undefined,
 });
 
-const table: Readonly<Record<ActionName, (m: Machine) => Action | readonly Action[]>> = {
+const table: Readonly<Record<ActionName, (m: AdvisedMachine) => OperatorAction | readonly OperatorAction[]>> = {
   stop: (m) => {
     if (m.dev) return devStep("stop", m.dev);
     return m.pod ? { clause: "keep its pod stopped" } : { clause: "stop it", local: `systemctl stop ${unit(m)}` };
@@ -92,7 +96,7 @@ const table: Readonly<Record<ActionName, (m: Machine) => Action | readonly Actio
   "start-old": (m) => ({ clause: start(m, `with its old ${m.pod ? "volume" : "data directory"}`) }),
   "first-start": (m) => {
     const flag = ", and with --initial-cluster-state=existing if it was added to a running cluster";
-    return { clause: start(m, `with the peer URL ${m.peerUrls.join()}${m.line === "start" ? "" : flag}`) };
+    return { clause: start(m, `with the peer URL ${m.peerUrls.join()}${m.startMode === "start" ? "" : flag}`) };
   },
   "trust-copy": (m) => ({
     clause: start(m, "once with --trust-copy"),
@@ -100,26 +104,26 @@ const table: Readonly<Record<ActionName, (m: Machine) => Action | readonly Actio
   }),
   force: (m) => {
     // `quorate start` refuses these flags. Doctor chooses between `recover` and `init --from`.
-    if (m.line === "start")
+    if (m.startMode === "start")
       return { clause: "ask for the steps", run: `quorateutl doctor ${directoryWord(m.dataDir)}` };
     const note =
-      m.line === "etcd"
+      m.startMode === "etcd"
         ? "This removes all other members. Then take the flag out of its settings. With Quorate, add --jump-revision; with etcd, restart all clients that watch."
         : "This removes all other members, and makes watchers read again. Then take both flags out of its settings.";
-    return { clause: start(m, `once with ${m.line === "etcd" ? "--force-new-cluster" : forceFlags}`), note };
+    return { clause: start(m, `once with ${m.startMode === "etcd" ? "--force-new-cluster" : forceFlags}`), note };
   },
   rejoin: (m) => {
-    if (m.line === "start") return "start";
-    if (m.line === "etcd") return ["remove", "add"];
+    if (m.startMode === "start") return "start";
+    if (m.startMode === "etcd") return ["remove", "add"];
     const list = m.own?.listsOthers === false ? " and an --initial-cluster with all members" : "";
     const note =
       "It replaces itself, and gets the data of the others. If it has an --initial-cluster, that must list them.";
     return { clause: start(m, `with --rejoin${list}`), note, run: kubectl(m, "delete pod") };
   },
   add: (m) => {
-    if (m.line === "start") return "start";
+    if (m.startMode === "start") return "start";
     const run = change(m, "add", `--peer-urls=${m.peerUrls.join() || "URL"}`, "--", m.name);
-    const other = m.line === "unknown" ? ", or with its line of `quorate start`" : "";
+    const other = m.startMode === "unknown" ? ", or with its line of `quorate start`" : "";
     const clause = start(m, `with the settings that this has printed${other}`);
     return [
       { clause: `add ${m.name} when all members are healthy`, run },
@@ -128,7 +132,7 @@ const table: Readonly<Record<ActionName, (m: Machine) => Action | readonly Actio
   },
   join: (m) => {
     const run = shellCommand("quorate", "join", "CLIENT_URL", "--name", m.name);
-    return m.line === "flags" && !m.pod ? { clause: "join with a client URL of that cluster", run } : "add";
+    return m.startMode === "flags" && !m.pod ? { clause: "join with a client URL of that cluster", run } : "add";
   },
   // A pod keeps its claim until the last step deletes it.
   replace: (m) => (m.pod ? ["move-away", "rejoin"] : ["stop", "move-away", "rejoin"]),
@@ -139,12 +143,12 @@ const table: Readonly<Record<ActionName, (m: Machine) => Action | readonly Actio
   remove: (m) => ({ clause: `remove ${m.name}`, run: change(m, "remove", idOf(m)) }),
   // `quorate start` records a new address by itself.
   "update-url": (m) =>
-    m.line === "start"
+    m.startMode === "start"
       ? []
       : { clause: "record its new peer URL", run: change(m, "update", idOf(m), "--peer-urls=URL") },
 };
 
-const wordingsOf = (machine: Machine, actions: readonly Action[]): Wording[] =>
+const wordingsOf = (machine: AdvisedMachine, actions: readonly OperatorAction[]): Wording[] =>
   actions.flatMap((one) => (typeof one === "string" ? wordingsOf(machine, [table[one](machine)].flat()) : one));
 
 export interface AdviceStep {
@@ -158,11 +162,15 @@ export interface AdviceStep {
 }
 
 /** One way to deal with a member, or a step that is the same for all machines. */
-export type Advice = { readonly actions: readonly Action[]; readonly onlyIf?: string } | AdviceStep;
+export type Advice = { readonly actions: readonly OperatorAction[]; readonly onlyIf?: string } | AdviceStep;
 
 const sentence = (clause: string): string => `${clause.charAt(0).toUpperCase()}${clause.slice(1)}.`;
 
-export const actionSteps = (machine: Machine, actions: readonly Action[], onlyIf?: string): AdviceStep[] =>
+export const actionSteps = (
+  machine: AdvisedMachine,
+  actions: readonly OperatorAction[],
+  onlyIf?: string,
+): AdviceStep[] =>
   wordingsOf(machine, actions).map(({ clause, note, run, local }) => ({
     text: note === undefined ? sentence(clause) : `${sentence(clause)} ${note}`,
     ...(run === undefined ? { ...(local && { command: local }), on: machine.name } : { command: run }),
@@ -170,15 +178,15 @@ export const actionSteps = (machine: Machine, actions: readonly Action[], onlyIf
   }));
 
 /** Returns the actions as part of a sentence: in lower case, and without a full stop. */
-export function clauseFor(machine: Machine, ...actions: readonly Action[]): string {
+export function clauseFor(machine: AdvisedMachine, ...actions: readonly OperatorAction[]): string {
   const all = wordingsOf(machine, actions).map(({ clause, run }) => (run ? `${clause}: \`${run}\`` : clause));
   return all.map((clause, at) => (at > 0 && at === all.length - 1 ? `and ${clause}` : clause)).join(", ");
 }
 
-export const adviceSteps = (machine: Machine, advice: readonly Advice[]): AdviceStep[] =>
+export const adviceSteps = (machine: AdvisedMachine, advice: readonly Advice[]): AdviceStep[] =>
   advice.flatMap((one) => ("text" in one ? one : actionSteps(machine, one.actions, one.onlyIf)));
 
-export const adviceSentences = (machine: Machine, advice: readonly Advice[]): string[] =>
+export const adviceSentences = (machine: AdvisedMachine, advice: readonly Advice[]): string[] =>
   advice.map((one, at) => {
     if ("text" in one)
       return `${one.onlyIf ? `If ${one.onlyIf}: ` : ""}${one.text}${one.command ? ` \`${one.command}\`` : ""}`;

@@ -1,7 +1,7 @@
 /** A remedy in one sentence, for logs, refusals and the status. Doctor prints it as steps. */
 import type { MemberHealth } from "../gen/quorate.gen.ts";
 import type { Holder } from "./holder.ts";
-import { recoverCommand, usesStartLine } from "./machine.ts";
+import { recoverCommand, usesQuorateStart } from "./machine.ts";
 import { forceFlags } from "./printer.ts";
 import { type Remedy, remedyFor } from "./remedy.ts";
 import { statusHolders } from "./status-holders.ts";
@@ -41,5 +41,5 @@ export function lastResortOf(rows: readonly MemberHealth[], nameOf: (row: Member
   const holders = statusHolders(rows);
   const running = holders.map(({ row }) => row);
   const recover = running.some(({ isForeign }) => isForeign) ? undefined : running.map(recoverCommand).find(Boolean);
-  return lastResortText(remedyFor(holders), ({ row }) => nameOf(row), { recover, isStart: usesStartLine(rows) });
+  return lastResortText(remedyFor(holders), ({ row }) => nameOf(row), { recover, isStart: usesQuorateStart(rows) });
 }

@@ -5,7 +5,7 @@ const ids = (...numbers) => numbers.map(BigInt);
 /** The member with this number, in a cluster of three. Its log ends at `index`, and is committed up to 90. */
 const m = (number, condition = "intact", index = 100, { term = 2, ...more } = {}) => ({
   id: number === undefined ? undefined : BigInt(number),
-  history: 0,
+  timeline: 0,
   condition,
   last: { term, index },
   commit: 90,
@@ -19,11 +19,11 @@ const one = [ids(1)];
 const two = [ids(1, 2)];
 const three = [ids(1, 2, 3)];
 const five = [ids(1, 2, 3, 4, 5)];
-const stray = (number, hasWrites) => m(number, "intact", 200, { term: 9, history: 1, hasWrites });
+const diverged = (number, hasWrites) => m(number, "intact", 200, { term: 9, timeline: 1, hasWrites });
 
 function words(remedy) {
   const of = (holders) => holders.map(({ id }) => id ?? "?").join("");
-  if (remedy.kind === "choose") return remedy.histories.map((history) => words(history.remedy)).join(" | ");
+  if (remedy.kind === "choose") return remedy.timelines.map((timeline) => words(timeline.remedy)).join(" | ");
   if (remedy.kind === "bring-back")
     return `${remedy.needed} of ${remedy.missing.join("")}, or ${words(remedy.otherwise)}`;
   const who = remedy.trust ?? remedy.start ?? (remedy.from ? [remedy.from] : []);
@@ -89,10 +89,14 @@ test.each([
   [
     "a single member and an empty majority",
     "start 1, replace 23",
-    [...among(one, [m(1)]), stray(2, false), stray(3, false)],
+    [...among(one, [m(1)]), diverged(2, false), diverged(3, false)],
   ],
-  ["a survivor and an empty majority", "force 1, replace 23", [m(1), stray(2, false), stray(3, false)]],
-  ["writes in two histories", "start 23, replace 1 | force 1, replace 23", [m(1), stray(2, true), stray(3, true)]],
+  ["a survivor and an empty majority", "force 1, replace 23", [m(1), diverged(2, false), diverged(3, false)]],
+  [
+    "writes in two histories",
+    "start 23, replace 1 | force 1, replace 23",
+    [m(1), diverged(2, true), diverged(3, true)],
+  ],
 ])("the remedy for %s is: %s", (_, expected, holders) => {
   expect(words(remedyFor(holders))).toBe(expected);
 });

@@ -30,7 +30,7 @@ export type Remedy<One extends Holder = Holder> =
     }
   | LastResort<One>
   /** Only the operator knows which writes to set aside. Each history has the holders of the others in `replace`. */
-  | { readonly kind: "choose"; readonly histories: readonly History<One>[] };
+  | { readonly kind: "choose"; readonly timelines: readonly TimelineRemedy<One>[] };
 
 export type LastResort<One extends Holder = Holder> =
   /** `trust` starts once with `--trust-copy`, and `start` as usual. */
@@ -46,7 +46,7 @@ export type LastResort<One extends Holder = Holder> =
   | { readonly kind: "rebuild"; readonly from: One }
   | { readonly kind: "restore-backup" };
 
-export interface History<One extends Holder = Holder> {
+export interface TimelineRemedy<One extends Holder = Holder> {
   /** The newest log is first. */
   readonly holders: readonly One[];
   readonly remedy: Remedy<One>;
@@ -116,15 +116,15 @@ function remedyWithin<One extends Holder>(own: readonly One[], all: readonly One
       : { ...asUsual, kind: "trust-copy", trust, start: members.filter((one) => !trust.includes(one)) };
   const missing = votersOf(best).filter((id) => !has(all, id));
   // Each directory without an ID, or with that of another history, stands on the machine of a missing voter.
-  const unknown = all.filter((one) => one.id === undefined || (one.history !== best.history && !isMember(one)));
+  const unknown = all.filter((one) => one.id === undefined || (one.timeline !== best.timeline && !isMember(one)));
   if (missing.length <= unknown.length) return otherwise;
   const needed = Math.max(1, Math.min(missing.length, lackingVotes(best, sure)));
   return { kind: "bring-back", missing, needed, otherwise };
 }
 
 /** A history without writes never wins against one with writes, however many members it has. */
-export const historiesToKeep = <One extends Pick<Holder, "hasWrites">>(histories: readonly One[][]): One[][] =>
-  histories.filter((own) => own.some(({ hasWrites }) => hasWrites));
+export const timelinesToKeep = <One extends Pick<Holder, "hasWrites">>(timelines: readonly One[][]): One[][] =>
+  timelines.filter((own) => own.some(({ hasWrites }) => hasWrites));
 
 /**
  * Returns the mildest remedy that keeps everything that the holders can yield.
@@ -133,14 +133,14 @@ export const historiesToKeep = <One extends Pick<Holder, "hasWrites">>(histories
  * @returns a remedy that refers to the given objects.
  */
 export function remedyFor<One extends Holder>(holders: readonly One[]): Remedy<One> {
-  const histories = [...new Set(holders.map(({ history }) => history))]
-    .map((history) => ranked(holders.filter((one) => one.history === history)))
+  const timelines = [...new Set(holders.map(({ timeline }) => timeline))]
+    .map((timeline) => ranked(holders.filter((one) => one.timeline === timeline)))
     .filter((own) => own.length > 0)
     .sort((a, b) => b.length - a.length);
-  const written = historiesToKeep(histories);
+  const written = timelinesToKeep(timelines);
   if (written.length > 1) {
-    return { kind: "choose", histories: written.map((own) => ({ holders: own, remedy: remedyWithin(own, holders) })) };
+    return { kind: "choose", timelines: written.map((own) => ({ holders: own, remedy: remedyWithin(own, holders) })) };
   }
-  const own = written[0] ?? histories[0];
+  const own = written[0] ?? timelines[0];
   return own === undefined ? { kind: "restore-backup" } : remedyWithin(own, holders);
 }

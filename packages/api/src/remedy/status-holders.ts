@@ -10,7 +10,7 @@ export interface StatusHolder<Row> extends Holder {
 }
 
 /** A fenced member that is no copy has another disk or history. */
-const isStray = ({ state, reason }: MemberHealth): boolean => state === "fenced" && fenceKindOf(reason) !== "copy";
+const isDiverged = ({ state, reason }: MemberHealth): boolean => state === "fenced" && fenceKindOf(reason) !== "copy";
 
 /**
  * Returns a holder for each member that runs.
@@ -22,16 +22,16 @@ export function statusHolders<Row extends MemberHealth>(
   positionOf: (row: Row) => number = ({ lagEntries }) => Number.MAX_SAFE_INTEGER - lagEntries,
 ): StatusHolder<Row>[] {
   const running = rows.filter(({ state }) => state !== "unreachable" && state !== "unstarted");
-  const isExact = running.every((row) => isStray(row) || row.lastTerm > 0);
+  const isExact = running.every((row) => isDiverged(row) || row.lastTerm > 0);
   const voters = halvesOf(rows).map((half) => half.map(({ id }) => id));
   const learners = rows.flatMap(({ id, role }) => (role === "voter" ? [] : id));
   return running.map((row) => {
-    const ofStray = row.revision > 1 ? "replaced" : "empty";
+    const ofDiverged = row.revision > 1 ? "replaced" : "empty";
     return {
       row,
       id: row.id,
-      history: Number(isStray(row)),
-      condition: isStray(row) ? ofStray : row.state === "fenced" ? "copy" : "intact",
+      timeline: Number(isDiverged(row)),
+      condition: isDiverged(row) ? ofDiverged : row.state === "fenced" ? "copy" : "intact",
       last: isExact ? { term: row.lastTerm, index: row.lastIndex } : { term: 0, index: positionOf(row) },
       commit: 0,
       hasWrites: row.revision !== 1,
@@ -46,7 +46,7 @@ export function statusHolders<Row extends MemberHealth>(
  *
  * @returns `all` if only its history has keys, and `some` if the others have keys too.
  */
-export function writesAtStake(rows: readonly MemberHealth[], member: MemberHealth): "none" | "some" | "all" {
-  if (!isStray(member) || member.revision <= 1) return "none";
+export function writesAtRisk(rows: readonly MemberHealth[], member: MemberHealth): "none" | "some" | "all" {
+  if (!isDiverged(member) || member.revision <= 1) return "none";
   return remedyFor(statusHolders(rows)).kind === "choose" ? "some" : "all";
 }

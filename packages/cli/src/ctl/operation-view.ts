@@ -9,7 +9,7 @@ import {
   type Operation,
   shellCommand,
   stateOfOperation,
-  usesStartLine,
+  usesQuorateStart,
 } from "@quorate/api";
 import { escapeControls, noMember } from "@quorate/base";
 import type { Io } from "../io.ts";
@@ -38,7 +38,7 @@ export function joinLine(
     ...["--initial-advertise-peer-urls", edit.peerUrls.join()],
     ...(edit.zone === "" ? [] : ["--zone", edit.zone]),
     // If the tool takes the steps, it also promotes the learner.
-    ...((actionOf(edit) === "add-learner" || id === "") && !usesStartLine(members) ? ["--learner"] : []),
+    ...((actionOf(edit) === "add-learner" || id === "") && !usesQuorateStart(members) ? ["--learner"] : []),
   );
 }
 

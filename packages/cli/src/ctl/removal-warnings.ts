@@ -1,5 +1,5 @@
 /** Tells what the removal of a member leaves on its machine. */
-import { type MemberHealth, podAt, usesClusterKey, usesStartLine } from "@quorate/api";
+import { type MemberHealth, podAt, usesClusterKey, usesQuorateStart } from "@quorate/api";
 import type { Context } from "./context.ts";
 
 const keptService =
@@ -13,7 +13,7 @@ const keptKey =
 /** @param members those before the removal. @param hasKey the caller has used a cluster key. */
 export function removalWarnings(members: readonly MemberHealth[], hasKey = false): string {
   const isService =
-    (hasKey || usesStartLine(members)) && members.every(({ peerUrls }) => podAt(peerUrls) === undefined);
+    (hasKey || usesQuorateStart(members)) && members.every(({ peerUrls }) => podAt(peerUrls) === undefined);
   return (isService ? keptService : "") + (hasKey || usesClusterKey(members) ? keptKey : "");
 }
 

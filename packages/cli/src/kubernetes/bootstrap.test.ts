@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import { Scope, ServerCluster } from "../../../../tests/support/index.ts";
 import { string } from "../ctl/options.ts";
 import { accessOptions, contextOf } from "../lifecycle/context.ts";
-import { init, runInit } from "../lifecycle/init.ts";
+import { initSubcommand, runInit } from "../lifecycle/init.ts";
 import { Options, parseOptions } from "../pflag.ts";
 import { FakeIo } from "../testing/fake-io.ts";
 import { bootstrapOnce } from "./bootstrap.ts";
@@ -21,7 +21,7 @@ async function newJob(meanwhile) {
   member.flags = ["start", ...line, ...member.flags.filter((flag) => !flag.startsWith("--initial-cluster"))];
   member.start();
   const io = new FakeIo();
-  const options = new Options([...accessOptions, ...init.options, string("source", "", "")]);
+  const options = new Options([...accessOptions, ...initSubcommand.options, string("source", "", "")]);
   parseOptions([...line, "--source=", "--timeout=60s"], options);
   const c = await contextOf(io, options);
   const stored = { data: undefined };

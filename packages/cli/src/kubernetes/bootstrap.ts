@@ -75,8 +75,8 @@ export async function bootstrapOnce(release: Release, c: LifecycleContext, reque
   if (existing !== undefined) return await recordExisting(hexId(existing));
   await allowingRecord(release, c, request);
   // Reading and sending a backup can take minutes, in which the user may upgrade again.
-  const beforeFounding = async (): Promise<void> =>
+  const beforeBootstrap = async (): Promise<void> =>
     await recordBootstrap(release, { ...(await allowingRecord(release, c, request)), begun: requestText(request) });
-  const { isNew, clusterId } = await runInit({ ...c, beforeFounding });
+  const { isNew, clusterId } = await runInit({ ...c, beforeBootstrap });
   await (isNew ? recordBootstrap(release, { clusterId, ...request, replicas }) : recordExisting(clusterId));
 }

@@ -3,7 +3,7 @@ import { systemConnect } from "../connect.ts";
 import { bool, exact, string } from "../ctl/options.ts";
 import { CommandError, Exit } from "../io.ts";
 import { accessOptions, contextOf } from "../lifecycle/context.ts";
-import { init } from "../lifecycle/init.ts";
+import { initSubcommand } from "../lifecycle/init.ts";
 import { explained } from "../lifecycle/main.ts";
 import { nodeIo } from "../node-io.ts";
 import type { Option, Options } from "../pflag.ts";
@@ -78,7 +78,7 @@ const initOnce: Command<Context> = {
     ...valueOptions,
     bool("only-secrets", "false", "Only issue the credentials from --key-secret"),
     ...accessOptions,
-    ...init.options,
+    ...initSubcommand.options,
   ],
   async run(c) {
     const { io, options } = c;

@@ -15,7 +15,7 @@ import type { LifecycleContext } from "./context.ts";
 
 interface InitContext extends LifecycleContext {
   /** See `initCluster`. */
-  readonly beforeFounding?: () => Promise<void>;
+  readonly beforeBootstrap?: () => Promise<void>;
 }
 
 const wrongClock =
@@ -75,11 +75,11 @@ function resultText(result: InitResult, backup: OpenedBackup | undefined): strin
 }
 
 /** @param path of a snapshot file, or empty. */
-async function found(c: InitContext, path: string): Promise<InitResult> {
+async function bootstrap(c: InitContext, path: string): Promise<InitResult> {
   const opened = await openBackup(c, path);
   const progress = new ProgressBar(c.io, "Sending the backup:");
   const backup = opened && { ...opened, onSent: (done: number, all: number) => progress.show(done, all) };
-  const options = { timeoutMs: c.options.number("timeout"), backup, beforeFounding: c.beforeFounding };
+  const options = { timeoutMs: c.options.number("timeout"), backup, beforeBootstrap: c.beforeBootstrap };
   const result = await initCluster(c.ports, options).finally(() => {
     progress.end();
     opened?.close();
@@ -96,11 +96,11 @@ async function found(c: InitContext, path: string): Promise<InitResult> {
   return result;
 }
 
-async function foundFromTarget(c: InitContext): Promise<InitResult> {
+async function bootstrapFromTarget(c: InitContext): Promise<InitResult> {
   if (c.options.given("skip-hash-check"))
     throw new CommandError(Exit.error, "--skip-hash-check needs a file in --from");
   const { withExport } = await import("../backup/for-init.ts");
-  const result = await withExport(c, (path) => found(c, path));
+  const result = await withExport(c, (path) => bootstrap(c, path));
   c.io.out(
     `If this cluster replaces the old one, add --accept-cluster ${result.clusterId} to quoratectl backup run. A drill or a copy needs a target of its own.\n`,
   );
@@ -111,13 +111,13 @@ export async function runInit(given: InitContext): Promise<InitResult> {
   const c = { ...given, ports: { ...given.ports, without: await evictedHosts(given.options.strings("without")) } };
   const from = c.options.string("from");
   const kind = from === "" ? undefined : (await c.io.openDisk()).info(from)?.kind;
-  if (kind === "directory" || (kind === undefined && /^\w{2,}:/.test(from))) return await foundFromTarget(c);
+  if (kind === "directory" || (kind === undefined && /^\w{2,}:/.test(from))) return await bootstrapFromTarget(c);
   const pointFlag = pointOptions.find(({ name }) => c.options.given(name))?.name;
-  if (pointFlag === undefined) return await found(c, from);
+  if (pointFlag === undefined) return await bootstrap(c, from);
   throw new CommandError(Exit.error, `--${pointFlag} needs --from with an existing folder or bucket of backup run`);
 }
 
-export const init: Command<LifecycleContext> = {
+export const initSubcommand: Command<LifecycleContext> = {
   path: ["init"],
   usage: "",
   help: "Founds one cluster of the machines that wait in quorate start. If they have one, it changes nothing",

@@ -1,15 +1,15 @@
 /** `quorate recover --keep`. */
 import { cleanSetting, escapeControls, hexId, noMember } from "@quorate/base";
-import { type Choice, joinsByItself, keepBranch, keysText, type Leaver, writesText } from "@quorate/member";
+import { type Choice, joinsByItself, keepBranch, keysText, type LeavingMember, writesText } from "@quorate/member";
 import { confirm } from "../confirm.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
 import type { LifecycleContext } from "./context.ts";
 
-function fateOf(leaver: Leaver, choice: Choice): string {
-  if (joinsByItself(leaver, choice))
-    return `sets its files ASIDE, and joins${leaver.url === undefined ? " when it returns" : ""}`;
-  return leaver.handshake.branch.seedPeers === undefined ? "EXITS, and keeps its files" : "was removed, and stays OUT";
+function outcomeOf(member: LeavingMember, choice: Choice): string {
+  if (joinsByItself(member, choice))
+    return `sets its files ASIDE, and joins${member.url === undefined ? " when it returns" : ""}`;
+  return member.handshake.branch.seedPeers === undefined ? "EXITS, and keeps its files" : "was removed, and stays OUT";
 }
 
 function rowsOf(choice: Choice): string[][] {
@@ -24,7 +24,7 @@ function rowsOf(choice: Choice): string[][] {
       one.handshake.name,
       hexId(one.handshake.id),
       `revision ${one.handshake.revision}`,
-      fateOf(one, choice),
+      outcomeOf(one, choice),
     ]),
     ...unseen.map(({ name, id }) => [
       name || "-",
@@ -36,8 +36,8 @@ function rowsOf(choice: Choice): string[][] {
 }
 
 /** Members with the same writes share a line. */
-function droppedLines(leaving: readonly Leaver[]): string[] {
-  const textOf = ({ divergentWrites }: Leaver): string =>
+function droppedLines(leaving: readonly LeavingMember[]): string[] {
+  const textOf = ({ divergentWrites }: LeavingMember): string =>
     divergentWrites === undefined
       ? "an unknown number of writes"
       : `${writesText(divergentWrites)}${keysText(divergentWrites)}`;
@@ -69,7 +69,7 @@ function choiceText(choice: Choice, member: string): string {
   return `This plan keeps the side of ${escapeControls(member)}.\n\n${table}\n${notes}`;
 }
 
-export async function keep(c: LifecycleContext): Promise<void> {
+export async function runKeep(c: LifecycleContext): Promise<void> {
   const member = cleanSetting(c.options.string("keep"));
   // An unset variable in a script must not start an ordinary recovery.
   if (member === "") throw new CommandError(Exit.error, "--keep is empty; name a member of the side that goes on");

@@ -7,8 +7,8 @@ import { nodeIo } from "../node-io.ts";
 import { withPipedFlag } from "../piped-database.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
 import { accessOptions, contextOf, type LifecycleContext } from "./context.ts";
-import { init } from "./init.ts";
-import { recover } from "./recover.ts";
+import { initSubcommand } from "./init.ts";
+import { recoverSubcommand } from "./recover.ts";
 
 export const explained = <C>(command: Command<C>): Command<C> => ({
   ...command,
@@ -29,7 +29,7 @@ export function runLifecycle(args: readonly string[]): Promise<number> {
     name: "quorate",
     summary: "Founds or recovers a cluster.",
     note: "",
-    commands: [withPipedFlag("from", init), recover].map(explained),
+    commands: [withPipedFlag("from", initSubcommand), recoverSubcommand].map(explained),
     options: accessOptions,
     prepare: (io, options, [word]) => {
       if (word === undefined) return contextOf(io, options);

@@ -5,11 +5,11 @@ import { confirm } from "../confirm.ts";
 import { Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
 import type { Command } from "../tool.ts";
-import { keep } from "./keep.ts";
+import { runKeep } from "./keep.ts";
 import type { LifecycleContext } from "./context.ts";
 
 function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPlan): string[][] {
-  const fate = kind === "force" ? "is GIVEN UP" : "stays a member, but is NOT WAITED FOR";
+  const outcome = kind === "force" ? "is GIVEN UP" : "stays a member, but is NOT WAITED FOR";
   return [
     ...survivors.map((one) => {
       const { name, id, lastIndex, lastTerm, revision } = one.handshake;
@@ -17,7 +17,7 @@ function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPl
       const holds = `entry ${lastIndex} of term ${lastTerm}, revision ${revision}`;
       return [name, hexId(id), holds, trusted.includes(one) ? `${role}; its copy is trusted` : role];
     }),
-    ...missing.map(({ name, id }) => [name || "-", hexId(id), "unknown", fate]),
+    ...missing.map(({ name, id }) => [name || "-", hexId(id), "unknown", outcome]),
     ...waiting.map(({ name, condition }) => {
       const next =
         condition === "ended"
@@ -45,7 +45,7 @@ function planText(plan: RecoveryPlan): string {
   return `Cluster ${hexId(from.handshake.clusterId)} has no quorum. This plan ${way}.\n\n${table}\n${notes.join("")}`;
 }
 
-export const recover: Command<LifecycleContext> = {
+export const recoverSubcommand: Command<LifecycleContext> = {
   path: ["recover"],
   usage: "",
   help: "Continues a cluster that has lost its quorum for good, from the running member with the newest log",
@@ -66,7 +66,7 @@ export const recover: Command<LifecycleContext> = {
   ],
   async run(c) {
     if (c.options.given("keep")) {
-      await keep(c);
+      await runKeep(c);
       return Exit.success;
     }
     const timeoutMs = c.options.number("timeout");

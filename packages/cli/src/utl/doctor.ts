@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { freeSpaceOf, silentLogger, strayCharacters } from "@quorate/base";
 import { type ExaminedDirectory, directoryReport, type Hashes, isIntact } from "@quorate/doctor";
-import { asideIn, hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
+import { quarantinedIn, hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
 import { NodeClock } from "@quorate/platform";
 import { CommandError, Exit } from "../io.ts";
 import { reportPrinter } from "../print/report.ts";
@@ -56,7 +56,7 @@ export async function runDoctor(c: UtlContext): Promise<number> {
     directories.push({
       path,
       freeSpace,
-      quarantined: asideIn(c.disk, path),
+      quarantined: quarantinedIn(c.disk, path),
       ...(await inspectDirectory(path, walDir || `${path}/member/wal`, ports)),
     });
   }

@@ -24,7 +24,7 @@ import {
   type Operation,
   type OperationState,
   stateOf,
-  type Step,
+  type PlannedStep,
   stepsDone,
   stepsFor,
   waitTimeoutMsDefault,
@@ -129,7 +129,7 @@ export class SingleSteps {
       let news: Partial<Operation>;
       try {
         const steps = await this.#stepsLeft(plan);
-        const isDone = ({ action, edits }: Step): boolean =>
+        const isDone = ({ action, edits }: PlannedStep): boolean =>
           action === "catch-up" && this.#catchUp(edits) === undefined;
         if (steps?.every(isDone) === true) return;
         news = steps === undefined ? { waitingFor: "" } : await this.#takeNext(plan, steps);
@@ -155,7 +155,7 @@ export class SingleSteps {
   }
 
   /** Returns undefined if the status is older than the last step. */
-  async #stepsLeft(plan: KnownPlan): Promise<Step[] | undefined> {
+  async #stepsLeft(plan: KnownPlan): Promise<PlannedStep[] | undefined> {
     // The change may remove the only member that this client knows.
     await this.#caller.findMembers();
     const status = await readClusterStatus(this.#caller, { signal: this.#signal });
@@ -185,7 +185,7 @@ export class SingleSteps {
     });
   }
 
-  async #takeNext(plan: KnownPlan, steps: readonly Step[]): Promise<Partial<Operation>> {
+  async #takeNext(plan: KnownPlan, steps: readonly PlannedStep[]): Promise<Partial<Operation>> {
     const [first, second] = steps;
     const progress = { stepsDone: stepsDone(plan.steps, steps) };
     const wait = first?.action === "catch-up" ? this.#catchUp(first.edits) : undefined;
@@ -218,7 +218,7 @@ export class SingleSteps {
     return undefined;
   }
 
-  async #take({ action }: Step, edit: MemberEdit, plan: KnownPlan): Promise<void> {
+  async #take({ action }: PlannedStep, edit: MemberEdit, plan: KnownPlan): Promise<void> {
     if (action === "move-leader") return await this.#moveLeader(edit.id, plan);
     // A call that was cancelled could still take effect.
     const call = (path: string, message: Uint8Array): Promise<Uint8Array> => this.#caller.call(path, message, "write");

@@ -4,15 +4,15 @@ import * as v from "valibot";
 import type { RemoteMember } from "../options.ts";
 import {
   count,
-  flag,
+  boolean,
   type JsonSchema,
   listOrEmpty,
   maybe,
   memberId,
-  memberIds,
+  memberIdList,
   object,
-  text,
-  texts,
+  string,
+  strings,
 } from "../records/json.ts";
 import {
   type Ancestor,
@@ -73,22 +73,22 @@ export const unknownBranch = (lastIndex: LogIndex): Branch => ({
 
 export const branchSchema: JsonSchema<Branch> = object({
   writtenAt: count,
-  members: v.array(object({ id: memberId, name: text, peerUrls: texts })),
+  members: v.array(object({ id: memberId, name: string, peerUrls: strings })),
   recovery: maybe(recoveryRecordSchema),
   ancestor: maybe(ancestorSchema),
-  evictedPeers: listOrEmpty(text),
+  evictedPeers: listOrEmpty(string),
   drops: v.array(dropRecordSchema),
-  removedMembers: memberIds,
-  seedPeers: maybe(texts),
-  leftUrls: texts,
-  isStopped: flag,
-  isQuorumDisconnected: flag,
+  removedMembers: memberIdList,
+  seedPeers: maybe(strings),
+  leftUrls: strings,
+  isStopped: boolean,
+  isQuorumDisconnected: boolean,
 });
 
 export const divergentWritesSchema: JsonSchema<DivergentWrites> = object({
   count,
-  keys: texts,
-  hasMoreKeys: flag,
-  isOnlyOfKeys: flag,
+  keys: strings,
+  hasMoreKeys: boolean,
+  isOnlyOfKeys: boolean,
   access: v.exactOptional(count),
 });

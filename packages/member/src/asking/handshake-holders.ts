@@ -6,14 +6,14 @@ export interface HandshakeHolder extends Holder {
   readonly handshake: Handshake;
 }
 
-/** @param history 0 for this member, and for those that are in no conflict with it. */
-export function handshakeHolder(handshake: Handshake, history: number): HandshakeHolder {
+/** @param timeline 0 for this member, and for those that are in no conflict with it. */
+export function handshakeHolder(handshake: Handshake, timeline: number): HandshakeHolder {
   const { id, fence, voters, laterVoters } = handshake;
   const ofFence = fence === undefined ? "intact" : fenceKindOf(fence) === "copy" ? "copy" : "replaced";
   return {
     handshake,
     id,
-    history,
+    timeline,
     condition: isEmpty(handshake) ? "empty" : ofFence,
     last: { term: handshake.lastTerm, index: handshake.lastIndex },
     commit: handshake.commit,

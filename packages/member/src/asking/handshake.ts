@@ -2,20 +2,20 @@
 import { type ClusterId, type LogIndex, type MemberId, noMember, parseHexId, type Term } from "@quorate/base";
 import type { Span } from "@quorate/state";
 import * as v from "valibot";
-import type { Incarnation, Position } from "../data-dir/identity-file.ts";
+import type { Incarnation, EntryPosition } from "../data-dir/identity-file.ts";
 import {
   count,
-  flag,
+  boolean,
   id64,
   type JsonSchema,
   listOrEmpty,
   maybe,
   memberId,
-  memberIds,
+  memberIdList,
   object,
   spans,
-  text,
-  texts,
+  string,
+  strings,
 } from "../records/json.ts";
 import { type Branch, branchSchema, unknownBranch } from "./branch.ts";
 
@@ -70,7 +70,7 @@ export interface Handshake {
   /** The last entry of a forced start or a recovery. Without one, it is 1 for a restored backup, and 0 otherwise. */
   readonly bootstrapIndex: LogIndex;
   /** The end of the log. For a copy that is still catching up, the end of the log that it needs. */
-  readonly reach: Position;
+  readonly reach: EntryPosition;
   /** The lineage, up to `lastIndex`. */
   readonly spans: readonly Span[];
   /** The voters as applied, and after all entries of the log. */
@@ -110,23 +110,23 @@ export const memberOfRunId = (runId: string): MemberId | undefined =>
   parseHexId(runId.split(".", 1).join("")) as MemberId | undefined;
 
 const diskSchema: JsonSchema<Incarnation> = object({
-  name: text,
+  name: string,
   generation: count,
   copyGeneration: v.exactOptional(count),
 });
 
-export const positionSchema: JsonSchema<Position> = object({ term: count, index: count });
+export const positionSchema: JsonSchema<EntryPosition> = object({ term: count, index: count });
 
 const knowledgeSchema: JsonSchema<Knowledge> = v.pipe(
   object({
     id: memberId,
-    standing: v.pipe(text, v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
+    standing: v.pipe(string, v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
     claim: maybe(v.fallback(v.nullable(v.picklist(["started", "awaited", "none"])), "none")),
-    peerUrls: listOrEmpty(text),
-    runId: text,
+    peerUrls: listOrEmpty(string),
+    runId: string,
     disk: maybe(diskSchema),
-    isPublished: flag,
-    isAwaitedInitialMember: flag,
+    isPublished: boolean,
+    isAwaitedInitialMember: boolean,
     forcedAt: count,
     acknowledged: count,
   }),
@@ -139,16 +139,16 @@ const knowledgeSchema: JsonSchema<Knowledge> = v.pipe(
 
 export const handshakeSchema: JsonSchema<Handshake> = v.pipe(
   object({
-    runId: text,
+    runId: string,
     serial: count,
     clusterId: id64 as JsonSchema<ClusterId>,
     id: memberId,
-    name: text,
-    zone: text,
-    peerUrls: texts,
+    name: string,
+    zone: string,
+    peerUrls: strings,
     disk: diskSchema,
-    isPublished: flag,
-    isConfirmed: flag,
+    isPublished: boolean,
+    isConfirmed: boolean,
     term: count,
     lead: memberId,
     commit: count,
@@ -157,15 +157,15 @@ export const handshakeSchema: JsonSchema<Handshake> = v.pipe(
     lastIndex: count,
     lastTerm: count,
     revision: count,
-    hasWrites: flag,
+    hasWrites: boolean,
     bootstrapIndex: v.optional(count, 0),
     reach: positionSchema,
     spans,
-    voters: memberIds,
-    laterVoters: memberIds,
-    isJoint: flag,
-    features: maybe(texts),
-    fence: maybe(text),
+    voters: memberIdList,
+    laterVoters: memberIdList,
+    isJoint: boolean,
+    features: maybe(strings),
+    fence: maybe(string),
     branch: maybe(branchSchema),
     about: maybe(knowledgeSchema),
   }),

@@ -13,7 +13,7 @@
 import { hexId } from "@quorate/base";
 import * as v from "valibot";
 import { newCluster, type NewCluster } from "../data-dir/first-log.ts";
-import { count, flag, id64, type JsonSchema, maybe, object, text, texts } from "../records/json.ts";
+import { count, boolean, id64, type JsonSchema, maybe, object, string, strings } from "../records/json.ts";
 
 export interface InitialMember {
   readonly name: string;
@@ -47,17 +47,22 @@ export interface ReservationRequest extends InitPlan {
 export const clusterOf = ({ id, initialMembers }: InitPlan): NewCluster =>
   newCluster(new Map(initialMembers.map(({ name, peerUrls }) => [name, peerUrls])), `init-${hexId(id)}`);
 
-const initialMemberSchema: JsonSchema<InitialMember> = object({ name: text, zone: text, peerUrls: texts, token: text });
+const initialMemberSchema: JsonSchema<InitialMember> = object({
+  name: string,
+  zone: string,
+  peerUrls: strings,
+  token: string,
+});
 
 const planFields = {
   id: id64,
   initialMembers: v.array(initialMemberSchema),
   spares: v.array(initialMemberSchema),
-  evictedPeers: v.exactOptional(texts),
+  evictedPeers: v.exactOptional(strings),
   backup: maybe(object({ bytes: count, bump: count })),
 };
 
-export const reservationSchema: JsonSchema<Reservation> = object({ ...planFields, isDecided: flag });
+export const reservationSchema: JsonSchema<Reservation> = object({ ...planFields, isDecided: boolean });
 export const reservationRequestSchema: JsonSchema<ReservationRequest> = object({ ...planFields, replaces: id64 });
 
 /**
@@ -68,5 +73,5 @@ export const reservationRequestSchema: JsonSchema<ReservationRequest> = object({
  * ```
  */
 export const backupPath = "/quorate/backup";
-export const pieceHeadBytes = 16;
-export const pieceBytesMax: number = 1024 * 1024;
+export const chunkHeadBytes = 16;
+export const chunkBytesMax: number = 1024 * 1024;

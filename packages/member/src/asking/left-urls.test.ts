@@ -3,7 +3,7 @@ import { membersOf, oldHandshake, urlOf } from "../testing/handshakes.ts";
 import { LeftUrls } from "./left-urls.ts";
 
 /** The directory of m1 starts at `url`. Returns the numbers of the members that it does not call. */
-function barred({ url = urlOf(9), hasPeers = true, stored = [], seedPeers = [url], voucher }) {
+function barred({ url = urlOf(9), hasPeers = true, stored = [], seedPeers = [url], confirming }) {
   const members = membersOf(1, 2, 3);
   const identity = {
     record: { leftUrls: stored.map(urlOf) },
@@ -16,7 +16,7 @@ function barred({ url = urlOf(9), hasPeers = true, stored = [], seedPeers = [url
     expect.unreachable,
   );
   left.onSeedPeers(seedPeers);
-  if (voucher !== undefined) left.onVoucher(voucher);
+  if (confirming !== undefined) left.onConfirmingPeer(confirming);
   return [2, 3, 4].filter((n) => left.bars([urlOf(n)])).join();
 }
 
@@ -27,13 +27,13 @@ test.each([
   ["lists only other copies", { seedPeers: [urlOf(8), urlOf(9)] }, "2,3"],
   ["lists a member", { seedPeers: [urlOf(2)] }, ""],
   ["has the former address of a member, and lists only itself", { url: urlOf(2) }, "3"],
-  ["finds a member under another name", { voucher: oldHandshake(2) }, ""],
-  ["finds a member of an earlier release", { voucher: oldHandshake(2, { branch: { members: [] } }) }, ""],
-  ["finds another cluster", { voucher: oldHandshake(2, { clusterId: 8n }) }, "2,3"],
-  ["finds another copy", { voucher: oldHandshake(2, { branch: { leftUrls: [1, 2, 3].map(urlOf) } }) }, "2,3"],
+  ["finds a member under another name", { confirming: oldHandshake(2) }, ""],
+  ["finds a member of an earlier release", { confirming: oldHandshake(2, { branch: { members: [] } }) }, ""],
+  ["finds another cluster", { confirming: oldHandshake(2, { clusterId: 8n }) }, "2,3"],
+  ["finds another copy", { confirming: oldHandshake(2, { branch: { leftUrls: [1, 2, 3].map(urlOf) } }) }, "2,3"],
   [
     "finds copies that have recorded their addresses",
-    { voucher: oldHandshake(8, { branch: { members: membersOf(8, 9) } }) },
+    { confirming: oldHandshake(8, { branch: { members: membersOf(8, 9) } }) },
     "2,3",
   ],
   ["has recorded its address among copies", { url: urlOf(1), stored: [3, 4] }, "3"],

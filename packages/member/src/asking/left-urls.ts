@@ -52,7 +52,7 @@ export class LeftUrls {
   }
 
   /** Takes the card of an own contact, or of a member that expects this one here. The URLs that it calls are right. */
-  onVoucher({ clusterId, branch }: Handshake): void {
+  onConfirmingPeer({ clusterId, branch }: Handshake): void {
     if (clusterId !== this.#storage.clusterId) return;
     // An earlier release lists no members, and calls them all.
     const called = branch.members.length === 0 ? this.urls : branch.members.flatMap(({ peerUrls }) => peerUrls);

@@ -9,7 +9,7 @@ export type LogSummary = Pick<
   "id" | "lead" | "term" | "commit" | "commitTerm" | "applied" | "lastIndex" | "revision" | "spans"
 >;
 
-export type Relation =
+export type LogRelation =
   /** Raft must not mix these logs. They differ from `index` on, or earlier. */
   | { readonly kind: "forked"; readonly index: LogIndex }
   /** They share an entry of a leader. */
@@ -40,7 +40,7 @@ const endsEarly = (leader: LogSummary, other: LogSummary): boolean =>
   mustHold(leader, other) && leader.lastIndex < other.commit && leader.term > other.commitTerm;
 
 /** The result is the same in both directions. It stays right if a card is old, because committed entries never change. */
-export function relationOf(a: LogSummary, b: LogSummary): Relation {
+export function relationOf(a: LogSummary, b: LogSummary): LogRelation {
   let index = Number.POSITIVE_INFINITY;
   let isRelated = false;
   for (const ours of a.spans) {

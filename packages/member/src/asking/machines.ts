@@ -2,7 +2,7 @@
 import { type Asked, Asker, brokenOff, type ClusterId, type Deadlines, type MemberId, type Wait } from "@quorate/base";
 import type {
   ClusterDirectory,
-  Connection,
+  ConnectionUse,
   IdentityAnswer,
   MemberPorts,
   RemoteCluster,
@@ -19,7 +19,7 @@ export type Heard<T> = Asked<T> | { readonly kind: "foreign" };
 
 export interface How extends Wait {
   /** Only a new connection proves that an address works. An order needs one too, so that it arrives only once. */
-  readonly over?: Connection;
+  readonly over?: ConnectionUse;
 }
 
 export class Machines {

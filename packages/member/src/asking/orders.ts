@@ -1,20 +1,20 @@
 /** The requests with which `quorate init` and `quorate recover` change a machine, and its reply. */
 import type { LogIndex, MemberId, Term } from "@quorate/base";
 import * as v from "valibot";
-import type { Recovery } from "../options.ts";
-import { count, type JsonSchema, listOrEmpty, maybe, memberId, memberIds, object, text } from "../records/json.ts";
+import type { RecoverySettings } from "../options.ts";
+import { count, type JsonSchema, listOrEmpty, maybe, memberId, memberIdList, object, string } from "../records/json.ts";
 import { droppedLogSchema } from "../records/recoveries.ts";
 
-export type Reply =
+export type OrderReply =
   | { readonly kind: "done" }
   /** `overtaken`: the machine has changed since its report. `unknown`: it has not answered, and may have obeyed. */
   | { readonly kind: "refused" | "overtaken" | "unknown"; readonly why: string };
 
-export const done: Reply = { kind: "done" };
+export const done: OrderReply = { kind: "done" };
 
-export const replySchema: JsonSchema<Reply> = v.union([
+export const replySchema: JsonSchema<OrderReply> = v.union([
   object({ kind: v.literal("done") }),
-  object({ kind: v.picklist(["refused", "overtaken"]), why: text }),
+  object({ kind: v.picklist(["refused", "overtaken"]), why: string }),
 ]);
 
 /** The member as the plan has seen it, and the main facts of that plan. */
@@ -27,12 +27,12 @@ export interface Seen {
 }
 
 export type HoldOrder = Seen & { readonly replaces: MemberId };
-export type RecoverOrder = Seen & { readonly recovery?: Recovery };
+export type RecoverOrder = Seen & { readonly recovery?: RecoverySettings };
 
-const seenFields = { runId: text, lastTerm: count, lastIndex: count, from: memberId, missing: memberIds };
+const seenFields = { runId: string, lastTerm: count, lastIndex: count, from: memberId, missing: memberIdList };
 
-const recoverySchema: JsonSchema<Recovery> = object({
-  kept: maybe(memberIds),
+const recoverySchema: JsonSchema<RecoverySettings> = object({
+  kept: maybe(memberIdList),
   term: count,
   survivors: listOrEmpty(memberId),
   dropped: listOrEmpty(droppedLogSchema),

@@ -9,7 +9,7 @@ import type { Floor } from "../data-dir/identity-file.ts";
 import type { DroppedLog } from "../options.ts";
 import {
   count,
-  flag,
+  boolean,
   fromJson,
   fromJsonValue,
   id64,
@@ -17,8 +17,8 @@ import {
   maybe,
   memberId,
   object,
-  text,
-  texts,
+  string,
+  strings,
 } from "../records/json.ts";
 import { droppedLogSchema } from "../records/recoveries.ts";
 import { type Handshake, handshakeSchema, positionSchema } from "./handshake.ts";
@@ -28,18 +28,24 @@ import {
   holdOrderSchema,
   type RecoverOrder,
   recoverOrderSchema,
-  type Reply,
+  type OrderReply,
   replySchema,
 } from "./orders.ts";
 import {
   type Applicant,
   applicantSchema,
-  type Decision,
+  type JoinDecision,
   decisionSchema,
-  type Finding,
-  findingSchema,
+  type ApplicantStatus,
+  applicantStatusSchema,
 } from "./rejoin-messages.ts";
-import { type MemberReport, type Question, reportRequestSchema, reportSchema, type WaitingReport } from "./reports.ts";
+import {
+  type MemberReport,
+  type ReportRequest,
+  reportRequestSchema,
+  reportSchema,
+  type WaitingReport,
+} from "./reports.ts";
 
 export interface SpaceReport {
   /** It defragments, or is asking the others whether it may. */
@@ -65,7 +71,7 @@ export interface Reach {
 
 /** `new` is the first start of a member. */
 const phases = ["new", "restarted", "stopping"] as const;
-export type Phase = (typeof phases)[number];
+export type RunPhase = (typeof phases)[number];
 
 type Nothing = Readonly<Record<string, never>>;
 type Urls = readonly string[];
@@ -79,26 +85,26 @@ interface Questions {
   emptyStart: [AboutMember, Nothing];
   rival: [InCluster<{ urls: Urls }>, Nothing];
   /** A machine that runs no member has no finding. */
-  find: [Applicant, Finding | undefined];
-  rejoin: [Applicant, Decision];
-  report: [Question, WaitingReport | MemberReport];
+  find: [Applicant, ApplicantStatus | undefined];
+  rejoin: [Applicant, JoinDecision];
+  report: [ReportRequest, WaitingReport | MemberReport];
   applicant: [Nothing, { token: unknown }];
   reach: [InCluster<{ urls: Urls; token: string }>, Reach];
   /** `call` is undefined if only a later release knows it. */
   operation: [InCluster<{ call: OperationCall | undefined; request: string }>, ForwardedAnswer];
   leave: [AboutMember, Nothing];
-  votes: [AboutMember & { runId: string; phase: Phase }, { areSettled: boolean }];
+  votes: [AboutMember & { runId: string; phase: RunPhase }, { areSettled: boolean }];
   space: [AboutMember, { space: SpaceReport }];
   limits: [Nothing, { learnersMax: number }];
   token: [{ token: string }, { isSame: boolean }];
-  hold: [HoldOrder, Reply];
-  recover: [RecoverOrder, Reply];
-  pause: [{ runId: string; term: number }, Reply];
-  stop: [{ kept: Handshake }, Reply];
-  drop: [{ runId: string; logs: readonly DroppedLog[] }, Reply];
-  reservation: [ReservationRequest, Reply];
-  seal: [{ id: bigint; sha256: string }, Reply];
-  bootstrap: [{ id: bigint }, Reply];
+  hold: [HoldOrder, OrderReply];
+  recover: [RecoverOrder, OrderReply];
+  pause: [{ runId: string; term: number }, OrderReply];
+  stop: [{ kept: Handshake }, OrderReply];
+  drop: [{ runId: string; logs: readonly DroppedLog[] }, OrderReply];
+  reservation: [ReservationRequest, OrderReply];
+  seal: [{ id: bigint; sha256: string }, OrderReply];
+  bootstrap: [{ id: bigint }, OrderReply];
 }
 
 export type QuestionKind = keyof Questions;
@@ -109,13 +115,13 @@ export type ResponseOf<Kind extends QuestionKind> = Questions[Kind][1];
 
 const nothing: JsonSchema<Nothing> = object({});
 const aboutMember = { clusterId: id64, id: memberId };
-const hex = v.pipe(text, v.transform(fromHex), v.transform(toHex));
+const hex = v.pipe(string, v.transform(fromHex), v.transform(toHex));
 
 const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, JsonSchema<ResponseOf<Kind>>] } = {
   handshake: [handshakeSchema, object({ handshake: handshakeSchema })],
   newDisk: [object(aboutMember), object({ floor: maybe(object({ term: count, log: positionSchema })) })],
   emptyStart: [object(aboutMember), nothing],
-  rival: [object({ clusterId: id64, urls: texts }), nothing],
+  rival: [object({ clusterId: id64, urls: strings }), nothing],
   find: [
     applicantSchema,
     v.union([
@@ -123,18 +129,18 @@ const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, 
         object({ kind: v.literal("waiting") }),
         v.transform(() => undefined),
       ),
-      findingSchema,
+      applicantStatusSchema,
     ]),
   ],
   rejoin: [applicantSchema, decisionSchema],
   report: [reportRequestSchema, reportSchema],
   applicant: [nothing, object({ token: maybe(v.unknown()) })],
-  reach: [object({ clusterId: id64, urls: texts, token: text }), object({ why: text, isLate: flag })],
+  reach: [object({ clusterId: id64, urls: strings, token: string }), object({ why: string, isLate: boolean })],
   operation: [
     object({
       clusterId: id64,
       call: v.pipe(
-        text,
+        string,
         v.transform((call) => operationCalls.find((one) => one === call)),
       ),
       request: hex,
@@ -142,17 +148,17 @@ const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, 
     object({ response: maybe(hex), refusal: maybe(v.unknown() as JsonSchema<ForwardedAnswer["refusal"]>) }),
   ],
   leave: [object(aboutMember), nothing],
-  votes: [object({ ...aboutMember, runId: text, phase: v.picklist(phases) }), object({ areSettled: flag })],
-  space: [object(aboutMember), object({ space: object({ isBusy: flag, hasRoom: flag }) })],
+  votes: [object({ ...aboutMember, runId: string, phase: v.picklist(phases) }), object({ areSettled: boolean })],
+  space: [object(aboutMember), object({ space: object({ isBusy: boolean, hasRoom: boolean }) })],
   limits: [nothing, object({ learnersMax: count })],
-  token: [object({ token: text }), object({ isSame: flag })],
+  token: [object({ token: string }), object({ isSame: boolean })],
   hold: [holdOrderSchema, replySchema],
   recover: [recoverOrderSchema, replySchema],
-  pause: [object({ runId: text, term: count }), replySchema],
+  pause: [object({ runId: string, term: count }), replySchema],
   stop: [object({ kept: handshakeSchema }), replySchema],
-  drop: [object({ runId: text, logs: v.array(droppedLogSchema) }), replySchema],
+  drop: [object({ runId: string, logs: v.array(droppedLogSchema) }), replySchema],
   reservation: [reservationRequestSchema, replySchema],
-  seal: [object({ id: id64, sha256: text }), replySchema],
+  seal: [object({ id: id64, sha256: string }), replySchema],
   bootstrap: [object({ id: id64 }), replySchema],
 };
 

@@ -19,7 +19,7 @@ export async function reach(machines: Machines, urls: readonly string[], token: 
 }
 
 /** The refusal of a join. Its detail `late` says that only deadlines have passed. @param failures whole sentences. */
-export function unreachable(failures: readonly Reach[]): KvError {
+export function unreachableError(failures: readonly Reach[]): KvError {
   const advice =
     "Nothing was changed. Check --initial-advertise-peer-urls, --listen-peer-urls, the peer certificates and the firewall.";
   return new KvError("changeRefused", {

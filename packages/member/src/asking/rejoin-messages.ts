@@ -3,9 +3,9 @@ import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import * as v from "valibot";
 import { type FormerMember, formerMemberSchema } from "../data-dir/ended-mark.ts";
-import { flag, id64, type JsonSchema, maybe, memberId, object, text, texts } from "../records/json.ts";
+import { boolean, id64, type JsonSchema, maybe, memberId, object, string, strings } from "../records/json.ts";
 
-interface StartClaim {
+interface StartApplication {
   readonly token: string;
   readonly former: FormerMember | undefined;
   /** It joins although an operator has removed its former member. */
@@ -21,12 +21,12 @@ export interface Applicant {
   readonly name: string;
   readonly peerUrls: readonly string[];
   /** Set for `quorate start`, which also joins as a further member. It answers with `token` at its URLs. */
-  readonly start?: StartClaim | undefined;
+  readonly start?: StartApplication | undefined;
   readonly isStandby?: boolean;
 }
 
 /** What one member knows about an applicant, without asking a quorum. */
-export interface Finding {
+export interface ApplicantStatus {
   /**
    * `lost`: it has run in this cluster. `awaited`: it is a member that never published. `removed`: an operator has
    * removed its former member.
@@ -39,7 +39,7 @@ export interface Finding {
   readonly isLeader: boolean;
 }
 
-export type Decision =
+export type JoinDecision =
   | { readonly kind: "absent" }
   | { readonly kind: "wait" | "refused"; readonly reason: string }
   | {
@@ -50,35 +50,38 @@ export type Decision =
     };
 
 export const applicantSchema: JsonSchema<Applicant> = object({
-  name: text,
-  peerUrls: texts,
+  name: string,
+  peerUrls: strings,
   start: maybe(
     object({
-      token: text,
+      token: string,
       former: maybe(formerMemberSchema),
-      rejoinsRemoved: flag,
-      obstacle: maybe(text),
-      isLeaving: flag,
+      rejoinsRemoved: boolean,
+      obstacle: maybe(string),
+      isLeaving: boolean,
     }),
   ),
-  isStandby: flag,
+  isStandby: boolean,
 });
 
-export const findingSchema: JsonSchema<Finding> = object({
+export const applicantStatusSchema: JsonSchema<ApplicantStatus> = object({
   state: v.picklist(["absent", "awaited", "lost", "removed"]),
   clusterId: id64,
   id: memberId,
-  hasLeader: flag,
-  isLeader: flag,
+  hasLeader: boolean,
+  isLeader: boolean,
 });
 
 export const membersSchema: JsonSchema<MemberRecord[]> = v.array(
-  object({ id: memberId, name: text, peerUrls: texts, clientUrls: texts, isLearner: flag }),
+  object({ id: memberId, name: string, peerUrls: strings, clientUrls: strings, isLearner: boolean }),
 );
 
-export const decisionSchema: JsonSchema<Decision> = v.union([
+export const decisionSchema: JsonSchema<JoinDecision> = v.union([
   object({ kind: v.literal("absent") }),
   object({ kind: v.literal("join"), clusterId: id64, id: memberId, members: membersSchema }),
   // An unknown kind means that the applicant must wait.
-  object({ kind: v.pipe(text, v.notValue("join"), v.fallback(v.picklist(["refused", "wait"]), "wait")), reason: text }),
+  object({
+    kind: v.pipe(string, v.notValue("join"), v.fallback(v.picklist(["refused", "wait"]), "wait")),
+    reason: string,
+  }),
 ]);

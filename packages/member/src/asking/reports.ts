@@ -4,24 +4,30 @@ import * as v from "valibot";
 import type { KeyTrust, RemoteCluster, RemoteMember } from "../options.ts";
 import {
   count,
-  flag,
+  boolean,
   type JsonSchema,
   listOrEmpty,
   maybe,
   memberId,
-  memberIds,
+  memberIdList,
   object,
-  text,
-  texts,
+  string,
+  strings,
 } from "../records/json.ts";
 import { type Handshake, handshakeSchema } from "./handshake.ts";
 import { type Reservation, reservationSchema } from "./init-plan.ts";
-import { type Applicant, applicantSchema, type Finding, findingSchema, membersSchema } from "./rejoin-messages.ts";
+import {
+  type Applicant,
+  applicantSchema,
+  type ApplicantStatus,
+  applicantStatusSchema,
+  membersSchema,
+} from "./rejoin-messages.ts";
 import { type DivergentWrites, divergentWritesSchema } from "./branch.ts";
 
 /** Why a machine runs no member. `ended`: its member was removed, or its history was given up. */
 export const conditions = ["empty", "damaged", "ended"] as const;
-export type Condition = (typeof conditions)[number];
+export type IdleCondition = (typeof conditions)[number];
 
 export interface WaitingReport {
   readonly kind: "waiting";
@@ -35,7 +41,7 @@ export interface WaitingReport {
   readonly peers: readonly string[];
   /** The same, and the members that have called it. */
   readonly seedPeers: readonly string[];
-  readonly condition: Condition;
+  readonly condition: IdleCondition;
   readonly reservation: Reservation | undefined;
 }
 
@@ -64,7 +70,7 @@ export interface MemberReport {
   /** The member from which a running `quorate recover` continues, or 0. */
   readonly recoversFrom: MemberId;
   /** What it knows about the applicant in the question. */
-  readonly finding: Finding | undefined;
+  readonly finding: ApplicantStatus | undefined;
   /** Why it takes no orders from the caller. It then names no keys. */
   readonly refusal?: string | undefined;
   /** Its writes that the member `against` in the question lacks, if they are of different histories. */
@@ -87,7 +93,7 @@ export type Report =
 /** A report, with the URL that was asked. The same process has answered at the `aliases`. */
 export type At<One extends Report = Report> = One & { readonly url: string; readonly aliases?: readonly string[] };
 
-export interface Question {
+export interface ReportRequest {
   readonly applicant?: Applicant;
   /** The peer URLs of the asking member, so that the other one can ask back. */
   readonly from?: readonly string[];
@@ -106,11 +112,11 @@ export const callersMax = 16;
 /** A member waits this long for its quorum. */
 export const confirmMs = ({ firstMs }: Deadlines): number => firstMs / 2;
 
-export const reportRequestSchema: JsonSchema<Question> = object({
+export const reportRequestSchema: JsonSchema<ReportRequest> = object({
   applicant: v.exactOptional(applicantSchema),
-  from: v.exactOptional(texts),
-  confirm: flag,
-  trust: flag,
+  from: v.exactOptional(strings),
+  confirm: boolean,
+  trust: boolean,
   against: v.exactOptional(handshakeSchema),
   met: v.exactOptional(v.array(handshakeSchema)),
 });
@@ -119,29 +125,29 @@ const memberReportSchema: JsonSchema<MemberReport> = object({
   kind: v.literal("member"),
   handshake: handshakeSchema,
   members: membersSchema,
-  callers: memberIds,
-  connected: memberIds,
-  isConfirmed: flag,
-  isPendingVoter: flag,
+  callers: memberIdList,
+  connected: memberIdList,
+  isConfirmed: boolean,
+  isPendingVoter: boolean,
   recoversFrom: memberId,
-  finding: maybe(findingSchema),
-  refusal: maybe(text),
+  finding: maybe(applicantStatusSchema),
+  refusal: maybe(string),
   divergentWrites: maybe(divergentWritesSchema),
   divergedMembers: listOrEmpty(divergedMemberSchema),
   compactRevision: v.optional(count, 0),
-  trust: maybe(v.array(object({ fingerprint: text, revocations: texts }))),
+  trust: maybe(v.array(object({ fingerprint: string, revocations: strings }))),
 });
 
 const waitingReportSchema: JsonSchema<WaitingReport> = v.pipe(
   object({
-    kind: v.pipe(text, v.notValue("member")),
-    token: text,
-    name: text,
-    zone: text,
-    isStandby: flag,
-    peerUrls: texts,
-    peers: maybe(texts),
-    seedPeers: texts,
+    kind: v.pipe(string, v.notValue("member")),
+    token: string,
+    name: string,
+    zone: string,
+    isStandby: boolean,
+    peerUrls: strings,
+    peers: maybe(strings),
+    seedPeers: strings,
     condition: v.picklist(conditions),
     reservation: maybe(reservationSchema),
   }),

@@ -2,12 +2,17 @@
 import { type Wait, whyUnanswered } from "@quorate/base";
 import type { Machines } from "./machines.ts";
 import { isOtherPod } from "./other-pods.ts";
-import { type At, confirmMs, type Question, type Report } from "./reports.ts";
+import { type At, confirmMs, type ReportRequest, type Report } from "./reports.ts";
 
 const noPeerPort = "this is no peer port; a member has it above its client port, by default at 2380";
 
 /** Asks the machine at a peer URL. Never rejects. */
-export async function askReport(machines: Machines, url: string, question: Question = {}, wait?: Wait): Promise<At> {
+export async function askReport(
+  machines: Machines,
+  url: string,
+  question: ReportRequest = {},
+  wait?: Wait,
+): Promise<At> {
   const silent = (why: string, isUnknown: boolean): At => ({ url, kind: "silent", why, isUnknown });
   const answer = (report: Report): At =>
     isOtherPod(url, report) ? silent("another pod answers at this name", true) : { url, ...report };
@@ -43,7 +48,7 @@ const processOf = (one: At): string =>
 export async function survey(
   machines: Machines,
   seedPeers: readonly string[],
-  question: Question = {},
+  question: ReportRequest = {},
   wait?: Wait,
 ): Promise<At[]> {
   const asked = new Map<string, Promise<At>>();

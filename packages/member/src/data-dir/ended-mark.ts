@@ -10,8 +10,8 @@ import {
   maybe,
   memberId,
   object,
-  text,
-  texts,
+  string,
+  strings,
   toJsonValue,
 } from "../records/json.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
@@ -35,10 +35,10 @@ export interface EndedMark {
 }
 
 const endedMarkSchema: JsonSchema<EndedMark> = object({
-  own: maybe(object({ name: text, peerUrls: texts })),
+  own: maybe(object({ name: string, peerUrls: strings })),
   former: formerMemberSchema,
-  seedPeers: texts,
-  handshake: maybe(text),
+  seedPeers: strings,
+  handshake: maybe(string),
 });
 
 const endedMarkIn = (dataDir: string): string => `${dataDir}/member/ended`;

@@ -55,7 +55,7 @@ export function successorOf(
 }
 
 /** The last entry of a log. */
-export interface Position {
+export interface EntryPosition {
   readonly term: Term;
   readonly index: LogIndex;
 }
@@ -63,7 +63,7 @@ export interface Position {
 /** A member never votes in a term up to `term`, or for a log that ends before `log`. */
 export interface Floor {
   readonly term: Term;
-  readonly log: Position;
+  readonly log: EntryPosition;
 }
 
 /** The cluster knows another disk for this member. */

@@ -10,7 +10,7 @@ export {
   type RestorePorts,
   verifyBackup,
 } from "./restore.ts";
-export { asideIn, whyNotAside } from "./removing.ts";
+export { quarantinedIn, whyNoQuarantine } from "./removing.ts";
 export { missingVolume } from "./missing-volume.ts";
 export { diskErrorText } from "./disk-error-text.ts";
 export { toBootError } from "./opening.ts";

@@ -16,10 +16,10 @@ export const unfinishedRestore = "member.restoring";
 
 const mark = ".aside-";
 /** Each one can be as large as the database. */
-const asideMax = 2;
+const quarantinedMax = 2;
 
 /** Returns the paths of the folders that were set aside in a data directory. Empty if it cannot be read. */
-export function asideIn(disk: Disk, dataDir: string): string[] {
+export function quarantinedIn(disk: Disk, dataDir: string): string[] {
   try {
     return disk.list(dataDir).flatMap((name) => (name.startsWith(`member${mark}`) ? `${dataDir}/${name}` : []));
   } catch (error) {
@@ -29,9 +29,9 @@ export function asideIn(disk: Disk, dataDir: string): string[] {
 }
 
 /** Returns why no further folder can be set aside, or undefined. */
-export function whyNotAside(disk: Disk, dataDir: string): string | undefined {
-  const earlier = asideIn(disk, dataDir).map((path) => path.slice(dataDir.length + 1));
-  return earlier.length < asideMax
+export function whyNoQuarantine(disk: Disk, dataDir: string): string | undefined {
+  const earlier = quarantinedIn(disk, dataDir).map((path) => path.slice(dataDir.length + 1));
+  return earlier.length < quarantinedMax
     ? undefined
     : `${dataDir} holds ${earlier.join(" and ")} already; move one of them away`;
 }
@@ -42,13 +42,13 @@ export function whyNotAside(disk: Disk, dataDir: string): string | undefined {
  *
  * @returns why nothing was renamed, or undefined. @throws DiskError
  */
-export async function setAside(
+export async function quarantine(
   disk: Disk,
   { dataDir, walDir }: Pick<MemberOptions, "dataDir" | "walDir">,
   label: string,
 ): Promise<string | undefined> {
   const paths = [...(walDir === undefined ? [] : [walDir]), `${dataDir}/member`];
-  const obstacle = whyNotAside(disk, dataDir);
+  const obstacle = whyNoQuarantine(disk, dataDir);
   if (obstacle !== undefined) return obstacle;
   const taken = paths.map((path) => path + mark + label).find((path) => disk.info(path) !== undefined);
   if (taken !== undefined) return `${taken} exists already; move it away`;
@@ -85,7 +85,7 @@ function filesIn(disk: Disk, path: string): string[] {
 }
 
 /** One of the first members of a cluster, and its directories. */
-export interface NewMember extends Pick<MemberOptions, "dataDir" | "walDir"> {
+export interface MemberTarget extends Pick<MemberOptions, "dataDir" | "walDir"> {
   readonly cluster: NewCluster;
   readonly memberId: MemberId;
 }
@@ -93,7 +93,7 @@ export interface NewMember extends Pick<MemberOptions, "dataDir" | "walDir"> {
 const hasLog = (disk: Disk, walDir: string): boolean => disk.info(walDir) !== undefined && hasWal(disk, walDir);
 
 /** Tells whether a log belongs to this member, and has nothing but the entries of its founding. */
-function isFoundingLog(disk: Disk, walDir: string, { cluster, memberId: nodeId }: NewMember): boolean {
+function isBootstrapLog(disk: Disk, walDir: string, { cluster, memberId: nodeId }: MemberTarget): boolean {
   if (!hasLog(disk, walDir) || listSegments(disk, walDir)[0]?.name !== segmentName(0, 0).name) return false;
   const { metadata, lastIndex } = readWal(disk, walDir, logStart);
   const { clusterId, members } = cluster;
@@ -101,13 +101,13 @@ function isFoundingLog(disk: Disk, walDir: string, { cluster, memberId: nodeId }
 }
 
 /** Removes what earlier attempts to found a member have left. @returns a path that may hold data. Then nothing was removed. */
-export function removeLeftovers(disk: Disk, member: NewMember): string | undefined {
+export function removeLeftovers(disk: Disk, member: MemberTarget): string | undefined {
   const { dataDir, walDir } = member;
   const memberDir = `${dataDir}/member`;
   const found = filesIn(disk, memberDir).find((path) => !leftover.test(path.slice(memberDir.length + 1)));
   if (found !== undefined) return found;
   if (walDir !== undefined && hasLog(disk, walDir)) {
-    if (!isFoundingLog(disk, walDir, member)) return walDir;
+    if (!isBootstrapLog(disk, walDir, member)) return walDir;
     disk.removeTree(walDir);
   }
   disk.removeTree(memberDir);
@@ -115,12 +115,12 @@ export function removeLeftovers(disk: Disk, member: NewMember): string | undefin
 }
 
 /** Removes the unfinished work of a restore. A complete member stays. @param isNew the restore has created `dataDir`. */
-export function removeFailedRestore(disk: Disk, member: NewMember, isNew: boolean): void {
+export function removeFailedRestore(disk: Disk, member: MemberTarget, isNew: boolean): void {
   const { dataDir, walDir } = member;
   const unfinished = `${dataDir}/${unfinishedRestore}`;
   if (walDir !== undefined && disk.info(unfinished) !== undefined) {
     removeOwn(disk, `${walDir}.tmp`);
-    if (isFoundingLog(disk, walDir, member)) disk.removeTree(walDir);
+    if (isBootstrapLog(disk, walDir, member)) disk.removeTree(walDir);
   }
   removeOwn(disk, unfinished);
   if (isNew && disk.info(dataDir) !== undefined && disk.list(dataDir).length === 0) disk.removeTree(dataDir);

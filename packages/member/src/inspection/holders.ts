@@ -14,33 +14,33 @@ export interface DirectoryHolder<Directory> extends Holder {
 
 const nothing: LogEnd = { term: 0, index: 0 };
 
-export function idOf(one: DirectoryInspection): MemberId | undefined {
+export function memberIdOfDirectory(one: DirectoryInspection): MemberId | undefined {
   const { log, database } = partsOf(one);
   const disks = [...(database?.own?.disks ?? [])];
   return log?.memberId ?? disks.find(([, disk]) => disk !== undefined && disk.name === one.identity?.disk.name)?.[0];
 }
 
 /** A directory from before a fork fits both sides. It joins the side with the newer log. */
-function historiesOf<Directory extends DirectoryInspection>(directories: readonly Directory[]): Directory[][] {
+function timelinesOf<Directory extends DirectoryInspection>(directories: readonly Directory[]): Directory[][] {
   const endOf = (one: Directory): LogEnd => partsOf(one).log?.last ?? partsOf(one).database ?? nothing;
-  const histories: Directory[][] = [];
+  const timelines: Directory[][] = [];
   for (const one of directories.toSorted((a, b) => compareLogs(endOf(b), endOf(a)))) {
-    const own = histories.find((others) => others.every((other) => forkOf(partsOf(one), partsOf(other)) === undefined));
-    if (own === undefined) histories.push([one]);
+    const own = timelines.find((others) => others.every((other) => forkOf(partsOf(one), partsOf(other)) === undefined));
+    if (own === undefined) timelines.push([one]);
     else own.push(one);
   }
-  return histories;
+  return timelines;
 }
 
 /** A log continues its own database, an empty one, or that of another directory of its history. */
 function yieldOf<Directory extends DirectoryInspection>(
   one: Directory,
-  history: readonly Directory[],
+  timeline: readonly Directory[],
 ): Pick<DirectoryHolder<Directory>, "last" | "sources"> {
   if (one.remains === undefined && !isUnreadable(one.log))
     return { last: one.log.last, sources: { database: one, log: one } };
   const { log } = partsOf(one);
-  const ways = [one, undefined, ...history].flatMap((source) => {
+  const ways = [one, undefined, ...timeline].flatMap((source) => {
     const { term, index } = (source && partsOf(source).database) ?? nothing;
     const last = log === undefined ? { term, index } : reachOf(log, { term, index });
     const sources = { database: index > 0 ? source : undefined, log: last.index > index ? one : undefined };
@@ -49,15 +49,19 @@ function yieldOf<Directory extends DirectoryInspection>(
   return ways.reduce((best, way) => (way.last.index > best.last.index ? way : best));
 }
 
-function conditionOf(one: DirectoryInspection, id: MemberId, history: readonly DirectoryInspection[]): HolderCondition {
-  const databases = history.map((other) => partsOf(other).database);
+function conditionOf(
+  one: DirectoryInspection,
+  id: MemberId,
+  timeline: readonly DirectoryInspection[],
+): HolderCondition {
+  const databases = timeline.map((other) => partsOf(other).database);
   if (one.isEnded === true || databases.some((database) => database?.removed.includes(id))) return "removed";
   if (one.identity === undefined) return partsOf(one).database?.own?.disks.get(id) === undefined ? "intact" : "copy";
   const { disk, copy, loss } = one.identity;
   const published = databases.flatMap((database) => database?.own?.disks.get(id) ?? []);
   const isReplaced = published.some(({ name, generation }) => name !== disk.name && generation >= disk.generation);
   if (loss?.isFenced === true || isReplaced) return "replaced";
-  const known = [...published, ...history.map(({ identity }) => identity?.peers[hexId(id)])];
+  const known = [...published, ...timeline.map(({ identity }) => identity?.peers[hexId(id)])];
   return copy !== undefined || known.some((later) => supersedes(later, disk)) ? "copy" : "intact";
 }
 
@@ -72,20 +76,20 @@ function callersOf(one: DirectoryInspection): MemberId[] {
 export function holdersOf<Directory extends DirectoryInspection>(
   directories: readonly Directory[],
 ): DirectoryHolder<Directory>[] {
-  const histories = historiesOf(directories);
+  const timelines = timelinesOf(directories);
   return directories.map((directory) => {
-    const history = histories.find((some) => some.includes(directory)) ?? [];
+    const timeline = timelines.find((some) => some.includes(directory)) ?? [];
     const { log, database } = partsOf(directory);
-    const { last, sources } = yieldOf(directory, history);
-    const id = idOf(directory);
+    const { last, sources } = yieldOf(directory, timeline);
+    const id = memberIdOfDirectory(directory);
     const isDamaged = directory.remains !== undefined || id === undefined;
     const { voters, members } = sources.database ?? directory;
     return {
       directory,
       sources,
       id,
-      history: histories.indexOf(history),
-      condition: last.index === 0 ? "empty" : isDamaged ? "damaged" : conditionOf(directory, id, history),
+      timeline: timelines.indexOf(timeline),
+      condition: last.index === 0 ? "empty" : isDamaged ? "damaged" : conditionOf(directory, id, timeline),
       last,
       commit: Math.min(last.index, Math.max(log?.commit ?? 0, database?.index ?? 0)),
       floor: directory.identity?.floor?.log,

@@ -21,7 +21,7 @@ import type { OfflinePorts } from "../data-dir/offline.ts";
 import { replayMembership } from "../data-dir/older-members.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";
 import { type DatabaseFacts, readDatabaseFacts } from "./database-facts.ts";
-import { contentOf, type LogContent } from "./log-facts.ts";
+import { logContentOf, type LogContent } from "./log-facts.ts";
 
 /** A log with which a member can start. */
 export interface LogFacts extends LogContent {
@@ -90,7 +90,7 @@ function readLog({ disk }: OfflinePorts, walDir: string, snapshotter: Snapshotte
     return { problem: "missing", text: `${walDir} has no log` };
   const records = new WalSalvage();
   readRecords(disk, walDir, ({ type, data }) => records.add(type, data));
-  const { memberId, clusterId, ...content } = contentOf(records);
+  const { memberId, clusterId, ...content } = logContentOf(records);
   if (memberId === undefined || clusterId === undefined)
     return { problem: "damaged", text: `the log in ${walDir} names no member` };
   const withFile = records.snapshots.findLast((snapshot) => snapshotter.hasWhole(snapshot)) ?? logStart;
@@ -150,7 +150,7 @@ export async function inspectDirectory(
   return {
     log: isUnreadable(read) ? read : read.facts,
     database: found,
-    ...(!isWhole && { remains: { log: records && contentOf(records), database } }),
+    ...(!isWhole && { remains: { log: records && logContentOf(records), database } }),
     databasePath,
     walDir,
     identity: readable(await attempt(() => inspectIdentity(disk, dataDir, walDir))),

@@ -16,7 +16,7 @@ export interface LogContent {
   readonly isRestored: boolean;
 }
 
-export function contentOf({ metadata, last, commit, entries, snapshots }: WalSalvage): LogContent {
+export function logContentOf({ metadata, last, commit, entries, snapshots }: WalSalvage): LogContent {
   const ids = metadata && decodeMetadata(metadata);
   return {
     memberId: ids?.nodeId,

@@ -12,7 +12,7 @@ import { appendChecksum, copyDatabase, RestoreError, type RestorePorts } from ".
 import { isJumpEntry, raiseRevision } from "../data-dir/revision-jump.ts";
 import { readDatabaseFacts } from "./database-facts.ts";
 import { forkOf } from "./forks.ts";
-import { contentOf, reachOf } from "./log-facts.ts";
+import { logContentOf, reachOf } from "./log-facts.ts";
 
 export interface SalvageOptions {
   /** The database of a member, or a backup. Undefined: the log must begin with the first start of its cluster. */
@@ -75,7 +75,7 @@ export async function salvageBackup(
   const database = databasePath === undefined ? undefined : await readDatabaseFacts(ports, databasePath);
   const remains = walDir === undefined ? new WalSalvage() : salvageWal(disk, walDir);
   if (walDir !== undefined && remains.last.index === 0) throw new RestoreError(`${walDir} has no entry of a log`);
-  const log = contentOf(remains);
+  const log = logContentOf(remains);
   if (forkOf({ log, database: undefined }, { log: undefined, database }) !== undefined)
     throw new RestoreError(`the log in ${walDir} belongs to another cluster or history than ${databasePath}`);
   const applied = database ?? { term: 0, index: 0 };

@@ -9,7 +9,7 @@ import { readEndedMark } from "../data-dir/ended-mark.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
 import { pathsOf } from "../data-dir/opening.ts";
 import type { MemberOptions } from "../options.ts";
-import { idOf } from "./holders.ts";
+import { memberIdOfDirectory } from "./holders.ts";
 import { inspectDirectory } from "./inspection.ts";
 
 export interface StoredMember {
@@ -73,7 +73,7 @@ export async function storedMember(
   const ended = await unlessDamaged(() => readEndedMark(disk, directories.dataDir));
   if (ended?.own !== undefined) return { ...ended.own, otherUrls: ended.seedPeers };
   const inspection = await unlessDamaged(() => inspectDirectory(directories.dataDir, walDir, ports));
-  const id = logged ?? (inspection && idOf(inspection));
+  const id = logged ?? (inspection && memberIdOfDirectory(inspection));
   const replayed = among(inspection?.members, id);
   if (replayed?.name) return replayed;
   const inSnapshot = await unlessDamaged(() => {

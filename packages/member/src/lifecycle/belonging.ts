@@ -7,7 +7,7 @@ import { type At, ofKind } from "../asking/reports.ts";
 import type { RemoteMember } from "../options.ts";
 
 /** A machine that looks for its cluster. A command has only contacts. */
-export interface Seeker {
+export interface ClusterSearch {
   readonly peers: readonly string[];
   /** `quorate init` has named this cluster to it. */
   readonly reservation?: Reservation | undefined;
@@ -22,7 +22,7 @@ const clusterIdOf = (one: At): bigint | undefined =>
   one.kind === "member" ? one.handshake.clusterId : one.kind === "foreign" ? one.clusterId : undefined;
 
 function clustersOf(
-  { peers, reservation, name, peerUrls = [] }: Seeker,
+  { peers, reservation, name, peerUrls = [] }: ClusterSearch,
   reports: readonly At[],
 ): (bigint | undefined)[] {
   const seedPeers = reports.filter((one) => isAtOneOf(one, peers));
@@ -47,8 +47,8 @@ function clustersOf(
 }
 
 /** Leaves out the members of all clusters to which none of the seekers belongs. */
-export function withoutNeighbours(seekers: readonly Seeker[], reports: readonly At[]): At[] {
-  const own = new Set([undefined, ...seekers.flatMap((seeker) => clustersOf(seeker, reports))]);
+export function withoutNeighbours(searches: readonly ClusterSearch[], reports: readonly At[]): At[] {
+  const own = new Set([undefined, ...searches.flatMap((search) => clustersOf(search, reports))]);
   return reports.filter((one) => own.has(clusterIdOf(one)));
 }
 

@@ -3,7 +3,7 @@ import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import type { BootstrapPlan } from "../data-dir/first-log.ts";
 import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
-import { findPlace, planFirstStart } from "./first-start.ts";
+import { findJoinPlan, planFirstStart } from "./first-start.ts";
 import { startPortsOf } from "./start-ports.ts";
 import { emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
 
@@ -171,6 +171,8 @@ test.each([
     });
     ports.disk.makeDirectory("/data/member");
     const machine = new WaitingMachine(options, ports, { ...emptyDirectory, hasChanged: () => false });
-    expect(await clock.finish(findPlace(options, ports, machine).then(({ kind }) => kind, String))).toContain(expected);
+    expect(await clock.finish(findJoinPlan(options, ports, machine).then(({ kind }) => kind, String))).toContain(
+      expected,
+    );
   },
 );

@@ -2,7 +2,7 @@
 import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
 import type { Handshake } from "../asking/handshake.ts";
 import { clusterOf } from "../asking/init-plan.ts";
-import type { Applicant, Decision } from "../asking/rejoin-messages.ts";
+import type { Applicant, JoinDecision } from "../asking/rejoin-messages.ts";
 import { ofKind } from "../asking/reports.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
@@ -16,7 +16,7 @@ import type { PeersFacts } from "./peers-verdict.ts";
 import type { StartPorts } from "./start-ports.ts";
 import { obstacleText } from "./start-text.ts";
 import {
-  type Contact,
+  type SeedPeerAnswer,
   decideStart,
   hasRun,
   needsAnswers,
@@ -47,7 +47,7 @@ function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): Bo
   };
 }
 
-async function askContact(options: MemberOptions, { machines }: StartPorts, urls: Urls): Promise<Contact> {
+async function askSeedPeer(options: MemberOptions, { machines }: StartPorts, urls: Urls): Promise<SeedPeerAnswer> {
   const { name, advertisePeerUrls: peerUrls, initialClusterToken: token } = options;
   const found = options.rejoin === true ? await machines.ask(urls, "find", { name, peerUrls }) : undefined;
   const finding = found?.kind === "answer" ? found.value : undefined;
@@ -71,18 +71,18 @@ async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<
   const listed = [...initialCluster].flatMap(([other, urls]) => (other === name ? [] : [urls]));
   // A member of another cluster matters only while the list has it.
   const all = new Map([...(memory.hasLostData ? memory.witnesses : []), ...listed].map((urls) => [urls.join(), urls]));
-  const ask = async (urls: Urls): Promise<Contact> =>
+  const ask = async (urls: Urls): Promise<SeedPeerAnswer> =>
     needsAnswers({ line, rejoin })
-      ? await askContact(options, ports, urls)
+      ? await askSeedPeer(options, ports, urls)
       : { urls, cluster: undefined, finding: undefined };
   const seedPeers = await Promise.all([...all.values()].map(ask));
   const peerUrls = [...(initialCluster.get(name) ?? options.advertisePeerUrls)].sort();
   const { clusterId, members } = newCluster(initialCluster, token);
-  const founding = { clusterId, self: memberIdFor(peerUrls, token), ids: members.map(({ id }) => id) };
-  return { line, rejoin, peerUrls, founding, seedPeers, memory };
+  const initial = { clusterId, self: memberIdFor(peerUrls, token), ids: members.map(({ id }) => id) };
+  return { line, rejoin, peerUrls, initial, seedPeers, memory };
 }
 
-async function askLeader(applicant: Applicant, { machines }: StartPorts, urls: Urls): Promise<Decision> {
+async function askLeader(applicant: Applicant, { machines }: StartPorts, urls: Urls): Promise<JoinDecision> {
   const result = await machines.ask(urls, "rejoin", applicant, { workMs: decideMs });
   if (result.kind === "answer") return result.value;
   const why = result.kind === "foreign" ? "it does not know this request" : whyUnanswered(result);
@@ -92,7 +92,7 @@ async function askLeader(applicant: Applicant, { machines }: StartPorts, urls: U
 /** Another machine with the same name proves nothing about the disk of a member. */
 async function tellOfLoss(ports: StartPorts, obstacle: Obstacle, peerUrls: Urls): Promise<void> {
   if (obstacle.kind !== "lost" && obstacle.kind !== "other-token") return;
-  const { cluster } = obstacle.contact;
+  const { cluster } = obstacle.peer;
   const listed = cluster?.members.find(({ id }) => id === obstacle.id)?.peerUrls ?? [];
   if (cluster !== undefined && listed.some((url) => peerUrls.includes(url)))
     await tellOfEmptyStart(cluster, obstacle.id, ports);
@@ -122,12 +122,14 @@ async function act(
   switch (action.kind) {
     case "bootstrap":
       return await planNew(options, ports);
-    case "take-place":
+    case "join-prepared":
       return await planJoin(options, ports);
     case "apply": {
       invariant(ports.joiner !== undefined, "only quorate join applies for a place");
-      const place = await ports.joiner.apply(machine);
-      return "waitsFor" in place ? { kind: "wait", reason: place.waitsFor } : joinPlan(place, place.memberId);
+      const assigned = await ports.joiner.apply(machine);
+      return "waitsFor" in assigned
+        ? { kind: "wait", reason: assigned.waitsFor }
+        : joinPlan(assigned, assigned.memberId);
     }
     case "ask-leader": {
       if (facts.line === "start") assertLeavesNoWrite(facts, action.urls);
@@ -143,7 +145,7 @@ async function act(
       if (decision.kind === "wait") return { kind: "wait", reason: decision.reason };
       throw new BootError(`${line}: ${decision.reason}; stop it first, or give this member another name and peer URL`);
     }
-    case "keep-pledge": {
+    case "keep-reservation": {
       invariant(machine.directory.condition === "empty", "a machine with files bootstraps a cluster");
       const reply = await machine.reservations?.decide(action.reservation.id);
       if (reply?.kind !== "done") return { kind: "wait", reason: reply?.why ?? "" };
@@ -193,7 +195,7 @@ function mannerOf({ rejoin, electionMs }: MemberOptions, { peers, joiner }: Star
  *
  * @throws BootError if the flags contradict each other or the cluster. DirectoryChanged.
  */
-export async function findPlace(
+export async function findJoinPlan(
   options: MemberOptions,
   ports: StartPorts,
   machine: WaitingMachine,
@@ -219,14 +221,14 @@ export async function findPlace(
   }
 }
 
-/** Like `findPlace` with etcd's flags, for a log that is open but has no entries. */
+/** Like `findJoinPlan` with etcd's flags, for a log that is open but has no entries. */
 export async function planFirstStart(
   options: MemberOptions,
   { peers: _, ...ports }: StartPorts,
 ): Promise<BootstrapPlan> {
   const machine = new WaitingMachine(options, ports, { ...emptyDirectory, hasChanged: () => false });
   try {
-    return await findPlace(options, ports, machine);
+    return await findJoinPlan(options, ports, machine);
   } finally {
     await machine.close();
   }

@@ -9,5 +9,5 @@ export { checkRunsOnce } from "./runs-once.ts";
 export { openMember } from "./start-opening.ts";
 export { DirectoryChanged } from "./waiting-machine.ts";
 export { type Choice, joinsByItself, keepBranch } from "./keep.ts";
-export type { Leaver } from "./keep-verdict.ts";
+export type { LeavingMember } from "./keep-verdict.ts";
 export { keysText, writesText } from "../running/split-brain/divergent-writes.ts";

@@ -36,8 +36,8 @@ export async function forgetReservation(options: MemberOptions, disk: Disk): Pro
   await disk.syncDirectory(options.dataDir);
 }
 
-/** Tells whether a crash has interrupted `foundDirectory`. A separate directory of the log may then have a log already. */
-export const isHalfFounded = (options: MemberOptions, disk: Disk): boolean =>
+/** Tells whether a crash has interrupted `bootstrapDirectory`. A separate directory of the log may then have a log already. */
+export const isHalfBootstrapped = (options: MemberOptions, disk: Disk): boolean =>
   storedReservation(options, disk)?.isDecided === true &&
   disk.info(`${options.dataDir}/${unfinishedRestore}`) !== undefined;
 
@@ -46,7 +46,7 @@ export const isHalfFounded = (options: MemberOptions, disk: Disk): boolean =>
  *
  * @throws BootError if the directory has other files of a member. They stay as they are.
  */
-export async function foundDirectory(
+export async function bootstrapDirectory(
   options: MemberOptions,
   ports: RestorePorts,
   reservation: Reservation,

@@ -42,12 +42,12 @@ function chooseVoters(machines: readonly At<WaitingReport>[]): At<WaitingReport>
 /**
  * Each contact of the command and of the waiting machines must answer.
  *
- * @param isGivenUp tells whether the operator has named a URL in `--without`.
+ * @param isEvicted tells whether the operator has named a URL in `--without`.
  */
 export function decideInit(
   given: readonly string[],
   all: readonly At[],
-  isGivenUp: (url: string) => boolean,
+  isEvicted: (url: string) => boolean,
 ): InitVerdict {
   const seedPeers = allSeedPeers(given, all);
   const listed = ofKind(all, "waiting").filter((one) => isAtOneOf(one, seedPeers));
@@ -70,7 +70,7 @@ export function decideInit(
   const used = machines.filter(({ condition }) => condition !== "empty");
   if (used.length > 0) return { kind: "not-empty", machines: used };
   const silent = ofKind(reports, "silent").filter(
-    ({ url }) => seedPeers.includes(url) && !isGivenUp(url) && !machines.some(({ peerUrls }) => peerUrls.includes(url)),
+    ({ url }) => seedPeers.includes(url) && !isEvicted(url) && !machines.some(({ peerUrls }) => peerUrls.includes(url)),
   );
   if (silent.length > 0 || machines.length === 0) return { kind: "silent", reports: silent };
   const sharing = (isSame: (a: WaitingReport, b: WaitingReport) => boolean): At<WaitingReport>[] =>

@@ -5,17 +5,17 @@ import {
   clusterOf,
   type InitialMember,
   type InitPlan,
-  pieceBytesMax,
-  pieceHeadBytes,
+  chunkBytesMax,
+  chunkHeadBytes,
 } from "../asking/init-plan.ts";
-import { done, type Reply } from "../asking/orders.ts";
+import { done, type OrderReply } from "../asking/orders.ts";
 import { type At, isLed, ofKind, type WaitingReport } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
 import type { Sha256 } from "../options.ts";
 import { allSeedPeers } from "./belonging.ts";
 import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
 import { serves, whenAll } from "./serving.ts";
-import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
+import { LifecycleError, order, type LifecycleTool, toolOf, type ToolPorts } from "./tool.ts";
 import { clustersText, formerClusterAdvice, silenceText } from "./waiting-text.ts";
 
 /** A backup that the caller has verified. */
@@ -32,7 +32,7 @@ export interface InitOptions {
   readonly timeoutMs: number;
   readonly backup?: InitBackup | undefined;
   /** Runs just before the request that decides. If it rejects, no cluster is founded. */
-  readonly beforeFounding?: (() => Promise<void>) | undefined;
+  readonly beforeBootstrap?: (() => Promise<void>) | undefined;
 }
 
 export interface InitResult {
@@ -103,16 +103,16 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "bootstrap" | "exists" 
 }
 
 /** @returns why the attempt must be repeated, or undefined. @throws LifecycleError if the machine refuses. */
-function obstacleIn(reply: Reply, machine: Machine): LifecycleError | undefined {
+function obstacleIn(reply: OrderReply, machine: Machine): LifecycleError | undefined {
   if (reply.kind === "done") return undefined;
   const message = `${machinesText([machine])}: ${reply.why}`;
   if (reply.kind === "refused") throw new LifecycleError(message, unchanged);
   return new LifecycleError(message, "Run this command again. It never founds a second cluster.");
 }
 
-async function sendPiece({ directory }: ToolPorts, { url }: Machine, piece: Uint8Array): Promise<Reply> {
+async function sendChunk({ directory }: ToolPorts, { url }: Machine, chunk: Uint8Array): Promise<OrderReply> {
   try {
-    const { status, body } = await directory.lease([url], backupPath, piece, stepMs());
+    const { status, body } = await directory.lease([url], backupPath, chunk, stepMs());
     return status === 200 ? done : { kind: "overtaken", why: String(body) };
   } catch (error) {
     return { kind: "unknown", why: errorText(error) };
@@ -120,25 +120,25 @@ async function sendPiece({ directory }: ToolPorts, { url }: Machine, piece: Uint
 }
 
 async function sendBackup(
-  tool: Tool,
+  tool: LifecycleTool,
   machines: readonly Machine[],
   id: bigint,
   backup: InitBackup,
 ): Promise<LifecycleError | undefined> {
-  const atAll = async (send: (machine: Machine) => Promise<Reply>): Promise<LifecycleError | undefined> =>
+  const atAll = async (send: (machine: Machine) => Promise<OrderReply>): Promise<LifecycleError | undefined> =>
     (await Promise.all(machines.map(async (machine) => obstacleIn(await send(machine), machine)))).find(Boolean);
   const size = backup.file.size();
   const hash = backup.sha256();
-  const buffer = new Uint8Array(Math.min(pieceBytesMax, pieceHeadBytes + size));
+  const buffer = new Uint8Array(Math.min(chunkBytesMax, chunkHeadBytes + size));
   const head = new DataView(buffer.buffer);
   head.setBigUint64(0, id);
   for (let at = 0; at < size; ) {
-    const count = backup.file.readAt(buffer.subarray(pieceHeadBytes), at);
+    const count = backup.file.readAt(buffer.subarray(chunkHeadBytes), at);
     if (count === 0) throw new LifecycleError("the backup has become shorter while it was sent", unchanged);
-    const piece = buffer.subarray(0, pieceHeadBytes + count);
+    const chunk = buffer.subarray(0, chunkHeadBytes + count);
     head.setBigUint64(8, BigInt(at));
-    hash.update(piece.subarray(pieceHeadBytes));
-    const obstacle = await atAll((machine) => sendPiece(tool, machine, piece));
+    hash.update(chunk.subarray(chunkHeadBytes));
+    const obstacle = await atAll((machine) => sendChunk(tool, machine, chunk));
     if (obstacle !== undefined) return obstacle;
     at += count;
     backup.onSent?.(at, size);
@@ -148,15 +148,15 @@ async function sendBackup(
 }
 
 /** @returns undefined if the founding is decided. */
-async function found(
-  tool: Tool,
+async function bootstrap(
+  tool: LifecycleTool,
   { machines, voters }: Extract<InitVerdict, { kind: "bootstrap" }>,
-  founding: InitPlan,
-  { backup, beforeFounding }: InitOptions,
+  plan: InitPlan,
+  { backup, beforeBootstrap }: InitOptions,
 ): Promise<LifecycleError | undefined> {
-  const { id } = founding;
+  const { id } = plan;
   for (const machine of machines) {
-    const reservation = { ...founding, replaces: machine.reservation?.id ?? 0n };
+    const reservation = { ...plan, replaces: machine.reservation?.id ?? 0n };
     const obstacle = obstacleIn(
       await order(tool, machine.url, "reservation", reservation, tool.machines.deadlines.lastMs),
       machine,
@@ -166,7 +166,7 @@ async function found(
   const [decider, ...others] = voters as [Machine, ...Machine[]];
   const unsent = backup && (await sendBackup(tool, voters, id, backup));
   if (unsent !== undefined) return unsent;
-  await beforeFounding?.();
+  await beforeBootstrap?.();
   const obstacle = obstacleIn(await order(tool, decider.url, "bootstrap", { id }), decider);
   // They would also notice it by themselves.
   if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(tool, url, "bootstrap", { id })));
@@ -185,18 +185,21 @@ function resultOf(clusterId: bigint, reports: readonly At[], isNew: boolean): In
   return { isNew, clusterId: hexId(clusterId), hasLeader: own.some(isLed), members };
 }
 
-async function whenServing(tool: Tool, machines: readonly Machine[], founding: InitPlan): Promise<InitResult> {
+async function whenServing(tool: LifecycleTool, machines: readonly Machine[], plan: InitPlan): Promise<InitResult> {
   const urls = machines.map(({ url }) => url);
-  const reports = await whenAll(tool, urls, serves, stepMs(founding.backup?.bytes));
+  const reports = await whenAll(tool, urls, serves, stepMs(plan.backup?.bytes));
   const late = machines.filter((_machine, at) => !serves(reports[at] as At));
-  if (late.length === 0) return resultOf(clusterOf(founding).clusterId, reports, true);
+  if (late.length === 0) return resultOf(clusterOf(plan).clusterId, reports, true);
   throw new LifecycleError(
     `the cluster is founded, but these members do not serve yet: ${machinesText(late)}`,
     "Their logs say why. They go on without this command.",
   );
 }
 
-async function look(tool: Tool, endMs: number): Promise<{ readonly reports: At[]; readonly verdict: InitVerdict }> {
+async function look(
+  tool: LifecycleTool,
+  endMs: number,
+): Promise<{ readonly reports: At[]; readonly verdict: InitVerdict }> {
   const { clock, machines, without = [] } = tool;
   const seedPeers = await tool.seedPeers(stepMs());
   const reports = await survey(machines, seedPeers, {}, { leftMs: endMs - clock.nowMs() });
@@ -227,13 +230,13 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
   const { timeoutMs, backup } = options;
   const { clock, random } = ports;
   const tool = toolOf(ports, timeoutMs);
-  let last: { readonly machines: readonly Machine[]; readonly founding: InitPlan } | undefined;
+  let last: { readonly machines: readonly Machine[]; readonly plan: InitPlan } | undefined;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, retryMs + random.below(retryMs))) {
     const { reports, verdict } = await look(tool, endMs);
     let obstacle: LifecycleError | undefined;
     if (verdict.kind === "exists") {
       // Otherwise only the answer to the last attempt was lost.
-      if (last === undefined || clusterOf(last.founding).clusterId !== verdict.cluster.clusterId)
+      if (last === undefined || clusterOf(last.plan).clusterId !== verdict.cluster.clusterId)
         return resultOf(verdict.cluster.clusterId, reports, false);
     } else if (verdict.kind === "bootstrap") {
       const { machines, voters } = verdict;
@@ -243,7 +246,7 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
         peerUrls,
         token,
       });
-      const founding = {
+      const plan = {
         id: random.u64(),
         initialMembers: voters.map(toInitialMember),
         spares: machines.filter((one) => !voters.includes(one)).map(toInitialMember),
@@ -252,13 +255,13 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
         ),
         backup: backup && { bytes: backup.file.size(), bump: backup.bump },
       };
-      last = { machines, founding };
-      obstacle = await found(tool, verdict, founding, options);
+      last = { machines, plan };
+      obstacle = await bootstrap(tool, verdict, plan, options);
     } else {
       obstacle = refusalOf(verdict);
       if (!mayPass(verdict)) throw obstacle;
     }
-    if (obstacle === undefined && last !== undefined) return await whenServing(tool, last.machines, last.founding);
+    if (obstacle === undefined && last !== undefined) return await whenServing(tool, last.machines, last.plan);
     if (obstacle !== undefined && clock.nowMs() >= endMs) throw obstacle;
   }
 }

@@ -10,13 +10,13 @@ import { isRecoverySplit } from "../running/split-brain/decide.ts";
 import { hiddenMember, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
 
 /** A member of a side that is dropped. Without `url`, it has not answered, and the kept side remembers it. */
-export type Leaver = DivergedMember & { readonly url?: string };
+export type LeavingMember = DivergedMember & { readonly url?: string };
 
 export interface KeepPlan {
   readonly kind: "keep";
   /** The members of the kept side that answer. The newest log is first. */
   readonly kept: readonly [Survivor, ...Survivor[]];
-  readonly leaving: readonly Leaver[];
+  readonly leaving: readonly LeavingMember[];
   /** Members of the other side whose logs nobody has seen. */
   readonly unseen: readonly Branch["members"][number][];
   readonly dropped: readonly DroppedLog[];
@@ -54,7 +54,7 @@ const unseenOf = ({ branch }: Handshake, seen: readonly Handshake[]): Branch["me
     ({ id, peerUrls }) => !seen.some((one) => one.id === id || one.peerUrls.join() === peerUrls.join()),
   );
 
-function droppedLogs(kept: readonly Handshake[], leaving: readonly Leaver[]): DroppedLog[] {
+function droppedLogs(kept: readonly Handshake[], leaving: readonly LeavingMember[]): DroppedLog[] {
   const handshakes = leaving.map(({ handshake }) => handshake).toSorted(byNewestLog);
   // A member that is off may have written since it was heard, unless it had stopped. A member of the kept side is no
   // witness, because it may have been recovered from an older copy of its files.
@@ -77,7 +77,7 @@ function droppedLogs(kept: readonly Handshake[], leaving: readonly Leaver[]): Dr
 
 function recoveryOfBranch(
   kept: KeepPlan["kept"],
-  leaving: readonly Leaver[],
+  leaving: readonly LeavingMember[],
   dropped: readonly DroppedLog[],
 ): RecoveryPlan {
   const [from] = kept;

@@ -12,17 +12,17 @@
  */
 import { invariant, sleepOn, type Timer } from "@quorate/base";
 import { byNewestLog, type Handshake } from "../asking/handshake.ts";
-import type { Reply } from "../asking/orders.ts";
+import type { OrderReply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
 import type { DivergentWrites } from "../asking/branch.ts";
 import { askReport, survey } from "../asking/survey.ts";
 import type { RemoteMember } from "../options.ts";
 import { covers, haveDiverged, runsStart } from "../running/handshake/divergence.ts";
-import { decideKeep, type KeepPlan, type KeepVerdict, type Leaver } from "./keep-verdict.ts";
+import { decideKeep, type KeepPlan, type KeepVerdict, type LeavingMember } from "./keep-verdict.ts";
 import type { Survivor } from "./recover-verdict.ts";
-import { carryOut, checkRights, refusal, refusalOf, servingMs } from "./recover.ts";
+import { carryOut, checkRights, unchangedError, recoveryErrorOf, servingMs } from "./recover.ts";
 import { serves, whenAll } from "./serving.ts";
-import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
+import { LifecycleError, order, type LifecycleTool, toolOf, type ToolPorts } from "./tool.ts";
 import { silenceText } from "./waiting-text.ts";
 
 const retryMs = 250;
@@ -44,7 +44,7 @@ export interface KeepOptions {
 export interface KeepResult {
   readonly revision: number;
   /** As they were when they had stopped. */
-  readonly leaving: readonly Leaver[];
+  readonly leaving: readonly LeavingMember[];
 }
 
 const listText = (members: readonly Survivor[]): string =>
@@ -58,21 +58,24 @@ function refusalOfKeep(
   const silence = silenceText(reports) === "" ? "" : ` No answer from ${silenceText(reports)}.`;
   switch (verdict.kind) {
     case "hidden":
-      return refusalOf(verdict, reports);
+      return recoveryErrorOf(verdict, reports);
     case "unknown-member":
-      return refusal(
+      return unchangedError(
         `--keep ${member} is no member that answers`,
         `Start it, or correct the name. These answer: ${listText(verdict.members) || "none"}.${silence}`,
       );
     case "ambiguous":
-      return refusal(
+      return unchangedError(
         `both sides have a member ${member}: ${listText(verdict.members)}`,
         "Give its peer URL to --keep.",
       );
     case "no-data":
-      return refusal(`${member} has no data from which the cluster can continue`, "Name another member of its side.");
+      return unchangedError(
+        `${member} has no data from which the cluster can continue`,
+        "Name another member of its side.",
+      );
     case "no-choice":
-      return refusal(
+      return unchangedError(
         `${member} knows no other side, so there is nothing to choose`,
         `If another side runs, add one of its members to --peers. For a lost quorum, leave out --keep.${silence}`,
       );
@@ -80,7 +83,11 @@ function refusalOfKeep(
 }
 
 /** The first survey finds the kept side, and the second one asks all others what it lacks. */
-async function look(tool: Tool, member: string, leftMs: number): Promise<{ verdict: KeepVerdict; reports: At[] }> {
+async function look(
+  tool: LifecycleTool,
+  member: string,
+  leftMs: number,
+): Promise<{ verdict: KeepVerdict; reports: At[] }> {
   const seedPeers = await tool.seedPeers();
   const first = await survey(tool.machines, seedPeers, { confirm: true }, { leftMs });
   checkRights(ofKind(first, "member"));
@@ -94,7 +101,7 @@ async function look(tool: Tool, member: string, leftMs: number): Promise<{ verdi
 }
 
 /** @param patienceMs how long it waits for machines that do not answer. */
-async function planChoice(tool: Tool, member: string, patienceMs: number): Promise<Choice> {
+async function planChoice(tool: LifecycleTool, member: string, patienceMs: number): Promise<Choice> {
   const { clock, machines } = tool;
   for (const endMs = clock.nowMs() + patienceMs; ; await sleepOn(clock, retryMs)) {
     const { verdict, reports } = await look(tool, member, endMs - clock.nowMs());
@@ -109,12 +116,12 @@ async function planChoice(tool: Tool, member: string, patienceMs: number): Promi
 
 /** Tells whether `now` drops a write, or gives up a member, that `shown` does not. */
 function exceeds(now: KeepPlan, shown: KeepPlan): boolean {
-  const isNew = ({ handshake }: Leaver): boolean => !shown.dropped.some((log) => covers(log, handshake));
-  const wasGivenUp = ({ id }: RemoteMember): boolean => shown.recovery?.missing.some((one) => one.id === id) === true;
-  return now.leaving.some(isNew) || now.recovery?.missing.every(wasGivenUp) === false;
+  const isNew = ({ handshake }: LeavingMember): boolean => !shown.dropped.some((log) => covers(log, handshake));
+  const wasEvicted = ({ id }: RemoteMember): boolean => shown.recovery?.missing.some((one) => one.id === id) === true;
+  return now.leaving.some(isNew) || now.recovery?.missing.every(wasEvicted) === false;
 }
 
-const answering = (leaving: readonly Leaver[]): string[] => leaving.flatMap(({ url }) => url ?? []);
+const answering = (leaving: readonly LeavingMember[]): string[] => leaving.flatMap(({ url }) => url ?? []);
 
 const interrupted = (message: string): LifecycleError =>
   new LifecycleError(
@@ -127,7 +134,7 @@ const mayWriteApart = (one: At, kept: Handshake): boolean =>
   one.kind === "member" ? !one.handshake.branch.isStopped && haveDiverged(one.handshake, kept) : one.kind !== "waiting";
 
 /** A member serves again while its side has a quorum, so all must be seen stopped at once. @returns their reports. */
-async function stopOthers(tool: Tool, { kept: [{ handshake: kept }], leaving }: KeepPlan): Promise<At[]> {
+async function stopOthers(tool: LifecycleTool, { kept: [{ handshake: kept }], leaving }: KeepPlan): Promise<At[]> {
   const { clock, machines } = tool;
   const stop = async ({ url }: At): Promise<void> => {
     const reply = await order(tool, url, "stop", { kept });
@@ -143,9 +150,10 @@ async function stopOthers(tool: Tool, { kept: [{ handshake: kept }], leaving }: 
 }
 
 /** Runs `work` while the members take no part in Raft. */
-async function whilePaused<T>(tool: Tool, members: readonly Survivor[], work: () => Promise<T>): Promise<T> {
+async function whilePaused<T>(tool: LifecycleTool, members: readonly Survivor[], work: () => Promise<T>): Promise<T> {
   const term = Math.max(...members.map(({ handshake }) => handshake.term));
-  const pause = ({ url, handshake: { runId } }: Survivor): Promise<Reply> => order(tool, url, "pause", { runId, term });
+  const pause = ({ url, handshake: { runId } }: Survivor): Promise<OrderReply> =>
+    order(tool, url, "pause", { runId, term });
   const replies = await Promise.all(members.map(pause));
   for (const [at, reply] of replies.entries())
     if (reply.kind !== "done") throw interrupted(`${members[at]?.handshake.name}: ${reply.why}`);
@@ -160,7 +168,7 @@ async function whilePaused<T>(tool: Tool, members: readonly Survivor[], work: ()
 }
 
 /** Takes step 3, with the final logs of both sides. */
-async function store(tool: Tool, agreed: KeepPlan, others: readonly At[]): Promise<KeepResult> {
+async function store(tool: LifecycleTool, agreed: KeepPlan, others: readonly At[]): Promise<KeepResult> {
   const areFinal = !others.some((one) => mayWriteApart(one, agreed.kept[0].handshake));
   invariant(areFinal, "a choice is stored while the other branch may still write");
   const question = { confirm: agreed.recovery === undefined };
@@ -190,11 +198,11 @@ async function store(tool: Tool, agreed: KeepPlan, others: readonly At[]): Promi
 }
 
 /** Tells whether a member of the other side returns by itself. One that an operator has removed stays out. */
-export const joinsByItself = ({ handshake }: Leaver, { kept }: KeepPlan): boolean =>
+export const joinsByItself = ({ handshake }: LeavingMember, { kept }: KeepPlan): boolean =>
   runsStart(handshake) && !kept.some((one) => one.handshake.branch.removedMembers.includes(handshake.id));
 
 /** Another operator may have kept the other side meanwhile. This member has then stopped, or has joined with a new ID. */
-async function confirmKept(tool: Tool, { kept: [{ url, handshake }] }: KeepPlan): Promise<Handshake> {
+async function confirmKept(tool: LifecycleTool, { kept: [{ url, handshake }] }: KeepPlan): Promise<Handshake> {
   const hasLeft = (one: At): boolean =>
     one.kind === "member" && (one.handshake.id !== handshake.id || one.handshake.branch.isStopped);
   const [report] = await whenAll(tool, [url], (one) => serves(one) || hasLeft(one), servingMs);

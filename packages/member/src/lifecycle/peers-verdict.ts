@@ -3,7 +3,7 @@ import { isLoopbackUrl, type MemberId } from "@quorate/base";
 import type { Handshake } from "../asking/handshake.ts";
 import { clusterOf, type Reservation } from "../asking/init-plan.ts";
 import { isUnlistedLoopback } from "../asking/reach.ts";
-import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
+import { type At, clustersIn, type IdleCondition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
 import type { KeyTrust, RemoteCluster } from "../options.ts";
 import { hasDivergentWrites, haveDiverged } from "../running/handshake/divergence.ts";
 import { branchOutcomeOf } from "../running/split-brain/decide.ts";
@@ -13,7 +13,7 @@ import { findOutdatedKey, type OutdatedKey } from "./outdated-key.ts";
 /** The facts of a machine whose directory runs no member. */
 export interface PeersFacts {
   readonly line: "start";
-  readonly condition: Condition;
+  readonly condition: IdleCondition;
   readonly name: string;
   readonly peerUrls: readonly string[];
   /** Its `--peers`, as peer URLs. */
@@ -30,7 +30,7 @@ export interface PeersFacts {
   /** `quorate init` is talking to this machine. */
   readonly isInitActive: boolean;
   /** Why no further directory can be set aside. */
-  readonly asideObstacle: string | undefined;
+  readonly quarantineObstacle: string | undefined;
   /** Undefined without a cluster key. */
   readonly trust: KeyTrust | undefined;
   /** Of the other machines. */
@@ -45,7 +45,7 @@ export type Need =
   | { readonly kind: "one-cluster"; readonly clusters: readonly SeenCluster[] };
 
 export type PeersAction =
-  | { readonly kind: "keep-pledge"; readonly reservation: Reservation }
+  | { readonly kind: "keep-reservation"; readonly reservation: Reservation }
   /** Lets a member with a quorum add this machine, or replace its former member. */
   | { readonly kind: "ask-leader"; readonly urls: readonly string[] }
   /** Takes the place that `member add` has prepared in a cluster of etcd. */
@@ -69,15 +69,15 @@ function isDecided(reservation: Reservation, reports: readonly At[]): boolean {
   );
 }
 
-function placeAmongForeign({ peerUrls, condition }: PeersFacts, reports: readonly At[]): PeersAction {
-  const places = ofKind(reports, "foreign").map((cluster) => ({
+function joinForeign({ peerUrls, condition }: PeersFacts, reports: readonly At[]): PeersAction {
+  const clusters = ofKind(reports, "foreign").map((cluster) => ({
     cluster,
     self: cluster.members.find((member) => member.peerUrls.join() === peerUrls.join()),
   }));
-  const { cluster, self } = places.find((place) => place.self !== undefined) ?? {};
-  const isNew = places.every((place) => (place.self?.name ?? "") === "");
+  const { cluster, self } = clusters.find((one) => one.self !== undefined) ?? {};
+  const isNew = clusters.every((one) => (one.self?.name ?? "") === "");
   if (cluster === undefined || self === undefined || !isNew || condition !== "empty")
-    return awaiting({ kind: "own-member", members: places[0]?.cluster.members ?? [] });
+    return awaiting({ kind: "own-member", members: clusters[0]?.cluster.members ?? [] });
   return { kind: "enter", cluster, id: self.id };
 }
 
@@ -97,10 +97,10 @@ function joinable(facts: PeersFacts): At[] {
 }
 
 export function decideWithPeers(facts: PeersFacts): PeersAction {
-  const { condition, reservation, isInitActive, asideObstacle } = facts;
-  const isFounded = condition === "empty" && reservation !== undefined && isDecided(reservation, facts.reports);
-  if (isFounded && !reservation.spares.some(({ name }) => name === facts.name))
-    return { kind: "keep-pledge", reservation };
+  const { condition, reservation, isInitActive, quarantineObstacle } = facts;
+  const isBootstrapped = condition === "empty" && reservation !== undefined && isDecided(reservation, facts.reports);
+  if (isBootstrapped && !reservation.spares.some(({ name }) => name === facts.name))
+    return { kind: "keep-reservation", reservation };
   const reports = joinable(facts);
   if (facts.leaving !== undefined && reports.length === 0) {
     const maybeSlow =
@@ -111,10 +111,10 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (clusters.length > 1) return awaiting({ kind: "one-cluster", clusters });
   const hidden = facts.callers?.find((url) => isUnlistedLoopback(url, facts.peers));
   if (clusters.length === 0 && hidden !== undefined) return awaiting({ kind: "peer-url", url: hidden });
-  if (clusters.length === 0 || (isInitActive && !isFounded))
+  if (clusters.length === 0 || (isInitActive && !isBootstrapped))
     return awaiting({ kind: condition === "empty" ? "init" : "quorum" });
   const members = ofKind(reports, "member");
-  if (members.length === 0) return placeAmongForeign(facts, reports);
+  if (members.length === 0) return joinForeign(facts, reports);
   const led = members.filter(isLed);
   const leaders = led.filter(({ handshake }) => handshake.lead === handshake.id);
   // Both sides of a recovery have one cluster ID. A deposed leader looks the same, but only for a moment.
@@ -135,7 +135,7 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
     hasDivergentWrites(removed, handshake)
   )
     return awaiting({ kind: "salvage" });
-  if (condition !== "empty" && asideObstacle !== undefined) return { kind: "stop", why: asideObstacle };
+  if (condition !== "empty" && quarantineObstacle !== undefined) return { kind: "stop", why: quarantineObstacle };
   const outdated = findOutdatedKey(facts.trust ?? [], members);
   if (outdated !== undefined) return awaiting(outdated);
   return { kind: "ask-leader", urls: [decider.url] };

@@ -39,12 +39,12 @@ export type RecoverVerdict =
   | { readonly kind: "foreign" | "other-key"; readonly urls: readonly string[] }
   /** `hidden`: a survivor has a connection to this silent member. `running`: an earlier recovery continues from it. */
   | { readonly kind: "hidden" | "running"; readonly member: Pick<RemoteMember, "id" | "name"> }
-  | { readonly kind: "choose"; readonly histories: readonly (readonly Survivor[])[] };
+  | { readonly kind: "choose"; readonly timelines: readonly (readonly Survivor[])[] };
 
 type Held = HandshakeHolder & { readonly report: Survivor };
 
 function holdersIn(members: readonly Survivor[]): Held[] {
-  const histories: Survivor[][] = [];
+  const timelines: Survivor[][] = [];
   const fits = ({ handshake }: Survivor, other: Survivor): boolean =>
     handshake.clusterId === other.handshake.clusterId && relationOf(handshake, other.handshake).kind !== "forked";
   // A log from before a fork fits both sides, and joins the newer one. The ID breaks ties alike for each caller.
@@ -53,15 +53,15 @@ function holdersIn(members: readonly Survivor[]): Held[] {
   );
   return newestFirst.map((report) => {
     const { handshake } = report;
-    const found = histories.findIndex((others) => others.every((other) => fits(report, other)));
-    const history = found < 0 ? histories.push([]) - 1 : found;
-    histories[history]?.push(report);
-    const holder = handshakeHolder(handshake, history);
+    const found = timelines.findIndex((others) => others.every((other) => fits(report, other)));
+    const timeline = found < 0 ? timelines.push([]) - 1 : found;
+    timelines[timeline]?.push(report);
+    const holder = handshakeHolder(handshake, timeline);
     // The founder of a cluster that has never had a leader can continue it.
-    const isFounder =
+    const isInitialMember =
       holder.condition === "empty" && handshake.fence === undefined && handshake.voters.includes(handshake.id);
     const learners = [...report.members.flatMap(({ id, isLearner }) => (isLearner ? id : [])), ...report.callers];
-    return { ...holder, report, learners, ...(isFounder && { condition: "intact" }) };
+    return { ...holder, report, learners, ...(isInitialMember && { condition: "intact" }) };
   });
 }
 
@@ -70,7 +70,7 @@ function planOf(kind: RecoveryPlan["kind"], from: Held, trust: readonly Held[], 
   const isMember = (id: MemberId): boolean =>
     members.some((one) => one.id === id) || handshake.laterVoters.includes(id);
   const stays = (one: Held): boolean =>
-    one.history === from.history &&
+    one.timeline === from.timeline &&
     isMember(one.handshake.id) &&
     (one.condition === "copy" || one.handshake.fence === undefined);
   const survivors = all.filter((one) => one === from || stays(one)).map(({ report }) => report);
@@ -111,8 +111,8 @@ export function decideRecovery(reports: readonly At[]): RecoverVerdict {
   const members = all.filter(
     ({ handshake }) => !all.some((other) => branchOutcomeOf(handshake, other.handshake) === "joins"),
   );
-  const histories = waitingChoice(members);
-  if (histories !== undefined) return { kind: "choose", histories };
+  const timelines = waitingChoice(members);
+  if (timelines !== undefined) return { kind: "choose", timelines };
   const witness = all.find(({ isConfirmed }) => isConfirmed);
   if (witness !== undefined) return { kind: "has-quorum", witness };
   const urls = ofKind(reports, "foreign").map(({ url }) => url);
@@ -135,7 +135,7 @@ export function decideRecovery(reports: readonly At[]): RecoverVerdict {
     case "start":
       return { kind: "electing" };
     case "choose":
-      return { kind: "choose", histories: remedy.histories.map((one) => one.holders.map(({ report }) => report)) };
+      return { kind: "choose", timelines: remedy.timelines.map((one) => one.holders.map(({ report }) => report)) };
     case "restore-backup":
     case "rebuild":
       return { kind: "no-data" };

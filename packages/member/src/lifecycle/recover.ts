@@ -12,71 +12,77 @@
 import { memberText } from "@quorate/api";
 import { compareIds, invariant, sleepOn } from "@quorate/base";
 import { isEmpty } from "../asking/handshake.ts";
-import type { Reply } from "../asking/orders.ts";
+import type { OrderReply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
 import { allSeedPeers, withoutNeighbours } from "./belonging.ts";
 import { decideRecovery, type RecoverVerdict, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
 import { serves, whenAll } from "./serving.ts";
-import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
+import { LifecycleError, order, type LifecycleTool, toolOf, type ToolPorts } from "./tool.ts";
 import { silenceText } from "./waiting-text.ts";
 
 const retryMs = 250;
 /** Time for a restart, and for the transfer of the database to the other survivors. */
 export const servingMs = 120_000;
 
-export const refusal = (message: string, advice: string): LifecycleError =>
+export const unchangedError = (message: string, advice: string): LifecycleError =>
   new LifecycleError(message, `Nothing was changed. ${advice}`);
 
-const historyText = (members: readonly Survivor[]): string =>
+const timelineText = (members: readonly Survivor[]): string =>
   `${members.map(({ handshake }) => handshake.name).join(", ")} at revision ${members[0]?.handshake.revision}`;
 
-export function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: readonly At[]): LifecycleError {
+export function recoveryErrorOf(
+  verdict: Exclude<RecoverVerdict, RecoveryPlan>,
+  reports: readonly At[],
+): LifecycleError {
   switch (verdict.kind) {
     case "has-quorum":
-      return refusal(
+      return unchangedError(
         `the cluster has a quorum, as ${memberText(verdict.witness.handshake)} confirms`,
         "`quoratectl member status` tells what it still needs.",
       );
     case "electing":
-      return refusal(
+      return unchangedError(
         "enough voters for a quorum run",
         "If they elect no leader, check the network between their peer URLs, and their logs.",
       );
     case "foreign":
-      return refusal(
+      return unchangedError(
         `the members at ${verdict.urls.join(", ")} run etcd or an earlier release of Quorate`,
         "Start this release on their directories, or take the steps that `quoratectl doctor` prints.",
       );
     case "other-key":
-      return refusal(
+      return unchangedError(
         `a quorum may run at ${verdict.urls.join(", ")}, where the certificates do not fit those of this command`,
         "Give this command and all members the newest cluster key, or current certificates, and check the clocks. If these addresses belong to another cluster now, block them in the firewall of this machine, and run this command again.",
       );
     case "hidden":
-      return refusal(
+      return unchangedError(
         `${memberText(verdict.member)} does not answer here, but other members hear it`,
         "Run this command on a machine that reaches all members, or stop that member.",
       );
     case "running":
-      return refusal(
+      return unchangedError(
         `an earlier quorate recover continues from ${memberText(verdict.member)}, which does not answer`,
         "Wait until it has started. If it is lost too, stop it for good, and restart the other members.",
       );
     case "choose":
-      return refusal(
-        `${verdict.histories.length > 1 ? "the members have different histories" : "these members have stopped for another side"}: ${verdict.histories.map(historyText).join(", and ")}`,
+      return unchangedError(
+        `${verdict.timelines.length > 1 ? "the members have different histories" : "these members have stopped for another side"}: ${verdict.timelines.map(timelineText).join(", and ")}`,
         "Only you know which writes to keep. Add --keep with a member of the side that goes on. The command then shows the writes that only each side has, and asks.",
       );
     case "no-data":
       if (ofKind(reports, "silent").some(({ isUnknown }) => isUnknown)) {
         const advice =
           "These machines may have data. If they run, check the network and the key, or raise --timeout. If they are gone for good, `quorate init --from` restores a backup on empty machines.";
-        return refusal(`no answer from ${silenceText(reports)}`, advice);
+        return unchangedError(`no answer from ${silenceText(reports)}`, advice);
       }
       return ofKind(reports, "silent").length === reports.length
-        ? refusal(`no answer from ${silenceText(reports)}`, "Start the survivors, and check --peers and the key.")
-        : refusal(
+        ? unchangedError(
+            `no answer from ${silenceText(reports)}`,
+            "Start the survivors, and check --peers and the key.",
+          )
+        : unchangedError(
             "no member that answers has data from which the cluster can continue",
             "`quorateutl doctor DIR` tells what the directories still hold. `quorate init --from` restores a backup on empty ones.",
           );
@@ -87,13 +93,13 @@ export function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, report
 export function checkRights(members: readonly Survivor[]): void {
   const refusing = members.find((one) => one.refusal !== undefined);
   if (refusing === undefined) return;
-  throw refusal(
+  throw unchangedError(
     `${memberText(refusing.handshake)} refuses this command: ${refusing.refusal}`,
     "Give the other certificate to --peer-cert-file and --peer-key-file.",
   );
 }
 
-async function ownReports(tool: Tool, leftMs: number): Promise<At[]> {
+async function ownReports(tool: LifecycleTool, leftMs: number): Promise<At[]> {
   const seedPeers = await tool.seedPeers();
   const reports = await survey(tool.machines, seedPeers, { confirm: true }, { leftMs });
   return withoutNeighbours([{ peers: allSeedPeers(seedPeers, reports) }], reports);
@@ -124,14 +130,14 @@ export async function planRecovery(
     const mayPass = restsOnSilence || ["electing", "hidden", "running"].includes(verdict.kind);
     if (!mayPass || clock.nowMs() >= endMs) {
       if ("from" in verdict) return verdict;
-      throw refusalOf(verdict, reports);
+      throw recoveryErrorOf(verdict, reports);
     }
     if (restsOnSilence && !hasTold) onSilence?.(silenceText(unknown));
     hasTold ||= restsOnSilence;
   }
 }
 
-const overtaken = (message: string): LifecycleError => refusal(message, "Run this command again.");
+const overtaken = (message: string): LifecycleError => unchangedError(message, "Run this command again.");
 
 /**
  * Carries out a plan, unless a member has returned while the operator read it.
@@ -148,8 +154,8 @@ export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan, timeo
 }
 
 /** Each member checks first that it is still as the plan has seen it. @param errorOf for a member that is not. */
-export async function carryOut(tool: Tool, plan: RecoveryPlan, errorOf: typeof overtaken): Promise<number> {
-  const checkReply = (reply: Reply, { handshake }: Survivor): void => {
+export async function carryOut(tool: LifecycleTool, plan: RecoveryPlan, errorOf: typeof overtaken): Promise<number> {
+  const checkReply = (reply: OrderReply, { handshake }: Survivor): void => {
     if (reply.kind !== "done") throw errorOf(`${memberText(handshake)}: ${reply.why}`);
   };
   const { from, survivors, trusted, missing, dropped } = plan;

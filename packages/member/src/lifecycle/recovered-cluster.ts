@@ -14,7 +14,7 @@ import { memberKey, type MemberRecord, type OwnRow, pendingKind, type StateMachi
 import { BootError } from "../data-dir/boot-error.ts";
 import type { OpenedLog } from "../data-dir/log-opening.ts";
 import { jumpEntry, revisionFloorKey } from "../data-dir/revision-jump.ts";
-import type { MemberPorts, Recovery } from "../options.ts";
+import type { MemberPorts, RecoverySettings } from "../options.ts";
 import { zoneOf } from "../records/profiles.ts";
 import { dropsRow, recoveryRow } from "../records/recoveries.ts";
 import { forcedKey, replacingKey } from "../records/row-keys.ts";
@@ -26,15 +26,15 @@ import { appendCommitted, changesFor, finalMembership, jointEntry } from "./forc
 /** Returns the standbys that vote next to `self`, so that the site which is left has an odd number of voters. */
 function votingStandbys(machine: StateMachine, self: MemberRecord, others: readonly MemberRecord[]): MemberId[] {
   if ([self, ...others].some(({ isLearner }) => !isLearner)) return [];
-  const placed = ({ id }: MemberRecord): { id: MemberId; zone: string } => ({ id, zone: zoneOf(machine, id) });
-  const standbys = others.filter(({ id }) => isStandby(machine, id)).map(placed);
+  const withZone = ({ id }: MemberRecord): { id: MemberId; zone: string } => ({ id, zone: zoneOf(machine, id) });
+  const standbys = others.filter(({ id }) => isStandby(machine, id)).map(withZone);
   const count = largestOdd(Math.min(settingsOf(machine.own).voters, 1 + standbys.length));
-  return spread([placed(self)], standbys, count - 1).map(({ id }) => id);
+  return spread([withZone(self)], standbys, count - 1).map(({ id }) => id);
 }
 
 /** @returns the log with the new entries, which are durable. */
 export async function recoverLog(
-  { kept, term, survivors, dropped }: Recovery,
+  { kept, term, survivors, dropped }: RecoverySettings,
   { clock, logger }: MemberPorts,
   opened: OpenedLog,
   machine: StateMachine,

@@ -1,7 +1,7 @@
 /** The side of an empty machine in `quorate init`. `founding.ts` has the protocol. */
 import { DiskError, invariant, toHex } from "@quorate/base";
-import { type InitPlan, pieceHeadBytes, type Reservation } from "../asking/init-plan.ts";
-import { done, type Reply } from "../asking/orders.ts";
+import { type InitPlan, chunkHeadBytes, type Reservation } from "../asking/init-plan.ts";
+import { done, type OrderReply } from "../asking/orders.ts";
 import { reach } from "../asking/reach.ts";
 import { diskErrorText } from "../data-dir/disk-error-text.ts";
 import { removeOwn } from "../data-dir/removing.ts";
@@ -14,7 +14,7 @@ const activeMs = 2000;
 /** The first two files of the log. */
 const logBytes = 128_000_000;
 
-const overtaken: Reply = { kind: "overtaken", why: "another quorate init is running" };
+const overtaken: OrderReply = { kind: "overtaken", why: "another quorate init is running" };
 
 export class Reservations {
   reservation: Reservation | undefined;
@@ -41,7 +41,7 @@ export class Reservations {
   }
 
   /** Runs one change at a time. */
-  async #change(work: () => Promise<Reply>): Promise<Reply> {
+  async #change(work: () => Promise<OrderReply>): Promise<OrderReply> {
     if (this.#isChanging || this.isApplying) return overtaken;
     this.#isChanging = true;
     try {
@@ -55,22 +55,22 @@ export class Reservations {
   }
 
   /** @param replaces the pledge that the init has seen here, or 0. */
-  async accept(founding: InitPlan, replaces: bigint): Promise<Reply> {
+  async accept(plan: InitPlan, replaces: bigint): Promise<OrderReply> {
     if (this.isActive || this.reservation?.isDecided === true || (this.reservation?.id ?? 0n) !== replaces)
       return overtaken;
     return await this.#change(async () => {
-      const why = this.#whyNoRoom(founding);
+      const why = this.#whyNoSpace(plan);
       if (why !== undefined) return { kind: "refused", why };
-      const reply = await this.#checkReach(founding);
+      const reply = await this.#checkReach(plan);
       if (reply.kind !== "done") return reply;
-      await this.#store({ ...founding, isDecided: false });
+      await this.#store({ ...plan, isDecided: false });
       removeOwn(this.#ports.disk, receivedBackup(this.#options));
       this.#received = { hash: this.#peers.sha256(), bytes: 0 };
       return done;
     });
   }
 
-  #whyNoRoom({ backup }: InitPlan): string | undefined {
+  #whyNoSpace({ backup }: InitPlan): string | undefined {
     const { dataDir } = this.#options;
     const { disk } = this.#ports;
     const earlier = disk.info(receivedBackup(this.#options))?.size ?? 0;
@@ -81,8 +81,8 @@ export class Reservations {
       : `the restore needs ${needed} bytes in ${dataDir}, but only ${free} are free`;
   }
 
-  async #checkReach({ initialMembers, spares }: InitPlan): Promise<Reply> {
-    const replies = [...initialMembers, ...spares].map(async ({ name, peerUrls, token }): Promise<Reply> => {
+  async #checkReach({ initialMembers, spares }: InitPlan): Promise<OrderReply> {
+    const replies = [...initialMembers, ...spares].map(async ({ name, peerUrls, token }): Promise<OrderReply> => {
       const { why, isLate } = await reach(this.#ports.machines, peerUrls, token);
       if (why === "") return done;
       const text = `it cannot reach ${name} at ${why}; check --initial-advertise-peer-urls there, and the firewall`;
@@ -103,14 +103,14 @@ export class Reservations {
   }
 
   /** Takes the next piece of the backup. A piece may arrive twice. */
-  async receive(piece: Uint8Array): Promise<Reply> {
-    const head = new DataView(piece.buffer, piece.byteOffset, piece.length);
+  async receive(chunk: Uint8Array): Promise<OrderReply> {
+    const head = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
     const received = this.#received;
-    if (received === undefined || piece.length < pieceHeadBytes || head.getBigUint64(0) !== this.reservation?.id)
+    if (received === undefined || chunk.length < chunkHeadBytes || head.getBigUint64(0) !== this.reservation?.id)
       return overtaken;
     if (Number(head.getBigUint64(8)) !== received.bytes) return done;
     return await this.#change(async () => {
-      const bytes = piece.subarray(pieceHeadBytes);
+      const bytes = chunk.subarray(chunkHeadBytes);
       const file = this.#ports.disk.open(receivedBackup(this.#options), "create");
       await file.writeAllAt([bytes], received.bytes).finally(() => file.close());
       received.hash.update(bytes);
@@ -121,7 +121,7 @@ export class Reservations {
   }
 
   /** Makes the backup durable, if it is the one with this SHA-256. */
-  async seal(id: bigint, sha256: string): Promise<Reply> {
+  async seal(id: bigint, sha256: string): Promise<OrderReply> {
     const reservation = this.reservation;
     const received = this.#received;
     if (reservation?.id !== id || received === undefined) return overtaken;
@@ -136,7 +136,7 @@ export class Reservations {
     });
   }
 
-  async decide(id: bigint): Promise<Reply> {
+  async decide(id: bigint): Promise<OrderReply> {
     const { reservation } = this;
     if (reservation?.id !== id) return overtaken;
     if (reservation.isDecided) return done;

@@ -2,7 +2,7 @@
 import { sleepOn } from "@quorate/base";
 import { type At, isLed, type Report } from "../asking/reports.ts";
 import { askReport } from "../asking/survey.ts";
-import type { Tool } from "./tool.ts";
+import type { LifecycleTool } from "./tool.ts";
 
 const pollMs = 100;
 
@@ -12,7 +12,7 @@ export const serves = (report: Report): boolean =>
 
 /** Asks each machine until `isDone` holds for it. @returns the last reports, also after the timeout. */
 export function whenAll(
-  { clock, machines }: Tool,
+  { clock, machines }: LifecycleTool,
   urls: readonly string[],
   isDone: (report: At) => boolean,
   timeoutMs: number,

@@ -10,7 +10,7 @@ import type { BootstrapPlan } from "../data-dir/first-log.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";
 import { missingVolume } from "../data-dir/missing-volume.ts";
 import { isDamage, pathsOf, prepareDirectory, toBootError } from "../data-dir/opening.ts";
-import { discard, setAside, unfinishedRestore } from "../data-dir/removing.ts";
+import { discard, quarantine, unfinishedRestore } from "../data-dir/removing.ts";
 import { writeStartMemory } from "../data-dir/start-memory.ts";
 import { Storage } from "../data-dir/storage.ts";
 import { storedMember } from "../inspection/stored-member.ts";
@@ -19,9 +19,9 @@ import { fromJsonValue } from "../records/json.ts";
 import { evictedPeersRows } from "../records/recoveries.ts";
 import { bootstrapRow } from "../records/settings.ts";
 import { checkAttributes } from "./bootstrap.ts";
-import { findPlace } from "./first-start.ts";
+import { findJoinPlan } from "./first-start.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
-import { forgetReservation, foundDirectory, isHalfFounded } from "./init-files.ts";
+import { forgetReservation, bootstrapDirectory, isHalfBootstrapped } from "./init-files.ts";
 import { recoverLog } from "./recovered-cluster.ts";
 import { type StartPorts, startPortsOf } from "./start-ports.ts";
 import { completeLog } from "./unfinished-start.ts";
@@ -46,7 +46,7 @@ function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | unde
   if (options.leaving !== undefined) return leavingDirectory(options.leaving);
   const mark = readEndedMark(disk, dataDir);
   if (mark !== undefined) return { condition: "ended", text: "its cluster has gone on without it", ...mark };
-  if (isHalfFounded(options, disk)) return emptyDirectory;
+  if (isHalfBootstrapped(options, disk)) return emptyDirectory;
   const unmounted = missingVolume(options, disk);
   if (unmounted !== undefined) throw new BootError(unmounted);
   const exists = (path: string): boolean => disk.info(path) !== undefined;
@@ -74,14 +74,14 @@ function watch(options: MemberOptions, { disk, peers }: MemberPorts, idle: IdleD
   return { ...idle, hasChanged };
 }
 
-async function makeRoom(
+async function quarantineOldFiles(
   options: MemberOptions,
   { clock, disk, logger }: MemberPorts,
   idle: IdleDirectory,
 ): Promise<void> {
   const { removedId } = options;
   const label = removedId !== undefined ? hexId(removedId) : `${idle.condition}-${Math.floor(clock.wallMs())}`;
-  const obstacle = await setAside(disk, options, label);
+  const obstacle = await quarantine(disk, options, label);
   if (obstacle !== undefined) throw new BootError(obstacle);
   const path = `${options.dataDir}/member.aside-${label}`;
   logger.log("warn", "set the old files of this member aside", { reason: idle.text, path });
@@ -138,7 +138,7 @@ async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promis
 }
 
 /** @returns the plan for a new log. The pledge if `quorate init` has founded the directory. */
-async function awaitPlace(
+async function awaitJoinPlan(
   options: MemberOptions,
   ports: StartPorts,
   idle: IdleDirectory,
@@ -146,15 +146,15 @@ async function awaitPlace(
   const { peers } = ports;
   const machine = new WaitingMachine(options, ports, watch(options, ports, idle));
   try {
-    const plan = await findPlace(options, ports, machine);
+    const plan = await findJoinPlan(options, ports, machine);
     if (plan.kind === "join" || peers === undefined) {
-      if (idle.condition !== "empty") await makeRoom(options, ports, idle);
+      if (idle.condition !== "empty") await quarantineOldFiles(options, ports, idle);
       return plan;
     }
     const reservation = machine.reservations?.reservation;
     invariant(reservation?.isDecided === true, "quorate start founds a cluster by itself");
     invariant(idle.condition === "empty", "a new cluster replaces the files of a member");
-    await foundDirectory(options, { ...ports, sha256: () => peers.sha256() }, reservation, plan.memberId);
+    await bootstrapDirectory(options, { ...ports, sha256: () => peers.sha256() }, reservation, plan.memberId);
     return reservation;
   } finally {
     await machine.close();
@@ -176,15 +176,15 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
   try {
     const found = await (hasPeers ? judgeWithPeers : judgeWithFlags)(options, ports);
     if (found instanceof Storage) return found;
-    const place = await awaitPlace(options, ports, found);
+    const plan = await awaitJoinPlan(options, ports, found);
     if (ports.peers?.memory !== undefined) ports.peers.memory.removed = undefined;
     await forgetReservation(options, ports.disk);
     // These flags were about the files that are set aside now.
     const fresh = found.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };
     if (hasPeers || found.condition !== "empty") await prepareDirectory(fresh, ports);
-    if ("kind" in place) return await open(fresh, ports, place);
+    if ("kind" in plan) return await open(fresh, ports, plan);
     return await open(
-      { ...options, bootstrapRows: [bootstrapRow, ...evictedPeersRows(place.evictedPeers ?? [])] },
+      { ...options, bootstrapRows: [bootstrapRow, ...evictedPeersRows(plan.evictedPeers ?? [])] },
       ports,
     );
   } finally {

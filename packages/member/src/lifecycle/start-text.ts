@@ -6,17 +6,17 @@ import { startMemoryPath } from "../data-dir/start-memory.ts";
 import type { Obstacle } from "./start-verdict.ts";
 
 export function obstacleText(options: MemberOptions, obstacle: Obstacle): string {
-  if (obstacle.kind === "no-place") {
+  if (obstacle.kind === "not-admitted") {
     return "--rejoin: the cluster has no member with this name or peer URL; add one with 'quoratectl member add'";
   }
-  const { contact } = obstacle;
-  const other = `the member at ${contact.urls.join(",")}`;
-  const [url = "CLIENT_URL"] = contact.cluster?.members.flatMap(({ clientUrls }) => clientUrls) ?? [];
+  const { peer } = obstacle;
+  const other = `the member at ${peer.urls.join(",")}`;
+  const [url = "CLIENT_URL"] = peer.cluster?.members.flatMap(({ clientUrls }) => clientUrls) ?? [];
   switch (obstacle.kind) {
     case "added":
       return `a running cluster waits for this member: 'member add' gave it the ID ${hexId(obstacle.id)}; start with --initial-cluster-state=existing`;
     case "lost":
-      return contact.finding === undefined
+      return peer.finding === undefined
         ? `member ${hexId(obstacle.id)} has already been bootstrapped: it is part of the running cluster, but --data-dir ` +
             "has no log; if its data is lost, start with --rejoin, or remove it with 'member remove' and add it again"
         : "the cluster knows another disk for this member, but has no quorum; start its other members, and if they are " +

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { decideStart, needsAnswers } from "./start-verdict.ts";
 
 /** This member is m3. Its line would found cluster 100 of the members 1, 2 and 3. */
-const founding = { clusterId: 100n, self: 3n, ids: [1n, 2n, 3n] };
+const initial = { clusterId: 100n, self: 3n, ids: [1n, 2n, 3n] };
 const ran = (id, url) => ({ id, name: url, peerUrls: [url], clientUrls: ["published"] });
 const listed = (id, url, name = url) => ({ id, name, peerUrls: [url], clientUrls: [] });
 const says = (clusterId, ...members) => ({ cluster: { clusterId, members } });
@@ -67,14 +67,14 @@ test.each([
     "the quorum needs this added member, and a learner still names a leader",
     [finds(grows, "awaited"), finds(grows, "awaited", led)],
     { ...rejoin, line: "existing" },
-    "take-place",
+    "join-prepared",
     "m1 m2",
   ],
   [
     "that learner has not heard of the addition",
     [finds(grows, "awaited"), finds(says(100n, ...grows.cluster.members.slice(0, 2)), "absent", led)],
     { ...rejoin, line: "existing" },
-    "take-place",
+    "join-prepared",
     "m1",
   ],
   [
@@ -102,15 +102,15 @@ test.each([
     "it was removed after its loss",
     [finds(says(100n, ran(1n, "m1")), "absent", leads), silent],
     { ...lost, rejoin: "declined" },
-    "refuse no-place",
+    "refuse not-admitted",
     "lost",
   ],
-  ["its state is existing", [silent, silent], { ...lost, line: "existing" }, "take-place", "m1 lost"],
+  ["its state is existing", [silent, silent], { ...lost, line: "existing" }, "join-prepared", "m1 lost"],
   ["it runs quorate join", [silent, silent], { ...warned, ...rejoin, line: "join" }, "apply", "m1"],
 ])("what an empty directory does and remembers if %s", (...[, answers, more, does, remembers]) => {
   const seedPeers = answers.map((answer, at) => ({ urls: [`m${at + 1}`], ...answer }));
   const usual = { line: "new", rejoin: "off", peerUrls: ["m3"], memory: { witnesses: [], hasLostData: false } };
-  const { action, memory } = decideStart({ ...usual, founding, seedPeers, ...more });
+  const { action, memory } = decideStart({ ...usual, initial, seedPeers, ...more });
   expect([action.kind, action.obstacle?.kind ?? action.urls ?? []].flat().join(" ")).toBe(does);
   expect([...memory.witnesses, ...(memory.hasLostData ? ["lost"] : [])].join(" ")).toBe(remembers);
 });

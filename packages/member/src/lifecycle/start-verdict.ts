@@ -1,6 +1,6 @@
 /** Decides what a member without a log does. A member with a log starts as the one that its log names. */
 import { invariant, type MemberId } from "@quorate/base";
-import type { Finding } from "../asking/rejoin-messages.ts";
+import type { ApplicantStatus } from "../asking/rejoin-messages.ts";
 import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-verdict.ts";
 import type { RemoteCluster, RemoteMember } from "../options.ts";
 import { noMemory, type StartMemory } from "../data-dir/start-memory.ts";
@@ -8,12 +8,12 @@ import { noMemory, type StartMemory } from "../data-dir/start-memory.ts";
 export type Urls = readonly string[];
 
 /** Another member in the start line, or one that an earlier start has met. */
-export interface Contact {
+export interface SeedPeerAnswer {
   readonly urls: Urls;
   /** Its list of members. Undefined if it has not answered. */
   readonly cluster: RemoteCluster | undefined;
   /** What it knows about this member. Only `--rejoin` asks, and only Quorate answers. */
-  readonly finding: Finding | undefined;
+  readonly finding: ApplicantStatus | undefined;
   /** It says that its start line has the token of this one. Its IDs do not show that once all first members are replaced. */
   readonly hasSameToken?: boolean;
 }
@@ -25,27 +25,27 @@ export interface StartFacts {
   readonly rejoin: "off" | "on" | "declined";
   readonly peerUrls: Urls;
   /** The IDs that the start line would found. */
-  readonly founding: { readonly clusterId: bigint; readonly self: MemberId; readonly ids: readonly MemberId[] };
-  readonly seedPeers: readonly Contact[];
+  readonly initial: { readonly clusterId: bigint; readonly self: MemberId; readonly ids: readonly MemberId[] };
+  readonly seedPeers: readonly SeedPeerAnswer[];
   readonly memory: StartMemory;
 }
 
 /** Why an empty directory founds nothing. */
 export type Obstacle =
   /** The contact's cluster has this member: as one that has run, as one from `member add`, or under another token. */
-  | { readonly kind: "lost" | "added" | "other-token"; readonly contact: Contact; readonly id: MemberId }
+  | { readonly kind: "lost" | "added" | "other-token"; readonly peer: SeedPeerAnswer; readonly id: MemberId }
   /** The contact has data of a cluster without this member. */
-  | { readonly kind: "other-cluster"; readonly contact: Contact }
+  | { readonly kind: "other-cluster"; readonly peer: SeedPeerAnswer }
   /** The contact was an obstacle, and does not answer now. */
-  | { readonly kind: "silent-witness"; readonly contact: Contact }
+  | { readonly kind: "silent-witness"; readonly peer: SeedPeerAnswer }
   /** This member has lost its data, and the cluster has removed it since. */
-  | { readonly kind: "no-place" };
+  | { readonly kind: "not-admitted" };
 
 export type StartAction =
   /** If the memory says that its data is lost, it takes no part in Raft until all other members have shown that they are empty too. */
   | { readonly kind: "bootstrap" }
   /** Takes the place that `member add` has prepared. */
-  | { readonly kind: "take-place" }
+  | { readonly kind: "join-prepared" }
   /** Asks the cluster for a new place. */
   | { readonly kind: "apply" }
   | PeersAction
@@ -59,33 +59,33 @@ export interface StartVerdict {
 export const hasRun = ({ clientUrls }: RemoteMember): boolean => clientUrls.length > 0;
 
 /** A member that is joining has no list yet. */
-const hasAnswered = ({ cluster }: Contact): boolean => (cluster?.members.length ?? 0) > 0;
+const hasAnswered = ({ cluster }: SeedPeerAnswer): boolean => (cluster?.members.length ?? 0) > 0;
 
-function obstacleAt(contact: Contact, { founding, peerUrls, memory }: StartFacts): Obstacle | undefined {
-  const { cluster, finding, urls } = contact;
-  if (finding?.state === "lost") return { kind: "lost", contact, id: finding.id };
-  if (cluster === undefined || !hasAnswered(contact)) {
-    return memory.witnesses.some((one) => one.join() === urls.join()) ? { kind: "silent-witness", contact } : undefined;
+function obstacleAt(peer: SeedPeerAnswer, { initial, peerUrls, memory }: StartFacts): Obstacle | undefined {
+  const { cluster, finding, urls } = peer;
+  if (finding?.state === "lost") return { kind: "lost", peer, id: finding.id };
+  if (cluster === undefined || !hasAnswered(peer)) {
+    return memory.witnesses.some((one) => one.join() === urls.join()) ? { kind: "silent-witness", peer } : undefined;
   }
   // After `member add`, a member has the same URLs, but another ID.
   const self = cluster.members.find(
-    (one) => one.id === founding.self || one.peerUrls.some((url) => peerUrls.includes(url)),
+    (one) => one.id === initial.self || one.peerUrls.some((url) => peerUrls.includes(url)),
   );
-  const isOwnCluster = cluster.clusterId === founding.clusterId;
+  const isOwnCluster = cluster.clusterId === initial.clusterId;
   if (self !== undefined && hasRun(self)) {
     const hasSameToken =
-      isOwnCluster || contact.hasSameToken === true || cluster.members.some(({ id }) => founding.ids.includes(id));
-    return { kind: hasSameToken ? "lost" : "other-token", contact, id: self.id };
+      isOwnCluster || peer.hasSameToken === true || cluster.members.some(({ id }) => initial.ids.includes(id));
+    return { kind: hasSameToken ? "lost" : "other-token", peer, id: self.id };
   }
-  if (self?.name === "" && self.id !== founding.self) return { kind: "added", contact, id: self.id };
-  return !isOwnCluster && cluster.members.some(hasRun) ? { kind: "other-cluster", contact } : undefined;
+  if (self?.name === "" && self.id !== initial.self) return { kind: "added", peer, id: self.id };
+  return !isOwnCluster && cluster.members.some(hasRun) ? { kind: "other-cluster", peer } : undefined;
 }
 
-const answersAsLearner = ({ cluster, urls }: Contact): boolean =>
+const answersAsLearner = ({ cluster, urls }: SeedPeerAnswer): boolean =>
   cluster?.members.some(({ isLearner, peerUrls }) => isLearner && peerUrls.some((url) => urls.includes(url))) === true;
 
 /** Returns the contact that decides about `--rejoin`. One that knows this member comes first, and then a leader. */
-function deciderOf(seedPeers: readonly Contact[]): Contact | undefined {
+function deciderOf(seedPeers: readonly SeedPeerAnswer[]): SeedPeerAnswer | undefined {
   // A learner never forgets its leader. If the quorum needs this awaited member, that leader never answers.
   const isAwaited = seedPeers.some(({ finding }) => finding?.state === "awaited");
   const led = seedPeers.filter((one) => one.finding?.hasLeader === true && !(isAwaited && answersAsLearner(one)));
@@ -95,22 +95,22 @@ function deciderOf(seedPeers: readonly Contact[]): Contact | undefined {
 }
 
 function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostData }: StartMemory): StartAction {
-  const { line, rejoin, seedPeers, founding } = facts;
+  const { line, rejoin, seedPeers, initial } = facts;
   const first = (kind: Obstacle["kind"]): Obstacle | undefined => obstacles.find((one) => one.kind === kind);
   if (line === "join") return { kind: "apply" };
   const decider = rejoin === "on" ? deciderOf(seedPeers) : undefined;
   if (decider !== undefined) return { kind: "ask-leader", urls: decider.urls };
-  const replaceable = obstacles.find((one) => one.kind === "lost" && one.contact.finding !== undefined);
+  const replaceable = obstacles.find((one) => one.kind === "lost" && one.peer.finding !== undefined);
   if (replaceable !== undefined) return { kind: "wait", obstacle: replaceable };
-  if (rejoin === "declined" && hasLostData) return { kind: "refuse", obstacle: { kind: "no-place" } };
+  if (rejoin === "declined" && hasLostData) return { kind: "refuse", obstacle: { kind: "not-admitted" } };
   const silent = first("silent-witness");
   const known = first("added") ?? first("lost");
   if (rejoin === "on" && silent !== undefined && known === undefined) return { kind: "wait", obstacle: silent };
-  if (line === "existing") return { kind: "take-place" };
+  if (line === "existing") return { kind: "join-prepared" };
   if (known !== undefined) return { kind: "refuse", obstacle: known };
   // If the cluster of the start line has run, this member founds nothing. It is only late.
   const isLate = seedPeers.some(
-    ({ cluster }) => cluster?.clusterId === founding.clusterId && cluster.members.some(hasRun),
+    ({ cluster }) => cluster?.clusterId === initial.clusterId && cluster.members.some(hasRun),
   );
   if (isLate) return { kind: "bootstrap" };
   const old = first("other-token");
@@ -129,10 +129,10 @@ export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin
 export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
   // That line founds nothing, so it has nothing to remember.
   if (facts.line === "start") return { action: decideWithPeers(facts), memory: noMemory };
-  const obstacles = facts.seedPeers.flatMap((contact) => obstacleAt(contact, facts) ?? []);
+  const obstacles = facts.seedPeers.flatMap((peer) => obstacleAt(peer, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.
   const witnesses = obstacles.flatMap((one) =>
-    one.kind === "no-place" || one.kind === "other-token" ? [] : [one.contact.urls],
+    one.kind === "not-admitted" || one.kind === "other-token" ? [] : [one.peer.urls],
   );
   const memory = { witnesses, hasLostData: facts.memory.hasLostData || obstacles.some(({ kind }) => kind === "lost") };
   const action = actionOf(facts, obstacles, memory);

@@ -1,7 +1,7 @@
 /** What `quorate init` and `quorate recover` share. */
 import { type Clock, deadlinesFor, type Random, whyUnanswered } from "@quorate/base";
 import { Machines } from "../asking/machines.ts";
-import type { Reply } from "../asking/orders.ts";
+import type { OrderReply } from "../asking/orders.ts";
 import type { OrderKind, RequestOf } from "../asking/questions.ts";
 import type { ClusterDirectory } from "../options.ts";
 
@@ -28,24 +28,24 @@ export class LifecycleError extends Error {
 }
 
 /** A command that runs. */
-export interface Tool extends ToolPorts {
+export interface LifecycleTool extends ToolPorts {
   readonly machines: Machines;
 }
 
 /** @param limitMs the `--timeout` of the command. */
-export const toolOf = (ports: ToolPorts, limitMs: number): Tool => ({
+export const toolOf = (ports: ToolPorts, limitMs: number): LifecycleTool => ({
   ...ports,
   machines: new Machines(ports, deadlinesFor({ limitMs })),
 });
 
 /** Sends an order once. Never rejects. @param workMs the time that the machine needs for it. */
 export async function order<Kind extends OrderKind>(
-  { machines }: Tool,
+  { machines }: LifecycleTool,
   url: string,
   kind: Kind,
   request: RequestOf<Kind>,
   workMs = 0,
-): Promise<Reply> {
+): Promise<OrderReply> {
   const result = await machines.ask([url], kind, request, { onceMs: machines.deadlines.lastMs + workMs, over: "new" });
   if (result.kind === "foreign") return { kind: "refused", why: "it runs etcd or an earlier release" };
   return result.kind === "answer" ? result.value : { kind: "unknown", why: whyUnanswered(result) };

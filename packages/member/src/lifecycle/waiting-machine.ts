@@ -2,15 +2,15 @@
 import { hexId, sleepOn } from "@quorate/base";
 import { type Handshake, handshakeSchema } from "../asking/handshake.ts";
 import { clusterOf } from "../asking/init-plan.ts";
-import type { Reply } from "../asking/orders.ts";
+import type { OrderReply } from "../asking/orders.ts";
 import { isOfOtherService } from "../asking/other-pods.ts";
 import { type ParsedRequest, parseRequest } from "../asking/questions.ts";
-import { reach, unreachable } from "../asking/reach.ts";
+import { reach, unreachableError } from "../asking/reach.ts";
 import type { Applicant } from "../asking/rejoin-messages.ts";
-import { type At, callersMax, clustersIn, type Condition, type WaitingReport } from "../asking/reports.ts";
+import { type At, callersMax, clustersIn, type IdleCondition, type WaitingReport } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
 import type { EndedMark } from "../data-dir/ended-mark.ts";
-import { whyNotAside } from "../data-dir/removing.ts";
+import { whyNoQuarantine } from "../data-dir/removing.ts";
 import type { LeaseAnswer, MemberOptions, PeersPort, RemoteMember, WaitingHost } from "../options.ts";
 import { fromJson, toJson } from "../records/json.ts";
 import { isAtOneOf } from "./belonging.ts";
@@ -20,7 +20,7 @@ import { Reservations } from "./reservations.ts";
 import type { StartPorts } from "./start-ports.ts";
 
 export interface IdleDirectory extends Partial<EndedMark> {
-  readonly condition: Condition;
+  readonly condition: IdleCondition;
   /** For the operator. */
   readonly text: string;
   /** See `PeersFacts`. */
@@ -42,7 +42,10 @@ export class DirectoryChanged extends Error {
   }
 }
 
-const otherLine: Reply = { kind: "refused", why: "it does not run quorate start, and waits for an existing cluster" };
+const notQuorateStart: OrderReply = {
+  kind: "refused",
+  why: "it does not run quorate start, and waits for an existing cluster",
+};
 
 /** Returns the peer URLs of the member that asks. */
 function callerUrlsIn(question: ParsedRequest | undefined): readonly string[] {
@@ -89,7 +92,8 @@ export class WaitingMachine implements WaitingHost {
       token: this.token,
       former: this.directory.former ?? peers.memory?.removed,
       rejoinsRemoved: peers.rejoinsRemoved,
-      obstacle: this.directory.condition === "empty" ? undefined : whyNotAside(this.#ports.disk, this.#options.dataDir),
+      obstacle:
+        this.directory.condition === "empty" ? undefined : whyNoQuarantine(this.#ports.disk, this.#options.dataDir),
       isLeaving: this.directory.leaving !== undefined,
     };
     return { name, peerUrls, start, isStandby: reserve === "standby" };
@@ -110,7 +114,7 @@ export class WaitingMachine implements WaitingHost {
   /** @throws KvError if this machine does not reach its own peer URLs. */
   async checkItself(): Promise<void> {
     const { why, isLate } = await reach(this.#ports.machines, this.#options.advertisePeerUrls, this.token);
-    if (why !== "") throw unreachable([{ why: `This machine cannot reach ${why}`, isLate }]);
+    if (why !== "") throw unreachableError([{ why: `This machine cannot reach ${why}`, isLate }]);
   }
 
   /** Returns why the cluster version is unknown, if it is. @throws BootError if it is too new. */
@@ -138,10 +142,10 @@ export class WaitingMachine implements WaitingHost {
     const initialMembers = this.reservations?.reservation?.initialMembers.flatMap(({ peerUrls }) => peerUrls) ?? [];
     const urls = [...listed, ...this.#callers, ...initialMembers];
     const reports = await survey(this.#ports.machines, urls, { applicant: this.applicant, trust: true });
-    const strangers = reports.filter((one) =>
+    const ofOtherServices = reports.filter((one) =>
       isOfOtherService(this.#options.advertisePeerUrls, peers.hosts ?? [], one),
     );
-    this.#misleading = listed.filter((url) => strangers.some((one) => isAtOneOf(one, [url])));
+    this.#misleading = listed.filter((url) => ofOtherServices.some((one) => isAtOneOf(one, [url])));
     this.#seedPeers = listed.filter((url) => !this.#misleading.includes(url));
     return reports;
   }
@@ -164,7 +168,7 @@ export class WaitingMachine implements WaitingHost {
       leaving: this.directory.leaving,
       reservation: this.reservations?.reservation,
       isInitActive: this.reservations?.isActive === true,
-      asideObstacle: whyNotAside(this.#ports.disk, this.#options.dataDir),
+      quarantineObstacle: whyNoQuarantine(this.#ports.disk, this.#options.dataDir),
       trust: this.#options.clusterKey?.trust(),
       reports,
     };
@@ -191,9 +195,9 @@ export class WaitingMachine implements WaitingHost {
     };
   }
 
-  #obey(question: ParsedRequest | undefined): Promise<Reply> | Reply | undefined {
+  #obey(question: ParsedRequest | undefined): Promise<OrderReply> | OrderReply | undefined {
     const { reservations } = this;
-    if (reservations === undefined) return question?.kind === "reservation" ? otherLine : undefined;
+    if (reservations === undefined) return question?.kind === "reservation" ? notQuorateStart : undefined;
     if (this.directory.condition !== "empty") return undefined;
     if (question?.kind === "seal") return reservations.seal(question.request.id, question.request.sha256);
     if (question?.kind === "bootstrap") return reservations.decide(question.request.id);
@@ -211,8 +215,8 @@ export class WaitingMachine implements WaitingHost {
     return toJson((await this.#obey(question)) ?? this.#report());
   }
 
-  async receive(piece: Uint8Array): Promise<LeaseAnswer> {
-    const reply = (await this.reservations?.receive(piece)) ?? otherLine;
+  async receive(chunk: Uint8Array): Promise<LeaseAnswer> {
+    const reply = (await this.reservations?.receive(chunk)) ?? notQuorateStart;
     return reply.kind === "done" ? { status: 200, body: "" } : { status: 409, body: reply.why };
   }
 }

@@ -4,7 +4,7 @@ import type { LogIndex } from "@quorate/base";
 import type { ChangeMarks, MembershipEffect, StateMachine } from "@quorate/state";
 import { isPendingVoter } from "./pending-voters.ts";
 import { zoneOf } from "./profiles.ts";
-import { operationRow } from "./operation-store.ts";
+import { rowOfOperation } from "./operation-store.ts";
 
 /** Names and URLs can have 16 KiB, and all rows are written together. */
 const textMax = 200;
@@ -22,7 +22,7 @@ export function recordedMembers(machine: Pick<StateMachine, "membership" | "own"
   }));
 }
 
-export interface AppliedChange {
+export interface RecordedChange {
   readonly effect: MembershipEffect;
   readonly marks: ChangeMarks;
   /** The members before it. */
@@ -37,7 +37,7 @@ const actions: Readonly<Record<MembershipEffect["kind"], HistoryAction>> = {
   removed: "remove",
 };
 
-export function recordChange(machine: StateMachine, index: LogIndex, { effect, marks, before }: AppliedChange): void {
+export function recordChange(machine: StateMachine, index: LogIndex, { effect, marks, before }: RecordedChange): void {
   const after = recordedMembers(machine);
   const id = effect.kind === "removed" ? effect.id : effect.member.id;
   const member = (effect.kind === "removed" ? before : after).find((one) => one.id === id);
@@ -48,7 +48,7 @@ export function recordChange(machine: StateMachine, index: LogIndex, { effect, m
   const edit = { action, id, member: nameOrId(member ?? { id, name: "" }), peerUrls, zone: "" };
   // The marks come from the JSON of an entry, and may have any type.
   const atMs = Number.isSafeInteger(marks.atMs) ? Math.max(0, marks.atMs ?? 0) : 0;
-  const { key, value } = operationRow(machine.own, {
+  const { key, value } = rowOfOperation(machine.own, {
     ...newOperation(),
     index,
     state: "succeeded",

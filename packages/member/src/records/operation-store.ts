@@ -67,7 +67,7 @@ export const allOperations = (own: OwnState): Operation[] =>
   oldestFirst([...operationRing(own), ...readRing(own, "change")]);
 
 /** Returns the row that replaces the stored form of an operation, or else the oldest one of its kind. */
-export function operationRow(own: OwnState, operation: KnownOperation): OwnRow {
+export function rowOfOperation(own: OwnState, operation: KnownOperation): OwnRow {
   const kind = operation.id === "" ? "change" : "operation";
   const ring = kind === "change" ? readRing(own, kind) : operationRing(own);
   const indexes = ring.map((one) => one?.index ?? 0);

@@ -10,7 +10,7 @@ import {
   type JsonSchema,
   listOrEmpty,
   memberId,
-  memberIds,
+  memberIdList,
   object,
   spans,
   toJson,
@@ -49,10 +49,10 @@ export const recoveryRecordSchema: JsonSchema<RecoveryRecord> = object({
   at: count,
   wallMs: count,
   by: memberId,
-  survivors: memberIds,
+  survivors: memberIdList,
 });
 
-const droppedLogFields = { clusterId: id64, bootstrapIndex: count, revision: count, spans, absent: memberIds };
+const droppedLogFields = { clusterId: id64, bootstrapIndex: count, revision: count, spans, absent: memberIdList };
 export const droppedLogSchema: JsonSchema<DroppedLog> = object(droppedLogFields);
 export const dropRecordSchema: JsonSchema<DropRecord> = object({ ...droppedLogFields, at: count });
 const dropsRowSchema = object({ drops: v.array(dropRecordSchema) });

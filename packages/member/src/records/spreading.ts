@@ -1,6 +1,6 @@
 /** Chooses voters so that they are spread over zones. */
 
-interface Placed {
+interface Zoned {
   /** Empty if the member is a zone of its own. */
   readonly zone: string;
 }
@@ -8,15 +8,11 @@ interface Placed {
 export const largestOdd = (count: number): number => Math.max(0, count - 1 + (count % 2));
 
 /** Returns how many of `voters`, apart from `one`, fail together with it. */
-export const neighboursOf = (one: Placed, voters: readonly Placed[]): number =>
+export const neighboursOf = (one: Zoned, voters: readonly Zoned[]): number =>
   voters.filter((other) => other !== one && one.zone !== "" && other.zone === one.zone).length;
 
 /** Returns up to `count` candidates, each from the zone with the fewest voters. Of equal ones, the earlier is taken. */
-export function spread<One extends Placed>(
-  voters: readonly Placed[],
-  candidates: readonly One[],
-  count: number,
-): One[] {
+export function spread<One extends Zoned>(voters: readonly Zoned[], candidates: readonly One[], count: number): One[] {
   const chosen: One[] = [];
   while (chosen.length < count) {
     const all = [...voters, ...chosen];

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { type Disk, type FreeSpace, freeSpaceOf } from "@quorate/base";
-import { asideIn, type Storage } from "@quorate/member";
+import { quarantinedIn, type Storage } from "@quorate/member";
 import { MissingFiles } from "../disk/missing-files.ts";
 import type { StallDetector } from "../disk/stall-detector.ts";
 import type { ServerConfig } from "../flags/index.ts";
@@ -29,7 +29,7 @@ export class DiskMetrics {
     if (state.kind === "working") {
       this.#free = freeSpaceOf(this.#disk, this.#paths);
       this.#missing = this.#files.folders();
-      this.#aside = asideIn(this.#disk, this.#paths[0]);
+      this.#aside = quarantinedIn(this.#disk, this.#paths[0]);
     }
     w.own(
       "quorate_disk_set_aside",

@@ -32,9 +32,9 @@ async function examine(site: Site): Promise<Held[]> {
     directories.push({ machine, ...(await inspectDirectory(paths.data, paths.wal, toolOn(site, machine))) });
   }
   const holders = holdersOf(directories);
-  for (const { directory, condition, history, last } of holders) {
+  for (const { directory, condition, timeline, last } of holders) {
     site.note(
-      `doctor: ${directory.machine.name} is ${condition}, history ${history}, entry ${last.index} of term ${last.term}`,
+      `doctor: ${directory.machine.name} is ${condition}, history ${timeline}, entry ${last.index} of term ${last.term}`,
     );
   }
   return holders;
@@ -166,7 +166,7 @@ export async function followAdvice(site: Site, judge: Judge): Promise<boolean> {
   const sizeOf = ({ holders }: { readonly holders: readonly Held[] }): number => new Set(writesOf(holders)).size;
   const { holders, remedy } =
     advised.kind === "choose"
-      ? advised.histories.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a))
+      ? advised.timelines.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a))
       : { holders: all, remedy: advised };
   const kept = writesOf(holders);
   judge.excuse(

@@ -1,5 +1,5 @@
 /** What a member tells its operator about a disk that is lost or older. No advice destroys the last copy of a write. */
-import { type Action, fenceKindOf, lastResortText, recoverCommand, remedyFor, shellWord } from "@quorate/api";
+import { type OperatorAction, fenceKindOf, lastResortText, recoverCommand, remedyFor, shellWord } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import { handshakeHolder } from "../../asking/handshake-holders.ts";
 import type { Handshake } from "../../asking/handshake.ts";
@@ -17,7 +17,7 @@ export const ownRecover = ({ options: { advertisePeerUrls, accessFlags = [] } }:
   recoverCommand({ peerUrls: advertisePeerUrls, accessFlags });
 
 /** `--rejoin` discards a directory without writes by itself. */
-export const wayBack = ({ seedPeers }: MemberOptions, holdsNothing: boolean): Action[] =>
+export const wayBack = ({ seedPeers }: MemberOptions, holdsNothing: boolean): OperatorAction[] =>
   holdsNothing && seedPeers === undefined ? ["rejoin"] : ["move-away", "rejoin"];
 
 export const lostDataText = (advise: typeof adviseSelf, options: MemberOptions, holdsNothing: boolean): string =>

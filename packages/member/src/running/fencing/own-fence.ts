@@ -6,7 +6,7 @@ import {
   type DiskRecord,
   type Floor,
   type Incarnation,
-  type Position,
+  type EntryPosition,
   publishedDisk,
   successorOf,
   supersedes,
@@ -113,11 +113,11 @@ export class OwnFence {
     this.#context.node.raiseTerm(this.#floor.term);
   }
 
-  allowsVote(term: Term, log: Position): boolean {
+  allowsVote(term: Term, log: EntryPosition): boolean {
     return !this.isUp && term > this.#floor.term && this.allowsLog(log);
   }
 
-  allowsLog(log: Position): boolean {
+  allowsLog(log: EntryPosition): boolean {
     return this.#floor.allowsLog(log, this.#context.clock.nowMs());
   }
 

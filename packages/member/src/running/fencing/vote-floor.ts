@@ -1,5 +1,5 @@
 import type { MemberId, Term } from "@quorate/base";
-import type { Floor, Position } from "../../data-dir/identity-file.ts";
+import type { Floor, EntryPosition } from "../../data-dir/identity-file.ts";
 import type { Handshake } from "../../asking/handshake.ts";
 import { endsBefore } from "../handshake/divergence.ts";
 
@@ -20,7 +20,7 @@ export const noFloor: Floor = { term: 0, log: { term: 0, index: 0 } };
  */
 export class VoteFloor {
   #lasting: Floor;
-  readonly #logs: Map<MemberId, { readonly log: Position; readonly untilMs: number }> = new Map();
+  readonly #logs: Map<MemberId, { readonly log: EntryPosition; readonly untilMs: number }> = new Map();
 
   constructor(stored: Floor | undefined) {
     this.#lasting = stored ?? noFloor;
@@ -51,7 +51,7 @@ export class VoteFloor {
   }
 
   /** Tells whether this member may vote for a log that ends at `log`, as far as logs are concerned. */
-  allowsLog(log: Position, nowMs: number): boolean {
+  allowsLog(log: EntryPosition, nowMs: number): boolean {
     if (endsBefore(log, this.#lasting.log)) return false;
     return [...this.#logs.values()].every((known) => nowMs >= known.untilMs || !endsBefore(log, known.log));
   }

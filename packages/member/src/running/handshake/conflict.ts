@@ -1,7 +1,7 @@
 /** Decides from two handshakes whether their members may exchange Raft messages. Both members get the same result. */
 import type { LogIndex } from "@quorate/base";
 import { type Handshake, isBlank } from "../../asking/handshake.ts";
-import { areBootstrappedApart, type Relation, relationOf } from "../../asking/lineage.ts";
+import { areBootstrappedApart, type LogRelation, relationOf } from "../../asking/lineage.ts";
 import { partedByRecovery } from "./divergence.ts";
 
 /** Why two members must not exchange Raft messages, as one of them sees it. Several reasons can hold. */
@@ -22,7 +22,7 @@ export interface Conflict {
 }
 
 /** Tells whether `witness` knows that `member` had another disk. */
-function hasLostDisk(member: Handshake, witness: Handshake, relation: Relation): boolean {
+function hasLostDisk(member: Handshake, witness: Handshake, relation: LogRelation): boolean {
   const { about } = witness;
   if (about === undefined) return false;
   if (about.disk === undefined) return about.isPublished && isBlank(member);
@@ -44,7 +44,7 @@ function isStranger(member: Handshake, witness: Handshake): boolean {
 /** @returns undefined if the members belong to one timeline, and have the disks that the other one knows. */
 export function conflictOf(own: Handshake, other: Handshake): Conflict | undefined {
   const isOtherCluster = own.clusterId !== other.clusterId;
-  const relation: Relation = isOtherCluster ? { kind: "forked", index: 1 } : relationOf(own, other);
+  const relation: LogRelation = isOtherCluster ? { kind: "forked", index: 1 } : relationOf(own, other);
   const areStrangers = relation.kind === "unknown" && (isStranger(own, other) || isStranger(other, own));
   const isRemoved = !isOtherCluster && other.about?.standing === "removed";
   const forcedAt = isRemoved ? (other.about?.forcedAt ?? 0) : 0;

@@ -2,7 +2,7 @@
 import type { LogIndex } from "@quorate/base";
 import { isBlank } from "../../asking/handshake.ts";
 import { areBootstrappedApart, differAt, type LogSummary, partingIndex, relationOf } from "../../asking/lineage.ts";
-import type { Position } from "../../data-dir/identity-file.ts";
+import type { EntryPosition } from "../../data-dir/identity-file.ts";
 import type { DroppedLog } from "../../options.ts";
 import type { Only } from "./fields.ts";
 
@@ -10,7 +10,7 @@ type Log = LogSummary &
   Only<"clusterId" | "lastTerm" | "bootstrapIndex" | "writtenAt" | "members" | "recovery" | "seedPeers">;
 
 /** Tells whether a log that ends at `a` is less up to date than one that ends at `b` (§5.4.1). */
-export const endsBefore = (a: Position, b: Position): boolean =>
+export const endsBefore = (a: EntryPosition, b: EntryPosition): boolean =>
   a.term < b.term || (a.term === b.term && a.index < b.index);
 
 /** Tells whether the member runs with `quorate start`, and not with etcd's flags. */

@@ -345,7 +345,7 @@ export class Identity {
     // The machine of another branch may have joined this one.
     if (!this.branches.isIdle) this.branches.meet(handshake);
     if (handshake.about?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true)
-      left.onVoucher(handshake);
+      left.onConfirmingPeer(handshake);
     this.#fence.onKnownDisk(handshake.about?.disk);
     const isSuperseded = supersedes(handshake.about?.disk, this.#context.storage.identity.record.disk);
     if (isSuperseded || handshake.about?.standing === "removed") this.#conflicts.review();

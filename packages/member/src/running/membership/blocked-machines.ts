@@ -1,5 +1,5 @@
 import type { Clock } from "@quorate/base";
-import type { Applicant, Finding } from "../../asking/rejoin-messages.ts";
+import type { Applicant, ApplicantStatus } from "../../asking/rejoin-messages.ts";
 import { callersMax } from "../../asking/reports.ts";
 
 /** A machine that a supervisor starts again asks far more often. */
@@ -15,7 +15,7 @@ export class BlockedMachines {
     this.#clock = clock;
   }
 
-  onAsked(applicant: Applicant, { state }: Pick<Finding, "state">): void {
+  onAsked(applicant: Applicant, { state }: Pick<ApplicantStatus, "state">): void {
     const name = applicant.name.slice(0, textMax);
     const reason = applicant.start?.obstacle?.slice(0, textMax);
     this.#all = this.#all.filter((one) => one.name !== name);

@@ -3,7 +3,7 @@ import { memberText } from "@quorate/api";
 import { answered } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { Reach } from "../../asking/questions.ts";
-import { reach, unreachable } from "../../asking/reach.ts";
+import { reach, unreachableError } from "../../asking/reach.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { MemberContext } from "../context.ts";
 import { badUrls, toChangeError } from "./change-refusals.ts";
@@ -28,5 +28,5 @@ export async function checkPeer(context: MemberContext, given: readonly string[]
   };
   const callers = membership.list().filter(({ id }) => id === localId || link.activeSince(id) > 0);
   const failures = (await Promise.all(callers.map(failuresOf))).flat();
-  if (failures.length > 0) throw unreachable(failures.slice(0, 5));
+  if (failures.length > 0) throw unreachableError(failures.slice(0, 5));
 }

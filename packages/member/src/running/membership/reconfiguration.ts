@@ -1,4 +1,4 @@
-import { adviceSentences, connectionAdvice, quorumOf, type StartLine } from "@quorate/api";
+import { adviceSentences, connectionAdvice, quorumOf, type StartMode } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
@@ -27,7 +27,7 @@ export const healthyAfterMs = 5000;
 /** What the contacted member knows about the cluster. */
 export interface ReconfigurationView extends AdviceEndpoint {
   readonly local: MemberId;
-  readonly line?: StartLine;
+  readonly startMode?: StartMode;
   readonly members: readonly MemberRecord[];
   /** The learners that are pending voters. */
   readonly pending?: readonly MemberId[];
@@ -50,7 +50,7 @@ export function viewOf(context: MemberContext, nowMs: number = context.clock.now
   const members = membership.list();
   return {
     local: localId,
-    line: ownMachine(options).line,
+    startMode: ownMachine(options).startMode,
     members,
     pending: members.map(({ id }) => id).filter((id) => isPendingVoter(storage.machine, id)),
     spares: members.map(({ id }) => id).filter((id) => isSpare(storage.machine, id)),
@@ -210,8 +210,8 @@ export const thenPromote = (view: ReconfigurationView, learner: MemberRecord): s
     ? "It gets its vote by itself when it has caught up."
     : `Then run ${memberCommand(view, "promote", learner)}.`;
 
-export const notStarted = ({ line = "flags" }: ReconfigurationView, { name, peerUrls }: MemberRecord): string =>
-  `has not started. ${adviceSentences({ name, line, peerUrls: [urlsText(peerUrls)] }, [{ actions: ["first-start"] }]).join()}`;
+export const notStarted = ({ startMode = "flags" }: ReconfigurationView, { name, peerUrls }: MemberRecord): string =>
+  `has not started. ${adviceSentences({ name, startMode, peerUrls: [urlsText(peerUrls)] }, [{ actions: ["first-start"] }]).join()}`;
 
 /** The refusal to promote a learner that is not connected. */
 export function notRunning(view: ReconfigurationView, learner: MemberRecord): ChangeRefusal {

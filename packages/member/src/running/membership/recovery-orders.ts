@@ -1,16 +1,16 @@
 /** The part of a member in `quorate recover`. `recover.ts` has the protocol. */
 import { type LogIndex, type MemberId, noMember, sleepOn, type Term } from "@quorate/base";
 import type { Handshake } from "../../asking/handshake.ts";
-import { done, type Reply, type Seen } from "../../asking/orders.ts";
+import { done, type OrderReply, type Seen } from "../../asking/orders.ts";
 import { confirmMs } from "../../asking/reports.ts";
-import type { DroppedLog, Recovery } from "../../options.ts";
+import type { DroppedLog, RecoverySettings } from "../../options.ts";
 import { dropsRow } from "../../records/recoveries.ts";
 import type { MemberContext } from "../context.ts";
 import type { SelfStop } from "../stop-reason.ts";
 import { haveDiverged } from "../handshake/divergence.ts";
 import type { Requests } from "../requests/requests.ts";
 
-const overtaken = (why: string): Reply => ({ kind: "overtaken", why });
+const overtaken = (why: string): OrderReply => ({ kind: "overtaken", why });
 
 export class RecoveryOrders {
   readonly #context: MemberContext;
@@ -64,7 +64,7 @@ export class RecoveryOrders {
   }
 
   /** @param replaces `recoversFrom` as the plan has seen it. */
-  hold(seen: Seen, replaces: MemberId): Reply {
+  hold(seen: Seen, replaces: MemberId): OrderReply {
     const why = this.#whyChanged(seen);
     if (why !== undefined) return overtaken(why);
     if (![noMember, replaces, seen.from].includes(this.recoversFrom))
@@ -74,7 +74,7 @@ export class RecoveryOrders {
   }
 
   /** @param term a member that has passed it has its new leader already. */
-  pause(runId: string, term: Term): Reply {
+  pause(runId: string, term: Term): OrderReply {
     const { identity, machines, node } = this.#context;
     if (runId !== identity.runId || node.term > term) return overtaken("it has gone on since the plan was made");
     identity.pause.begin(term, machines.deadlines.lastMs);
@@ -82,7 +82,7 @@ export class RecoveryOrders {
   }
 
   /** Stops serving, because an operator keeps the branch of `kept`. */
-  async stopFor(kept: Handshake): Promise<Reply> {
+  async stopFor(kept: Handshake): Promise<OrderReply> {
     const { identity } = this.#context;
     const own = await identity.handshake();
     if (own === undefined || !haveDiverged(own, kept)) return overtaken("it has changed since the plan was made");
@@ -91,7 +91,7 @@ export class RecoveryOrders {
   }
 
   /** Stores a choice in a branch that serves. */
-  async drop(runId: string, logs: readonly DroppedLog[]): Promise<Reply> {
+  async drop(runId: string, logs: readonly DroppedLog[]): Promise<OrderReply> {
     const { identity, node, storage } = this.#context;
     if (runId !== identity.runId) return overtaken("it has restarted since the plan was made");
     await this.#requests.proposeOwn([dropsRow(storage.machine.own, logs, node.commit + 1)]);
@@ -99,7 +99,7 @@ export class RecoveryOrders {
   }
 
   /** Restarts the member. @param recovery undefined if it only trusts its copy. */
-  recover(seen: Seen, recovery: Recovery | undefined): Reply {
+  recover(seen: Seen, recovery: RecoverySettings | undefined): OrderReply {
     const why = this.#whyChanged(seen);
     if (why !== undefined) return overtaken(why);
     if (this.recoversFrom !== seen.from) return overtaken("another quorate recover is running");

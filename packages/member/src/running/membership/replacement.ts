@@ -5,7 +5,7 @@
 import { memberText, shellWord } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { Applicant, Decision, Finding } from "../../asking/rejoin-messages.ts";
+import type { Applicant, JoinDecision, ApplicantStatus } from "../../asking/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
 import { runningOperation } from "../../records/operation-store.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
@@ -68,7 +68,7 @@ export class Replacement {
     return this.#context.storage.machine.own.get(replacingKey(applicant));
   }
 
-  #stateOf(applicant: Applicant, member: MemberRecord | undefined): Finding["state"] {
+  #stateOf(applicant: Applicant, member: MemberRecord | undefined): ApplicantStatus["state"] {
     const { clusterId, membership, storage } = this.#context;
     const { former } = applicant.start ?? {};
     if (member?.peerUrls.some((url) => applicant.peerUrls.includes(url)) === true)
@@ -82,7 +82,7 @@ export class Replacement {
     return member === undefined ? "absent" : "lost";
   }
 
-  find(applicant: Applicant): Finding {
+  find(applicant: Applicant): ApplicantStatus {
     const { clusterId, lead, localId } = this.#context;
     const member = this.#memberOf(applicant);
     const state = this.#stateOf(applicant, member);
@@ -90,7 +90,7 @@ export class Replacement {
   }
 
   /** @throws KvError if the cluster has no quorum, or refuses a step. The applicant then asks again. */
-  async decide(applicant: Applicant, caller: PeerCaller): Promise<Decision> {
+  async decide(applicant: Applicant, caller: PeerCaller): Promise<JoinDecision> {
     if (this.#isBusy) return { kind: "wait", reason: "another member is being replaced" };
     this.#isBusy = true;
     try {
@@ -158,7 +158,7 @@ export class Replacement {
     return namesake === undefined || namesake === old?.id ? undefined : `another machine is joining as ${name}`;
   }
 
-  async #whyRunning({ id, peerUrls }: MemberRecord): Promise<Decision | undefined> {
+  async #whyRunning({ id, peerUrls }: MemberRecord): Promise<JoinDecision | undefined> {
     const { clock, identity, localId, options } = this.#context;
     const runs = `member ${labelsOf(this.#context, [id])} still runs at ${peerUrls.join(",")}`;
     if (id === localId) return { kind: "refused", reason: runs };
@@ -179,7 +179,7 @@ export class Replacement {
   }
 
   /** A machine at another URL shares only the name with the member, which may just be rebooting. */
-  #whyNotGone({ start, peerUrls }: Applicant, old: MemberRecord): Decision | undefined {
+  #whyNotGone({ start, peerUrls }: Applicant, old: MemberRecord): JoinDecision | undefined {
     const { clock, identity, storage } = this.#context;
     if (start === undefined || start.former?.id === old.id || old.peerUrls.some((url) => peerUrls.includes(url)))
       return undefined;
@@ -192,7 +192,7 @@ export class Replacement {
     };
   }
 
-  #whyNoSlot(old: MemberId): Decision | undefined {
+  #whyNoSlot(old: MemberId): JoinDecision | undefined {
     const { identity, membership, storage } = this.#context;
     if (this.#changes.whyNoPending(old)?.code !== "tooManyLearners") return undefined;
     const isComing = (id: MemberId): boolean =>

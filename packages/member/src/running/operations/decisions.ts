@@ -20,7 +20,7 @@ import {
   type Plan,
   resolveEdits,
   stateOfOperation,
-  type Step,
+  type PlannedStep,
   stepsDone,
   stepsFor,
   waitTimeoutMsDefault,
@@ -177,7 +177,7 @@ export class Decisions {
     });
   }
 
-  #stepsLeft(operation: Operation): Step[] {
+  #stepsLeft(operation: Operation): PlannedStep[] {
     const edits = knownEditsOf(operation);
     return stepsFor(layoutOf(this.#context, this.#parts.readiness, edits), edits);
   }

@@ -4,7 +4,7 @@ import { ConfChangeType } from "@quorate/raft";
 import { describe, expect, test } from "vitest";
 import { add, down, edit, notReady, ScriptedLeader } from "../../testing/scripted-leader.ts";
 import { prepareToLeave } from "./leaving.ts";
-import { operationRow } from "../../records/operation-store.ts";
+import { rowOfOperation } from "../../records/operation-store.ts";
 
 const swap = [add("m4"), edit("remove", "m3")];
 const lower = { allowLowerTolerance: true };
@@ -20,7 +20,7 @@ async function driving(words: string, edits: MemberEdit[], more = {}): Promise<S
 }
 
 function rewrite({ machine, operation, applier }: ScriptedLeader, changes: Partial<Operation>): void {
-  const { key, value } = operationRow(machine.own, { ...operation, ...changes } as never);
+  const { key, value } = rowOfOperation(machine.own, { ...operation, ...changes } as never);
   machine.own.put(key, value, applier.applied + 0.5);
 }
 

@@ -2,7 +2,7 @@ import {
   canLoseText,
   type EditAction,
   editText,
-  type Ending,
+  type OperationEnding,
   foreignChange,
   isAddition,
   isByPolicy,
@@ -19,7 +19,7 @@ import {
   type Plan,
   planFor,
   stateOf,
-  type Step,
+  type PlannedStep,
   stepsFor,
   survivesLess,
 } from "@quorate/api";
@@ -213,7 +213,7 @@ export class OperationDriver {
     operation: KnownOperation,
     plan: KnownPlan,
     layout: Layout,
-    steps: readonly Step[],
+    steps: readonly PlannedStep[],
   ): StepObstacle | undefined {
     const { options, storage } = this.#context;
     const blocked = (text: string): StepObstacle => ({ text, isProgress: false });
@@ -249,7 +249,7 @@ export class OperationDriver {
     }
   }
 
-  #take({ action, edits, description, keepsQuorum }: Step, all: readonly KnownEdit[]): void {
+  #take({ action, edits, description, keepsQuorum }: PlannedStep, all: readonly KnownEdit[]): void {
     const { logger, membership, options } = this.#context;
     const idsOf = (...actions: EditAction[]): MemberId[] =>
       edits.flatMap((edit) => (actions.includes(edit.action) ? edit.id : []));
@@ -282,7 +282,7 @@ export class OperationDriver {
   }
 
   /** Lets an operation remove its learners, and then end. Call this only if `mayDecide`. */
-  end(operation: KnownOperation, ending: Ending, reason: string): void {
+  end(operation: KnownOperation, ending: OperationEnding, reason: string): void {
     invariant(operation.ending === "", "an operation gets a second ending", () => ({ id: operation.id }));
     invariant(this.#context.membership.joint === undefined, "an operation is abandoned during its joint change");
     this.#log.store({ ...operation, ending, reason });
@@ -290,7 +290,7 @@ export class OperationDriver {
   }
 
   /** This entry follows the last change, so its commit proves that the final configuration is in force. */
-  #finish(operation: KnownOperation, plan: Plan, state: "succeeded" | Ending): void {
+  #finish(operation: KnownOperation, plan: Plan, state: "succeeded" | OperationEnding): void {
     const { clock, logger, storage } = this.#context;
     invariant(this.#context.membership.joint === undefined, "an operation ends in a joint configuration");
     const isTidy = state === "succeeded" || ownLearners(this.#context, operation).length === 0;

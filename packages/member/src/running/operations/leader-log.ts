@@ -12,7 +12,7 @@ import {
 import type { Applier } from "../applying/applier.ts";
 import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
-import { operationRow } from "../../records/operation-store.ts";
+import { rowOfOperation } from "../../records/operation-store.ts";
 
 /**
  * Appends the entries of operations to the log of this leader. They are never forwarded and never repeated.
@@ -51,7 +51,7 @@ export class LeaderLog {
   store(operation: KnownOperation, more: readonly OwnRow[] = []): void {
     const { node, storage } = this.#context;
     invariant(this.isSettled, "an operation is stored before the last decision is applied");
-    node.propose([this.#requests.ownEntry([operationRow(storage.machine.own, operation), ...more])]);
+    node.propose([this.#requests.ownEntry([rowOfOperation(storage.machine.own, operation), ...more])]);
     this.#onAppended();
   }
 

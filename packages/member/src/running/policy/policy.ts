@@ -15,7 +15,7 @@ import {
   survivesLess,
 } from "@quorate/api";
 import { invariant, type MemberId } from "@quorate/base";
-import type { Phase } from "../../asking/questions.ts";
+import type { RunPhase } from "../../asking/questions.ts";
 import type { Requests } from "../requests/requests.ts";
 import type { MemberContext } from "../context.ts";
 import type { Replacement } from "../membership/replacement.ts";
@@ -85,7 +85,7 @@ export class Policy {
   }
 
   /** Answers a member that starts or stops. With false, it asks again, perhaps another leader. */
-  async areVotesSettled(id: MemberId, runId: string, phase: Phase): Promise<boolean> {
+  async areVotesSettled(id: MemberId, runId: string, phase: RunPhase): Promise<boolean> {
     const { clock, identity, localId, membership, node, options, storage } = this.#context;
     if (node.role !== "leader" || membership.get(id) === undefined || runId !== this.#runIdOf(id)) return false;
     if (phase === "stopping" && !(await this.#recordStop(id, runId))) return false;

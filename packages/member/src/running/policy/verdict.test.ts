@@ -1,4 +1,4 @@
-import { namesOf, toleranceOf } from "@quorate/api";
+import { layoutNamesOf, toleranceOf } from "@quorate/api";
 import { SeededRandom, toMemberId } from "@quorate/base";
 import { expect, test } from "vitest";
 import { decideJoiningRole } from "../membership/joining-role.ts";
@@ -191,7 +191,7 @@ test("in random clusters, each change of voters raises the tolerance, and the ch
       const gains = [after.members - before.members, after.zones - before.zones];
       expect(
         Math.min(...gains) >= 0 && Math.max(...gains) > 0,
-        `${words.join(" ")}: ${kind} ${namesOf(gaining).join()}`,
+        `${words.join(" ")}: ${kind} ${layoutNamesOf(gaining).join()}`,
       ).toBe(true);
       kinds.add(kind);
       facts = { ...facts, members };

@@ -12,7 +12,7 @@
  * The first and the last do not lower the tolerance, and the others raise it. A process that stops gets no vote. So without
  * new faults and stops, the actions end.
  */
-import { areCut, type LayoutMember, nameOrId, namesOf, podAt, type Tolerance, toleranceOf } from "@quorate/api";
+import { areCut, type LayoutMember, nameOrId, layoutNamesOf, podAt, type Tolerance, toleranceOf } from "@quorate/api";
 import { durationText, type MemberId, plural } from "@quorate/base";
 import type { Reserve } from "../../options.ts";
 import type { Settings } from "../../records/settings.ts";
@@ -78,7 +78,7 @@ interface Cluster extends PolicyFacts {
 /** A pending voter keeps its claim to a vote while it does not run, for this time. */
 const pendingMs = 60_000;
 
-const list = (members: readonly LayoutMember[]): string => namesOf(members).join(", ");
+const list = (members: readonly LayoutMember[]): string => layoutNamesOf(members).join(", ");
 const whenHealthy = (voters: readonly PolicyMember[]): Tolerance =>
   toleranceOf([voters.map(({ zone }) => ({ zone, isHealthy: true }))]);
 const untilSteady = (members: readonly PolicyMember[]): number =>

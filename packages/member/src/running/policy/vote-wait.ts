@@ -1,6 +1,6 @@
 import { isByPolicy, type Operation, quorumOf } from "@quorate/api";
 import { type MemberId, sleepOn, type Timer } from "@quorate/base";
-import type { Phase } from "../../asking/questions.ts";
+import type { RunPhase } from "../../asking/questions.ts";
 import { storedOperations } from "../../records/operation-store.ts";
 import { isSpare } from "../../records/spares.ts";
 import type { MemberContext } from "../context.ts";
@@ -13,7 +13,7 @@ const stopPeriodsMax = 5;
 export class VoteWait {
   readonly #context: MemberContext;
   readonly #policy: Pick<Policy, "areVotesSettled">;
-  #phase: Phase;
+  #phase: RunPhase;
   #isStopped = false;
 
   constructor(context: MemberContext, policy: Pick<Policy, "areVotesSettled">) {

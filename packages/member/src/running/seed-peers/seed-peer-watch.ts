@@ -131,7 +131,7 @@ export class SeedPeerWatch {
     if (this.#answering.has(url)) {
       this.#answering.set(url, handshake.peerUrls);
       this.#publishSeedPeers();
-      left.onVoucher(handshake);
+      left.onConfirmingPeer(handshake);
     }
     if (identity.branches.meet(handshake, seedPeer)) {
       // A branch that need only join is not watched. But a firewall may keep it from asking here, and it would serve on.

@@ -1,5 +1,5 @@
 /** Explains a decision of `decide.ts` to the operator. No advice destroys the last copy of a write. */
-import { type Action, remedyFor, shellWord, withoutMissing } from "@quorate/api";
+import { type OperatorAction, remedyFor, shellWord, withoutMissing } from "@quorate/api";
 import { type LogIndex, noMember } from "@quorate/base";
 import { handshakeHolder } from "../../asking/handshake-holders.ts";
 import { byNewestLog, type Handshake, isBlank, isEmpty } from "../../asking/handshake.ts";
@@ -99,7 +99,9 @@ export function conflictText(context: CoreContext, own: Handshake, rivals: reado
     ? "The other branch holds no write."
     : `To go on with the data of the other branch, ${adviseSelf(options, ...wayBack(options, isEmpty(own)))}.`;
   const run = options.seedPeers && ownRecover(context);
-  const how: Action[] = run ? ["start", { clause: "recover it", run }] : ["force", { clause: "add new members" }];
+  const how: OperatorAction[] = run
+    ? ["start", { clause: "recover it", run }]
+    : ["force", { clause: "add new members" }];
   return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other branch, ${adviseSelf(options, ...how)}.`;
 }
 
