@@ -6,7 +6,8 @@ const intervalMs = { withoutVoter: 1000, withAll: 60_000 } as const;
 
 /**
  * Replaces the identity file while the log grows. A copy that is written into the original files changes no file identity. It
- * is noticed only if the identity file was replaced after the copy was made. A graceful shutdown does that too; this covers a kill.
+ * is noticed only if the identity file was replaced after the copy was made. A graceful shutdown does that too;
+ * this covers a kill.
  */
 export class IdentityRenewal {
   readonly #context: CoreContext;

@@ -9,7 +9,8 @@ export function supports(context: MemberContext, id: MemberId, feature: Feature)
   if (id === context.localId) return true;
   const { standing, handshake } = context.identity.peer(id);
   if (standing === "foreign") return false;
-  // A member that has not published yet proves the features of joint entries with its handshake. Older handshakes list no features.
+  // A member that has not published yet proves the features of joint entries with its handshake.
+  // Older handshakes list no features.
   const isJoint = feature === "operations" || feature === "extra-voters" || feature === "spares";
   if (isJoint && handshake !== undefined) return handshake.features?.includes(feature) === true;
   return profileOf(context.storage.machine, id)?.features.includes(feature) === true;

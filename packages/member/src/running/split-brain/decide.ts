@@ -1,7 +1,13 @@
 /**
  * Decides what a running member does when it meets another timeline of its cluster, or learns that its own disk was
- * replaced. `decideSplitBrain` is the only way to a decision. This file has the order of the rules. Their conditions are
- * in `fencing/disk-rules.ts` (D), `accident-rules.ts` (A) and `recovery-rules.ts` (R), which nothing else may import.
+ * replaced. `decideSplitBrain` is the only way to a decision. The table below has four parts:
+ *
+ *   D  the own disk is lost or older     conditions in `fencing/disk-rules.ts`
+ *   A  a fork by accident                conditions in `accident-rules.ts`
+ *   R  a recovery or a restore           conditions in `recovery-rules.ts`
+ *   S  the step that follows from R      in this file
+ *
+ * This file has the order of the rules, and nothing else may import their conditions.
  *
  * A *branch* is a timeline with its members. An *ally* is a member of the own branch. A *rival* is a member with which
  * this one exchanges no Raft messages (`handshake/conflict.ts`).
@@ -10,7 +16,7 @@
  *
  * 1. Branches exchange no Raft messages. So each member decides alone, from the same two handshakes.
  * 2. One part of the table decides for a pair of members: R if an operator has recovered or restored one of the two
- *    branches, and A otherwise.
+ *    branches, and A otherwise. Between members with etcd's flags, a forced start and a restore belong to A.
  * 3. R has exactly one loser. A row fits only if it holds for one member of the pair, whatever their order, and `rank`
  *    or `no-quorum` always fits. The loser stops. Or it has no quorum, and is judged again when it gets one.
  * 4. In A, a branch that the other one has removed stops. So does a claimed branch without writes or with one voter.
@@ -112,7 +118,7 @@ export function decideSplitBrain(facts: ConflictFacts | BranchFacts): ConflictDe
   return facts.kind === "conflict" ? decideConflict(facts) : decideBranch(facts);
 }
 
-// Parts D and A
+// Parts D and A: disks and accidents
 
 type ComparedRival = Rival & Comparison;
 
@@ -157,7 +163,7 @@ function conflictStep(facts: ConflictFacts, rivals: readonly ComparedRival[]): C
   );
 }
 
-// Part R
+// Part R: the loser of a pair after a recovery
 
 interface Row extends Omit<Ruling, "loser"> {
   /** The roles that the loser may have. */
@@ -202,7 +208,7 @@ export function branchOutcomeOf(own: Handshake, other: Handshake): Ruling["outco
 /** Tells whether R decides for a pair, and not A. */
 export const isRecoverySplit = (a: Handshake, b: Handshake): boolean => (rulingOf(a, b)?.rule ?? "apart") !== "apart";
 
-// Part S
+// Part S: the step of this member
 
 function decideBranch(facts: BranchFacts): BranchDecision {
   const speaker = speakerOf(facts);
