@@ -12,6 +12,7 @@ import {
   fenceText,
   hasRemark,
   splitAdvice,
+  stepTexts,
   withRemark,
 } from "./wire-texts.ts";
 
@@ -82,4 +83,18 @@ test.each([
   ["dial https://certificate.example:2380: i/o timeout", "other"],
 ])("the fault of a connection that fails with '%s' is: %s", (error, fault) => {
   expect(connectionFaultOf(error)).toBe(fault);
+});
+
+test.each([
+  [stepTexts.addLearner("m4"), "add m4 as a learner"],
+  [stepTexts.catchUp(["m4"]), "wait until m4 has caught up"],
+  [stepTexts.catchUp(["m4", "m5"]), "wait until m4, m5 have caught up"],
+  [stepTexts.moveLeader("m1"), "hand over the leadership of m1"],
+  [stepTexts.remove("m1"), "remove m1"],
+  [stepTexts.promote("m4"), "give m4 a vote"],
+  [stepTexts.enterJoint(), "enter the joint configuration"],
+  [stepTexts.leaveJoint([], []), "leave it"],
+  [stepTexts.leaveJoint(["m1", "m2"], ["m3"]), "leave it; remove m1, m2; demote m3"],
+])("the step '%s' is described as in 0.3.0", (description, expected) => {
+  expect(description).toBe(expected);
 });

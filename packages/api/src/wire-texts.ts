@@ -4,7 +4,7 @@
  *
  * Only this module writes and reads them. A reader returns a code, and all decisions use that code.
  */
-import type { MemberHealth } from "./gen/quorate.gen.ts";
+import type { MemberHealth, PlanStep } from "./gen/quorate.gen.ts";
 
 /** Why a member has fenced itself. */
 export type Fence =
@@ -95,3 +95,25 @@ export function splitAdvice(explanation: string): (string | AdvisedCommand)[] {
     return { flags: [...part.matchAll(/ --(\S+) (\S+)/g)].map(([, name = "", value = ""]) => ({ name, value })) };
   });
 }
+
+/**
+ * The descriptions of the steps in a plan. An operation stores them, and the next leader finds its progress by comparing
+ * them with those of its own plan.
+ */
+export const stepTexts = {
+  addLearner: (name: string): string => `add ${name} as a learner`,
+  catchUp: (names: readonly string[]): string =>
+    `wait until ${names.join(", ")} ${names.length === 1 ? "has" : "have"} caught up`,
+  moveLeader: (name: string): string => `hand over the leadership of ${name}`,
+  remove: (name: string): string => `remove ${name}`,
+  promote: (name: string): string => `give ${name} a vote`,
+  enterJoint: (): string => "enter the joint configuration",
+  leaveJoint: (removed: readonly string[], demoted: readonly string[]): string =>
+    `leave it${effectText("remove", removed)}${effectText("demote", demoted)}`,
+};
+
+function effectText(verb: string, names: readonly string[]): string {
+  return names.length === 0 ? "" : `; ${verb} ${names.join(", ")}`;
+}
+
+export const isSameStep = (a: PlanStep, b: PlanStep): boolean => a.description === b.description;

@@ -110,7 +110,7 @@ export function Steps({ steps, done }: { steps: readonly StepRow[]; done?: numbe
               .join(" and ")}
           </td>
           <td class={canLose.members === 0 ? "tight warn" : "tight"}>{toleranceCell(canLose)}</td>
-          <td>{description === "now" ? "" : isReversible ? "yes" : "no"}</td>
+          <td>{isReversible === undefined ? "" : isReversible ? "yes" : "no"}</td>
         </tr>
       ))}
     </Table>

@@ -89,7 +89,10 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
               : ["Start the new member next. Until it has caught up, nothing else changes."]),
             ...missingGuarantees,
           ],
-          steps: [...(before === undefined ? [] : [{ ...before, description: "now" }]), ...steps].map(stepRow),
+          steps: [
+            ...(before === undefined ? [] : [{ ...stepRow(before), description: "now", isReversible: undefined }]),
+            ...steps.map(stepRow),
+          ],
           command: [ctl("member", "apply"), ...flags, ...(isWeaker ? ["--allow-lower-tolerance"] : [])].join(" "),
           basis: `${isWeaker} ${configuration}`,
         };

@@ -42,7 +42,8 @@ export interface StepRow {
   readonly voters: readonly string[];
   readonly outgoing: readonly string[];
   readonly canLose: CanLose;
-  readonly isReversible: boolean;
+  /** Missing in the row that shows the present members. */
+  readonly isReversible?: boolean | undefined;
 }
 
 export interface OperationRow {

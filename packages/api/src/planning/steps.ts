@@ -9,10 +9,11 @@
  * A member whose peer URL a new one takes is removed before that addition. Edits that are done already give no steps. So
  * the first step is always the next one, and an executor needs no memory.
  */
-import { invariant, type MemberId, noMember, plural } from "@quorate/base";
+import { invariant, type MemberId, noMember } from "@quorate/base";
 import { halvesOf } from "../cluster-status.ts";
 import type { PlanStep } from "../gen/quorate.gen.ts";
 import { hasQuorum, toleranceOf } from "../tolerance.ts";
+import { isSameStep, stepTexts } from "../wire-texts.ts";
 import { isAddition } from "./edits.ts";
 import { type Layout, type LayoutMember, nameOrId, layoutNamesOf, stateOf } from "./layout.ts";
 import type { KnownEdit, StepAction } from "./states.ts";
@@ -46,7 +47,6 @@ const gainsVote = (planned: PlannedMember): boolean =>
   !isVoter(planned) && (planned.edit?.action === "add" || planned.edit?.action === "promote");
 const losesVote = (planned: PlannedMember): boolean =>
   isVoter(planned) && (isRemoved(planned) || planned.edit?.action === "demote");
-const list = (present: readonly PlannedMember[]): string => layoutNamesOf(present).join(", ");
 
 /** A number that is higher for a configuration that survives more. Negative without a quorum. */
 function scoreOf(present: readonly PlannedMember[]): number {
@@ -114,7 +114,7 @@ class Planner {
       edit,
     };
     this.#present.push(planned);
-    this.#note("add-learner", `add ${nameOrId(planned)} as a learner`, [planned]);
+    this.#note("add-learner", stepTexts.addLearner(nameOrId(planned)), [planned]);
   }
 
   #catchUp(learners: readonly PlannedMember[]): void {
@@ -124,7 +124,7 @@ class Planner {
       planned.isHealthy = true;
       this.#caughtUp.add(planned);
     }
-    this.#note("catch-up", `wait until ${list(behind)} ${plural(behind.length, "has", "have")} caught up`, behind);
+    this.#note("catch-up", stepTexts.catchUp(layoutNamesOf(behind)), behind);
   }
 
   /** Without a voter that can take over, a later step moves the leader. */
@@ -135,14 +135,14 @@ class Planner {
     );
     if (leader === undefined || successors.length === 0) return;
     this.#leader = noMember;
-    this.#note("move-leader", `hand over the leadership of ${nameOrId(leader)}`, [leader]);
+    this.#note("move-leader", stepTexts.moveLeader(nameOrId(leader)), [leader]);
   }
 
   #remove(planned: PlannedMember): void {
     invariant(isRemoved(planned), "a plan removes a member that no edit removes", () => ({ id: planned.id }));
     this.#moveLeaderFrom([planned]);
     this.#present = this.#present.filter((other) => other !== planned);
-    this.#note("remove", `remove ${nameOrId(planned)}`, [planned]);
+    this.#note("remove", stepTexts.remove(nameOrId(planned)), [planned]);
   }
 
   #giveVote(planned: PlannedMember, half: "incoming" | ""): void {
@@ -153,7 +153,7 @@ class Planner {
 
   #promote(planned: PlannedMember): void {
     this.#giveVote(planned, "");
-    this.#note("promote", `give ${nameOrId(planned)} a vote`, [planned]);
+    this.#note("promote", stepTexts.promote(nameOrId(planned)), [planned]);
   }
 
   #removeLearners(): void {
@@ -175,7 +175,7 @@ class Planner {
     this.#moveLeaderFrom(losing);
     for (const planned of gaining) this.#giveVote(planned, "incoming");
     for (const planned of losing) planned.half = "outgoing";
-    this.#note("enter-joint", "enter the joint configuration", [...gaining, ...losing]);
+    this.#note("enter-joint", stepTexts.enterJoint(), [...gaining, ...losing]);
     this.#leaveJoint();
   }
 
@@ -187,11 +187,7 @@ class Planner {
     const removed = losing.filter(isRemoved);
     const demoted = losing.filter((planned) => !isRemoved(planned));
     this.#present = this.#present.filter((planned) => !removed.includes(planned));
-    const effects = [
-      ...(removed.length === 0 ? [] : [`; remove ${list(removed)}`]),
-      ...(demoted.length === 0 ? [] : [`; demote ${list(demoted)}`]),
-    ];
-    this.#note("leave-joint", `leave it${effects.join("")}`, losing);
+    this.#note("leave-joint", stepTexts.leaveJoint(layoutNamesOf(removed), layoutNamesOf(demoted)), losing);
   }
 
   jointly(): void {
@@ -203,7 +199,7 @@ class Planner {
     this.#removeLearners();
   }
 
-  /** etcd has one place for a learner, and adds none while a voter is down. */
+  /** etcd allows one learner, and adds none while a voter is down. */
   singly(): void {
     if (this.#isJoint) this.#leaveJoint();
     this.#removeLearners();
@@ -254,6 +250,6 @@ export function stepsFor(layout: Layout, edits: readonly KnownEdit[]): PlannedSt
 
 /** Returns how many of the planned steps are done. The steps that are left can differ from the planned ones. */
 export function stepsDone(planned: readonly PlanStep[], left: readonly PlanStep[]): number {
-  const positions = left.map((next) => planned.findIndex(({ description }) => description === next.description));
+  const positions = left.map((next) => planned.findIndex((step) => isSameStep(step, next)));
   return positions.find((at) => at >= 0) ?? planned.length;
 }
