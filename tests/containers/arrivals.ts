@@ -129,6 +129,6 @@ export async function syncRestoredNamespace(host: Host): Promise<void> {
   expect(await host.run("cat ~/logs/sync-quorate-init-*")).toContain("init.replaces=a1");
   await host.run("kubectl delete configmap sync-quorate-founded");
   await sync("complete");
-  expect(await host.run("cat ~/logs/sync-quorate-init-*")).toContain("Founded cluster");
+  expect(await host.run("cat ~/logs/sync-quorate-init-*")).toContain("Bootstrapped cluster");
   await host.run("kubectl delete statefulset sync-quorate");
 }

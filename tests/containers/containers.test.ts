@@ -154,7 +154,7 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await waitFor("the service of podman", async () => await compose("ps"), patient);
     // Compose can return before it has copied the last output of an attached container, so the log counts.
     await compose("run --name founder init");
-    expect(await host.run("podman logs founder; podman rm founder")).toContain("Founded cluster");
+    expect(await host.run("podman logs founder; podman rm founder")).toContain("Bootstrapped cluster");
     expect(await host.run("podman exec quorate-m1-1 node --version")).toMatch(/^v24\./);
     await host.run("quoratectl --endpoints=127.0.0.1:23791 --command-timeout=1m put k kept");
     await compose("down");

@@ -94,7 +94,7 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
     expect((await run("s", "quorate recover --yes")).stderr).toContain("--keep");
     expect(await run("s", "quorate recover --keep s")).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('DROPPED, only on the side of a, b, c: 1 write (keys "k/production")'),
+      stdout: expect.stringContaining('DROPPED, only on the branch of a, b, c: 1 write (keys "k/production")'),
     });
     await succeed("a", `${commandIn(choice)} --yes`);
     expect([await keysAt("s"), asideOf("s")]).toEqual([["k/first", "k/production"], 1]);
@@ -146,7 +146,7 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
       code: 1,
       stderr: expect.stringMatching(/https:..a:2380.*--without/s),
     });
-    expect((await run("b", `${init} --without a --without typo`)).stderr).toContain("--without typo is no contact");
+    expect((await run("b", `${init} --without a --without typo`)).stderr).toContain("--without typo is no seed peer");
     await succeed("b", `${init} --without a`);
     await start("a", /a choice between two branches/);
     await start("s", serves);

@@ -71,7 +71,7 @@ test(
     expect(readdirSync(m1.dataDir)).toEqual([]);
 
     const outputs = await Promise.all([m1, m2].map((one) => succeed("init", [one], "--timeout=40s")));
-    const id = /Founded cluster (\w+)/.exec(outputs.join())?.[1];
+    const id = /Bootstrapped cluster (\w+)/.exec(outputs.join())?.[1];
     expect(outputs.join()).toContain(`Cluster ${id} exists already`);
     const ids = await idsAt(m1);
     expect(await twin.start().waitForExit(60_000)).toMatchObject({ code: 1 });
@@ -202,7 +202,7 @@ test(
 
     const asked = await command("recover", [behind]);
     expect(asked).toMatchObject({ code: 1, stderr: expect.stringContaining("Nothing was changed") });
-    expect(asked.stdout).toMatch(/m2 .* has the newest log.*m3 .* GIVEN UP.*only cut off/s);
+    expect(asked.stdout).toMatch(/m2 .* has the newest log.*m3 .* EVICTED.*only cut off/s);
     await succeed("recover", [behind], "--yes");
     expect([await valueAt(behind), await valueAt(wiped)]).toEqual(["last", "last"]);
     expect(await idsAt(wiped)).toEqual({ m1: ids.m1, m2: ids.m2, m4: expect.any(BigInt) });

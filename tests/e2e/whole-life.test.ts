@@ -85,7 +85,7 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
   test("only the key bootstraps the cluster", async () => {
     expect(await doctor()).toMatch(/waits for its cluster.*quorate\s+init/s);
     await expectStrangersRefused("init", "--timeout=0s");
-    expect(await succeed(quorate, "init", ...line)).toMatch(/Founded.*https:\/\/a:2380 +https:\/\/a:2379/s);
+    expect(await succeed(quorate, "init", ...line)).toMatch(/Bootstrapped.*https:\/\/a:2380 +https:\/\/a:2379/s);
     await asRoot("a", "put", "k", "first");
   });
 

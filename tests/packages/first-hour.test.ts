@@ -125,7 +125,7 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     );
     expect(await said("desk", "quoratectl --endpoints 198.51.100.7:4001 put k v", 1)).toContain("not ready: ");
     expect(await said("desk", "QUORATE_PEERS=a,b,c quorate init --config-file nat.yaml --timeout 1m")).toContain(
-      "Founded cluster",
+      "Bootstrapped cluster",
     );
     await waitFor("a put", () => said("desk", "quoratectl --peers 198.51.100.7 put k v"), patient);
   });

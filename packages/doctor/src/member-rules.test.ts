@@ -506,7 +506,7 @@ test.each([
         steps: [
           "if its old data still exists…",
           "if its data is the one to keep…",
-          ...when("its own writes up to revision 9 can be set aside", ["…", "…", "…"]),
+          ...when("its own writes up to revision 9 can be quarantined", ["…", "…", "…"]),
         ],
       },
     ],

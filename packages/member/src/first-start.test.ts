@@ -65,7 +65,7 @@ test("after power cuts at any step of the first start, the members form the conf
   }
 }, 60_000);
 
-/** Cuts the power directly before the first sync of the log. */
+/** Cuts the power directly before the first fsync of the WAL. */
 function cutBeforeFirstSync(watched: WatchedDisk, survives: (operation: Unsynced) => boolean | number): void {
   let named = false;
   watched.onStep = ({ operation, path }) => {
@@ -127,7 +127,7 @@ test("an interrupted first start is not completed with other members", async () 
   await expectOneCluster(cluster);
 });
 
-test("directories of a first start that was killed are synced before the next start acknowledges anything (D09)", async () => {
+test("directories of a first start that was killed are fsynced before the next start acknowledges anything (D09)", async () => {
   for (let at = 1; ; at++) {
     const cluster = new TestCluster();
     const watched = new WatchedDisk();
@@ -200,7 +200,7 @@ test("a joining member that is restarted before it has received any entry knows 
   expect(storage.remotes.map(({ name }) => name).sort()).toEqual(["m1", "m2"]);
 });
 
-test("a member starts on a disk that is mounted below a file system without syncs of directories", async () => {
+test("a member starts on a disk that is mounted below a file system without fsyncs of directories", async () => {
   const watched = new WatchedDisk();
   watched.makeDirectory("/data");
   watched.onStep = ({ operation, path }) => {

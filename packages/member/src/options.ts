@@ -40,9 +40,9 @@ export interface MemberOptions {
   readonly txnResponseBytesMax?: number;
   readonly snapshotFilesMax: number;
   readonly walFilesMax: number;
-  /** Size of a log segment. Default: 64,000,000 bytes, as in etcd. */
+  /** Size of a WAL segment. Default: 64,000,000 bytes, as in etcd. */
   readonly walSegmentBytes?: number;
-  /** Writes to the log of at least this size run in a thread. Default: 256 KiB. */
+  /** Writes to the WAL of at least this size run in a thread. Default: 256 KiB. */
   readonly walThreadBytesMin?: number;
   readonly backendBatchMs: number;
   readonly backendBatchLimit: number;
@@ -85,7 +85,7 @@ export interface MemberOptions {
   readonly removedId?: MemberId | undefined;
   /** The cluster continues from this member. */
   readonly recovery?: RecoverySettings;
-  /** The member of this directory has just stopped to join the side at `urls`. `handshake` is its last card, as JSON. */
+  /** The member of this directory has just stopped to join the branch at `urls`. `handshake` is its last handshake, as JSON. */
   readonly leaving?: { readonly handshake: string; readonly urls: readonly string[] } | undefined;
   /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
   readonly zone?: string;
@@ -135,7 +135,7 @@ export interface RecoverySettings {
   readonly dropped: readonly DroppedLog[];
 }
 
-/** The log of another side, as far as an operator has seen it and has agreed to drop it. */
+/** The log of another branch, as far as an operator has seen it and has agreed to drop it. */
 export interface DroppedLog {
   readonly clusterId: bigint;
   readonly bootstrapIndex: number;
@@ -171,7 +171,7 @@ export interface Sha256 {
   digest(): Uint8Array;
 }
 
-/** `quorate start`: the member finds its cluster through contacts, and never founds one by itself. */
+/** `quorate start`: the member finds its cluster through seed peers, and never bootstraps one by itself. */
 export interface PeersPort {
   /** A removed member applies like a new machine, instead of staying out. */
   readonly rejoinsRemoved?: boolean;
@@ -192,14 +192,14 @@ export interface WaitingHost {
   readonly reason: string;
   /** Answers `/quorate/identity`. */
   answer(body: string): Promise<string>;
-  /** Takes a piece of a backup. */
+  /** Takes a chunk of a backup. */
   receive(chunk: Uint8Array): Promise<LeaseAnswer>;
 }
 
 /** `quorate join`: the identity and the members come from the cluster, not from `initialCluster`. */
 export interface Joiner {
   /**
-   * Asks the cluster once for a place. Called only without a log. Rejects with a `BootError`.
+   * Asks the cluster once to admit this machine. Called only without a log. Rejects with a `BootError`.
    *
    * @param machine answers with its token on the peer port. `checkItself` calls it there, and throws a `KvError`.
    */
@@ -216,9 +216,9 @@ export interface Joiner {
 /** Receives measurements for metrics. */
 export interface MemberObserver {
   onWalSync?(ms: number): void;
-  /** A write to the log ended. */
+  /** A write to the WAL ended. */
   onWalWrite?(bytes: number, ms: number): void;
-  /** A Raft snapshot file or a received database was synced. */
+  /** A Raft snapshot file or a received database was fsynced. */
   onSnapshotSync?(what: "snapshot" | "database", ms: number): void;
   /**
    * Requests of one kind were applied.

@@ -30,9 +30,9 @@ async function codeOf(cluster: TestCluster, promise: Promise<unknown>): Promise<
 describe("disk errors", () => {
   const cases = [
     ["a full disk during a write to the log", "write", ".wal", "ENOSPC"],
-    ["a failed sync of the log", "sync", ".wal", "EIO"],
+    ["a failed fsync of the WAL", "sync", ".wal", "EIO"],
     ["a full disk during a write to the database", "write", "/db", "ENOSPC"],
-    ["a failed sync of the database", "sync", "/db", "EIO"],
+    ["a failed fsync of the database", "sync", "/db", "EIO"],
   ] as const;
   test.each(cases)(
     "%s stops the member, and no acknowledged write is lost (D18, D20)",

@@ -3,7 +3,7 @@ import type { MemberId } from "@quorate/base";
 import { shellCommand } from "../advice.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
 
-/** `flags` is Quorate with etcd's flags or `quorate join`. `unknown` is Quorate, if damaged files do not tell its line. */
+/** `flags` is Quorate with etcd's flags or `quorate join`. `unknown` is Quorate, if damaged files do not tell its start mode. */
 export type StartMode = "etcd" | "flags" | "start" | "unknown";
 
 /** A step has a placeholder for each fact that is missing. */
@@ -16,7 +16,7 @@ export interface AdvisedMachine {
   /** Set in a cluster of `quorate dev`, which has no service manager. A member that has joined it has no `key` there. */
   readonly dev?: { readonly key?: number; readonly logFile?: string } | undefined;
   readonly dataDir?: string | undefined;
-  /** A separate directory of the log. */
+  /** A separate WAL directory. */
   readonly walDir?: string | undefined;
   /** The start of a command of `quoratectl` for the cluster that goes on. */
   readonly ctl?: string | undefined;
@@ -53,7 +53,7 @@ export function recoverCommand(member: Record<"peerUrls" | "accessFlags", readon
   return url && flags.length > 0 ? shellCommand("quorate", "recover", "--peers", url, ...flags) : undefined;
 }
 
-/** Returns the first words of the line for a new machine. @param clientUrls for `quorate join`. */
+/** Returns the first words of the command line for a new machine. @param clientUrls for `quorate join`. */
 export function newMachineWords(rows: readonly MemberHealth[], clientUrls: readonly string[]): string[] {
   const model = rows.find(({ contacts }) => contacts !== "");
   if (model === undefined) return ["quorate", "join", clientUrls.join()];

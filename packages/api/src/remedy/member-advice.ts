@@ -21,7 +21,7 @@ export function replacementOf(rows: Rows, { id }: MemberHealth): OperatorAction[
   return rows.some((one) => one.id !== id && !one.isForeign) ? ["replace"] : ["stop", "move-away", "remove", "add"];
 }
 
-/** Gives the place of a lost machine to a new one. A removal alone would leave the cluster smaller. */
+/** Replaces a lost machine with a new one. A removal alone would leave the cluster smaller. */
 function succession(rows: Rows, { id, name, role, zone, isForeign, peerUrls }: MemberHealth): Advice[] {
   const gone = "the machine is gone for good";
   if (role !== "voter") return [when(gone, "remove")];
@@ -47,7 +47,7 @@ function forFenced(rows: Rows, member: MemberHealth, hasQuorum: boolean): Advice
   const old = when("its old data still exists, for example on a volume that is not mounted", "start-old");
   const onlyIf = [
     ...(hasQuorum ? [] : ["its old data is lost and the quorum is back"]),
-    ...(atRisk === "none" ? [] : [`its own writes up to revision ${member.revision} can be set aside`]),
+    ...(atRisk === "none" ? [] : [`its own writes up to revision ${member.revision} can be quarantined`]),
   ].join(", and ");
   const keep = atRisk === "none" ? [] : [{ ...compareDirectories, onlyIf: "its data is the one to keep" }];
   return [old, ...keep, when(onlyIf, ...replacementOf(rows, member))];

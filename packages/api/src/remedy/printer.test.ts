@@ -20,7 +20,7 @@ const never: Record<StartMode | Host | "all", RegExp> = {
 
 const usual = /as usual/;
 const added = /member add --peer-urls=\S+ -- m1.*has printed/;
-/** The start line chooses the pattern, then the place, and then `other`. */
+/** The start mode chooses the pattern, then the host, and then `other`. */
 const wanted: Record<ActionName, Partial<Record<StartMode | Host, RegExp>> & { other: RegExp }> = {
   stop: { pod: /pod stopped/, other: /systemctl stop/ },
   restart: { pod: /persistent volume.*kubectl -n prod delete pod q-1/, other: /systemctl restart/ },
@@ -49,30 +49,33 @@ function expectFit(text: string, startMode: StartMode, host: Host): void {
   for (const pattern of [never.all, never[startMode], never[host]]) expect(text).not.toMatch(pattern);
 }
 
-test.each(onHosts("etcd", "flags", "start", "unknown"))("each action fits the line %s on a %s", (startMode, host) => {
-  const peerUrls = [urls[host]];
-  const paths = { dataDir: "/d", walDir: "/w" };
-  const machine: AdvisedMachine = {
-    id: 0xa1n,
-    name: "m1",
-    ctl: "ctl",
-    startMode,
-    peerUrls,
-    pod: podAt(peerUrls),
-    ...paths,
-  };
-  for (const [action, patterns] of Object.entries(wanted)) {
-    const text = textOf(actionSteps(machine, [action]));
-    expect(text, action).toMatch(patterns[startMode] ?? patterns[host] ?? patterns.other);
-    const own = clauseFor({ ...machine, own: { listsOthers: false } }, action);
-    expectFit([text, clauseFor(machine, action), own].join("\n"), startMode, host);
-  }
-});
+test.each(onHosts("etcd", "flags", "start", "unknown"))(
+  "each action fits the start mode %s on a %s",
+  (startMode, host) => {
+    const peerUrls = [urls[host]];
+    const paths = { dataDir: "/d", walDir: "/w" };
+    const machine: AdvisedMachine = {
+      id: 0xa1n,
+      name: "m1",
+      ctl: "ctl",
+      startMode,
+      peerUrls,
+      pod: podAt(peerUrls),
+      ...paths,
+    };
+    for (const [action, patterns] of Object.entries(wanted)) {
+      const text = textOf(actionSteps(machine, [action]));
+      expect(text, action).toMatch(patterns[startMode] ?? patterns[host] ?? patterns.other);
+      const own = clauseFor({ ...machine, own: { listsOthers: false } }, action);
+      expectFit([text, clauseFor(machine, action), own].join("\n"), startMode, host);
+    }
+  },
+);
 
 const row = (id: bigint, more = {}) => ({ ...newMemberHealth(), id, role: "voter", state: "healthy", ...more });
 
 test.each(onHosts("etcd", "flags", "start"))(
-  "the advice for each state fits the line %s on a %s",
+  "the advice for each state fits the start mode %s on a %s",
   (startMode, host) => {
     const all = { peerUrls: [urls[host]], isForeign: startMode === "etcd" };
     const told = { ...all, contacts: startMode === "start" ? "m" : "" };

@@ -1,5 +1,5 @@
 /**
- * Words an operator's actions for the start line and the surroundings of one member: as numbered steps for doctor, and as
+ * Words an operator's actions for the start mode and the surroundings of one member: as numbered steps for doctor, and as
  * sentences for logs, refusals and the status. No command deletes a directory or a claim.
  */
 import { hexId } from "@quorate/base";
@@ -42,7 +42,7 @@ const change = ({ ctl = "quoratectl --endpoints CLIENT_URL" }: AdvisedMachine, .
 
 const start = (m: AdvisedMachine, how: string): string => `start ${m.own ? "this member" : "it"} ${how}`;
 
-/** Returns the same step for the data directory, and for a separate directory of the log. */
+/** Returns the same step for the data directory, and for a separate WAL directory. */
 function forDirectories(
   m: AdvisedMachine,
   clause: (what: string) => string,
@@ -123,7 +123,7 @@ const table: Readonly<Record<ActionName, (m: AdvisedMachine) => OperatorAction |
   add: (m) => {
     if (m.startMode === "start") return "start";
     const run = change(m, "add", `--peer-urls=${m.peerUrls.join() || "URL"}`, "--", m.name);
-    const other = m.startMode === "unknown" ? ", or with its line of `quorate start`" : "";
+    const other = m.startMode === "unknown" ? ", or with its command line of `quorate start`" : "";
     const clause = start(m, `with the settings that this has printed${other}`);
     return [
       { clause: `add ${m.name} when all members are healthy`, run },

@@ -19,7 +19,7 @@ export const isRecoverable = (remedy: Remedy): boolean =>
  * Says what to do if no missing voter comes back, without a full stop. A member that does not run may still have files,
  * so doctor must see them.
  *
- * @param recover the line of `quorate recover`, if the running members support it.
+ * @param recover the command line of `quorate recover`, if the running members support it.
  * @param isStart the members run `quorate start`, which refuses a forced start.
  */
 export function lastResortText<One extends Holder>(

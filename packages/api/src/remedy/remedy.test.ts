@@ -93,7 +93,7 @@ test.each([
   ],
   ["a survivor and an empty majority", "force 1, replace 23", [m(1), diverged(2, false), diverged(3, false)]],
   [
-    "writes in two histories",
+    "writes in two timelines",
     "start 23, replace 1 | force 1, replace 23",
     [m(1), diverged(2, true), diverged(3, true)],
   ],

@@ -1,12 +1,12 @@
 /**
  * Chooses the way back to a cluster that serves. Logs, refusals, the status and both doctors only put it into words.
  *
- * The first row that fits decides. No row gives up an entry that one of the holders can still yield.
+ * The first row that fits decides. No row drops an entry that one of the holders can still yield.
  *
  * | the holders | remedy |
  * | --- | --- |
  * | yield nothing | `restore-backup` |
- * | have writes in several histories | `choose` |
+ * | have writes in several timelines | `choose` |
  * | elect a leader with the newest log by themselves | `start` |
  * | lack voters that may come back | `bring-back`, and otherwise one of the next rows |
  * | elect such a leader if copies vote | `trust-copy` |
@@ -29,7 +29,7 @@ export type Remedy<One extends Holder = Holder> =
       readonly otherwise: LastResort<One>;
     }
   | LastResort<One>
-  /** Only the operator knows which writes to set aside. Each history has the holders of the others in `replace`. */
+  /** Only the operator knows which writes to quarantine. Each timeline has the holders of the others in `replace`. */
   | { readonly kind: "choose"; readonly timelines: readonly TimelineRemedy<One>[] };
 
 export type LastResort<One extends Holder = Holder> =
@@ -80,16 +80,16 @@ function copiesToTrust<One extends Holder>(best: One, sure: readonly One[], copi
 }
 
 function newClusterFrom<One extends Holder>(from: One, isMember: boolean, replace: readonly One[]): LastResort<One> {
-  // This directory has only taken the place of lost data, so it refuses a forced start.
+  // This directory has only replaced lost data, so it refuses a forced start.
   if (from.condition === "replaced" && !from.hasWrites) return { kind: "restore-backup" };
   const canForce = from.condition !== "damaged" && from.condition !== "removed" && isMember;
   return canForce ? { kind: "force", from, replace } : { kind: "rebuild", from };
 }
 
-/** @param own the ranked holders of one history. */
+/** @param own the ranked holders of one timeline. */
 function remedyWithin<One extends Holder>(own: readonly One[], all: readonly One[]): Remedy<One> {
   const [best] = own;
-  invariant(best !== undefined, "a history has no holder");
+  invariant(best !== undefined, "a timeline has no holder");
   const without = (kept: readonly One[]): One[] => all.filter((one) => !kept.includes(one));
   const isMember = (one: One): boolean => lists([...votersOf(best), ...best.learners], one);
   const members = own
@@ -115,14 +115,14 @@ function remedyWithin<One extends Holder>(own: readonly One[], all: readonly One
       ? newClusterFrom(best, isMember(best), without([best]))
       : { ...asUsual, kind: "trust-copy", trust, start: members.filter((one) => !trust.includes(one)) };
   const missing = votersOf(best).filter((id) => !has(all, id));
-  // Each directory without an ID, or with that of another history, stands on the machine of a missing voter.
+  // Each directory without an ID, or with that of another timeline, stands on the machine of a missing voter.
   const unknown = all.filter((one) => one.id === undefined || (one.timeline !== best.timeline && !isMember(one)));
   if (missing.length <= unknown.length) return otherwise;
   const needed = Math.max(1, Math.min(missing.length, lackingVotes(best, sure)));
   return { kind: "bring-back", missing, needed, otherwise };
 }
 
-/** A history without writes never wins against one with writes, however many members it has. */
+/** A timeline without writes never wins against one with writes, however many members it has. */
 export const timelinesToKeep = <One extends Pick<Holder, "hasWrites">>(timelines: readonly One[][]): One[][] =>
   timelines.filter((own) => own.some(({ hasWrites }) => hasWrites));
 

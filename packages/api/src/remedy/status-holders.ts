@@ -9,7 +9,7 @@ export interface StatusHolder<Row> extends Holder {
   readonly row: Row;
 }
 
-/** A fenced member that is no copy has another disk or history. */
+/** A fenced member that is no copy has another disk or timeline. */
 const isDiverged = ({ state, reason }: MemberHealth): boolean => state === "fenced" && fenceKindOf(reason) !== "copy";
 
 /**
@@ -42,9 +42,9 @@ export function statusHolders<Row extends MemberHealth>(
 }
 
 /**
- * Tells what the replacement of a fenced member would set aside.
+ * Tells what the replacement of a fenced member would quarantine.
  *
- * @returns `all` if only its history has keys, and `some` if the others have keys too.
+ * @returns `all` if only its timeline has keys, and `some` if the others have keys too.
  */
 export function writesAtRisk(rows: readonly MemberHealth[], member: MemberHealth): "none" | "some" | "all" {
   if (!isDiverged(member) || member.revision <= 1) return "none";

@@ -18,7 +18,7 @@ export const accessOptions: readonly Option[] = [
   { name: "insecure", kind: "bool", fallback: "false", help: "The members use no TLS between them" },
   { name: "peer-cert-file", kind: "string", fallback: "", help: "A peer certificate that is valid for this machine" },
   { name: "peer-key-file", kind: "string", fallback: "", help: "Key of --peer-cert-file" },
-  { name: "peer-trusted-ca-file", kind: "string", fallback: "", help: "Authority of the peer certificates" },
+  { name: "peer-trusted-ca-file", kind: "string", fallback: "", help: "CA of the peer certificates" },
   { name: "peer-auto-tls", kind: "bool", fallback: "false", help: "The members have --peer-auto-tls" },
   {
     name: "config-file",

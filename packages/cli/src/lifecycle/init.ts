@@ -24,7 +24,7 @@ const wrongClock =
 
 async function openBackup({ io, options, ports }: LifecycleContext, path: string): Promise<OpenedBackup | undefined> {
   if (path === "") {
-    // An unset variable in a script must not found an empty cluster.
+    // An unset variable in a script must not bootstrap an empty cluster.
     if (options.given("from")) throw new CommandError(Exit.error, "--from is empty; name the backup");
     if (options.given("skip-hash-check")) throw new CommandError(Exit.error, "--skip-hash-check needs --from");
     return undefined;
@@ -63,7 +63,9 @@ function notesOn({ isNew, hasLeader, members }: InitResult, backup: OpenedBackup
 
 function resultText(result: InitResult, backup: OpenedBackup | undefined): string {
   const { isNew, clusterId, members } = result;
-  const title = isNew ? `Founded cluster ${clusterId}.` : `Cluster ${clusterId} exists already. Nothing was changed.`;
+  const title = isNew
+    ? `Bootstrapped cluster ${clusterId}.`
+    : `Cluster ${clusterId} exists already. Nothing was changed.`;
   const rows = members.map(({ name, id, zone, isVoter, peerUrls, clientUrls }) =>
     [name, id, zone, peerUrls.join(), clientUrls.join(), isVoter ? "yes" : "no"].map(
       (cell) => escapeControls(cell) || "-",
@@ -120,7 +122,7 @@ export async function runInit(given: InitContext): Promise<InitResult> {
 export const initSubcommand: Command<LifecycleContext> = {
   path: ["init"],
   usage: "",
-  help: "Founds one cluster of the machines that wait in quorate start. If they have one, it changes nothing",
+  help: "Bootstraps one cluster of the machines that wait in quorate start. If they have one, it changes nothing",
   options: [
     {
       name: "from",
@@ -129,7 +131,7 @@ export const initSubcommand: Command<LifecycleContext> = {
       help: "A snapshot of Quorate or etcd, or a target of quoratectl backup run, from which the cluster continues",
     },
     ...pointOptions,
-    { name: "without", kind: "list", fallback: "", help: "A contact that is gone for good, and need not answer" },
+    { name: "without", kind: "list", fallback: "", help: "A seed peer that is gone for good, and need not answer" },
     { name: "skip-hash-check", kind: "bool", fallback: "false", help: "--from is a copy of a member's database file" },
     {
       name: "timeout",

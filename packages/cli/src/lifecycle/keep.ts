@@ -8,7 +8,7 @@ import type { LifecycleContext } from "./context.ts";
 
 function outcomeOf(member: LeavingMember, choice: Choice): string {
   if (joinsByItself(member, choice))
-    return `sets its files ASIDE, and joins${member.url === undefined ? " when it returns" : ""}`;
+    return `QUARANTINES its files, and joins${member.url === undefined ? " when it returns" : ""}`;
   return member.handshake.branch.seedPeers === undefined ? "EXITS, and keeps its files" : "was removed, and stays OUT";
 }
 
@@ -18,7 +18,7 @@ function rowsOf(choice: Choice): string[][] {
   return [
     ...kept.map(({ handshake }) => [handshake.name, hexId(handshake.id), `revision ${handshake.revision}`, "goes on"]),
     ...(recovery?.missing ?? []).flatMap(({ name, id }) =>
-      isListed(id) ? [] : [[name || "-", hexId(id), "unknown", "is GIVEN UP"]],
+      isListed(id) ? [] : [[name || "-", hexId(id), "unknown", "is EVICTED"]],
     ),
     ...leaving.map((one) => [
       one.handshake.name,
@@ -43,7 +43,7 @@ function droppedLines(leaving: readonly LeavingMember[]): string[] {
       : `${writesText(divergentWrites)}${keysText(divergentWrites)}`;
   return [...new Set(leaving.map(textOf))].map((text) => {
     const names = leaving.flatMap((one) => (textOf(one) === text ? one.handshake.name : []));
-    return `DROPPED, only on the side of ${names.sort().join(", ")}: ${text}`;
+    return `DROPPED, only on the branch of ${names.sort().join(", ")}: ${text}`;
   });
 }
 
@@ -55,31 +55,32 @@ function choiceText(choice: Choice, member: string): string {
   const table = columns([["NAME", "ID", "HOLDS", "PLAN"], ...rowsOf(choice).map((row) => row.map(escapeControls))]);
   const notes = linesText([
     divergentWrites !== undefined &&
-      `Kept, only on the side of ${member}: ${writesText(divergentWrites)}${keysText(divergentWrites)}`,
+      `Kept, only on the branch of ${member}: ${writesText(divergentWrites)}${keysText(divergentWrites)}`,
     ...droppedLines(leaving),
     leaving.some((one) => one.divergentWrites?.access !== divergentWrites?.access) &&
-      `Warning: the sides may differ in users, roles, passwords or auth enable. Only those of ${member} stay, so check them afterwards.`,
-    leaving.length > 0 && "Leases that only the other side has end too.",
+      `Warning: the branches may differ in users, roles, passwords or auth enable. Only those of ${member} stay, so check them afterwards.`,
+    leaving.length > 0 && "Leases that only the other branch has end too.",
     leaving.length > 0 && "No file is deleted. `quorateutl salvage` reads the dropped writes from the old files.",
     leaving.some(
       ({ handshake, url }) => url !== undefined && !handshake.branch.isStopped && handshake.lead !== noMember,
-    ) && "Warning: the other side still serves. The writes that it takes until this command stops it are dropped too.",
-    recovery !== undefined && "The kept side pauses while its revision jumps, and all watchers read again.",
+    ) &&
+      "Warning: the other branch still serves. The writes that it takes until this command stops it are dropped too.",
+    recovery !== undefined && "The kept branch pauses while its revision jumps, and all watchers read again.",
   ]);
-  return `This plan keeps the side of ${escapeControls(member)}.\n\n${table}\n${notes}`;
+  return `This plan keeps the branch of ${escapeControls(member)}.\n\n${table}\n${notes}`;
 }
 
 export async function runKeep(c: LifecycleContext): Promise<void> {
   const member = cleanSetting(c.options.string("keep"));
   // An unset variable in a script must not start an ordinary recovery.
-  if (member === "") throw new CommandError(Exit.error, "--keep is empty; name a member of the side that goes on");
+  if (member === "") throw new CommandError(Exit.error, "--keep is empty; name a member of the branch that goes on");
   const { revision, leaving } = await keepBranch(c.ports, {
     member,
     timeoutMs: c.options.number("timeout"),
     agree: async (choice, isRepeated) => {
-      c.io.out(`${isRepeated ? "\nThe sides have changed meanwhile. " : ""}${choiceText(choice, member)}`);
+      c.io.out(`${isRepeated ? "\nThe branches have changed meanwhile. " : ""}${choiceText(choice, member)}`);
       await confirm(c);
     },
   });
-  c.io.out(`\n${linesText([...droppedLines(leaving), `The side of ${member} serves, at revision ${revision}.`])}`);
+  c.io.out(`\n${linesText([...droppedLines(leaving), `The branch of ${member} serves, at revision ${revision}.`])}`);
 }

@@ -27,7 +27,7 @@ const connectNowhere: Io["connect"] = () => {
 export function runLifecycle(args: readonly string[]): Promise<number> {
   const tool: Tool<LifecycleContext> = {
     name: "quorate",
-    summary: "Founds or recovers a cluster.",
+    summary: "Bootstraps or recovers a cluster.",
     note: "",
     commands: [withPipedFlag("from", initSubcommand), recoverSubcommand].map(explained),
     options: accessOptions,

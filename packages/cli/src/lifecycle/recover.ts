@@ -9,7 +9,7 @@ import { runKeep } from "./keep.ts";
 import type { LifecycleContext } from "./context.ts";
 
 function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPlan): string[][] {
-  const outcome = kind === "force" ? "is GIVEN UP" : "stays a member, but is NOT WAITED FOR";
+  const outcome = kind === "force" ? "is EVICTED" : "stays a member, but is NOT WAITED FOR";
   return [
     ...survivors.map((one) => {
       const { name, id, lastIndex, lastTerm, revision } = one.handshake;
@@ -37,9 +37,9 @@ function planText(plan: RecoveryPlan): string {
     `Writes that ${from.handshake.name} lacks are lost. It has those up to revision ${from.handshake.revision} at least.`,
     "The revision jumps, so all watchers read again.",
     damaged.length > 0 &&
-      `Warning: the damaged files of ${damaged.join(", ")} may hold later writes. \`quorateutl doctor DIR\` tells that. They are set aside, not deleted.`,
+      `Warning: the damaged files of ${damaged.join(", ")} may hold later writes. \`quorateutl doctor DIR\` tells that. They are quarantined, not deleted.`,
     missing.length > 0 &&
-      `Warning: members that are only cut off go on writing until they meet this cluster. One side then stops, and waits for your choice with --keep. Make sure that these do not run: ${names}. If you can start them with their data, do that instead.`,
+      `Warning: members that are only cut off go on writing until they meet this cluster. One branch then stops, and waits for your choice with --keep. Make sure that these do not run: ${names}. If you can start them with their data, do that instead.`,
   ].flatMap((line) => (line === false ? [] : `${escapeControls(line)}\n`));
   const table = columns([["NAME", "ID", "HOLDS", "PLAN"], ...rowsOf(plan).map((row) => row.map(escapeControls))]);
   return `Cluster ${hexId(from.handshake.clusterId)} has no quorum. This plan ${way}.\n\n${table}\n${notes.join("")}`;
@@ -54,7 +54,7 @@ export const recoverSubcommand: Command<LifecycleContext> = {
       name: "keep",
       kind: "string",
       fallback: "",
-      help: "Of two sides, keep that of this member: a name, an ID or a peer URL",
+      help: "After a split brain, keep the branch of this member: a name, an ID or a peer URL",
     },
     { name: "yes", letter: "y", kind: "bool", fallback: "false", help: "Do not ask before the recovery" },
     {

@@ -4,10 +4,10 @@ import { startHooks, withWholePeers } from "@quorate/server/start";
 
 const usage = `Usage: quorate start --peers HOST[,HOST...] --data-dir DIR (--cluster-key FILE | --insecure | etcd's TLS flags) [flags]
 
-Runs a member. The line is the same on each machine, for its whole life. With data, the member starts as usual. Without data,
-it joins the cluster of its contacts, or waits for 'quorate init'. It never founds a cluster by itself.
+Runs a member. The command line is the same on each machine, for its whole life. With data, the member starts as usual.
+Without data, it joins the cluster of its seed peers, or waits for 'quorate init'. It never bootstraps a cluster by itself.
 
-  --peers LIST         Contacts: hosts, host:port or peer URLs. One DNS name may stand for many machines. The list may
+  --peers LIST         Seed peers: hosts, host:port or peer URLs. One DNS name may stand for many machines. The list may
                        include this machine, and may be out of date. Several lists add up. Also QUORATE_PEERS.
   --cluster-key FILE   The file from 'quorateutl cluster-key new'. Also QUORATE_CLUSTER_KEY.
   --insecure           Use no TLS between the members. Also QUORATE_INSECURE=true.

@@ -1,4 +1,4 @@
-/** A *side* is a history with its members. Two sides of one cluster exist after a recovery or a restore. */
+/** A *branch* is a timeline with its members. A recovery or a restore can leave two of them, which is a split brain. */
 import type { LogIndex, MemberId } from "@quorate/base";
 import * as v from "valibot";
 import type { RemoteMember } from "../options.ts";
@@ -23,17 +23,17 @@ import {
   recoveryRecordSchema,
 } from "../records/recoveries.ts";
 
-/** The part of a card that decides between two sides. */
+/** The part of a handshake that decides between two branches. */
 export interface Branch {
   /** No later entry of the log is the write of a client. */
   readonly writtenAt: LogIndex;
   readonly members: readonly Pick<RemoteMember, "id" | "name" | "peerUrls">[];
   readonly recovery: RecoveryRecord | undefined;
   readonly ancestor: Ancestor | undefined;
-  /** The contacts that an operator has named in `quorate init --without`. */
+  /** The seed peers that an operator has named in `quorate init --without`. */
   readonly evictedPeers: readonly string[];
   readonly drops: readonly DropRecord[];
-  /** Of the members of other sides that the sender has met, those that an operator has removed on its side. */
+  /** Of the members of other branches that the sender has met, those that an operator has removed on its branch. */
   readonly removedMembers: readonly MemberId[];
   /** Its `--peers`, and the peer URLs of those that answer there. Undefined with etcd's flags. */
   readonly seedPeers: readonly string[] | undefined;
@@ -44,19 +44,19 @@ export interface Branch {
   readonly isQuorumDisconnected: boolean;
 }
 
-/** The writes that a member has, and another side lacks. */
+/** The writes that a member has, and another branch lacks. */
 export interface DivergentWrites {
   readonly count: number;
   /** The first ones, shortened. */
   readonly keys: readonly string[];
   readonly hasMoreKeys: boolean;
-  /** The sides share no log, so only their revisions were compared. */
+  /** The branches share no log, so only their revisions were compared. */
   readonly isOnlyOfKeys?: boolean;
   /** A checksum of all users, roles and passwords, and of whether they apply. */
   readonly access?: number;
 }
 
-/** The card of an earlier release has no side. Each of its entries may be a write. */
+/** The handshake of an earlier release has no branch. Each of its entries may be a write. */
 export const unknownBranch = (lastIndex: LogIndex): Branch => ({
   writtenAt: lastIndex,
   members: [],

@@ -1,4 +1,4 @@
-/** What members tell each other about their disks and histories. It travels as JSON, with hexadecimal IDs. */
+/** What members tell each other about their disks and timelines. It travels as JSON, with hexadecimal IDs. */
 import { type ClusterId, type LogIndex, type MemberId, noMember, parseHexId, type Term } from "@quorate/base";
 import type { Span } from "@quorate/state";
 import * as v from "valibot";
@@ -19,7 +19,7 @@ import {
 } from "../records/json.ts";
 import { type Branch, branchSchema, unknownBranch } from "./branch.ts";
 
-/** What the sender of a card knows about its receiver. */
+/** What the sender of a handshake knows about its receiver. */
 export interface Knowledge {
   readonly id: MemberId;
   readonly standing: "member" | "removed" | "unknown";
@@ -45,7 +45,7 @@ export interface Knowledge {
 export interface Handshake {
   /** Names the process of the sender. Each of its Raft connections has this text too. */
   readonly runId: string;
-  /** Later cards of a process have higher numbers. */
+  /** Later handshakes of a process have higher numbers. */
   readonly serial: number;
   readonly clusterId: ClusterId;
   readonly id: MemberId;
@@ -78,7 +78,7 @@ export interface Handshake {
   readonly laterVoters: readonly MemberId[];
   /** Whether the configuration is joint, as applied or after an entry of the log. The lists then have both halves. */
   readonly isJoint: boolean;
-  /** See `features.ts`. Undefined for a release whose cards do not list them. */
+  /** See `features.ts`. Undefined for a release whose handshakes do not list them. */
   readonly features: readonly string[] | undefined;
   /** Why the sender neither votes nor acknowledges. */
   readonly fence: string | undefined;
@@ -98,14 +98,14 @@ export const isEmpty = (handshake: Pick<Handshake, "lastTerm" | "hasWrites">): b
 export const isAlone = ({ voters, id }: Pick<Handshake, "id" | "voters">): boolean =>
   voters.length === 1 && voters[0] === id;
 
-/** A learner never forgets its leader, so only the card of a voter shows a quorum. */
+/** A learner never forgets its leader, so only the handshake of a voter shows a quorum. */
 export const showsQuorum = ({ id, lead, voters }: Pick<Handshake, "id" | "lead" | "voters">): boolean =>
   lead !== noMember && voters.includes(id);
 
 /** Sorts the newest log first. */
 export const byNewestLog = (a: Handshake, b: Handshake): number => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
 
-/** Returns the member in a badge, which is `<member>.<random>`. */
+/** Returns the member in a run ID, which is `<member>.<random>`. */
 export const memberOfRunId = (runId: string): MemberId | undefined =>
   parseHexId(runId.split(".", 1).join("")) as MemberId | undefined;
 

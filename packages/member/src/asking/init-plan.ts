@@ -1,14 +1,15 @@
 /**
- * How `quorate init` founds one cluster, also if it is interrupted or runs twice (ADR 14). It is a two-phase commit:
+ * How `quorate init` bootstraps one cluster, also if it is interrupted or runs twice (ADR 14). It is a two-phase commit:
  *
  * ```
- *   empty ── pledge ─▶ pledged ── found, or it sees that cluster ─▶ decided ── the directory is written ─▶ member
- *                       ▲  │
- *                       └──┘ the pledge of another init, which has seen this one
+ *   empty ── reservation ─▶ reserved ── bootstrap, or it sees that cluster ─▶ decided ── files are written ─▶ member
+ *                            ▲  │
+ *                            └──┘ the reservation of another init, which has seen this one
  * ```
  *
- * The first founder by name decides first, and a later init replaces its pledge first. So an init that replaces a pledge
- * has made sure that the old one is never decided. Machines that get no vote pledge too, but then join as spares.
+ * The first initial member by name decides first, and a later init replaces its reservation first. So an init that replaces a
+ * reservation has made sure that the old one is never decided. Machines that get no vote are reserved too, but then join as
+ * spares.
  */
 import { hexId } from "@quorate/base";
 import * as v from "valibot";
@@ -29,7 +30,7 @@ export interface InitPlan {
   /** Sorted by name. */
   readonly initialMembers: readonly InitialMember[];
   readonly spares: readonly InitialMember[];
-  /** The silent contacts that the operator has named in `--without`. */
+  /** The silent seed peers that the operator has named in `--without`. */
   readonly evictedPeers?: readonly string[];
   /** The size of the backup, and the number by which its revision rises. */
   readonly backup: { readonly bytes: number; readonly bump: number } | undefined;
@@ -66,10 +67,10 @@ export const reservationSchema: JsonSchema<Reservation> = object({ ...planFields
 export const reservationRequestSchema: JsonSchema<ReservationRequest> = object({ ...planFields, replaces: id64 });
 
 /**
- * A backup travels in pieces, each in one post to this path:
+ * A backup travels in chunks, each in one post to this path:
  *
  * ```
- *   ID of the founding (8 bytes) │ position in the file (8 bytes) │ bytes
+ *   ID of the init plan (8 bytes) │ position in the file (8 bytes) │ bytes
  * ```
  */
 export const backupPath = "/quorate/backup";

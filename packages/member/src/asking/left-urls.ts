@@ -1,6 +1,6 @@
 /**
  * A directory that starts at another address has moved, or is a clone. Only its `--peers` tell which. So with
- * `quorate start`, it calls no stored URL until its own contacts lead there. A set of clones finds only itself.
+ * `quorate start`, it calls no stored URL until its own seed peers lead there. A set of clones finds only itself.
  *
  * The list is stored, because a clone that has recorded its address no longer looks moved.
  */
@@ -17,7 +17,7 @@ export class LeftUrls {
   readonly #storage: Storage;
   readonly #fail: (error: unknown) => void;
 
-  /** @param hasPeers whether the line is `quorate start`. */
+  /** @param hasPeers whether the command is `quorate start`. */
   constructor(storage: Storage, hasPeers: boolean, fail: (error: unknown) => void) {
     this.#storage = storage;
     this.#fail = fail;
@@ -51,7 +51,7 @@ export class LeftUrls {
     this.#set(overlap(seedPeers, this.urls) ? [] : this.urls.filter((url) => this.#stored().includes(url)));
   }
 
-  /** Takes the card of an own contact, or of a member that expects this one here. The URLs that it calls are right. */
+  /** Takes the handshake of an own seed peer, or of a member that expects this one here. The URLs that it calls are right. */
   onConfirmingPeer({ clusterId, branch }: Handshake): void {
     if (clusterId !== this.#storage.clusterId) return;
     // An earlier release lists no members, and calls them all.

@@ -3,7 +3,7 @@ import type { LogIndex } from "@quorate/base";
 import { isByOperator, type Span } from "@quorate/state";
 import type { Handshake } from "./handshake.ts";
 
-/** The part of a card that describes the log. */
+/** The part of a handshake that describes the log. */
 export type LogSummary = Pick<
   Handshake,
   "id" | "lead" | "term" | "commit" | "commitTerm" | "applied" | "lastIndex" | "revision" | "spans"
@@ -39,7 +39,7 @@ function isFinal(a: LogSummary, b: LogSummary, index: LogIndex): boolean {
 const endsEarly = (leader: LogSummary, other: LogSummary): boolean =>
   mustHold(leader, other) && leader.lastIndex < other.commit && leader.term > other.commitTerm;
 
-/** The result is the same in both directions. It stays right if a card is old, because committed entries never change. */
+/** The result is the same in both directions. It stays right if a handshake is old, because committed entries never change. */
 export function relationOf(a: LogSummary, b: LogSummary): LogRelation {
   let index = Number.POSITIVE_INFINITY;
   let isRelated = false;
@@ -58,7 +58,10 @@ export function relationOf(a: LogSummary, b: LogSummary): LogRelation {
   return { kind: isRelated ? "related" : "unknown" };
 }
 
-/** Tells whether two logs that have forked were founded separately: both are known from their start, and share no leader's entry. */
+/**
+ * Tells whether two logs that have forked were bootstrapped separately: both are known from their start, and share no
+ * leader's entry.
+ */
 export function areBootstrappedApart(a: LogSummary, b: LogSummary): boolean {
   const isShared = (ours: Span): boolean =>
     ours.term > 1 && ours.markIndex > 0 && b.spans.some(({ term, mark }) => term === ours.term && mark === ours.mark);
@@ -85,7 +88,7 @@ const maybeSame = (a: Span, b: Span): boolean =>
 /**
  * Returns the first index that is not known to be in both logs. Entries that are not committed count too.
  *
- * After a recovery, two sides count the same terms. So a term that follows a recovery of only one log needs equal marks.
+ * After a recovery, two branches count the same terms. So a term that follows a recovery of only one log needs equal marks.
  * A term has no mark yet just after its election, or while a member installs a snapshot of it.
  */
 export function partingIndex(a: Pick<Handshake, "spans">, b: Pick<Handshake, "spans">): LogIndex {

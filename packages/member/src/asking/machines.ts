@@ -58,7 +58,7 @@ export class Machines {
     const result = await this.#ask(urls, send, how);
     if (result.kind !== "answer") return result;
     const { status, body } = result.value;
-    // Each release with this path knows cards.
+    // Each release with this path knows handshakes.
     if (status === 404 || (status === 400 && kind !== "handshake")) return { kind: "foreign" };
     if (status !== 200) return brokenOff(`it answers with the status ${status}`, true);
     return parseResponse(kind, body) ?? brokenOff("it is starting, waiting or stopping", true);

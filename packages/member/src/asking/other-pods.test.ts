@@ -24,6 +24,6 @@ test.each([
   [["q.a.svc", "q.b.svc"], "q-1.q.b.svc", false],
   [["q.a.svc"], "q-1.q.b.svc", true],
   [["q.a.svc"], "other-1.other.a.svc", true],
-])("for a pod of q.a.svc with the contacts %j, %s is of another Service: %s", (hosts, host, expected) => {
+])("for a pod of q.a.svc with the seed peers %j, %s is of another Service: %s", (hosts, host, expected) => {
   for (const report of reportsOf(host)) expect(isOfOtherService([urlOf("q-0.q.a.svc")], hosts, report)).toBe(expected);
 });

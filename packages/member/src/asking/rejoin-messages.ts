@@ -1,4 +1,4 @@
-/** The requests and responses with which `--rejoin` and `quorate start` ask for a place. */
+/** The requests and responses with which `--rejoin` and `quorate start` ask to join. */
 import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import * as v from "valibot";
@@ -10,9 +10,9 @@ interface StartApplication {
   readonly former: FormerMember | undefined;
   /** It joins although an operator has removed its former member. */
   readonly rejoinsRemoved?: boolean | undefined;
-  /** Why it cannot set its old files aside. It then stops instead of joining. */
+  /** Why it cannot quarantine its old files. It then stops instead of joining. */
   readonly obstacle?: string | undefined;
-  /** Its former member is of another side, which may have another cluster ID. */
+  /** Its former member is of another branch, which may have another cluster ID. */
   readonly isLeaving?: boolean;
 }
 

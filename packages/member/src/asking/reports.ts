@@ -25,7 +25,7 @@ import {
 } from "./rejoin-messages.ts";
 import { type DivergentWrites, divergentWritesSchema } from "./branch.ts";
 
-/** Why a machine runs no member. `ended`: its member was removed, or its history was given up. */
+/** Why a machine runs no member. `ended`: its member was removed, or its timeline was evicted. */
 export const conditions = ["empty", "damaged", "ended"] as const;
 export type IdleCondition = (typeof conditions)[number];
 
@@ -45,7 +45,7 @@ export interface WaitingReport {
   readonly reservation: Reservation | undefined;
 }
 
-/** A member of another side, as it was last heard. */
+/** A member of another branch, as it was last heard. */
 export interface DivergedMember {
   readonly handshake: Handshake;
   readonly divergentWrites: DivergentWrites | undefined;
@@ -73,7 +73,7 @@ export interface MemberReport {
   readonly finding: ApplicantStatus | undefined;
   /** Why it takes no orders from the caller. It then names no keys. */
   readonly refusal?: string | undefined;
-  /** Its writes that the member `against` in the question lacks, if they are of different histories. */
+  /** Its writes that the member `against` in the question lacks, if they are of different timelines. */
   readonly divergentWrites: DivergentWrites | undefined;
   /** Empty in the answer to a member. */
   readonly divergedMembers: readonly DivergedMember[];
@@ -101,13 +101,13 @@ export interface ReportRequest {
   readonly confirm?: boolean;
   /** Asks what its cluster key trusts. */
   readonly trust?: boolean;
-  /** Asks for the stake. */
+  /** Asks for the divergent writes. */
   readonly against?: Handshake;
-  /** Set by the member `against`: the members of another side that it has just heard. */
+  /** Set by the member `against`: the members of another branch that it has just heard. */
   readonly met?: readonly Handshake[];
 }
 
-/** A machine remembers this many URLs in addition to its contacts. */
+/** A machine remembers this many URLs in addition to its seed peers. */
 export const callersMax = 16;
 /** A member waits this long for its quorum. */
 export const confirmMs = ({ firstMs }: Deadlines): number => firstMs / 2;

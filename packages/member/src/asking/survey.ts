@@ -41,9 +41,9 @@ const processOf = (one: At): string =>
   one.kind === "waiting" ? one.token : one.kind === "member" ? one.handshake.runId : one.url;
 
 /**
- * Asks the contacts, and all machines that they name. A list of contacts may be short or out of date.
+ * Asks the seed peers, and all machines that they name. A list of seed peers may be short or out of date.
  *
- * @returns one report for each process that answers, and one for each silent URL. Those of the contacts are first.
+ * @returns one report for each process that answers, and one for each silent URL. Those of the seed peers are first.
  */
 export async function survey(
   machines: Machines,

@@ -28,7 +28,7 @@ export interface EndedMark {
   readonly former: FormerMember;
   /** The peer URLs of the members that it knew. `--peers` may not have them. */
   readonly seedPeers: readonly string[];
-  /** The last card of its member, as JSON. Earlier releases have not stored it. */
+  /** The last handshake of its member, as JSON. Earlier releases have not stored it. */
   readonly handshake?: string | undefined;
   /** Missing in the marks of earlier releases. */
   readonly own?: { readonly name: string; readonly peerUrls: readonly string[] } | undefined;

@@ -36,7 +36,7 @@ export interface Incarnation {
   readonly copyGeneration?: number;
 }
 
-/** Tells whether `later` is a copy of `disk` that has taken its place. */
+/** Tells whether `later` is a copy of `disk` that has replaced it. */
 export const supersedes = (later: Incarnation | undefined, disk: Incarnation): boolean =>
   later?.name === disk.name && (later.copyGeneration ?? 0) > (disk.copyGeneration ?? 0);
 
@@ -78,7 +78,7 @@ export interface Loss {
 
 export interface DiskRecord {
   readonly disk: Incarnation;
-  /** The disks of other members at the first contact, by hexadecimal ID. */
+  /** The disks of other members at their first handshake, by hexadecimal ID. */
   readonly peers: Readonly<Record<string, Incarnation>>;
   /** Why this directory may be an older copy, until it is safe. */
   readonly copy?: string | undefined;
@@ -86,15 +86,15 @@ export interface DiskRecord {
   readonly refusedFor?: string | undefined;
   readonly floor?: Floor | undefined;
   readonly loss?: Loss | undefined;
-  /** The member has given way to another side. It takes no part in Raft until its own side goes on. */
+  /** The member has stopped serving for another branch. It takes no part in Raft until its own branch goes on. */
   readonly isStopped?: boolean | undefined;
-  /** The members of other sides about which an operator must choose. Each is an `DivergedMember` as JSON. */
+  /** The members of other branches about which an operator must choose. Each is a `DivergedMember` as JSON. */
   readonly opposites?: readonly string[];
   /** See `left-urls.ts`. */
   readonly leftUrls?: readonly string[];
 }
 
-/** File identities: of this file, of the log's directory, and of a segment by its name. */
+/** File identities: of this file, of the WAL directory, and of a segment by its name. */
 type Files = Readonly<Record<string, string | undefined>>;
 
 type StoredRecord = DiskRecord & { readonly files: Files };
@@ -262,7 +262,7 @@ function findRecord(
   if (record !== undefined && !isRestored) return { record, isNew: false };
   // Only the log and the database were copied.
   if (published !== undefined) return { record: { disk: published, peers: {}, copy: copyCauses.files }, isNew: true };
-  // With witnesses left, no start has founded this log: an operator has put it here.
+  // With witnesses left, no start has bootstrapped this log: an operator has put it here.
   const { hasLostData, witnesses } = readStartMemory(options, disk);
   const loss =
     isBlank && hasLostData && witnesses.length === 0 ? { contacts: [], isFenced: true, isDiscarded: false } : undefined;

@@ -18,9 +18,9 @@ export interface OpenedLog {
 }
 
 /**
- * Creates a directory below `root` with all missing parents, and syncs their names.
+ * Creates a directory below `root` with all missing parents, and fsyncs their names.
  *
- * Existing directories from `root` downwards are synced too: an earlier start may have been killed after it created
+ * Existing directories from `root` downwards are fsynced too: an earlier start may have been killed after it created
  * them.
  */
 export async function makeDurableDirectory(disk: Disk, root: string, path: string): Promise<void> {
@@ -37,7 +37,7 @@ export async function makeDurableDirectory(disk: Disk, root: string, path: strin
 }
 
 /**
- * Why a directory above the data directory cannot be synced: we may lack the permission to read it, or the data directory
+ * Why a directory above the data directory cannot be fsynced: we may lack the permission to read it, or the data directory
  * is a mounted disk and the file system above it is read-only, such as squashfs.
  */
 const tolerated: readonly string[] = ["EACCES", "EINVAL", "EROFS"];

@@ -12,7 +12,7 @@ interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" |
   readonly earlier?: readonly Span[];
 }
 
-/** Two backups with the same revision have different histories if these newest rows differ. */
+/** Two backups with the same revision have different timelines if these newest rows differ. */
 const comparedRows = 100;
 
 /** The first write creates the bucket. */

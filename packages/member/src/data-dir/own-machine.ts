@@ -1,4 +1,4 @@
-/** Words the actions of an operator for the start line and the surroundings of this member. */
+/** Words the actions of an operator for the start mode and the surroundings of this member. */
 import { type OperatorAction, clauseFor, type AdvisedMachine, podAt } from "@quorate/api";
 import type { MemberOptions } from "../options.ts";
 

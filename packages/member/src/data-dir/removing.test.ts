@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Node } from "../testing/cluster.ts";
 import { finishOwn, removeFailedRestore, removeOwn, quarantine } from "./removing.ts";
 
-test("a directory is set aside with its separate log, but never over another one, and not a third time", async () => {
+test("a directory is quarantined with its separate WAL, but never over another one, and not a third time", async () => {
   const { disk } = new Node("m1");
   const attempt = (label: string): Promise<string | undefined> => {
     for (const path of ["/data/member/snap", "/logs/wal"]) disk.makeDirectory(path);

@@ -18,7 +18,7 @@ const mark = ".aside-";
 /** Each one can be as large as the database. */
 const quarantinedMax = 2;
 
-/** Returns the paths of the folders that were set aside in a data directory. Empty if it cannot be read. */
+/** Returns the paths of the folders that were quarantined in a data directory. Empty if it cannot be read. */
 export function quarantinedIn(disk: Disk, dataDir: string): string[] {
   try {
     return disk.list(dataDir).flatMap((name) => (name.startsWith(`member${mark}`) ? `${dataDir}/${name}` : []));
@@ -28,7 +28,7 @@ export function quarantinedIn(disk: Disk, dataDir: string): string[] {
   }
 }
 
-/** Returns why no further folder can be set aside, or undefined. */
+/** Returns why no further folder can be quarantined, or undefined. */
 export function whyNoQuarantine(disk: Disk, dataDir: string): string | undefined {
   const earlier = quarantinedIn(disk, dataDir).map((path) => path.slice(dataDir.length + 1));
   return earlier.length < quarantinedMax
@@ -37,7 +37,7 @@ export function whyNoQuarantine(disk: Disk, dataDir: string): string | undefined
 }
 
 /**
- * Renames `member` to `member.aside-LABEL`, and a separate log directory likewise. The member must have stopped. After a
+ * Renames `member` to `member.aside-LABEL`, and a separate WAL directory likewise. The member must have stopped. After a
  * crash between the two, a start is refused, because the database has no log.
  *
  * @returns why nothing was renamed, or undefined. @throws DiskError
@@ -92,7 +92,7 @@ export interface MemberTarget extends Pick<MemberOptions, "dataDir" | "walDir"> 
 
 const hasLog = (disk: Disk, walDir: string): boolean => disk.info(walDir) !== undefined && hasWal(disk, walDir);
 
-/** Tells whether a log belongs to this member, and has nothing but the entries of its founding. */
+/** Tells whether a log belongs to this member, and has nothing but the entries of its bootstrap. */
 function isBootstrapLog(disk: Disk, walDir: string, { cluster, memberId: nodeId }: MemberTarget): boolean {
   if (!hasLog(disk, walDir) || listSegments(disk, walDir)[0]?.name !== segmentName(0, 0).name) return false;
   const { metadata, lastIndex } = readWal(disk, walDir, logStart);
@@ -100,7 +100,11 @@ function isBootstrapLog(disk: Disk, walDir: string, { cluster, memberId: nodeId 
   return equalBytes(metadata, encodeMetadata({ nodeId, clusterId })) && lastIndex <= members.length;
 }
 
-/** Removes what earlier attempts to found a member have left. @returns a path that may hold data. Then nothing was removed. */
+/**
+ * Removes what earlier attempts to bootstrap a member have left.
+ *
+ * @returns a path that may hold data. Then nothing was removed.
+ */
 export function removeLeftovers(disk: Disk, member: MemberTarget): string | undefined {
   const { dataDir, walDir } = member;
   const memberDir = `${dataDir}/member`;

@@ -149,7 +149,7 @@ test("a backup of several chunks is verified to its last byte, and the progress 
 });
 
 test.each([70, 100])(
-  "a restore of %d MiB syncs after each 32 MiB, one sync at a time, and stops if the second one fails",
+  "a restore of %d MiB fsyncs after each 32 MiB, one fsync at a time, and stops if the second one fails",
   async (sizeMiB) => {
     const { disk, clock, restore, backupFile } = machineWith(emptyBytes);
     backupFile.truncate(sizeMiB * mebibyte);

@@ -47,7 +47,7 @@ const checksumBytes = 32;
 /** Sizes of databases are multiples of this number, so the remainder shows whether a backup has a checksum. */
 const sectorBytes = 512;
 const chunkBytes = 1024 * 1024;
-/** A copy is synced each time it has grown by this much. */
+/** A copy is fsynced each time it has grown by this much. */
 const syncedBytes = 32 * chunkBytes;
 
 export interface RestorePorts {

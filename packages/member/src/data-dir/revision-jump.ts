@@ -34,7 +34,7 @@ import type { DatabaseFiles } from "./received-database.ts";
 /** The row with the time of the last jump, in milliseconds since 1970. */
 const jumpKey = "revision-jump";
 
-/** The jump also passes the revision in this row, which clients of another side may have seen. */
+/** The jump also passes the revision in this row, which clients of another branch may have seen. */
 export const revisionFloorKey = "revision-floor";
 
 /** Returns the entry that records a jump at this time, and further rows. etcd and earlier releases skip it. */

@@ -1,6 +1,7 @@
 /**
- * Keeps what a directory without a log has learned, in the file `member/witnesses`. Otherwise two empty members could found a
- * cluster at their next start, while the member with the data restarts. The file is removed when the member has a log.
+ * Keeps what a directory without a log has learned, in the file `member/witnesses`. Otherwise two empty members could
+ * bootstrap a cluster at their next start, while the member with the data restarts. The file is removed when the member has
+ * a log.
  */
 import type { Disk } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
@@ -9,9 +10,9 @@ import { removeOwn } from "./removing.ts";
 
 /** What an empty directory has learned. It is stored before the member acts on it. */
 export interface StartMemory {
-  /** The peer URLs of the contacts whose last answer has kept this directory from founding a cluster. */
+  /** The peer URLs of the seed peers whose last answer has kept this directory from bootstrapping a cluster. */
   readonly witnesses: readonly (readonly string[])[];
-  /** A contact has known another disk for this member. */
+  /** A seed peer has known another disk for this member. */
   readonly hasLostData: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Tells whether two stopped directories belong to one history. */
+/** Tells whether two stopped directories belong to one timeline. */
 import { type LogIndex, noMember, type Term, toMemberId } from "@quorate/base";
 import { type LogSummary, relationOf } from "../asking/lineage.ts";
 import type { DatabaseFacts } from "./database-facts.ts";
@@ -14,10 +14,10 @@ export const clusterIdOf = ({ log, database }: Parts): bigint | undefined => log
 const termAt = ({ log, database }: Parts, index: LogIndex): Term | undefined =>
   log?.entries.get(index)?.[0] ?? database?.own?.spans.find(({ from, to }) => from <= index && index <= to)?.term;
 
-/** In one history, a term has one entry at an index, and committed entries are equal. */
+/** In one timeline, a term has one entry at an index, and committed entries are equal. */
 function forkOfEntries({ log }: Parts, other: Parts): LogIndex | undefined {
   if (log === undefined) return undefined;
-  // A forced cluster has given up all later entries of this member, and some of them may be acknowledged.
+  // A forced cluster has dropped all later entries of this member, and some of them may be acknowledged.
   const isForcedOut = other.database?.own?.forcedOut.some((id) => id === log.memberId) === true;
   const ofOther = Math.max(other.log?.commit ?? 0, other.database?.index ?? 0);
   // The leader of a later term has all entries that were committed before.
@@ -48,7 +48,7 @@ function forkOfDatabases({ database: a }: Parts, { database: b }: Parts): LogInd
   return relation.kind === "forked" ? relation.index : undefined;
 }
 
-/** Returns an index at which the histories differ. Undefined if nothing shows that they do. */
+/** Returns an index at which the timelines differ. Undefined if nothing shows that they do. */
 export function forkOf(a: Parts, b: Parts): LogIndex | undefined {
   const ours = clusterIdOf(a);
   const theirs = clusterIdOf(b);

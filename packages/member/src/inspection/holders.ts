@@ -20,7 +20,7 @@ export function memberIdOfDirectory(one: DirectoryInspection): MemberId | undefi
   return log?.memberId ?? disks.find(([, disk]) => disk !== undefined && disk.name === one.identity?.disk.name)?.[0];
 }
 
-/** A directory from before a fork fits both sides. It joins the side with the newer log. */
+/** A directory from before a fork fits both branches. It joins the branch with the newer log. */
 function timelinesOf<Directory extends DirectoryInspection>(directories: readonly Directory[]): Directory[][] {
   const endOf = (one: Directory): LogEnd => partsOf(one).log?.last ?? partsOf(one).database ?? nothing;
   const timelines: Directory[][] = [];
@@ -32,7 +32,7 @@ function timelinesOf<Directory extends DirectoryInspection>(directories: readonl
   return timelines;
 }
 
-/** A log continues its own database, an empty one, or that of another directory of its history. */
+/** A log continues its own database, an empty one, or that of another directory of its timeline. */
 function yieldOf<Directory extends DirectoryInspection>(
   one: Directory,
   timeline: readonly Directory[],

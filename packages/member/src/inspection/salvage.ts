@@ -77,7 +77,7 @@ export async function salvageBackup(
   if (walDir !== undefined && remains.last.index === 0) throw new RestoreError(`${walDir} has no entry of a log`);
   const log = logContentOf(remains);
   if (forkOf({ log, database: undefined }, { log: undefined, database }) !== undefined)
-    throw new RestoreError(`the log in ${walDir} belongs to another cluster or history than ${databasePath}`);
+    throw new RestoreError(`the log in ${walDir} belongs to another cluster or timeline than ${databasePath}`);
   const applied = database ?? { term: 0, index: 0 };
   const { index } = reachOf(log, applied);
   if (index === 0)

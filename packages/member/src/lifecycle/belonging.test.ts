@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { withoutNeighbours } from "./belonging.ts";
 
 test.each(["member", "foreign"])(
-  "a machine keeps the cluster of its contact, and drops a neighbour of the kind %s",
+  "a machine keeps the cluster of its seed peer, and drops a neighbour of the kind %s",
   (kind) => {
     const at = (url: string, clusterId: bigint) => ({
       kind,
@@ -10,8 +10,8 @@ test.each(["member", "foreign"])(
       members: [],
       ...(kind === "member" ? { handshake: { clusterId, branch: {} } } : { clusterId }),
     });
-    const reports = [at("contact", 1n), at("same", 1n), at("neighbour", 2n)];
-    const kept = withoutNeighbours([{ peers: ["contact"] }], reports).filter((one) => one.kind === kind);
-    expect(kept.map(({ url }) => url)).toEqual(["contact", "same"]);
+    const reports = [at("seed", 1n), at("same", 1n), at("neighbour", 2n)];
+    const kept = withoutNeighbours([{ peers: ["seed"] }], reports).filter((one) => one.kind === kind);
+    expect(kept.map(({ url }) => url)).toEqual(["seed", "same"]);
   },
 );

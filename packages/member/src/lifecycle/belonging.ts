@@ -1,12 +1,12 @@
 /**
  * Tells the own cluster from its neighbours. A survey also follows callers and stored URLs, and addresses pass from machine
- * to machine. So a cluster counts only if it has one of the own contacts as a member, or expects the machine.
+ * to machine. So a cluster counts only if it has one of the own seed peers as a member, or expects the machine.
  */
 import { clusterOf, type Reservation } from "../asking/init-plan.ts";
 import { type At, ofKind } from "../asking/reports.ts";
 import type { RemoteMember } from "../options.ts";
 
-/** A machine that looks for its cluster. A command has only contacts. */
+/** A machine that looks for its cluster. A command has only seed peers. */
 export interface ClusterSearch {
   readonly peers: readonly string[];
   /** `quorate init` has named this cluster to it. */
@@ -35,7 +35,7 @@ function clustersOf(
         silent.includes(url) ||
         machines.some((one) => one.peerUrls.includes(url) && ["", one.name].includes(member.name)),
     );
-  // All contacts may have been rebuilt under new names. A neighbour that has had their addresses has other contacts too.
+  // All seed peers may have been rebuilt under new names. A neighbour that has had their addresses has other seed peers too.
   const hasSameSeedPeers = (one: At): boolean => {
     const theirs = (one.kind === "member" && one.handshake.branch.seedPeers) || [];
     const counts =
@@ -52,7 +52,7 @@ export function withoutNeighbours(searches: readonly ClusterSearch[], reports: r
   return reports.filter((one) => own.has(clusterIdOf(one)));
 }
 
-/** Returns the contacts of a command, and those of each waiting machine among them. */
+/** Returns the seed peers of a command, and those of each waiting machine among them. */
 export function allSeedPeers(seedPeers: readonly string[], reports: readonly At[]): string[] {
   const all = new Set(seedPeers);
   // The set grows meanwhile.
@@ -63,8 +63,8 @@ export function allSeedPeers(seedPeers: readonly string[], reports: readonly At[
 }
 
 /**
- * Returns a member of a cluster that has probably given up or removed the machines at these URLs. It has them in its
- * `--peers`, and was recovered or has no other contacts.
+ * Returns a member of a cluster that has probably evicted or removed the machines at these URLs. It has them in its
+ * `--peers`, and was recovered or has no other seed peers.
  */
 export function formerCluster(urls: readonly string[], reports: readonly At[]): At | undefined {
   const isMeant = (url: string): boolean => urls.includes(url);

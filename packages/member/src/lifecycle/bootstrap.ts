@@ -1,4 +1,4 @@
-/** The first start with etcd's flags: checks them, and finds the place that they describe. */
+/** The first start with etcd's flags: checks them, and returns the bootstrap plan that they describe. */
 import {
   type Clock,
   errorText,
@@ -231,7 +231,7 @@ export async function findRemotes(
   }
 }
 
-/** Finds the place that `member add` has prepared. @throws BootError if the flags do not match the cluster. */
+/** Finds the member that `member add` has prepared. @throws BootError if the flags do not match the cluster. */
 export async function planJoin(options: MemberOptions, ports: StartPorts): Promise<BootstrapPlan> {
   checkConfiguration(options);
   const endMs = ports.clock.nowMs() + versionWaitMs;

@@ -125,7 +125,7 @@ async function act(
     case "join-prepared":
       return await planJoin(options, ports);
     case "apply": {
-      invariant(ports.joiner !== undefined, "only quorate join applies for a place");
+      invariant(ports.joiner !== undefined, "only quorate join has a joiner");
       const assigned = await ports.joiner.apply(machine);
       return "waitsFor" in assigned
         ? { kind: "wait", reason: assigned.waitsFor }
@@ -166,9 +166,9 @@ async function act(
         return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };
       return { kind: "wait", reason: waitingText(options, action.need, facts.line === "start" ? facts.reports : []) };
     case "reopen":
-      throw new DirectoryChanged("the side that this machine wants to join has no leader; opening its files again");
+      throw new DirectoryChanged("the branch that this machine wants to join has no leader; opening its files again");
     case "stop":
-      throw new BootError(`this member cannot set its files aside, and so cannot join again: ${action.why}`);
+      throw new BootError(`this member cannot quarantine its files, and so cannot join again: ${action.why}`);
     case "wait":
     case "refuse": {
       await tellOfLoss(ports, action.obstacle, facts.peerUrls);
@@ -179,7 +179,7 @@ async function act(
   }
 }
 
-/** How a line waits. etcd's flags keep the ports closed, and `--rejoin` opens them only if it must wait. */
+/** How a start mode waits. etcd's flags keep the ports closed, and `--rejoin` opens them only if it must wait. */
 function mannerOf({ rejoin, electionMs }: MemberOptions, { peers, joiner }: StartPorts) {
   const pauseMs = Math.min(1000, electionMs);
   if (peers !== undefined)
@@ -187,7 +187,7 @@ function mannerOf({ rejoin, electionMs }: MemberOptions, { peers, joiner }: Star
   if (joiner !== undefined) return { listens: "at-once", pauseMs: retryMs, message: "join: waiting" } as const;
   if (rejoin === true)
     return { listens: "later", pauseMs: retryMs, message: "--rejoin: waiting before this member is replaced" } as const;
-  return { listens: "never", pauseMs: 1000, message: "waiting before this member founds a cluster" } as const;
+  return { listens: "never", pauseMs: 1000, message: "waiting before this member bootstraps a cluster" } as const;
 }
 
 /**

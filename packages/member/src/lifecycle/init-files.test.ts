@@ -25,7 +25,7 @@ function diskWith(path) {
 const firstSegment = "0000000000000000-0000000000000000.wal";
 
 test.each(["snap/db", `wal/${firstSegment}`, `wal/${firstSegment}.broken`, "snap.old/db"])(
-  "init keeps member/%s, and founds the member only after that file was moved",
+  "init keeps member/%s, and bootstraps the member only after that file was moved",
   async (name) => {
     const path = `/data/member/${name}`;
     const disk = diskWith(path);
@@ -37,7 +37,7 @@ test.each(["snap/db", `wal/${firstSegment}`, `wal/${firstSegment}.broken`, "snap
 );
 
 test.each(["witnesses", "identity", "wal/0.tmp", `wal.tmp/${firstSegment}`])(
-  "init founds a member where an earlier start has left only member/%s",
+  "init bootstraps a member where an earlier start has left only member/%s",
   async (name) => {
     const disk = diskWith(`/data/member/${name}`);
     await bootstrap(disk);

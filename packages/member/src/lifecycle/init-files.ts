@@ -2,7 +2,7 @@
  * What `quorate init` leaves on a machine until its member exists:
  *
  * ```
- * <data-dir>/founding/pledge    the cluster that this machine has promised to found
+ * <data-dir>/founding/pledge    the cluster that this machine has promised to bootstrap
  *                     backup    the file of `--from`
  * ```
  */
@@ -29,20 +29,20 @@ export async function storeReservation(options: MemberOptions, disk: Disk, reser
   await writeCheckedJson(disk, `${folderIn(options)}/pledge`, true, () => toJsonValue(reservation));
 }
 
-/** A member never runs next to its pledge. Otherwise it would found the cluster again after the loss of its files. */
+/** A member never runs next to its reservation. Otherwise it would bootstrap the cluster again after the loss of its files. */
 export async function forgetReservation(options: MemberOptions, disk: Disk): Promise<void> {
   if (disk.info(folderIn(options)) === undefined) return;
   removeOwn(disk, folderIn(options));
   await disk.syncDirectory(options.dataDir);
 }
 
-/** Tells whether a crash has interrupted `bootstrapDirectory`. A separate directory of the log may then have a log already. */
+/** Tells whether a crash has interrupted `bootstrapDirectory`. A separate WAL directory may then have a log already. */
 export const isHalfBootstrapped = (options: MemberOptions, disk: Disk): boolean =>
   storedReservation(options, disk)?.isDecided === true &&
   disk.info(`${options.dataDir}/${unfinishedRestore}`) !== undefined;
 
 /**
- * Writes the files of this machine's member into an empty or half founded directory.
+ * Writes the files of this machine's member into an empty or half bootstrapped directory.
  *
  * @throws BootError if the directory has other files of a member. They stay as they are.
  */
@@ -66,7 +66,7 @@ export async function bootstrapDirectory(
   if (found !== undefined) {
     throw new BootError(
       `quorate init has taken this machine for empty, but ${found} may hold data; nothing was removed; ` +
-        "to found the new cluster here, move it out of the member's directories, and start again",
+        "to bootstrap the new cluster here, move it out of the member's directories, and start again",
     );
   }
   await createMember(target, backup, ports);

@@ -6,7 +6,7 @@ import { largestOdd, spread } from "../records/spreading.ts";
 import { allSeedPeers, isAtOneOf, formerCluster, withoutNeighbours } from "./belonging.ts";
 
 export type InitVerdict =
-  /** `machines` are in the order in which they pledge. `voters` are some of them, sorted by name. */
+  /** `machines` are in the order in which they are reserved. `voters` are some of them, sorted by name. */
   | {
       readonly kind: "bootstrap";
       readonly machines: readonly At<WaitingReport>[];
@@ -40,7 +40,7 @@ function chooseVoters(machines: readonly At<WaitingReport>[]): At<WaitingReport>
 }
 
 /**
- * Each contact of the command and of the waiting machines must answer.
+ * Each seed peer of the command and of the waiting machines must answer.
  *
  * @param isEvicted tells whether the operator has named a URL in `--without`.
  */
@@ -84,7 +84,7 @@ export function decideInit(
   if (name !== undefined) return { kind: "undecided", name };
   const voters = chooseVoters(machines);
   if (voters.length === 0) return { kind: "only-standbys" };
-  // The others keep an old pledge until the machine that could decide it has given it up.
+  // The others keep an old reservation until the machine that could decide it has released it.
   const couldDecide = (one: WaitingReport): number => Number(one.reservation?.initialMembers[0]?.name === one.name);
   return { kind: "bootstrap", machines: machines.toSorted((a, b) => couldDecide(b) - couldDecide(a)), voters };
 }

@@ -1,4 +1,4 @@
-/** The side of the command in `quorate init`. `founding.ts` has the protocol. */
+/** The command's part of `quorate init`. `init-plan.ts` has the protocol. */
 import { type DiskFile, errorText, hexId, sleepOn, toHex } from "@quorate/base";
 import {
   backupPath,
@@ -28,10 +28,10 @@ export interface InitBackup {
 }
 
 export interface InitOptions {
-  /** How long the command waits for contacts that are still starting, and for another init. */
+  /** How long the command waits for seed peers that are still starting, and for another init. */
   readonly timeoutMs: number;
   readonly backup?: InitBackup | undefined;
-  /** Runs just before the request that decides. If it rejects, no cluster is founded. */
+  /** Runs just before the request that decides. If it rejects, no cluster is bootstrapped. */
   readonly beforeBootstrap?: (() => Promise<void>) | undefined;
 }
 
@@ -58,7 +58,7 @@ type Machine = At<WaitingReport>;
 const retryMs = 250;
 /** Time for the start of the members, and for each step with a backup. It grows with the size of the backup. */
 const stepMs = (bytes = 0): number => 30_000 + bytes / 10_000;
-const unchanged = "No cluster was founded.";
+const unchanged = "No cluster was bootstrapped.";
 
 const machinesText = (machines: readonly Machine[]): string =>
   machines.map(({ name, url }) => `${name} at ${url}`).join(", ");
@@ -67,13 +67,19 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "bootstrap" | "exists" 
   const refusal = (message: string, advice: string) => new LifecycleError(message, `${unchanged} ${advice}`);
   switch (verdict.kind) {
     case "starting":
-      return new LifecycleError("another quorate init has founded a cluster, which is still starting", "Try again.");
+      return new LifecycleError(
+        "another quorate init has bootstrapped a cluster, which is still starting",
+        "Try again.",
+      );
     case "two-clusters":
-      return refusal(`the contacts belong to several clusters: ${clustersText(verdict.clusters)}`, "Correct --peers.");
+      return refusal(
+        `the seed peers belong to several clusters: ${clustersText(verdict.clusters)}`,
+        "Correct --peers.",
+      );
     case "silent":
       return refusal(
         `no answer from ${silenceText(verdict.reports)}`,
-        "Every contact must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or authority, or correct --peers. If a member runs there, check its --initial-advertise-peer-urls. The contacts of the waiting machines count too. If a machine is gone for good, name it in --without.",
+        "Every seed peer must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or CA, or correct --peers. If a member runs there, check its --initial-advertise-peer-urls. The seed peers of the waiting machines count too. If a machine is gone for good, name it in --without.",
       );
     case "former-cluster":
       return refusal(
@@ -96,7 +102,7 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "bootstrap" | "exists" 
       return refusal("all machines run with --standby, so none would vote", "Leave this flag out at the main site.");
     case "undecided":
       return refusal(
-        `an earlier quorate init was interrupted, and only ${verdict.name} knows whether it has founded a cluster`,
+        `an earlier quorate init was interrupted, and only ${verdict.name} knows whether it has bootstrapped a cluster`,
         "Start that machine. If it is gone for good, remove the folder founding from the other data directories, and restart their processes.",
       );
   }
@@ -107,7 +113,7 @@ function obstacleIn(reply: OrderReply, machine: Machine): LifecycleError | undef
   if (reply.kind === "done") return undefined;
   const message = `${machinesText([machine])}: ${reply.why}`;
   if (reply.kind === "refused") throw new LifecycleError(message, unchanged);
-  return new LifecycleError(message, "Run this command again. It never founds a second cluster.");
+  return new LifecycleError(message, "Run this command again. It never bootstraps a second cluster.");
 }
 
 async function sendChunk({ directory }: ToolPorts, { url }: Machine, chunk: Uint8Array): Promise<OrderReply> {
@@ -147,7 +153,7 @@ async function sendBackup(
   return await atAll(({ url }) => order(tool, url, "seal", seal, stepMs(size)));
 }
 
-/** @returns undefined if the founding is decided. */
+/** @returns undefined if the bootstrap is decided. */
 async function bootstrap(
   tool: LifecycleTool,
   { machines, voters }: Extract<InitVerdict, { kind: "bootstrap" }>,
@@ -191,7 +197,7 @@ async function whenServing(tool: LifecycleTool, machines: readonly Machine[], pl
   const late = machines.filter((_machine, at) => !serves(reports[at] as At));
   if (late.length === 0) return resultOf(clusterOf(plan).clusterId, reports, true);
   throw new LifecycleError(
-    `the cluster is founded, but these members do not serve yet: ${machinesText(late)}`,
+    `the cluster is bootstrapped, but these members do not serve yet: ${machinesText(late)}`,
     "Their logs say why. They go on without this command.",
   );
 }
@@ -207,13 +213,13 @@ async function look(
   const unused = without.find((host) => !allSeedPeers(seedPeers, reports).some((url) => host.has(url)));
   if (verdict.kind === "bootstrap" && unused !== undefined)
     throw new LifecycleError(
-      `--without ${unused.text} is no contact of the command or of a machine`,
+      `--without ${unused.text} is no seed peer of the command or of a machine`,
       `${unchanged} Correct it, or leave it out.`,
     );
   return { reports, verdict };
 }
 
-/** Returns the ID of the machines' cluster, or undefined if `initCluster` would found one. @throws LifecycleError */
+/** Returns the ID of the machines' cluster, or undefined if `initCluster` would bootstrap one. @throws LifecycleError */
 export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<bigint | undefined> {
   const { clock } = ports;
   const tool = toolOf(ports, timeoutMs);
@@ -225,7 +231,7 @@ export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<
   }
 }
 
-/** Founds a cluster of the waiting machines, unless they have one. Resolves when it serves. @throws LifecycleError */
+/** Bootstraps a cluster of the waiting machines, unless they have one. Resolves when it serves. @throws LifecycleError */
 export async function initCluster(ports: ToolPorts, options: InitOptions): Promise<InitResult> {
   const { timeoutMs, backup } = options;
   const { clock, random } = ports;

@@ -9,18 +9,18 @@ import { covers, haveDiverged, listsMember, shareMachine } from "../running/hand
 import { isRecoverySplit } from "../running/split-brain/decide.ts";
 import { hiddenMember, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
 
-/** A member of a side that is dropped. Without `url`, it has not answered, and the kept side remembers it. */
+/** A member of a branch that is dropped. Without `url`, it has not answered, and the kept branch remembers it. */
 export type LeavingMember = DivergedMember & { readonly url?: string };
 
 export interface KeepPlan {
   readonly kind: "keep";
-  /** The members of the kept side that answer. The newest log is first. */
+  /** The members of the kept branch that answer. The newest log is first. */
   readonly kept: readonly [Survivor, ...Survivor[]];
   readonly leaving: readonly LeavingMember[];
-  /** Members of the other side whose logs nobody has seen. */
+  /** Members of the other branch whose logs nobody has seen. */
   readonly unseen: readonly Branch["members"][number][];
   readonly dropped: readonly DroppedLog[];
-  /** Undefined if the kept side serves, and its revision has jumped past that of the other one. */
+  /** Undefined if the kept branch serves, and its revision has jumped past that of the other one. */
   readonly recovery: RecoveryPlan | undefined;
 }
 
@@ -56,7 +56,7 @@ const unseenOf = ({ branch }: Handshake, seen: readonly Handshake[]): Branch["me
 
 function droppedLogs(kept: readonly Handshake[], leaving: readonly LeavingMember[]): DroppedLog[] {
   const handshakes = leaving.map(({ handshake }) => handshake).toSorted(byNewestLog);
-  // A member that is off may have written since it was heard, unless it had stopped. A member of the kept side is no
+  // A member that is off may have written since it was heard, unless it had stopped. A member of the kept branch is no
   // witness, because it may have been recovered from an older copy of its files.
   const final = leaving.flatMap(({ handshake, url }) =>
     url !== undefined || handshake.branch.isStopped ? handshake : [],
@@ -89,7 +89,7 @@ function recoveryOfBranch(
   return { kind: "force", from, survivors: kept, trusted: [], missing, waiting: [], runIds: [], dropped };
 }
 
-/** A cluster with another ID is dropped only if it has met the kept one as a side, or has taken one of its machines. */
+/** A cluster with another ID is dropped only if it has met the kept one as a branch, or has taken one of its machines. */
 const isOtherBranch = (kept: Handshake, other: Handshake): boolean =>
   haveDiverged(kept, other) &&
   (kept.clusterId === other.clusterId || shareMachine(kept, other) || isRecoverySplit(kept, other));
@@ -104,7 +104,7 @@ export function decideKeep(wanted: string, reports: readonly At[]): KeepVerdict 
   if (chosen === undefined) return { kind: "unknown-member", members };
   if (named.some(({ handshake }) => haveDiverged(handshake, chosen.handshake)))
     return { kind: "ambiguous", members: named };
-  // A disk that has taken the place of a lost one goes on only if its side has no other.
+  // A disk that has replaced a lost one goes on only if its branch has no other.
   const best =
     members.find(({ handshake }) => !haveDiverged(handshake, chosen.handshake) && isUsable(handshake)) ?? chosen;
   if (isEmpty(chosen.handshake) || !listsMember(best.handshake, best.handshake))

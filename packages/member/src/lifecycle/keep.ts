@@ -1,11 +1,11 @@
 /**
- * The side of the command in `quorate recover --keep` (ADR 19):
+ * The command's part of `quorate recover --keep` (ADR 19):
  *
  * ```
- *   1. the operator sees the writes that only each side has, and agrees
- *   2. the other side stops serving, so that its log is final
- *   3. the kept side stores the end of that log. If it must raise its revision, it pauses and is recovered
- *   4. each member whose writes are all in that log sets its files aside, and joins
+ *   1. the operator sees the writes that only each branch has, and agrees
+ *   2. the other branch stops serving, so that its log is final
+ *   3. the kept branch stores the end of that log. If it must raise its revision, it pauses and is recovered
+ *   4. each member whose writes are all in that log quarantines its files, and joins
  * ```
  *
  * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be repeated.
@@ -29,15 +29,15 @@ const retryMs = 250;
 
 /** What the operator sees. */
 export interface Choice extends KeepPlan {
-  /** The writes that only the kept side has. Undefined if no other side is known. */
+  /** The writes that only the kept branch has. Undefined if no other branch is known. */
   readonly divergentWrites: DivergentWrites | undefined;
 }
 
 export interface KeepOptions {
-  /** The name, the ID or a peer URL of a member of the side that goes on. */
+  /** The name, the ID or a peer URL of a member of the branch that goes on. */
   readonly member: string;
   readonly timeoutMs: number;
-  /** Rejects unless the operator agrees. @param isRepeated the other side has taken writes since the first question. */
+  /** Rejects unless the operator agrees. @param isRepeated the other branch has taken writes since the first question. */
   agree(choice: Choice, isRepeated: boolean): Promise<void>;
 }
 
@@ -66,23 +66,23 @@ function refusalOfKeep(
       );
     case "ambiguous":
       return unchangedError(
-        `both sides have a member ${member}: ${listText(verdict.members)}`,
+        `both branches have a member ${member}: ${listText(verdict.members)}`,
         "Give its peer URL to --keep.",
       );
     case "no-data":
       return unchangedError(
         `${member} has no data from which the cluster can continue`,
-        "Name another member of its side.",
+        "Name another member of its branch.",
       );
     case "no-choice":
       return unchangedError(
-        `${member} knows no other side, so there is nothing to choose`,
-        `If another side runs, add one of its members to --peers. For a lost quorum, leave out --keep.${silence}`,
+        `${member} knows no other branch, so there is nothing to choose`,
+        `If another branch runs, add one of its members to --peers. For a lost quorum, leave out --keep.${silence}`,
       );
   }
 }
 
-/** The first survey finds the kept side, and the second one asks all others what it lacks. */
+/** The first survey finds the kept branch, and the second one asks all others what it lacks. */
 async function look(
   tool: LifecycleTool,
   member: string,
@@ -114,7 +114,7 @@ async function planChoice(tool: LifecycleTool, member: string, patienceMs: numbe
   }
 }
 
-/** Tells whether `now` drops a write, or gives up a member, that `shown` does not. */
+/** Tells whether `now` drops a write, or evicts a member, that `shown` does not. */
 function exceeds(now: KeepPlan, shown: KeepPlan): boolean {
   const isNew = ({ handshake }: LeavingMember): boolean => !shown.dropped.some((log) => covers(log, handshake));
   const wasEvicted = ({ id }: RemoteMember): boolean => shown.recovery?.missing.some((one) => one.id === id) === true;
@@ -126,14 +126,14 @@ const answering = (leaving: readonly LeavingMember[]): string[] => leaving.flatM
 const interrupted = (message: string): LifecycleError =>
   new LifecycleError(
     message,
-    "Nothing was dropped, but the other side may have stopped serving. Run this command again, for either side.",
+    "Nothing was dropped, but the other branch may have stopped serving. Run this command again, for either branch.",
   );
 
 /** Tells whether a machine may still take writes that the branch of `kept` lacks. */
 const mayWriteApart = (one: At, kept: Handshake): boolean =>
   one.kind === "member" ? !one.handshake.branch.isStopped && haveDiverged(one.handshake, kept) : one.kind !== "waiting";
 
-/** A member serves again while its side has a quorum, so all must be seen stopped at once. @returns their reports. */
+/** A member serves again while its branch has a quorum, so all must be seen stopped at once. @returns their reports. */
 async function stopOthers(tool: LifecycleTool, { kept: [{ handshake: kept }], leaving }: KeepPlan): Promise<At[]> {
   const { clock, machines } = tool;
   const stop = async ({ url }: At): Promise<void> => {
@@ -167,7 +167,7 @@ async function whilePaused<T>(tool: LifecycleTool, members: readonly Survivor[],
   return await work().finally(() => timer.cancel());
 }
 
-/** Takes step 3, with the final logs of both sides. */
+/** Takes step 3, with the final logs of both branches. */
 async function store(tool: LifecycleTool, agreed: KeepPlan, others: readonly At[]): Promise<KeepResult> {
   const areFinal = !others.some((one) => mayWriteApart(one, agreed.kept[0].handshake));
   invariant(areFinal, "a choice is stored while the other branch may still write");
@@ -178,7 +178,7 @@ async function store(tool: LifecycleTool, agreed: KeepPlan, others: readonly At[
   const reports = ofKind(kept, "member").map((one) => ({ ...one, divergedMembers: agreed.leaving }));
   const plan = decideKeep(agreed.kept[0].handshake.peerUrls[0] ?? "", [...reports, ...others]);
   if (plan.kind !== "keep" || !kept.every(isSame) || (plan.recovery === undefined) !== question.confirm)
-    throw interrupted("the kept side has changed since the plan was made");
+    throw interrupted("the kept branch has changed since the plan was made");
   const {
     kept: [{ url, handshake, compactRevision }],
     dropped: logs,
@@ -197,23 +197,23 @@ async function store(tool: LifecycleTool, agreed: KeepPlan, others: readonly At[
   );
 }
 
-/** Tells whether a member of the other side returns by itself. One that an operator has removed stays out. */
+/** Tells whether a member of the other branch returns by itself. One that an operator has removed stays out. */
 export const joinsByItself = ({ handshake }: LeavingMember, { kept }: KeepPlan): boolean =>
   runsStart(handshake) && !kept.some((one) => one.handshake.branch.removedMembers.includes(handshake.id));
 
-/** Another operator may have kept the other side meanwhile. This member has then stopped, or has joined with a new ID. */
+/** Another operator may have kept the other branch meanwhile. This member has then stopped, or has joined with a new ID. */
 async function confirmKept(tool: LifecycleTool, { kept: [{ url, handshake }] }: KeepPlan): Promise<Handshake> {
   const hasLeft = (one: At): boolean =>
     one.kind === "member" && (one.handshake.id !== handshake.id || one.handshake.branch.isStopped);
   const [report] = await whenAll(tool, [url], (one) => serves(one) || hasLeft(one), servingMs);
   if (report?.kind === "member" && serves(report) && !hasLeft(report)) return report.handshake;
   throw new LifecycleError(
-    `the choice was stored, but the side of ${handshake.name} does not serve now`,
-    "Another operator may have kept the other side at the same time. `quoratectl member status` shows the side that serves. No file was deleted, and `quorateutl salvage` reads those that were set aside.",
+    `the choice was stored, but the branch of ${handshake.name} does not serve now`,
+    "Another operator may have kept the other branch at the same time. `quoratectl member status` shows the branch that serves. No file was deleted, and `quorateutl salvage` reads those that were quarantined.",
   );
 }
 
-/** Resolves when the kept side serves, and the members of the other one that answer have joined it. @throws LifecycleError */
+/** Resolves when the kept branch serves, and the members of the other one that answer have joined it. @throws LifecycleError */
 export async function keepBranch(ports: ToolPorts, options: KeepOptions): Promise<KeepResult> {
   const { member, timeoutMs } = options;
   const tool = toolOf(ports, options.timeoutMs);
@@ -232,7 +232,7 @@ export async function keepBranch(ports: ToolPorts, options: KeepOptions): Promis
   const late = joined.filter((one) => !serves(one) || (one.kind === "member" && haveDiverged(one.handshake, kept)));
   if (late.length === 0) return result;
   throw new LifecycleError(
-    `the kept side serves, but these machines have not joined it yet: ${late.map(({ url }) => url).join(", ")}`,
+    `the kept branch serves, but these machines have not joined it yet: ${late.map(({ url }) => url).join(", ")}`,
     "Their logs say why. They go on without this command.",
   );
 }

@@ -1,4 +1,4 @@
-/** The rows of `decideStart` for `quorate start`. None of them founds a cluster that `quorate init` has not decided. */
+/** The rows of `decideStart` for `quorate start`. None of them bootstraps a cluster that `quorate init` has not decided. */
 import { isLoopbackUrl, type MemberId } from "@quorate/base";
 import type { Handshake } from "../asking/handshake.ts";
 import { clusterOf, type Reservation } from "../asking/init-plan.ts";
@@ -20,16 +20,16 @@ export interface PeersFacts {
   readonly peers: readonly string[];
   /** The peer URLs of the members that have called it. */
   readonly callers?: readonly string[];
-  /** The last card of its member, if that has stopped to join another side. */
+  /** The last handshake of its member, if that has stopped to join another branch. */
   readonly leaving: Handshake | undefined;
-  /** The last card of its member, if that was removed. */
+  /** The last handshake of its member, if that was removed. */
   readonly removed: Handshake | undefined;
   /** How often it has asked. */
   readonly rounds: number;
   readonly reservation: Reservation | undefined;
   /** `quorate init` is talking to this machine. */
   readonly isInitActive: boolean;
-  /** Why no further directory can be set aside. */
+  /** Why no further directory can be quarantined. */
   readonly quarantineObstacle: string | undefined;
   /** Undefined without a cluster key. */
   readonly trust: KeyTrust | undefined;
@@ -48,10 +48,10 @@ export type PeersAction =
   | { readonly kind: "keep-reservation"; readonly reservation: Reservation }
   /** Lets a member with a quorum add this machine, or replace its former member. */
   | { readonly kind: "ask-leader"; readonly urls: readonly string[] }
-  /** Takes the place that `member add` has prepared in a cluster of etcd. */
+  /** Joins as the member that `member add` has prepared in a cluster of etcd. */
   | { readonly kind: "enter"; readonly cluster: RemoteCluster; readonly id: MemberId }
   | { readonly kind: "await"; readonly need: Need }
-  /** The side that the machine wants to join has no leader now, so its files may be needed. */
+  /** The branch that the machine wants to join has no leader now, so its files may be needed. */
   | { readonly kind: "reopen" }
   | { readonly kind: "stop"; readonly why: string };
 
@@ -117,7 +117,7 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (members.length === 0) return joinForeign(facts, reports);
   const led = members.filter(isLed);
   const leaders = led.filter(({ handshake }) => handshake.lead === handshake.id);
-  // Both sides of a recovery have one cluster ID. A deposed leader looks the same, but only for a moment.
+  // Both branches of a recovery have one cluster ID. A deposed leader looks the same, but only for a moment.
   if (leaders.length > 1)
     return awaiting({ kind: "one-cluster", clusters: leaders.flatMap((leader) => clustersIn([leader])) });
   const decider = leaders[0] ?? led[0];

@@ -47,7 +47,7 @@ function holdersIn(members: readonly Survivor[]): Held[] {
   const timelines: Survivor[][] = [];
   const fits = ({ handshake }: Survivor, other: Survivor): boolean =>
     handshake.clusterId === other.handshake.clusterId && relationOf(handshake, other.handshake).kind !== "forked";
-  // A log from before a fork fits both sides, and joins the newer one. The ID breaks ties alike for each caller.
+  // A log from before a fork fits both branches, and joins the newer one. The ID breaks ties alike for each caller.
   const newestFirst = members.toSorted(
     ({ handshake: a }, { handshake: b }) => byNewestLog(a, b) || compareIds(a.id, b.id),
   );
@@ -57,7 +57,7 @@ function holdersIn(members: readonly Survivor[]): Held[] {
     const timeline = found < 0 ? timelines.push([]) - 1 : found;
     timelines[timeline]?.push(report);
     const holder = handshakeHolder(handshake, timeline);
-    // The founder of a cluster that has never had a leader can continue it.
+    // An initial member of a cluster that has never had a leader can continue it.
     const isInitialMember =
       holder.condition === "empty" && handshake.fence === undefined && handshake.voters.includes(handshake.id);
     const learners = [...report.members.flatMap(({ id, isLearner }) => (isLearner ? id : [])), ...report.callers];
@@ -84,7 +84,7 @@ export function hiddenMember(members: readonly Survivor[], answering: readonly S
   return heard.find(({ id }) => !answering.some(({ handshake }) => handshake.id === id));
 }
 
-/** The survivor may only have missed a rotation of the key. Its side could then never meet the other one. */
+/** The survivor may only have missed a rotation of the key. Its branch could then never meet the other one. */
 function quorumWithOtherKey({ handshake, members }: Survivor, reports: readonly At[]): string[] | undefined {
   const refusing = ofKind(reports, "silent").filter(({ why }) => connectionFaultOf(why) === "certificate");
   const urls = members
@@ -95,7 +95,7 @@ function quorumWithOtherKey({ handshake, members }: Survivor, reports: readonly 
   return urls.length >= quorumOf(handshake.voters.length) ? urls : undefined;
 }
 
-/** Returns the members by their histories, if a choice between them waits. */
+/** Returns the members by their timelines, if a choice between them waits. */
 function waitingChoice(members: readonly Survivor[]): Survivor[][] | undefined {
   const waits = ({ handshake }: Survivor): boolean =>
     handshake.branch.isStopped || members.some((other) => isRecoverySplit(handshake, other.handshake));
@@ -107,7 +107,7 @@ function waitingChoice(members: readonly Survivor[]): Survivor[][] | undefined {
 
 export function decideRecovery(reports: readonly At[]): RecoverVerdict {
   const all = ofKind(reports, "member");
-  // These join the other side as soon as it has a quorum.
+  // These join the other branch as soon as it has a quorum.
   const members = all.filter(
     ({ handshake }) => !all.some((other) => branchOutcomeOf(handshake, other.handshake) === "joins"),
   );

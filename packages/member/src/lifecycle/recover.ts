@@ -1,5 +1,5 @@
 /**
- * The side of the command in `quorate recover` (ADR 14):
+ * The command's part of `quorate recover` (ADR 14):
  *
  * ```
  *   1. each survivor notes from whom the cluster continues, so that a second command chooses nobody else
@@ -68,8 +68,8 @@ export function recoveryErrorOf(
       );
     case "choose":
       return unchangedError(
-        `${verdict.timelines.length > 1 ? "the members have different histories" : "these members have stopped for another side"}: ${verdict.timelines.map(timelineText).join(", and ")}`,
-        "Only you know which writes to keep. Add --keep with a member of the side that goes on. The command then shows the writes that only each side has, and asks.",
+        `${verdict.timelines.length > 1 ? "the members have different timelines" : "these members have stopped for another branch"}: ${verdict.timelines.map(timelineText).join(", and ")}`,
+        "Only you know which writes to keep. Add --keep with a member of the branch that goes on. The command then shows the writes that only each branch has, and asks.",
       );
     case "no-data":
       if (ofKind(reports, "silent").some(({ isUnknown }) => isUnknown)) {

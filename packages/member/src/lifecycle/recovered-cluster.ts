@@ -50,14 +50,14 @@ export async function recoverLog(
   const index = 1 + (opened.entries.at(-1)?.index ?? opened.snapshot?.metadata.index ?? 0);
   const floor = { key: revisionFloorKey, value: String(Math.max(0, ...dropped.map(({ revision }) => revision))) };
   const rows: OwnRow[] = [
-    // The new history begins here, also if nobody is removed.
+    // The new timeline begins here, also if nobody is removed.
     { key: forcedKey(noMember), value: String(index) },
     recoveryRow({ at: index, wallMs: Math.max(0, Math.floor(clock.wallMs())), by: self.id, survivors }),
     ...(dropped.length === 0 ? [] : [dropsRow(machine.own, dropped, index), floor]),
     ...[...demoted, ...standbys].map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
     // Without its voters, the cluster also needs the spares that an operator has demoted.
     ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, "")) : []),
-    // A machine with --rejoin finds its place again.
+    // A machine with --rejoin joins again.
     ...lost.flatMap((one) => (one.isLearner ? [] : { key: replacingKey(one), value: "voter" })),
   ];
   const demotion = [

@@ -1,4 +1,4 @@
-/** The side of an empty machine in `quorate init`. `founding.ts` has the protocol. */
+/** An empty machine's part of `quorate init`. `init-plan.ts` has the protocol. */
 import { DiskError, invariant, toHex } from "@quorate/base";
 import { type InitPlan, chunkHeadBytes, type Reservation } from "../asking/init-plan.ts";
 import { done, type OrderReply } from "../asking/orders.ts";
@@ -9,7 +9,7 @@ import type { MemberOptions, PeersPort, Sha256 } from "../options.ts";
 import { receivedBackup, storedReservation, storeReservation } from "./init-files.ts";
 import type { StartPorts } from "./start-ports.ts";
 
-/** An init that was heard within this time still runs, so no other one takes its place. */
+/** An init that was heard within this time still runs, so no other one replaces it. */
 const activeMs = 2000;
 /** The first two files of the log. */
 const logBytes = 128_000_000;
@@ -18,9 +18,9 @@ const overtaken: OrderReply = { kind: "overtaken", why: "another quorate init is
 
 export class Reservations {
   reservation: Reservation | undefined;
-  /** Set while the machine asks a running cluster for a place. */
+  /** Set while the machine asks a running cluster to admit it. */
   isApplying = false;
-  /** Called when the pledge is decided. */
+  /** Called when the reservation is decided. */
   onDecided: () => void = () => undefined;
   readonly #options: MemberOptions;
   readonly #ports: StartPorts;
@@ -54,7 +54,7 @@ export class Reservations {
     }
   }
 
-  /** @param replaces the pledge that the init has seen here, or 0. */
+  /** @param replaces the reservation that the init has seen here, or 0. */
   async accept(plan: InitPlan, replaces: bigint): Promise<OrderReply> {
     if (this.isActive || this.reservation?.isDecided === true || (this.reservation?.id ?? 0n) !== replaces)
       return overtaken;
@@ -102,7 +102,7 @@ export class Reservations {
     this.#heardMs = this.#ports.clock.nowMs();
   }
 
-  /** Takes the next piece of the backup. A piece may arrive twice. */
+  /** Takes the next chunk of the backup. A chunk may arrive twice. */
   async receive(chunk: Uint8Array): Promise<OrderReply> {
     const head = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
     const received = this.#received;
@@ -130,7 +130,7 @@ export class Reservations {
       if (toHex(received.hash.digest()) !== sha256) return { kind: "refused", why: "the backup has arrived damaged" };
       const file = this.#ports.disk.open(receivedBackup(this.#options), "write");
       await file.sync().finally(() => file.close());
-      // This syncs the name of the backup too.
+      // This fsyncs the name of the backup too.
       await this.#store(reservation);
       return done;
     });

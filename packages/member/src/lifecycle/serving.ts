@@ -1,4 +1,4 @@
-/** Waits until a founded or recovered cluster serves. */
+/** Waits until a bootstrapped or recovered cluster serves. */
 import { sleepOn } from "@quorate/base";
 import { type At, isLed, type Report } from "../asking/reports.ts";
 import { askReport } from "../asking/survey.ts";

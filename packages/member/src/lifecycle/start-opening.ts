@@ -1,4 +1,4 @@
-/** The start of each line: opens the data directory. If that runs no member, the machine first waits for its place. */
+/** Opens the data directory in each start mode. Without a member there, the machine first waits to join or bootstrap. */
 import { type Disk, DiskError, type FileLock, hexId, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
 import { handshakeSchema } from "../asking/handshake.ts";
@@ -36,7 +36,7 @@ import {
 function leavingDirectory({ handshake, urls }: NonNullable<MemberOptions["leaving"]>): IdleDirectory {
   const leaving = fromJsonValue(handshakeSchema, JSON.parse(handshake));
   const former = { clusterId: leaving.clusterId, id: leaving.id };
-  return { condition: "ended", text: "another side of its cluster has gone on", leaving, former, seedPeers: urls };
+  return { condition: "ended", text: "another branch of its cluster has gone on", leaving, former, seedPeers: urls };
 }
 
 /** For `quorate start`. Returns undefined if an ordinary start must judge the directory. */
@@ -84,7 +84,7 @@ async function quarantineOldFiles(
   const obstacle = await quarantine(disk, options, label);
   if (obstacle !== undefined) throw new BootError(obstacle);
   const path = `${options.dataDir}/member.aside-${label}`;
-  logger.log("warn", "set the old files of this member aside", { reason: idle.text, path });
+  logger.log("warn", "quarantined the old files of this member", { reason: idle.text, path });
 }
 
 function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): Promise<Storage> {
@@ -137,7 +137,7 @@ async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promis
   }
 }
 
-/** @returns the plan for a new log. The pledge if `quorate init` has founded the directory. */
+/** @returns the plan for a new log. The reservation if `quorate init` has bootstrapped the directory. */
 async function awaitJoinPlan(
   options: MemberOptions,
   ports: StartPorts,
@@ -152,7 +152,7 @@ async function awaitJoinPlan(
       return plan;
     }
     const reservation = machine.reservations?.reservation;
-    invariant(reservation?.isDecided === true, "quorate start founds a cluster by itself");
+    invariant(reservation?.isDecided === true, "quorate start bootstraps a cluster by itself");
     invariant(idle.condition === "empty", "a new cluster replaces the files of a member");
     await bootstrapDirectory(options, { ...ports, sha256: () => peers.sha256() }, reservation, plan.memberId);
     return reservation;
@@ -179,7 +179,7 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
     const plan = await awaitJoinPlan(options, ports, found);
     if (ports.peers?.memory !== undefined) ports.peers.memory.removed = undefined;
     await forgetReservation(options, ports.disk);
-    // These flags were about the files that are set aside now.
+    // These flags were about the files that are quarantined now.
     const fresh = found.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };
     if (hasPeers || found.condition !== "empty") await prepareDirectory(fresh, ports);
     if ("kind" in plan) return await open(fresh, ports, plan);

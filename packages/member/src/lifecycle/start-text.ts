@@ -30,13 +30,13 @@ export function obstacleText(options: MemberOptions, obstacle: Obstacle): string
       );
     case "other-cluster":
       return (
-        `${other} in --initial-cluster has the data of another cluster, so this empty member founds no second one. A longer ` +
+        `${other} in --initial-cluster has the data of another cluster, so this empty member bootstraps no second one. A longer ` +
         `--initial-cluster adds no members. To add this member to that cluster, run \`${shellCommand("quorate", "join", url, "--name", options.name)}\` with ` +
         "its other flags, but without those that begin with --initial-cluster. If the URL is wrong, correct the list"
       );
     case "silent-witness":
       return (
-        `${other} had the data of a cluster at an earlier start, and does not answer now. This empty member founds no second ` +
+        `${other} had the data of a cluster at an earlier start, and does not answer now. This empty member bootstraps no second ` +
         "cluster. Start that member; this one can then enter its cluster with --rejoin or 'quorate join'. If that data is " +
         `gone for good and you want a new, empty cluster, remove ${startMemoryPath(options.dataDir)}`
       );

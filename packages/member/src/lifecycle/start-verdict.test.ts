@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { decideStart, needsAnswers } from "./start-verdict.ts";
 
-/** This member is m3. Its line would found cluster 100 of the members 1, 2 and 3. */
+/** This member is m3. Its command line would bootstrap cluster 100 of the members 1, 2 and 3. */
 const initial = { clusterId: 100n, self: 3n, ids: [1n, 2n, 3n] };
 const ran = (id, url) => ({ id, name: url, peerUrls: [url], clientUrls: ["published"] });
 const listed = (id, url, name = url) => ({ id, name, peerUrls: [url], clientUrls: [] });
@@ -27,7 +27,7 @@ test.each([
   ["the others are empty", [empty, empty], {}, "bootstrap", ""],
   ["another empty member has a typo in its list", [says(200n, listed(1n, "m1")), silent], {}, "bootstrap", ""],
   ["its cluster has started without it", [awaits, silent], {}, "bootstrap", ""],
-  ["its cluster has started, and one member is a stray", [alone, awaits], {}, "bootstrap", ""],
+  ["its cluster has started, and one member has another timeline", [alone, awaits], {}, "bootstrap", ""],
   ["a listed member runs alone", [alone, empty], {}, "refuse other-cluster", "m1"],
   [
     "that member has declined --rejoin",
@@ -85,14 +85,14 @@ test.each([
     "m1 m2",
   ],
   [
-    "--rejoin finds a stray leader too",
+    "--rejoin finds the leader of another timeline too",
     [finds(alone, "absent", leads), finds(knows, "lost", led)],
     rejoin,
     "ask-leader m2",
     "m1 m2 lost",
   ],
   [
-    "only a stray has declined --rejoin",
+    "only a member of another timeline has declined --rejoin",
     [finds(alone, "absent", leads), finds(knows, "lost")],
     { rejoin: "declined" },
     "wait lost",
@@ -115,7 +115,7 @@ test.each([
   expect([...memory.witnesses, ...(memory.hasLostData ? ["lost"] : [])].join(" ")).toBe(remembers);
 });
 
-test("only a start that may found a cluster or rejoin one asks its contacts", () => {
+test("only a start that may bootstrap a cluster or rejoin one asks its seed peers", () => {
   const asks = (flag) => ["new", "existing", "join"].filter((line) => needsAnswers({ line, rejoin: flag }));
   expect([asks("off"), asks("on")]).toEqual([["new"], ["new", "existing"]]);
 });

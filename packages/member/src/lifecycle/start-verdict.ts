@@ -7,36 +7,36 @@ import { noMemory, type StartMemory } from "../data-dir/start-memory.ts";
 
 export type Urls = readonly string[];
 
-/** Another member in the start line, or one that an earlier start has met. */
+/** Another member in the command line, or one that an earlier start has met. */
 export interface SeedPeerAnswer {
   readonly urls: Urls;
   /** Its list of members. Undefined if it has not answered. */
   readonly cluster: RemoteCluster | undefined;
   /** What it knows about this member. Only `--rejoin` asks, and only Quorate answers. */
   readonly finding: ApplicantStatus | undefined;
-  /** It says that its start line has the token of this one. Its IDs do not show that once all first members are replaced. */
+  /** It says that its command line has the token of this one. Its IDs do not show that once all first members are replaced. */
   readonly hasSameToken?: boolean;
 }
 
 export interface StartFacts {
   /** `join`: the command `quorate join`. The others are values of `--initial-cluster-state`. */
   readonly line: "new" | "existing" | "join";
-  /** `declined`: a leader has just confirmed that its cluster has no place for this member. */
+  /** `declined`: a leader has just confirmed that its cluster does not admit this member. */
   readonly rejoin: "off" | "on" | "declined";
   readonly peerUrls: Urls;
-  /** The IDs that the start line would found. */
+  /** The IDs that the command line would bootstrap. */
   readonly initial: { readonly clusterId: bigint; readonly self: MemberId; readonly ids: readonly MemberId[] };
   readonly seedPeers: readonly SeedPeerAnswer[];
   readonly memory: StartMemory;
 }
 
-/** Why an empty directory founds nothing. */
+/** Why an empty directory bootstraps nothing. */
 export type Obstacle =
-  /** The contact's cluster has this member: as one that has run, as one from `member add`, or under another token. */
+  /** The seed peer's cluster has this member: as one that has run, as one from `member add`, or under another token. */
   | { readonly kind: "lost" | "added" | "other-token"; readonly peer: SeedPeerAnswer; readonly id: MemberId }
-  /** The contact has data of a cluster without this member. */
+  /** The seed peer has data of a cluster without this member. */
   | { readonly kind: "other-cluster"; readonly peer: SeedPeerAnswer }
-  /** The contact was an obstacle, and does not answer now. */
+  /** The seed peer was an obstacle, and does not answer now. */
   | { readonly kind: "silent-witness"; readonly peer: SeedPeerAnswer }
   /** This member has lost its data, and the cluster has removed it since. */
   | { readonly kind: "not-admitted" };
@@ -44,9 +44,9 @@ export type Obstacle =
 export type StartAction =
   /** If the memory says that its data is lost, it takes no part in Raft until all other members have shown that they are empty too. */
   | { readonly kind: "bootstrap" }
-  /** Takes the place that `member add` has prepared. */
+  /** Joins as the member that `member add` has prepared. */
   | { readonly kind: "join-prepared" }
-  /** Asks the cluster for a new place. */
+  /** Asks the cluster to admit it as a new member. */
   | { readonly kind: "apply" }
   | PeersAction
   | { readonly kind: "wait" | "refuse"; readonly obstacle: Obstacle };
@@ -84,7 +84,7 @@ function obstacleAt(peer: SeedPeerAnswer, { initial, peerUrls, memory }: StartFa
 const answersAsLearner = ({ cluster, urls }: SeedPeerAnswer): boolean =>
   cluster?.members.some(({ isLearner, peerUrls }) => isLearner && peerUrls.some((url) => urls.includes(url))) === true;
 
-/** Returns the contact that decides about `--rejoin`. One that knows this member comes first, and then a leader. */
+/** Returns the seed peer that decides about `--rejoin`. One that knows this member comes first, and then a leader. */
 function deciderOf(seedPeers: readonly SeedPeerAnswer[]): SeedPeerAnswer | undefined {
   // A learner never forgets its leader. If the quorum needs this awaited member, that leader never answers.
   const isAwaited = seedPeers.some(({ finding }) => finding?.state === "awaited");
@@ -108,7 +108,7 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
   if (rejoin === "on" && silent !== undefined && known === undefined) return { kind: "wait", obstacle: silent };
   if (line === "existing") return { kind: "join-prepared" };
   if (known !== undefined) return { kind: "refuse", obstacle: known };
-  // If the cluster of the start line has run, this member founds nothing. It is only late.
+  // If the cluster of the command line has run, this member bootstraps nothing. It is only late.
   const isLate = seedPeers.some(
     ({ cluster }) => cluster?.clusterId === initial.clusterId && cluster.members.some(hasRun),
   );
@@ -117,17 +117,17 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
   if (old !== undefined) return { kind: "wait", obstacle: old };
   const obstacle = first("other-cluster") ?? silent;
   if (obstacle !== undefined) return { kind: "refuse", obstacle };
-  invariant(obstacles.length === 0, "an empty directory founds a cluster despite an obstacle");
+  invariant(obstacles.length === 0, "an empty directory bootstraps a cluster despite an obstacle");
   return { kind: "bootstrap" };
 }
 
-/** Tells whether the verdict depends on the answers of the contacts. */
+/** Tells whether the verdict depends on the answers of the seed peers. */
 export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin">): boolean =>
   line === "new" || (line === "existing" && rejoin !== "off");
 
 /** `docs/reference/fencing.md` has these rules as a table. */
 export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
-  // That line founds nothing, so it has nothing to remember.
+  // That start mode bootstraps nothing, so it has nothing to remember.
   if (facts.line === "start") return { action: decideWithPeers(facts), memory: noMemory };
   const obstacles = facts.seedPeers.flatMap((peer) => obstacleAt(peer, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.

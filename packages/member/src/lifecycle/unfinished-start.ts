@@ -45,11 +45,11 @@ async function finishBootstrap(
 export async function completeLog(options: MemberOptions, ports: StartPorts, opened: OpenedLog): Promise<OpenedLog> {
   const { memberId, hardState, entries, snapshot } = opened;
   if (snapshot !== undefined) return opened;
-  // Only a log whose first entries were never synced has no term.
+  // Only a log whose first entries were never fsynced has no term.
   const isUnfinished = hardState.term === 0;
   const isNew = options.initialClusterState === "new";
   if (isUnfinished && entries.length === 0 && options.rejoin === true && ports.joiner === undefined) {
-    // The first start may have joined a cluster, even with `--initial-cluster-state new`. Then it must not found one now.
+    // The first start may have joined a cluster, even with `--initial-cluster-state new`. Then it must not bootstrap one now.
     const plan = await planFirstStart(options, ports).catch(() => undefined);
     if (plan?.kind === "join" && plan.memberId === memberId) return { ...opened, remotes: plan.remotes };
     if (isNew && memberId !== memberIdFor(options.advertisePeerUrls, options.initialClusterToken)) return opened;

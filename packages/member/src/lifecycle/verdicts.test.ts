@@ -64,14 +64,14 @@ test.each([
   ["an init that has decided", [waiting(1, { reservation: decided })], { reservation }, "keep-reservation"],
   ["another init that has decided", [waiting(1, { reservation: { ...decided, id: 8n } })], { reservation }, "init"],
   [
-    "the pledged cluster",
+    "the reserved cluster",
     [member(1, { clusterId: clusterOf(reservation).clusterId })],
     { reservation },
     "keep-reservation",
   ],
   ["an init that has decided, as a spare", [waiting(1, { reservation: decided })], { reservation, name: "m4" }, "init"],
   [
-    "the pledged cluster, as a spare",
+    "the reserved cluster, as a spare",
     [member(1, { lead: 1n, clusterId: clusterOf(reservation).clusterId })],
     { reservation, name: "m4", isInitActive: true },
     "ask-leader",
@@ -84,24 +84,24 @@ test.each([
   ["a leader", [leader(1)], {}, "ask-leader"],
   ["a leader, after damage", [leader(1)], { condition: "damaged" }, "ask-leader"],
   ["nobody, after damage", [], { condition: "damaged" }, "quorum"],
-  ["a leader, with two folders aside", [leader(1)], { condition: "ended", quarantineObstacle: "two" }, "stop"],
+  ["a leader, with two quarantined folders", [leader(1)], { condition: "ended", quarantineObstacle: "two" }, "stop"],
   ["a leader that has removed it", [leader(1, { finding: { state: "removed" } })], {}, "operator"],
   ["two clusters", [leader(1), member(2, { clusterId: 8n })], {}, "one-cluster"],
-  ["both sides of a recovery", [leader(1), leader(2)], {}, "one-cluster"],
+  ["both branches of a recovery", [leader(1), leader(2)], {}, "one-cluster"],
   ["etcd that knows its name", [etcd(1)], {}, "own-member"],
   ["etcd after member add", [etcd(1, [{ ...listed(3)[0], name: "" }])], {}, "enter"],
   ["a neighbour that has called", [neighbour(listed(5))], {}, "init"],
   ["a neighbour that has had this address", [neighbour([{ ...listed(3)[0], name: "x" }])], {}, "init"],
   [
-    "a neighbour that has had the address of a contact",
+    "a neighbour that has had the address of a seed peer",
     [waiting(2), neighbour([{ ...listed(2)[0], name: "x" }])],
     {},
     "init",
   ],
   ["a neighbour and its own cluster", [leader(1), neighbour(listed(5))], {}, "ask-leader"],
   ["a caller that expects it", [neighbour(listed(3, 5))], {}, "ask-leader"],
-  ["a caller that has a silent contact", [silent(2), neighbour(listed(2, 5))], {}, "ask-leader"],
-  ["a contact under another name", [{ ...neighbour(listed(5)), aliases: [urlOf(1)] }], {}, "ask-leader"],
+  ["a caller that has a silent seed peer", [silent(2), neighbour(listed(2, 5))], {}, "ask-leader"],
+  ["a seed peer under another name", [{ ...neighbour(listed(5)), aliases: [urlOf(1)] }], {}, "ask-leader"],
   [
     "an old member next to a restored cluster",
     [oldHandshake(1), restoredHandshake(2)].map((one) => reportOf(one)),
@@ -109,25 +109,30 @@ test.each([
     "ask-leader",
   ],
   [
-    "a side that has all its writes",
+    "a branch that has all its writes",
     [leader(1), reportOf(recoveredHandshake(4))],
     { leaving: oldHandshake(3) },
     "ask-leader",
   ],
   [
-    "such a side without a leader",
+    "such a branch without a leader",
     [reportOf(recoveredHandshake(4, { lead: 0n }))],
     { leaving: oldHandshake(3) },
     "reopen",
   ],
-  ["such a side that is slow", [{ ...silent(4), isUnknown: true }], { leaving: oldHandshake(3), rounds: 4 }, "answer"],
   [
-    "such a side that stays silent",
+    "such a branch that is slow",
+    [{ ...silent(4), isUnknown: true }],
+    { leaving: oldHandshake(3), rounds: 4 },
+    "answer",
+  ],
+  [
+    "such a branch that stays silent",
     [{ ...silent(4), isUnknown: true }],
     { leaving: oldHandshake(3), rounds: 5 },
     "reopen",
   ],
-  ["such a side that is off", [silent(4)], { leaving: oldHandshake(3), rounds: 1 }, "reopen"],
+  ["such a branch that is off", [silent(4)], { leaving: oldHandshake(3), rounds: 1 }, "reopen"],
   [
     "a recovered cluster, after its removal",
     [reportOf(recoveredHandshake(2))],
@@ -140,7 +145,7 @@ test.each([
     { removed: aheadHandshake(3) },
     "salvage",
   ],
-  ["a side that lacks its writes", [reportOf(recoveredHandshake(4))], { leaving: aheadHandshake(3) }, "reopen"],
+  ["a branch that lacks its writes", [reportOf(recoveredHandshake(4))], { leaving: aheadHandshake(3) }, "reopen"],
 ])("start with %s", (_, reports, more, expected) => {
   const action = decideWithPeers({
     condition: "empty",
@@ -155,15 +160,15 @@ test.each([
 
 test.each([
   ["empty machines", [waiting(2), waiting(3)], "bootstrap"],
-  ["a silent machine that is no contact", [waiting(2), waiting(3), silent(4)], "bootstrap"],
-  ["a silent contact", [waiting(2), silent(3)], "silent"],
-  ["a silent contact of a machine", [waiting(2, { peers: [urlOf(1)] }), waiting(3), silent(1)], "silent"],
+  ["a silent machine that is no seed peer", [waiting(2), waiting(3), silent(4)], "bootstrap"],
+  ["a silent seed peer", [waiting(2), silent(3)], "silent"],
+  ["a silent seed peer of a machine", [waiting(2, { peers: [urlOf(1)] }), waiting(3), silent(1)], "silent"],
   [
-    "a silent contact of a further machine",
+    "a silent seed peer of a further machine",
     [waiting(2, { peers: [urlOf(4)] }), waiting(4, { peers: [urlOf(1)] }), silent(1)],
     "silent",
   ],
-  ["a silent contact that is given up", [waiting(2, { peers: [urlOf(9)] }), waiting(3), silent(9)], "bootstrap"],
+  ["a silent seed peer that is evicted", [waiting(2, { peers: [urlOf(9)] }), waiting(3), silent(9)], "bootstrap"],
   [
     "a machine that answers under another name",
     [waiting(2, { peers: [urlOf(1)], peerUrls: [urlOf(1)] }), silent(1)],
@@ -175,7 +180,7 @@ test.each([
     "bootstrap",
   ],
   [
-    "renamed machines that are all contacts of a cluster",
+    "renamed machines that are all seed peers of a cluster",
     [waiting(2, { name: "x" }), waiting(3, { name: "y" }), member(1, calling(2, 3))],
     "exists",
   ],
@@ -190,13 +195,13 @@ test.each([
     "former-cluster",
   ],
   [
-    "the removed only contact of a cluster",
+    "the removed only seed peer of a cluster",
     [waiting(2), waiting(3), member(5, calling(2), { members: listed(5) })],
     "former-cluster",
   ],
   ["a damaged machine", [waiting(2), waiting(3, { condition: "damaged" })], "not-empty"],
   ["a machine with the files of a former member", [waiting(2), waiting(3, { condition: "ended" })], "not-empty"],
-  ["a member that only a contact knows", [waiting(2), waiting(3), member(1)], "exists"],
+  ["a member that only a seed peer knows", [waiting(2), waiting(3), member(1)], "exists"],
   ["etcd", [etcd(2), silent(3)], "exists"],
   ["two clusters", [member(2), member(3, { clusterId: 8n })], "two-clusters"],
   ["only standbys", [2, 3].map((n) => waiting(n, { isStandby: true })), "only-standbys"],
@@ -231,7 +236,7 @@ test.each([
   ).toBe(expected);
 });
 
-test("init replaces an earlier pledge first at the machine that could decide it", () => {
+test("init replaces an earlier reservation first at the machine that could decide it", () => {
   const earlier = { ...reservation, initialMembers: [named(2)], spares: [named(1)] };
   const { machines } = initOfAll([1, 2].map((n) => waiting(n, { reservation: earlier })));
   expect(machines.map(({ name }) => name)).toEqual(["m2", "m1"]);
@@ -256,9 +261,9 @@ test.each([
   ["a member that only a survivor reaches", [member(1, {}, { connected: [2n] })], "hidden"],
   ["another recovery", [member(1, {}, { recoversFrom: 2n })], "running"],
   ["two clusters", [member(1), member(2, { clusterId: 8n })], "choose"],
-  ["two sides", [aheadHandshake(1), recoveredHandshake(4)].map((one) => reportOf(one)), "choose"],
+  ["two branches", [aheadHandshake(1), recoveredHandshake(4)].map((one) => reportOf(one)), "choose"],
   [
-    "a member that has stopped for another side",
+    "a member that has stopped for another branch",
     [reportOf(aheadHandshake(1, { branch: { isStopped: true } }))],
     "choose",
   ],
@@ -287,7 +292,7 @@ test.each([
 const serving = { isConfirmed: true, members: listed(1, 2) };
 
 test.each([
-  ["a contact that lists it", member(1), {}, "greet"],
+  ["a seed peer that lists it", member(1), {}, "greet"],
   ["a quorum without it", leader(1, serving), {}, "ended"],
   ["a quorum without it, while it has a leader", leader(1, serving), { hasLeader: true }, "none"],
   ["a list without it that no quorum confirms", member(1, {}, { members: listed(1, 2) }), {}, "none"],

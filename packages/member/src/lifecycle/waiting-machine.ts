@@ -54,7 +54,7 @@ function callerUrlsIn(question: ParsedRequest | undefined): readonly string[] {
 }
 
 export class WaitingMachine implements WaitingHost {
-  reason = "It is asking its contacts.";
+  reason = "It is asking its seed peers.";
   /** Only `quorate start` has them. */
   readonly reservations: Reservations | undefined;
   readonly directory: WatchedDirectory;
@@ -102,7 +102,7 @@ export class WaitingMachine implements WaitingHost {
   /** Opens the ports, unless they are open. */
   async listen(): Promise<void> {
     if (this.#listening !== undefined) return;
-    // `quorate init` must learn the contacts from the first report on.
+    // `quorate init` must learn the seed peers from the first report on.
     this.#seedPeers = (await this.#ports.peers?.seedPeers()) ?? [];
     this.#listening = await this.#ports.listen?.(this);
   }

@@ -22,10 +22,10 @@ export const formerClusterAdvice = (url: string): string =>
 function noClusterText(peerUrls: readonly string[], reports: readonly At[]): string {
   const caller = formerCluster(peerUrls, reports);
   if (caller !== undefined)
-    return `No contact knows a cluster, but one has this machine in its --peers. ${formerClusterAdvice(caller.url)}`;
+    return `No seed peer knows a cluster, but one has this machine in its --peers. ${formerClusterAdvice(caller.url)}`;
   if (podAt(peerUrls) !== undefined)
-    return "No contact knows a cluster. Pods that do not run yet may have its data, so start all pods first. With the Helm chart, only its job founds or restores a cluster; read the log of that job. Without the chart, run `quorate init` once, with the name of each pod in --peers.";
-  return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. If a member runs at a contact that does not answer, check its --initial-advertise-peer-urls. To found a new cluster, run `quorate init` once, with the same --peers.";
+    return "No seed peer knows a cluster. Pods that do not run yet may have its data, so start all pods first. With the Helm chart, only its job bootstraps or restores a cluster; read the log of that job. Without the chart, run `quorate init` once, with the name of each pod in --peers.";
+  return "No seed peer knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. If a member runs at a seed peer that does not answer, check its --initial-advertise-peer-urls. To bootstrap a new cluster, run `quorate init` once, with the same --peers.";
 }
 
 function needText(options: MemberOptions, need: Need, reports: readonly At[]): string {
@@ -35,17 +35,17 @@ function needText(options: MemberOptions, need: Need, reports: readonly At[]): s
     case "init":
       return noClusterText(advertisePeerUrls, reports);
     case "quorum":
-      return "No contact has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
+      return "No seed peer has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
     case "newer-key":
       return outdatedKeyText(options, need);
     case "peer-url":
       return loopbackAdvice(need.url);
     case "answer":
-      return "It asks the other side of its cluster for a place.";
+      return "It asks the other branch of its cluster to admit it.";
     case "salvage":
       return "This member was removed, but its files hold writes that the cluster lacks. `quorateutl salvage` makes a backup of them. To join without them, move the data directory away.";
     case "one-cluster":
-      return `The contacts belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
+      return `The seed peers belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
     case "own-member":
       return `All members that answer run etcd or an earlier release, which add no machine by themselves. Upgrade one of them, or run \`${shellCommand("quoratectl", "member", "add", name, `--peer-urls=${urls}`)}\` for an empty directory.`;
     case "operator":

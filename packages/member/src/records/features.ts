@@ -48,7 +48,7 @@ export const features: Readonly<Record<Feature, FeatureRule>> = {
     // Clusters with a high --max-request-bytes rely on such writes, also while a member is down.
     isInUse: () => true,
   },
-  // Only the leader proposes these entries. It checks the cards of the members instead of asking them.
+  // Only the leader proposes these entries. It checks the handshakes of the members instead of asking them.
   operations: { description: "joint changes of members", isImpliedBy: () => false, isInUse: () => false },
   "extra-voters": {
     description: "pending voters above --max-learners",

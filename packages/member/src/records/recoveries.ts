@@ -1,4 +1,4 @@
-/** The rows that tell how an operator has continued this history, and which other histories the operator has dropped. */
+/** The rows that tell how an operator has continued this timeline, and which other timelines the operator has dropped. */
 import { type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { type OwnRow, type OwnState, restoredFromKey, type Span } from "@quorate/state";
 import * as v from "valibot";
@@ -28,10 +28,10 @@ export interface RecoveryRecord {
   readonly survivors: readonly MemberId[];
 }
 
-/** `at`: the own history has contained the choice since this entry, or a later one. */
+/** `at`: the own timeline has contained the choice since this entry, or a later one. */
 export type DropRecord = DroppedLog & { readonly at: LogIndex };
 
-/** The cluster and the revision of the backup from which a history was restored. */
+/** The cluster and the revision of the backup from which a timeline was restored. */
 export interface Ancestor {
   readonly clusterId: bigint;
   readonly revision: number;
@@ -42,7 +42,7 @@ export interface Ancestor {
 const recoveryKey = "recovery";
 const dropsKey = "drops";
 const evictedPeersKey = "given-up";
-/** Each card has them. A member that only an older one covers waits for a new choice. */
+/** Each handshake has them. A member that only an older one covers waits for a new choice. */
 const dropsMax = 6;
 
 export const recoveryRecordSchema: JsonSchema<RecoveryRecord> = object({

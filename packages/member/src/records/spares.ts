@@ -5,7 +5,7 @@
  * spare/<id>     it has joined as a spare, or has lost its vote. Other learners were added as learners, and stay so
  * pinned/<id>    "voter" or "learner": the role that an operator has chosen
  * pinned-term    the term of a leader that an operator has chosen
- * stopping/<id>  the badge of a process that stops in order, and the end of the log when it said so
+ * stopping/<id>  the run ID of a process that shuts down gracefully, and the end of the log when it said so
  * ```
  */
 import { actionOf, type MemberEdit } from "@quorate/api";
@@ -31,7 +31,7 @@ export const stoppingRow = (id: MemberId, runId: string, index: number): OwnRow 
   value: `${runId} ${index}`,
 });
 
-/** Returns the index at which this process has announced its stop. The next one has another badge, so the row can stay. */
+/** Returns the index at which this process has announced its stop. The next one has another run ID, so the row can stay. */
 export function stopIndexOf({ own }: Machine, id: MemberId, runId: string | undefined): number | undefined {
   const [stored, index] = own.get(stoppingKey(id))?.split(" ") ?? [];
   return stored !== undefined && stored === runId ? Number(index) : undefined;
@@ -41,14 +41,14 @@ export function isPinned({ membership, own }: Machine, id: MemberId): boolean {
   return own.get(pinnedKey(id)) === (membership.get(id)?.isLearner === true ? "learner" : "voter");
 }
 
-/** Tells whether a member with this start line is a spare or a standby, and so serves clients without a vote. */
+/** Tells whether a member with this start mode is a spare or a standby, and so serves clients without a vote. */
 export function isSpareWith(machine: Machine, id: MemberId, reserve: Reserve | undefined): boolean {
   if (reserve === undefined || machine.membership.get(id)?.isLearner !== true || isPendingVoter(machine, id))
     return false;
   return reserve === "standby" || machine.own.get(memberKey(spareKind, id)) !== undefined;
 }
 
-/** The same by the start line that the member has published. Until then, the way in which it has joined counts. */
+/** The same by the start mode that the member has published. Until then, the way in which it has joined counts. */
 export function isSpare(machine: Machine, id: MemberId): boolean {
   const member = machine.membership.get(id);
   if (member?.isLearner !== true) return false;

@@ -212,7 +212,7 @@ export class TestCluster {
     return !this.#cuts.has(`${from.name}>${to.name}`);
   }
 
-  /** Programs that announce no features have no cards either. */
+  /** Programs that announce no features have no handshakes either. */
   #runIdOf({ member, program }: Node): string | undefined {
     return program.features === undefined ? undefined : member?.identity.runId;
   }

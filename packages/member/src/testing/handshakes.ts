@@ -1,4 +1,4 @@
-/** Cards of members whose histories part after entry 10. */
+/** Handshakes of members whose timelines part after entry 10. */
 import type { Span } from "@quorate/state";
 import type { Handshake } from "../asking/handshake.ts";
 import { type Branch, unknownBranch } from "../asking/branch.ts";
@@ -77,7 +77,7 @@ export const restoredHandshake = (n: number, { branch = {}, ...more }: Changes =
     branch: { members: membersOf(2, 3), seedPeers: [urlOf(1)], ...branch },
   });
 
-/** The choice of an operator who has seen this card. */
+/** The choice of an operator who has seen this handshake. */
 export const dropOf = ({ clusterId, bootstrapIndex, revision, spans }: Handshake, more = {}) => ({
   clusterId,
   bootstrapIndex,

@@ -137,9 +137,9 @@ export class ScriptedLeader {
       ownEntry: (rows: readonly OwnRow[]) => encodeOwnChange({ rows }),
     });
     const beginSuccession = (mayLead?: (id: MemberId) => boolean): MemberId | undefined => {
-      const heirs = membership.confState().voters.filter((id) => id !== this.context.localId && mayLead?.(id));
-      if (heirs.length > 0) this.transfers.push(this.#names(heirs));
-      return heirs[0];
+      const successors = membership.confState().voters.filter((id) => id !== this.context.localId && mayLead?.(id));
+      if (successors.length > 0) this.transfers.push(this.#names(successors));
+      return successors[0];
     };
     this.driver = new OperationDriver(this.context, log, readiness as Readiness, { beginSuccession });
     const snapshots = { progressOf: (id: MemberId) => this.sentBytes.get(this.#nameOf(id)) };

@@ -64,7 +64,7 @@ export class Site extends TestCluster {
     await this.settle(Promise.all(ready));
   }
 
-  /** Stops these members in order, and at the same time. */
+  /** Shuts these members down gracefully, and at the same time. */
   async stop(...names: string[]): Promise<void> {
     const stop = async (node: Node): Promise<void> => {
       const member = node.running;

@@ -20,13 +20,13 @@ test.each([
   ["three; wipe m1; replace m2", /unhealthy cluster/],
   ["one start; grow; overwrite m1 copy-2", /m1: this member is fenced/],
   ["three start; recover m1 slowly", /the command has failed: m2 .* a missing member is back/],
-  ["three start; damage-log m1", /m1: set the old files of this member aside/],
-  ["three start; recover m1 twice", /m3: set the old files of this member aside/],
+  ["three start; damage-log m1", /m1: quarantined the old files of this member/],
+  ["three start; recover m1 twice", /m3: quarantined the old files of this member/],
   ["three start; put-back m1 copy-1 without m2; recover m1 m3", /recover: trust-copy from m3/],
   ["three start; replace m1; boot m1", /was removed, and stays out/],
   ["grown start; move m1; boot m1 without m2", /m1 stops serving: This member has moved to/],
   ["grown start; move m1; boot m1 without m3", /m1 stops serving: This member has moved to/],
-  ["grown start; put-back m1 copy-0 without m2; recover m2", /m1: set the old files of this member aside/],
+  ["grown start; put-back m1 copy-0 without m2; recover m2", /m1: quarantined the old files of this member/],
   ["grown start; move m2 without m3; move m3 without m4", /m1, m4, m5 acknowledge/],
 ])("the story '%s' ends with one cluster that serves, and needs no advice", async (text, line) => {
   const lines = [];
@@ -78,14 +78,17 @@ async function timelineOf(text, kind) {
 }
 
 test.each([
-  ["standby start; idle-drill m4", /m1: set the old files/],
-  ["standby start; drill m4; keep m1", /m4: this member stops serving.*had 2 writes.*a jump, .*m4: set the old files/s],
-  ["standby start; drill m4; keep m4", /a jump, and the other branch has w3,w4,w5.*m1: set the old files/s],
+  ["standby start; idle-drill m4", /m1: quarantined the old files/],
+  [
+    "standby start; drill m4; keep m1",
+    /m4: this member stops serving.*had 2 writes.*a jump, .*m4: quarantined the old files/s,
+  ],
+  ["standby start; drill m4; keep m4", /a jump, and the other branch has w3,w4,w5.*m1: quarantined the old files/s],
   ["standby start; split m4; keep m4", /m1: this member stops serving.*no jump, and the other branch has w3,w4,w3/s],
-  ["standby start; split m4; keep m4 without m1", /all members are on.*m1: set the old files/s],
+  ["standby start; split m4; keep m4 without m1", /all members are on.*m1: quarantined the old files/s],
   ["three start; split-removed m3; keep m1", /m3: this member stops serving.*m3: .*stays out/s],
-  ["three start; init-from m2 m3; keep m2", /the other branch has w2\n.*m1: set the old files/s],
-  ["three start; init-from m2 m3; keep m1", /the other branch has w3,w3\n.*m2: set the old files/s],
+  ["three start; init-from m2 m3; keep m2", /the other branch has w2\n.*m1: quarantined the old files/s],
+  ["three start; init-from m2 m3; keep m1", /the other branch has w3,w3\n.*m2: quarantined the old files/s],
   ["standby start; split m4; keep m1 slowly", /other branch has w5,w6\n.*other branch has w5,w6,w7\n/s],
   ["three start; clone m1", /x1: this directory has started at another address/],
   ["three start; namesake m1", /x1: .*has been silent for replace-after/],
