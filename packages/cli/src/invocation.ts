@@ -14,6 +14,9 @@ export interface FlagContext {
 export const badArgs = (message: string, advice?: string): CommandError =>
   new CommandError(Exit.badArgs, message, advice);
 
+/** It has no separators of thousands, because scripts read these numbers. */
+export const keysText = (count: number): string => `${count} ${count === 1 ? "key" : "keys"}`;
+
 export function throwWithAdvice(error: unknown): never {
   throw error instanceof KeysError ? new CommandError(Exit.error, escapeControls(error.message), error.advice) : error;
 }

@@ -25,7 +25,9 @@ function planOf(client, prefix, pairs, more = {}) {
 const importAll = async (client, prefix, file) => applyPlan(client, await planOf(client, prefix, file), "import");
 
 async function exported(client, prefix, revision, parts = []) {
-  await exportKeys(client, bytes(prefix), revision, { write: async (part) => void parts.push(part) });
+  await exportKeys(client, bytes(prefix), revision, {
+    write: async (part) => void parts.push(Buffer.from(part).toString()),
+  });
   return parts.join("");
 }
 
@@ -75,6 +77,22 @@ test(
       "}",
       "",
     ]);
+  }),
+);
+
+test(
+  "an export escapes each ASCII byte so that JSON.parse returns it, also in large values",
+  withMember(async ({ net }) => {
+    const client = net.client();
+    const values = [
+      ...Array.from({ length: 127 }, (_, at) => `a${String.fromCharCode(at + 1)}b`),
+      "x".repeat(900_000),
+      '"'.repeat(900_000),
+    ];
+    await importAll(client, "a/", { ...values });
+    const file = await exported(client, "a/", 0);
+    expect(Object.values(JSON.parse(file))).toEqual(values);
+    expect(file.replaceAll("\n", "")).not.toMatch(/\p{Cc}/u);
   }),
 );
 

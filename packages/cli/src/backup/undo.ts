@@ -1,7 +1,6 @@
 /** undo */
 import { keysInBackup } from "@quorate/backup";
 import { plural } from "@quorate/base";
-import { counted } from "@quorate/doctor/finding";
 import type { Client } from "@quorate/client";
 import {
   allKeys,
@@ -21,7 +20,16 @@ import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
-import { badArgs, expectArguments, writeOutOf, givenRevision, givenText, stepOf, withWork } from "../invocation.ts";
+import {
+  badArgs,
+  expectArguments,
+  writeOutOf,
+  givenRevision,
+  givenText,
+  stepOf,
+  withWork,
+  keysText,
+} from "../invocation.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
 const unconfirmedText = ({ timeoutMs }: Context): string =>
@@ -47,7 +55,7 @@ function rangesOf({ options, args }: Context): RequestRange[] {
 async function withoutRevision(c: Context, client: Client, message: string): Promise<CommandError> {
   const { bursts, first, isComplete } = await lastDeletions(client, rangesOf(c), c.timeoutMs);
   const lines = bursts.map(
-    ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${counted(keys, "key")}`,
+    ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${keysText(keys)}`,
   );
   if (lines.length > 0) {
     lines.unshift("The largest recent deletions there:");
@@ -145,9 +153,5 @@ export async function undo(c: Context): Promise<number> {
     );
   }
   if (left === 0) return Exit.success;
-  throw new CommandError(
-    Exit.incomplete,
-    `skipped ${counted(left, "key")}`,
-    "The lines with `skip` name them, and say why.",
-  );
+  throw new CommandError(Exit.incomplete, `skipped ${keysText(left)}`, "The lines with `skip` name them, and say why.");
 }

@@ -1,10 +1,9 @@
-import { counted } from "@quorate/doctor/finding";
 import { exportKeys, isCompactedError, rangeOfPrefix, readHead } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
-import { expectArguments, givenRevision } from "../invocation.ts";
+import { expectArguments, givenRevision, keysText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
-import { printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
+import { slashWarning, wantsJson, withProgress } from "./output.ts";
 
 export async function exportPrefix(c: Context): Promise<number> {
   const { io } = c;
@@ -22,7 +21,10 @@ export async function exportPrefix(c: Context): Promise<number> {
     exportKeys(client, prefix, revision, {
       // On a terminal, the output itself shows the progress.
       ...(io.isOutputTerminal ? {} : progress),
-      write: (text) => printAll(io, [text]),
+      write: (bytes) => {
+        io.out(bytes);
+        return io.drained();
+      },
       onKey: (key) => void (warning ??= slashWarning(prefix, key)),
     }),
   ).catch((error: unknown) => {
@@ -34,7 +36,7 @@ export async function exportPrefix(c: Context): Promise<number> {
   });
   if (warning !== undefined) io.err(warning);
   if (!isImportable) io.err("Warning: this file is above the size limit of import. Export narrower prefixes.\n");
-  const leftOut = leased === 0 ? "" : ` Left out ${counted(leased, "key")} with a lease.`;
-  io.err(`Exported ${counted(keys, "key")} at revision ${revision}.${leftOut}\n`);
+  const leftOut = leased === 0 ? "" : ` Left out ${keysText(leased)} with a lease.`;
+  io.err(`Exported ${keysText(keys)} at revision ${revision}.${leftOut}\n`);
   return Exit.success;
 }

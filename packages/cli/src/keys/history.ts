@@ -1,5 +1,5 @@
 import { escapeControls, leaseHex } from "@quorate/base";
-import { type Authorship, counted, findAuthors } from "@quorate/doctor";
+import { type Authorship, findAuthors } from "@quorate/doctor";
 import { historyOf, type KeyHistory, keyText, neighboursOf, rangeOfPrefix, valueText } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
@@ -98,7 +98,7 @@ export async function printHistory(c: Context): Promise<number> {
     throw new CommandError(Exit.incomplete, problem, advice);
   }
   if (omitted === 0) return Exit.success;
-  const problem = `left out ${counted(omitted, "older change")}, because the history is larger than 256 MiB`;
+  const problem = `left out the older changes (${omitted}), because the history is larger than 256 MiB`;
   throw new CommandError(
     Exit.incomplete,
     problem,

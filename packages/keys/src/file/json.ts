@@ -1,5 +1,5 @@
 /** Parses JSON, which may have comments. `JSON.parse` would drop repeated names, and change the spelling of numbers. */
-import { checkCount, checkDepth, type FileNode, KeyFileError, textNode } from "./tree.ts";
+import { checkCount, checkDepth, type FileNode, KeyFileError, syntaxError, textNode } from "./tree.ts";
 
 const problems: Readonly<Record<string, string>> = {
   InvalidSymbol: "a text lacks its double quotes",
@@ -48,8 +48,10 @@ export async function parseJsonTree(text: string): Promise<FileNode[]> {
       const spelling = typeof value === "string" ? value : text.slice(offset, offset + length);
       add(value === null ? { kind: "null", line: row + 1 } : textNode(spelling, row + 1));
     },
-    onError: (code, _offset, _length, row) => {
-      throw new KeyFileError(
+    onError: (code, offset, _length, row) => {
+      throw syntaxError(
+        text,
+        offset,
         row + 1,
         `invalid JSON: ${problems[printParseErrorCode(code)] ?? "a number is malformed"}`,
       );

@@ -27,6 +27,7 @@ test.each([
   ["UTF-16 of PowerShell", utf16('{"a": "1"}\r\n'), "a=1"],
   ["big-endian UTF-16", utf16("a: 1\r\n").swap16(), "a=1"],
   ["a block text with CRLF", "a: |\r\n  x\r\n  y\r\nb: 'null' # z\r\n", "a=x\ny\n b=null"],
+  ["double quotes in YAML", 'a: &x "1\\t\n  2" # c\nb: *x\nc: !!binary "/w=="\nd: ""', "a=1\t 2 b=1\t 2 c=\xff d="],
   ["anchors", "a: &pool 007\nb: *pool", "a=007 b=007"],
   ["several documents", "---\nb: 2\n---\n\ufeffa: 1\n...\n---\n", "a=1 b=2"],
   ["only comments", "# nothing\n", ""],
@@ -63,6 +64,9 @@ test.each([
   ['{"a": null}', 'line 1: "a" has no value'],
   ["a: 1\ncolour: #fff", 'line 2: "colour" has no value'],
   ["a: !secret x", "line 1: a value that begins with ! is a tag"],
+  ['a: "1"\nb: "C:\\data"', "line 2: invalid YAML: Invalid escape"],
+  ['a: "1"\nb: "2', "line 2: invalid YAML: Missing closing"],
+  ['a: "long value"\nb: "2" x', "line 2: invalid YAML"],
   ["a: *b", "line 1: an alias has no anchor"],
   ["a: 1\nb: c: d", "line 2: invalid YAML"],
   ["[a]: 1\n", "line 1: invalid JSON"],
@@ -76,6 +80,14 @@ test.each([
   [utf16("a: 12").subarray(0, -1), "line 1: the file ends in the middle of a character"],
 ])("a bad key file is refused with its line (row %#)", async (file, message) => {
   await expect(read(file)).rejects.toThrow(message);
+});
+
+test.each([
+  ["```yaml\na: 1\n```\n", "Markdown"],
+  ["a:\u00a01\nb: 2\n", "no-break space"],
+  ['{\n\u00a0"a": "1"}', "no-break space"],
+])("the error for the pasted text %j names its cause", async (file, cause) => {
+  await expect(read(file)).rejects.toMatchObject({ advice: expect.stringContaining(cause) });
 });
 
 test("the extension of a key file decides between JSON and YAML", async () => {

@@ -27,6 +27,17 @@ export class KeyFileError extends KeysError {
   }
 }
 
+/** Returns the error for broken syntax. It names the traces of a copy from a web page, which parsers do not know. */
+export function syntaxError(text: string, offset: number, line: number, problem: string): KeyFileError {
+  const [row = ""] = text.slice(text.lastIndexOf("\n", offset - 1) + 1).split("\n", 1);
+  if (row.includes("```")) return new KeyFileError(line, problem, "Remove the lines with ``` of Markdown.");
+  return new KeyFileError(
+    line,
+    problem,
+    row.includes("\u00a0") ? "The line has a no-break space (U+00A0)." : undefined,
+  );
+}
+
 export const splitAdvice = "Export and import narrower prefixes, one file each.";
 export const nestingAdvice =
   'Write one name for each key, such as "flags/beta". If the structure is one value, write it as a string.';
