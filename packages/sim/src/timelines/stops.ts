@@ -24,9 +24,11 @@ function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
   );
 }
 
-/** Whether the member has no writes, and another cluster has run a member with its name and URL, but another ID. */
+/** Whether another cluster has run a member with its name and URL, but another ID, and it has no writes or is alone. */
 function isClaimedByName({ clusterId, machine, options }: Member, { member: rival }: SimNode): boolean {
-  if (rival === undefined || rival.clusterId === clusterId || machine.store.revision > 1) return false;
+  if (rival === undefined || rival.clusterId === clusterId) return false;
+  const voters = machine.membership.list().filter(({ isLearner }) => !isLearner);
+  if (machine.store.revision > 1 && voters.length > 1) return false;
   const started = rival.machine.membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
   return started.some(
     ({ id, name, peerUrls }) =>
