@@ -8,7 +8,7 @@ test.each([
   ["is back", "healthy", 0, { atMs: 99_000, down: exact(5) }, undefined],
   ["has never started", "unstarted", -1, undefined, undefined],
   ["has a known last contact", "unreachable", 60_000, undefined, exact(40_000)],
-  ["was down at the first look", "unreachable", -1, undefined, atLeast(100_000)],
+  ["was down at the first observation", "unreachable", -1, undefined, atLeast(100_000)],
   ["answers, but has no leader", "unreachable", 0, undefined, atLeast(100_000)],
   ["has just failed", "unreachable", -1, { atMs: 99_000, down: undefined }, exact(100_000)],
   ["has failed while no page was open", "unreachable", -1, { atMs: 9000, down: undefined }, atLeast(100_000)],

@@ -101,7 +101,7 @@ export interface Point {
 
 export interface Health {
   readonly findings: readonly Finding[];
-  /** Some faults need another look. */
+  /** Some faults need another observation. */
   readonly isSettled: boolean;
   readonly revision: number;
   readonly space: readonly SpaceRow[];

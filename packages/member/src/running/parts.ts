@@ -21,7 +21,7 @@ import { LeaseRequests } from "./leases/lease-requests.ts";
 import { Lessor } from "./leases/lessor.ts";
 import { SeedPeerWatch } from "./seed-peers/seed-peer-watch.ts";
 import { RecoveryOrders } from "./membership/recovery-orders.ts";
-import { LogWriter } from "./applying/log-writer.ts";
+import { WalWriter } from "./applying/wal-writer.ts";
 import { Loop, type LoopParts } from "./loop/loop.ts";
 import { Decisions } from "./operations/decisions.ts";
 import { OperationDriver } from "./operations/driver.ts";
@@ -85,7 +85,7 @@ export class MemberParts implements LoopParts {
   readonly clusterVersion: ClusterVersionMonitor;
   readonly downgrade: DowngradeMonitor;
   readonly selfRemoval: SelfRemoval;
-  readonly writer: LogWriter;
+  readonly writer: WalWriter;
   readonly loop: Loop;
 
   constructor(options: MemberOptions, ports: MemberPorts, storage: Storage, link: PeerLink, listener: PartsListener) {
@@ -159,7 +159,7 @@ export class MemberParts implements LoopParts {
     this.clusterVersion = new ClusterVersionMonitor(context, this.requests);
     this.downgrade = new DowngradeMonitor(context, this.requests);
     this.selfRemoval = new SelfRemoval(context, listener);
-    this.writer = new LogWriter(context, (token, messages) => this.loop.onDurable(token, messages));
+    this.writer = new WalWriter(context, (token, messages) => this.loop.onDurable(token, messages));
     this.loop = new Loop(this);
   }
 }

@@ -13,7 +13,7 @@ import { ForwardedProposals } from "../requests/forwarded-proposals.ts";
 import type { LeaderMonitor } from "../elections/leader-monitor.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import type { Lessor } from "../leases/lessor.ts";
-import type { LogWriter } from "../applying/log-writer.ts";
+import type { WalWriter } from "../applying/wal-writer.ts";
 import type { OperationDriver } from "../operations/driver.ts";
 import type { PeerUpdater } from "../membership/peer-updater.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -25,7 +25,7 @@ import type { Snapshots } from "../snapshots/snapshots.ts";
 export interface LoopParts {
   readonly context: RunningContext;
   readonly requests: Requests;
-  readonly writer: LogWriter;
+  readonly writer: WalWriter;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
   readonly changes: ChangeQueue;

@@ -3,7 +3,7 @@ import type { Message, Ready, Snapshot } from "@quorate/raft";
 import type { Applier } from "../applying/applier.ts";
 import type { MemberContext } from "../context.ts";
 import type { Effect } from "../applying/effects.ts";
-import type { LogWriter } from "../applying/log-writer.ts";
+import type { WalWriter } from "../applying/wal-writer.ts";
 import type { Snapshots } from "./snapshots.ts";
 
 /** A durable batch of Raft's output. Raft learns that it is durable when the installation is complete. */
@@ -16,7 +16,7 @@ export interface DelayedBatch {
 /** The parts of the member that an installation uses. */
 export interface InstallParts {
   readonly context: MemberContext;
-  readonly writer: LogWriter;
+  readonly writer: WalWriter;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
 }

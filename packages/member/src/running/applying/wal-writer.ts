@@ -17,10 +17,10 @@ interface Written {
 }
 
 /**
- * Writes the log with group commit. Each batch is written to the file at once. One sync covers all batches that were
- * written before it started. Later batches wait for the next sync.
+ * Writes the WAL with group commit. Each batch is written to the file at once. One fsync covers all batches that were
+ * written before it started. Later batches wait for the next fsync.
  */
-export class LogWriter {
+export class WalWriter {
   readonly #context: Pick<MemberContext, "clock" | "fail" | "observer" | "storage">;
   readonly #onDurable: OnDurable;
   readonly #written: Written[] = [];
@@ -35,21 +35,21 @@ export class LogWriter {
 
   /** Writes the entries and the hard state of `ready`. Its snapshot, if any, must be saved before. */
   append(ready: Ready): void {
-    invariant(!this.#failed, "the log is written after it has failed");
+    invariant(!this.#failed, "the WAL is written after it has failed");
     if (ready.hardState !== undefined || ready.entries.length > 0)
       this.#context.storage.wal.append(ready.hardState, ready.entries);
     this.#written.push({ token: ready.token, messages: ready.messagesAfterAppend, mustSync: ready.mustSync });
     if (!this.#syncing) this.#next();
   }
 
-  /** Calls `onSynced` when everything that was written before is durable. Forces a sync if necessary. */
+  /** Calls `onSynced` when everything that was written before is durable. Forces an fsync if necessary. */
   whenSynced(onSynced: () => void): void {
-    invariant(!this.#failed, "the log is synced after it has failed");
+    invariant(!this.#failed, "the WAL is fsynced after it has failed");
     this.#written.push({ token: 0, messages: [], mustSync: true, onSynced });
     if (!this.#syncing) this.#next();
   }
 
-  /** Duration of the current sync, or 0 if there is none. */
+  /** Duration of the current fsync, or 0 if there is none. */
   get syncingForMs(): number {
     return this.#syncing ? this.#context.clock.nowMs() - this.#syncStartedMs : 0;
   }
@@ -75,7 +75,7 @@ export class LogWriter {
     );
   }
 
-  /** Returns the number of batches at the beginning that need no sync. */
+  /** Returns the number of batches at the beginning that need no fsync. */
   #countWithoutSync(): number {
     let count = 0;
     while (count < this.#written.length && !(this.#written[count] as Written).mustSync) count += 1;
