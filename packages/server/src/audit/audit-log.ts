@@ -2,7 +2,7 @@
  * Turns changes into the JSON lines of `--audit-log`. Each line is built from the fields that are named here, so no
  * value and no password can appear.
  */
-import { decodeDeleteRangeRequest, decodeLeaseRevokeRequest } from "@quorate/api";
+import { decodeCommitted, readDeleteRangeRequest, readLeaseRevokeRequest } from "@quorate/api";
 import { bytesOfText, hexId, isUtf8, leaseHex, type LogIndex, utf8Decode } from "@quorate/base";
 import type { ApplyListener, Author, Member } from "@quorate/member";
 import { decodeKeyValue } from "@quorate/mvcc";
@@ -55,8 +55,11 @@ type Row = readonly [operation: string, fieldsOf?: (body: Uint8Array) => Fields]
 const keyRequests: Readonly<Partial<Record<number, Row>>> = {
   [RequestKind.put]: ["put"],
   [RequestKind.txn]: ["txn"],
-  [RequestKind.deleteRange]: ["delete", (body) => rangeFields(decodeDeleteRangeRequest(body))],
-  [RequestKind.leaseRevoke]: ["lease-revoke", (body) => ({ lease: leaseHex(decodeLeaseRevokeRequest(body).id) })],
+  [RequestKind.deleteRange]: ["delete", (body) => rangeFields(decodeCommitted(readDeleteRangeRequest, body))],
+  [RequestKind.leaseRevoke]: [
+    "lease-revoke",
+    (body) => ({ lease: leaseHex(decodeCommitted(readLeaseRevokeRequest, body).id) }),
+  ],
 };
 
 /** These get a line unless they were refused. */
