@@ -9,7 +9,7 @@ const denials: ReadonlySet<string> = new Set(["permissionDenied", "userEmpty", "
 export const isDenial = (error: unknown): boolean => error instanceof KvError && denials.has(error.code);
 
 export interface MemberRequest<Response> {
-  send(caller: Caller): Promise<Response>;
+  readonly send: (caller: Caller) => Promise<Response>;
   /** The reason for a member that does not know the method. */
   readonly unsupported: string;
   readonly signal?: AbortSignal | undefined;

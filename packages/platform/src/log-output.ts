@@ -1,8 +1,9 @@
 /** One target of log lines. The audit thread imports only this module. */
+import { constants, openSync, statSync } from "node:fs";
 import { RotatingFile, type Rotation } from "./rotating-file.ts";
 import { Appender } from "./small-files.ts";
 
-export { Appender, type Rotation };
+export type { Rotation };
 
 export type LogOutput = Pick<Appender, "write" | "close">;
 
@@ -11,4 +12,12 @@ export function openLogOutput(name: string, rotation?: Rotation): LogOutput {
   if (name === "stdout") return new Appender(1);
   if (name === "stderr" || name === "default" || name === "systemd/journal") return new Appender(2);
   return rotation === undefined ? new Appender(name) : new RotatingFile(name, rotation);
+}
+
+/** Like `openLogOutput`, but a write to a full FIFO or device fails with `EAGAIN`. Only regular files are rotated. */
+export function openNonBlocking(name: string, rotation?: Rotation): LogOutput {
+  const info = /^std(out|err)$/.test(name) ? undefined : statSync(name, { throwIfNoEntry: false });
+  if (info === undefined || info.isFile()) return openLogOutput(name, rotation);
+  // With read access, a FIFO opens without a reader, and outlives its readers.
+  return new Appender(openSync(name, (info.isFIFO() ? constants.O_RDWR : constants.O_WRONLY) | constants.O_NONBLOCK));
 }

@@ -1,7 +1,6 @@
 /** The main module of the thread that writes the audit log. Only this thread waits for the target. */
-import { constants, openSync, statSync } from "node:fs";
 import { parentPort, workerData } from "node:worker_threads";
-import { Appender, type LogOutput, openLogOutput, type Rotation } from "@quorate/platform/log-output";
+import { type LogOutput, openNonBlocking, type Rotation } from "@quorate/platform/log-output";
 
 /** The bundle has this module in a file of its own. */
 export const auditThreadFile: string = import.meta.filename;
@@ -24,16 +23,6 @@ const sleeper = new Int32Array(new SharedArrayBuffer(4));
 function errorOf(thrown: unknown): NonNullable<AuditReply["error"]> {
   const { code, message } = thrown as NodeJS.ErrnoException;
   return { code, message };
-}
-
-/** Node waits for its threads when it exits, so this one must not block on a pipe or a terminal. */
-function open({ auditLog, rotation }: AuditTarget): LogOutput {
-  const info = /^std(out|err)$/.test(auditLog) ? undefined : statSync(auditLog, { throwIfNoEntry: false });
-  if (info === undefined || info.isFile()) return openLogOutput(auditLog, rotation);
-  // With read access, a FIFO opens without a reader, and outlives its readers.
-  return new Appender(
-    openSync(auditLog, (info.isFIFO() ? constants.O_RDWR : constants.O_WRONLY) | constants.O_NONBLOCK),
-  );
 }
 
 function serve(output: LogOutput): void {
@@ -66,7 +55,9 @@ function serve(output: LogOutput): void {
 
 if ((workerData as Partial<AuditTarget> | null)?.auditLog !== undefined) {
   try {
-    serve(open(workerData as AuditTarget));
+    const { auditLog, rotation } = workerData as AuditTarget;
+    // Node waits for its threads when it exits, so this one must not block on a pipe or a terminal.
+    serve(openNonBlocking(auditLog, rotation));
     parentPort?.postMessage({ dropped: 0 } satisfies AuditReply);
   } catch (error) {
     parentPort?.postMessage({ dropped: 0, error: errorOf(error) } satisfies AuditReply);
