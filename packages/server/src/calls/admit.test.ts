@@ -1,4 +1,11 @@
-import { encodeRangeRequest, KvError, MaintenanceMethods, MembershipMethods, TrafficMethods } from "@quorate/api";
+import {
+  AuthorsMethods,
+  encodeRangeRequest,
+  KvError,
+  MaintenanceMethods,
+  MembershipMethods,
+  TrafficMethods,
+} from "@quorate/api";
 import { type LogFields, noMember, toMemberId } from "@quorate/base";
 import { methodOf, type MethodPath, methods } from "@quorate/calls";
 import { Metadata } from "@quorate/grpc";
@@ -48,10 +55,11 @@ test("each route of a member passes admit before its handler runs", async () => 
   expect(missing).toEqual([]);
 });
 
-test("a learner serves only its status, snapshots, samples, the membership service and serializable ranges", () => {
+test("a learner serves only its status, snapshots, samples, authors, the membership service and serializable ranges", () => {
   const admitted = [...methods.values()].filter(({ path }) => refusal({ isLearner: true }, {}, path) === undefined);
   expect(admitted.map(({ path }) => path).sort()).toEqual(
     [
+      AuthorsMethods.find,
       MaintenanceMethods.status,
       MaintenanceMethods.snapshot,
       TrafficMethods.sample,

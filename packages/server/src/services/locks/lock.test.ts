@@ -223,7 +223,9 @@ test("with authentication, a lock call needs a user, and its requests are made a
   await expect(unlock()).rejects.toThrow("user name is empty");
   checkUser.mockReturnValue(undefined);
   await expect(unlock()).rejects.toThrow("request timed out");
-  expect(propose.mock.calls.map(([, , who]) => who)).toEqual([alice]);
+  expect(propose.mock.calls.map(([, , who]) => who)).toEqual([
+    { ...alice, author: expect.objectContaining({ user: "alice", address: "127.0.0.1" }) },
+  ]);
 });
 
 test("the leader of an election is told only to a user who may read all its keys, and refusals have etcd's code", async () => {
