@@ -11,7 +11,7 @@ import {
   fenceKindOf,
   fenceText,
   hasRemark,
-  splitAdvice,
+  splitAtCommands,
   stepTexts,
   withRemark,
 } from "./wire-texts.ts";
@@ -63,7 +63,7 @@ test("an explanation splits into its text and its commands", () => {
   expect(explanation).toBe(
     "Run `quoratectl --endpoints 'http://[::1]:1' defrag` or `quoratectl doctor`, not `quoratectl`.",
   );
-  expect(splitAdvice(explanation)).toEqual([
+  expect(splitAtCommands(explanation)).toEqual([
     "Run `",
     { flags: [{ name: "endpoints", value: "'http://[::1]:1'" }] },
     " defrag` or `",

@@ -89,7 +89,7 @@ const commandStart = /`quoratectl((?: --(?:endpoints|command-timeout) (?:'[^' ]*
  * Splits an explanation into its text and the starts of its commands, which `ctlAdvice` writes. The backtick before a
  * command and the words after its global flags are text.
  */
-export function splitAdvice(explanation: string): (string | AdvisedCommand)[] {
+export function splitAtCommands(explanation: string): (string | AdvisedCommand)[] {
   return explanation.split(commandStart).map((part, at, parts) => {
     if (at % 2 === 0) return at === parts.length - 1 ? part : `${part}\``;
     return { flags: [...part.matchAll(/ --(\S+) (\S+)/g)].map(([, name = "", value = ""]) => ({ name, value })) };

@@ -4,7 +4,7 @@ import { valueOf } from "@quorate/mvcc";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tests/support/scale.ts";
 import type { Member } from "./running/member.ts";
-import { TestCluster } from "./testing/cluster.ts";
+import { MemoryCluster } from "./testing/cluster.ts";
 
 /** Keeps unsynced operations up to a random point, where a write may be torn. */
 function someSurvive(random: SeededRandom): (operation: Unsynced) => boolean | number {
@@ -23,7 +23,7 @@ function someSurvive(random: SeededRandom): (operation: Unsynced) => boolean | n
  */
 async function run(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const cluster = await TestCluster.start(3, { seed, overrides: { snapshotCount: 15, snapshotCatchUpEntries: 3 } });
+  const cluster = await MemoryCluster.start(3, { seed, overrides: { snapshotCount: 15, snapshotCatchUpEntries: 3 } });
   const names = [...cluster.nodes.keys()];
   const pick = <T>(list: readonly T[]): T | undefined =>
     list.length === 0 ? undefined : list[random.below(list.length)];

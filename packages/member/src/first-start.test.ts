@@ -2,19 +2,19 @@ import { DiskError, utf8Encode } from "@quorate/base";
 import { type Unsynced, WatchedDisk } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import type { Member } from "./running/member.ts";
-import { Node, TestCluster } from "./testing/cluster.ts";
+import { Node, MemoryCluster } from "./testing/cluster.ts";
 
 const names = ["m1", "m2", "m3"];
 
-function threeMembers(): { cluster: TestCluster; watched: WatchedDisk[] } {
-  const cluster = new TestCluster();
+function threeMembers(): { cluster: MemoryCluster; watched: WatchedDisk[] } {
+  const cluster = new MemoryCluster();
   const watched = names.map(() => new WatchedDisk());
   for (const [i, name] of names.entries()) cluster.nodes.set(name, new Node(name, watched[i]));
   return { cluster, watched };
 }
 
 /** Starts all members, and checks that they form one cluster. */
-async function expectOneCluster(cluster: TestCluster): Promise<void> {
+async function expectOneCluster(cluster: MemoryCluster): Promise<void> {
   for (const name of names) if (cluster.node(name).member === undefined) await cluster.boot(name, "new", names);
   await cluster.clock.until(() => cluster.leader() !== undefined);
   const leader = cluster.leader();
@@ -129,7 +129,7 @@ test("an interrupted first start is not completed with other members", async () 
 
 test("directories of a first start that was killed are fsynced before the next start acknowledges anything (D09)", async () => {
   for (let at = 1; ; at++) {
-    const cluster = new TestCluster();
+    const cluster = new MemoryCluster();
     const watched = new WatchedDisk();
     cluster.nodes.set("m1", new Node("m1", watched));
     let syncs = 0;
@@ -152,7 +152,7 @@ test("directories of a first start that was killed are fsynced before the next s
 test("a member can join after a power cut at any step of an earlier join", async () => {
   for (const survives of [false, true]) {
     for (let at = 1; ; at++) {
-      const cluster = await TestCluster.start(1);
+      const cluster = await MemoryCluster.start(1);
       const leader = cluster.node("m1").running;
       await cluster.settle(cluster.put(leader, "a", "1"));
       const watched = new WatchedDisk();
@@ -188,7 +188,7 @@ test("a member can join after a power cut at any step of an earlier join", async
 }, 60_000);
 
 test("a joining member that is restarted before it has received any entry knows the other members (S14)", async () => {
-  const cluster = await TestCluster.start(2);
+  const cluster = await MemoryCluster.start(2);
   const leader = cluster.leader() as Member;
   await cluster.clock.advance(6000);
   cluster.nodes.set("m3", new Node("m3"));
@@ -206,7 +206,7 @@ test("a member starts on a disk that is mounted below a file system without fsyn
   watched.onStep = ({ operation, path }) => {
     if (operation === "syncDirectory" && path === "/") throw new DiskError(operation, path, "EINVAL");
   };
-  const cluster = new TestCluster();
+  const cluster = new MemoryCluster();
   cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader);

@@ -7,7 +7,7 @@ import { Snapshotter, Wal } from "@quorate/wal";
 import { expect, test } from "vitest";
 import { tablesOf } from "./data-dir/database.ts";
 import type { Member } from "./running/member.ts";
-import { Node, TestCluster } from "./testing/cluster.ts";
+import { Node, MemoryCluster } from "./testing/cluster.ts";
 import { valueAt } from "./testing/lagging.ts";
 
 const walDir = "/data/member/wal";
@@ -17,7 +17,7 @@ const snapDir = "/data/member/snap";
  * Stops the only member, and changes its files as if it had written `count` entries, terms and revisions. The log only
  * has the snapshot of them.
  */
-async function raiseNumbers(cluster: TestCluster, member: Member, count: number): Promise<void> {
+async function raiseNumbers(cluster: MemoryCluster, member: Member, count: number): Promise<void> {
   const { disk } = cluster.node("m1");
   cluster.node("m1").member = undefined;
   await cluster.settle(member.stop());
@@ -51,7 +51,7 @@ async function raiseNumbers(cluster: TestCluster, member: Member, count: number)
 test("no data is lost in restarts and snapshots when index, term and revision exceed 2^32", async () => {
   const start = 2 ** 32 - 5;
   const overrides = { snapshotCount: 10, snapshotCatchUpEntries: 5 };
-  const cluster = await TestCluster.start(1, { overrides });
+  const cluster = await MemoryCluster.start(1, { overrides });
   await raiseNumbers(cluster, cluster.node("m1").running, start);
   let leader = await cluster.boot("m1");
   for (let restart = 0; restart < 8; restart++) {

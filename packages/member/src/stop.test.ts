@@ -4,12 +4,12 @@ import { WatchedDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import type { Member } from "./running/member.ts";
 import type { MemberOptions } from "./options.ts";
-import { Node, TestCluster } from "./testing/cluster.ts";
+import { Node, MemoryCluster } from "./testing/cluster.ts";
 
 async function oneMember(
   overrides: Partial<MemberOptions> = {},
-): Promise<{ cluster: TestCluster; watched: WatchedDisk; member: Member }> {
-  const cluster = new TestCluster({ overrides });
+): Promise<{ cluster: MemoryCluster; watched: WatchedDisk; member: Member }> {
+  const cluster = new MemoryCluster({ overrides });
   const watched = new WatchedDisk();
   cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1", "new", ["m1"]);
@@ -18,7 +18,7 @@ async function oneMember(
   return { cluster, watched, member };
 }
 
-async function codeOf(cluster: TestCluster, promise: Promise<unknown>): Promise<string> {
+async function codeOf(cluster: MemoryCluster, promise: Promise<unknown>): Promise<string> {
   try {
     await cluster.settle(promise);
     return "accepted";

@@ -1,7 +1,7 @@
 /** What anybody can post to a member, between its own writes and restarts. Its data directory must survive all of it. */
 import { KvError } from "@quorate/api";
 import type { Member, Storage } from "@quorate/member";
-import { databaseOf, TestCluster } from "@quorate/member/testing";
+import { databaseOf, MemoryCluster } from "@quorate/member/testing";
 import { FakeHost, refusalToStep } from "@quorate/peer/testing";
 import type { Message } from "@quorate/raft";
 import { isRemoved, memberName, restart, running, upload } from "../engine/one-member.ts";
@@ -21,7 +21,7 @@ function post(member: Member, message: Message): void {
 /** Up to 1.3 s, or with the highest bit up to 13 s, because leaders do some work only every few seconds. */
 const waitMs = (byte: number): number => (byte % 128) * (byte < 128 ? 10 : 100);
 
-async function perform(cluster: TestCluster, { kind, data }: Step): Promise<void> {
+async function perform(cluster: MemoryCluster, { kind, data }: Step): Promise<void> {
   if (isRemoved(cluster)) await cluster.boot(memberName);
   const member = running(cluster);
   if (kind === Kind.put) cluster.put(member, "key", "value").catch(() => undefined);
@@ -39,7 +39,10 @@ async function perform(cluster: TestCluster, { kind, data }: Step): Promise<void
  * Returns a hash of the keys, or undefined if the revision was compacted. Other state may change after a restart, because
  * more entries can be committed.
  */
-async function keysOf(cluster: TestCluster, revision = 0): Promise<Awaited<ReturnType<Storage["hashKv"]>> | undefined> {
+async function keysOf(
+  cluster: MemoryCluster,
+  revision = 0,
+): Promise<Awaited<ReturnType<Storage["hashKv"]>> | undefined> {
   const result = running(cluster).storage.hashKv(revision);
   return cluster.settle(
     result.catch((error: unknown) => {
@@ -55,7 +58,7 @@ export const posts: Target = {
   mutate: changePosts,
   microsecondsPerByte: 1000,
   run: async (input) => {
-    const cluster = await TestCluster.start(1, { overrides });
+    const cluster = await MemoryCluster.start(1, { overrides });
     for (const step of stepsOf(input, kinds)) await perform(cluster, step);
     await cluster.clock.advance(100);
     const before = isRemoved(cluster) ? undefined : await keysOf(cluster);

@@ -17,7 +17,7 @@ import {
   utf8Encode,
 } from "@quorate/base";
 import { anonymous, type Member } from "@quorate/member";
-import { changedDatabase, databaseOf, TestCluster } from "@quorate/member/testing";
+import { changedDatabase, databaseOf, MemoryCluster } from "@quorate/member/testing";
 import { encodeKeyValue, revisionKey } from "@quorate/mvcc";
 import { messageWith } from "@quorate/peer/testing";
 import { type Message, MessageType } from "@quorate/raft";
@@ -82,7 +82,7 @@ function snapshotFor({ id, term }: Member): Message {
 }
 
 /** Proposes changes of all kinds. Clients may get errors. */
-async function use(cluster: TestCluster): Promise<void> {
+async function use(cluster: MemoryCluster): Promise<void> {
   // A snapshot can name other voters, and then there is no leader without them.
   const hasOthers = (): boolean => running(cluster).machine.membership.list().length !== 1;
   await cluster.clock.until(() => running(cluster).isLeader || hasOthers());
@@ -148,7 +148,7 @@ export const uploads: Target = {
   bytesMax: 1024,
   microsecondsPerByte: 2000,
   run: async (input) => {
-    const cluster = await TestCluster.start(1);
+    const cluster = await MemoryCluster.start(1);
     const before = await databaseOf(cluster);
     const database = await changedDatabase(cluster, before, (batch) => writeRows(batch, rowsOf(input)));
     const isAccepted = await upload(cluster, snapshotIndex, database);

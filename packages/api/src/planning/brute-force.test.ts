@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { scaled } from "../../../../tests/support/index.ts";
 import type { PlanStep } from "../gen/quorate.gen.ts";
-import { add, edit, layout, refusalOf } from "../testing/layouts.ts";
+import { addition, memberEdit, layout, refusalOf } from "../testing/layouts.ts";
 import { makePlan } from "./plan.ts";
 
 type Machine = { readonly zone: string; readonly isHealthy: boolean };
@@ -63,8 +63,8 @@ describe.each([false, true])("the planner against a brute-force search (single s
           const finalSize = size - leaving.length + zones.length;
           if (finalSize === 0 || finalSize > 7 || leaving.length + zones.length === 0) continue;
           const edits = [
-            ...zones.map((zone, at) => add(`n${at}`, zone)),
-            ...leaving.map((name) => edit("remove", name)),
+            ...zones.map((zone, at) => addition(`n${at}`, zone)),
+            ...leaving.map((name) => memberEdit("remove", name)),
           ];
           const machines = new Map<string, Machine>([
             ...before.members.map((one) => [one.name, one] as const),

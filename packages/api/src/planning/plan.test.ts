@@ -1,7 +1,7 @@
 import { toMemberId } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { type MemberEdit, newOperation, newPlan, newPlanStep, type PlanStep } from "../gen/quorate.gen.ts";
-import { add, edit, layout, refusalOf, urlOf } from "../testing/layouts.ts";
+import { addition, memberEdit, layout, refusalOf, peerUrlOf } from "../testing/layouts.ts";
 import { editText, isAddition, resolveEdits } from "./edits.ts";
 import {
   canLoseText,
@@ -17,7 +17,7 @@ import { checkConfiguration, checkTolerance, foreignChange, makePlan, planFor } 
 import { actionOf, asRunning, isKnownPlan, knownEditsOf, stateOfOperation } from "./states.ts";
 import { stepsDone, stepsFor } from "./steps.ts";
 
-const swap = [add("m4", "c"), edit("remove", "m3")];
+const swap = [addition("m4", "c"), memberEdit("remove", "m3")];
 const brief = (steps: readonly PlanStep[]): string[] =>
   steps.map(
     ({ action, canLose, reversible }) => `${action} ${canLose?.members}/${canLose?.zones}${reversible ? "" : " final"}`,
@@ -45,7 +45,7 @@ describe("the planner", () => {
       before: { canLose: { members: 0 }, mustBeUp: ["m1"] },
       after: { canLose: { members: 1 } },
     });
-    expect(() => makePlan(cut, [edit("remove", "m1")])).toThrow(
+    expect(() => makePlan(cut, [memberEdit("remove", "m1")])).toThrow(
       expect.objectContaining({ explanation: expect.stringContaining("m2 and m3 have no connection") }),
     );
   });
@@ -64,13 +64,13 @@ describe("the planner", () => {
 
   test("a leader hands over before the joint change, and inside it if no old voter stays", () => {
     const actions = (words: string): string[] =>
-      makePlan(layout(words), [add("m9"), edit("remove", "m1")]).steps.map(({ action }) => action);
+      makePlan(layout(words), [addition("m9"), memberEdit("remove", "m1")]).steps.map(({ action }) => action);
     expect(actions("- - -").slice(2)).toEqual(["move-leader", "enter-joint", "leave-joint"]);
     expect(actions("-").slice(2)).toEqual(["enter-joint", "move-leader", "leave-joint"]);
   });
 
   test("a replacement with the same name and peer URL removes first", () => {
-    const { steps } = makePlan(layout("a b c!"), [add("m3", "c"), edit("remove", "m3")]);
+    const { steps } = makePlan(layout("a b c!"), [addition("m3", "c"), memberEdit("remove", "m3")]);
     expect(steps.map(({ description }) => description)).toEqual([
       "remove m3",
       "add m3 (new) as a learner",
@@ -81,8 +81,8 @@ describe("the planner", () => {
 
   test("edits that are done give no steps", () => {
     const edits = [
-      { ...add("m4", "c"), id: toMemberId(0x104n) },
-      { ...edit("remove", "m3"), id: toMemberId(0x103n) },
+      { ...addition("m4", "c"), id: toMemberId(0x104n) },
+      { ...memberEdit("remove", "m3"), id: toMemberId(0x103n) },
     ];
     const added = layout("a b c c?");
     const halves = ["", "", "outgoing", "incoming"];
@@ -99,28 +99,28 @@ describe("the planner", () => {
 
   test.each<[string, MemberEdit[], RegExp]>([
     ["a b c", [], /^BAD_EDITS: Give 1 to/],
-    ["a b c", [edit("remove", "m7")], /^MEMBER_NOT_FOUND.*"m7".*m1 \(101\), m2/],
-    ["a b c", [edit("remove", "m3"), edit("demote", "103")], /^BAD_EDITS: Two edits/],
-    ["a b c", [edit("promote", "m3")], /^MEMBER_NOT_LEARNER/],
-    ["a b c?", [edit("demote", "m3")], /^BAD_EDITS.*no vote to lose/],
-    ["a b c", [edit("update", "m3")], /^BAD_EDITS.*no action/],
-    ["a b c", [add("m3", "", urlOf("m4"))], /^NAME_TAKEN.*--remove 103/],
-    ["a b c", [add("m4", "", urlOf("m3"))], /^PEER_URL_EXIST: m3/],
-    ["a b c", [add("m4"), add("m5", "", urlOf("m4"))], /^BAD_EDITS: Two new members/],
-    ["a b c", [add("m4", "", "m4:2380")], /^MEMBER_BAD_URLS/],
-    ["a b c", [add("m4", "", "http://m4")], /^MEMBER_BAD_URLS/],
-    ["a b c", [add("m4", "", "http://0.0.0.0:2380")], /^MEMBER_BAD_URLS.*cannot connect/],
-    ["a b c", [add("", "", urlOf("m4"))], /^BAD_EDITS.*name of a member/],
-    ["a b?", [edit("remove", "m1")], /^LAST_VOTER/],
-    ["a b", [edit("demote", "m1"), edit("demote", "m2")], /^LAST_VOTER/],
-    ["a b c!", [edit("remove", "m2")], /^PLAN_TAKES_QUORUM.*Not healthy: m3/],
-    ["a", [add("m1"), edit("remove", "m1")], /^PLAN_TAKES_QUORUM.*another peer URL/],
+    ["a b c", [memberEdit("remove", "m7")], /^MEMBER_NOT_FOUND.*"m7".*m1 \(101\), m2/],
+    ["a b c", [memberEdit("remove", "m3"), memberEdit("demote", "103")], /^BAD_EDITS: Two edits/],
+    ["a b c", [memberEdit("promote", "m3")], /^MEMBER_NOT_LEARNER/],
+    ["a b c?", [memberEdit("demote", "m3")], /^BAD_EDITS.*no vote to lose/],
+    ["a b c", [memberEdit("update", "m3")], /^BAD_EDITS.*no action/],
+    ["a b c", [addition("m3", "", peerUrlOf("m4"))], /^NAME_TAKEN.*--remove 103/],
+    ["a b c", [addition("m4", "", peerUrlOf("m3"))], /^PEER_URL_EXIST: m3/],
+    ["a b c", [addition("m4"), addition("m5", "", peerUrlOf("m4"))], /^BAD_EDITS: Two new members/],
+    ["a b c", [addition("m4", "", "m4:2380")], /^MEMBER_BAD_URLS/],
+    ["a b c", [addition("m4", "", "http://m4")], /^MEMBER_BAD_URLS/],
+    ["a b c", [addition("m4", "", "http://0.0.0.0:2380")], /^MEMBER_BAD_URLS.*cannot connect/],
+    ["a b c", [addition("", "", peerUrlOf("m4"))], /^BAD_EDITS.*name of a member/],
+    ["a b?", [memberEdit("remove", "m1")], /^LAST_VOTER/],
+    ["a b", [memberEdit("demote", "m1"), memberEdit("demote", "m2")], /^LAST_VOTER/],
+    ["a b c!", [memberEdit("remove", "m2")], /^PLAN_TAKES_QUORUM.*Not healthy: m3/],
+    ["a", [addition("m1"), memberEdit("remove", "m1")], /^PLAN_TAKES_QUORUM.*another peer URL/],
   ])("the planner refuses bad edits of the cluster %s (%#)", (words, edits, expected) => {
     expect(refusalOf(() => makePlan(layout(words), edits))).toMatch(expected);
   });
 
   test("single steps refuse a demotion", () => {
-    expect(refusalOf(() => makePlan(layout("a b c", { isSingleSteps: true }), [edit("demote", "m3")]))).toMatch(
+    expect(refusalOf(() => makePlan(layout("a b c", { isSingleSteps: true }), [memberEdit("demote", "m3")]))).toMatch(
       /^DEMOTION_UNSUPPORTED/,
     );
   });
@@ -128,16 +128,16 @@ describe("the planner", () => {
   test("a final configuration that survives fewer members or zones needs permission", () => {
     const check = (words: string, edits: MemberEdit[], allowLowerTolerance = false): string =>
       refusalOf(() => checkTolerance(makePlan(layout(words), edits), { allowLowerTolerance }));
-    expect(check("a b c", [edit("remove", "m3")])).toMatch(/^LOWERS_TOLERANCE/);
-    expect(check("a b c", [add("m4", "a"), edit("remove", "m3")])).toMatch(
+    expect(check("a b c", [memberEdit("remove", "m3")])).toMatch(/^LOWERS_TOLERANCE/);
+    expect(check("a b c", [addition("m4", "a"), memberEdit("remove", "m3")])).toMatch(
       /1 member or 1 zone now, but only 1 member or 0 zones/,
     );
-    expect(check("a b c", [edit("remove", "m3")], true)).toBe("accepted");
-    expect(check("a b c!", [edit("remove", "m3")])).toBe("accepted");
+    expect(check("a b c", [memberEdit("remove", "m3")], true)).toBe("accepted");
+    expect(check("a b c!", [memberEdit("remove", "m3")])).toBe("accepted");
   });
 
   test("a plan notices changes of members that are not its own", () => {
-    const plan = makePlan(layout("a b c a?"), [edit("remove", "m3")]);
+    const plan = makePlan(layout("a b c a?"), [memberEdit("remove", "m3")]);
     const changeTo = (words: string): string | undefined => foreignChange(layout(words), plan, () => false);
     expect(["a b c a?", "a b c a", "a b c a? b?", "a b c"].map(changeTo)).toEqual([
       undefined,
@@ -151,10 +151,10 @@ describe("the planner", () => {
 });
 
 const [remove, promote, demote] = ["remove", "promote", "demote"].map(
-  (action) => (member: string) => edit(action, member),
+  (action) => (member: string) => memberEdit(action, member),
 ) as [Edit, Edit, Edit];
 type Edit = (member: string) => MemberEdit;
-const learner = (member: string): MemberEdit => ({ ...add(member), action: "add-learner" });
+const learner = (member: string): MemberEdit => ({ ...addition(member), action: "add-learner" });
 const told = (steps: readonly PlanStep[]): string =>
   steps
     .map(({ description, reversible }) => `${description}${reversible ? "" : "!"}`)
@@ -170,7 +170,7 @@ const changed = (one: Layout, at: number, changes: object): Layout => ({
 
 describe("the order of steps", () => {
   test.each<[string, MemberEdit[], string]>([
-    ["- - -", [add("m4")], "add m4 | await m4 | give m4 a vote!"],
+    ["- - -", [addition("m4")], "add m4 | await m4 | give m4 a vote!"],
     ["- - - -?", [learner("m5"), remove("m4")], "add m5 | await m5 | remove m4!"],
     ["- -? -?", [promote("m2"), promote("m3")], "await m2, m3 | enter! | leave it!"],
     ["- - -", [remove("m3")], "enter! | leave it; remove m3!"],
@@ -180,17 +180,17 @@ describe("the order of steps", () => {
     ["- - -", [demote("m1"), remove("m2")], "move m1 | enter! | leave it; remove m2; demote m1!"],
     [
       "- - -! -?",
-      [remove("m1"), remove("m2"), promote("m4"), add("m5")],
+      [remove("m1"), remove("m2"), promote("m4"), addition("m5")],
       "add m5 | await m4, m5 | enter! | move m1 | leave it; remove m1, m2!",
     ],
     [
       "- - -",
-      [add("m4"), add("m5", "", urlOf("m1")), remove("m1")],
+      [addition("m4"), addition("m5", "", peerUrlOf("m1")), remove("m1")],
       "move m1 | remove m1! | add m4 | add m5 | await m4, m5 | enter! | leave it!",
     ],
     [
       "- - -!",
-      [{ ...add("m4"), peerUrls: [urlOf("m3"), urlOf("m4")] }, remove("m3")],
+      [{ ...addition("m4"), peerUrls: [peerUrlOf("m3"), peerUrlOf("m4")] }, remove("m3")],
       "remove m3! | add m4 | await m4 | give m4 a vote!",
     ],
   ])("the cluster %s changes its voters jointly, or alone where that is as safe (%#)", (words, edits, expected) => {
@@ -200,22 +200,22 @@ describe("the order of steps", () => {
   test.each<[string, MemberEdit[], string]>([
     [
       "-",
-      [learner("m4"), add("m2"), add("m3")],
+      [learner("m4"), addition("m2"), addition("m3")],
       "add m2 | await m2 | give m2 a vote! | add m3 | await m3 | give m3 a vote! | add m4 | await m4",
     ],
-    ["- - - -?", [add("m5"), remove("m4")], "remove m4! | add m5 | await m5 | give m5 a vote!"],
-    ["- -?", [add("m3"), promote("m2")], "await m2 | give m2 a vote! | add m3 | await m3 | give m3 a vote!"],
+    ["- - - -?", [addition("m5"), remove("m4")], "remove m4! | add m5 | await m5 | give m5 a vote!"],
+    ["- -?", [addition("m3"), promote("m2")], "await m2 | give m2 a vote! | add m3 | await m3 | give m3 a vote!"],
     ["- - -", [remove("m1"), remove("m2")], "remove m2! | move m1 | remove m1!"],
-    ["- - - -!", [add("m5")], "add m5 | await m5 | give m5 a vote!"],
+    ["- - - -!", [addition("m5")], "add m5 | await m5 | give m5 a vote!"],
     ["- -? -?", [promote("m2"), promote("m3")], "await m2, m3 | give m2 a vote! | give m3 a vote!"],
-    ["a a b c", [add("m5", "a"), remove("m2")], "add m5 | await m5 | give m5 a vote! | remove m2!"],
+    ["a a b c", [addition("m5", "a"), remove("m2")], "add m5 | await m5 | give m5 a vote! | remove m2!"],
     [
       "a b c a a",
-      [add("m6", "a"), remove("m4"), remove("m5")],
+      [addition("m6", "a"), remove("m4"), remove("m5")],
       "add m6 | await m6 | give m6 a vote! | remove m4! | remove m5!",
     ],
     ["a b c a", [remove("m2"), remove("m4")], "remove m4! | remove m2!"],
-    ["- - -", [add("m4", "", urlOf("m3")), remove("m3")], "remove m3! | add m4 | await m4 | give m4 a vote!"],
+    ["- - -", [addition("m4", "", peerUrlOf("m3")), remove("m3")], "remove m3! | add m4 | await m4 | give m4 a vote!"],
   ])("the cluster %s takes the safest single step first (%#)", (words, edits, expected) => {
     expect(told(makePlan(layout(words, { isSingleSteps: true }), edits).steps)).toBe(expected);
   });
@@ -234,7 +234,7 @@ describe("the order of steps", () => {
   test("a new member has the name of its edit before it has started, and nobody hands over without a leader", () => {
     const plain = changed(layout("- - -?", { leader: toMemberId(0n) }), 2, { name: "" });
     const edits = [
-      { ...add("new"), id: toMemberId(0x103n) },
+      { ...addition("new"), id: toMemberId(0x103n) },
       { ...remove("old"), id: toMemberId(0x101n) },
     ] as never;
     expect(told(stepsFor(plain, edits))).toBe("await new | enter! | leave it; remove m1!");
@@ -243,7 +243,7 @@ describe("the order of steps", () => {
   });
 
   test("a member that leaves is removed first if a new one takes one of its peer URLs", () => {
-    const twoUrls = changed(layout("- - -!"), 2, { peerUrls: [urlOf("m3"), urlOf("m4")] });
+    const twoUrls = changed(layout("- - -!"), 2, { peerUrls: [peerUrlOf("m3"), peerUrlOf("m4")] });
     expect(makePlan(twoUrls, swap).steps[0]?.description).toBe("remove m3");
   });
 
@@ -253,7 +253,7 @@ describe("the order of steps", () => {
   });
 
   test("a plan has the state before and after, and names each step that survives less than both", () => {
-    const plan = makePlan(layout("a b c"), [add("m4", "c", urlOf("m3")), remove("m3")]);
+    const plan = makePlan(layout("a b c"), [addition("m4", "c", peerUrlOf("m3")), remove("m3")]);
     const state = {
       action: "",
       description: "",
@@ -271,7 +271,7 @@ describe("the order of steps", () => {
     ]);
     expect(planFor(layout("a b c"), [])).toMatchObject({ steps: [], after: plan.before, isSingleSteps: false });
     for (const [words, edits] of [
-      ["-", [add("m2"), add("m3")]],
+      ["-", [addition("m2"), addition("m3")]],
       ["- - -", [remove("m3")]],
     ] as const) {
       expect(makePlan(layout(words), edits).missingGuarantees).toEqual([]);
@@ -290,20 +290,20 @@ describe("edits", () => {
     refusalOf(() => resolveEdits(one.members, edits));
   const many = <T>(count: number, make: (name: string) => T): T[] =>
     Array.from({ length: count }, (_, at) => make(`n${at}`));
-  const withUrls = (peerUrls: string[]): MemberEdit[] => [{ ...add("m4"), peerUrls }];
+  const withUrls = (peerUrls: string[]): MemberEdit[] => [{ ...addition("m4"), peerUrls }];
 
   test.each<[string, MemberEdit[][], MemberEdit[][], RegExp]>([
-    ["32 edits", [many(32, add)], [many(33, add)], /^BAD_EDITS: Give 1 to 32/],
+    ["32 edits", [many(32, addition)], [many(33, addition)], /^BAD_EDITS: Give 1 to 32/],
     [
       "1 to 8 peer URLs",
-      [withUrls([...many(8, urlOf), urlOf("n0")])],
-      [withUrls([]), withUrls(many(9, urlOf))],
+      [withUrls([...many(8, peerUrlOf), peerUrlOf("n0")])],
+      [withUrls([]), withUrls(many(9, peerUrlOf))],
       /^MEMBER_BAD_URLS: A new member needs/,
     ],
     [
       "ports from 1 to 65535",
       ["http://h:1", "https://[::1]:65535", "unixs://a/b"].map((url) => withUrls([url])),
-      ["http://h:0", "http://h:65536", "http://h:1/"].map((url) => withUrls([urlOf("a"), url])),
+      ["http://h:0", "http://h:65536", "http://h:1/"].map((url) => withUrls([peerUrlOf("a"), url])),
       /is not a peer URL/,
     ],
     [
@@ -314,31 +314,31 @@ describe("edits", () => {
     ],
     [
       "names as long as those of --name",
-      [64, 253, 16_384].map((length) => [add("n".repeat(length), "", urlOf("m4"))]),
-      [[add("n".repeat(16_385), "", urlOf("m4"))]],
+      [64, 253, 16_384].map((length) => [addition("n".repeat(length), "", peerUrlOf("m4"))]),
+      [[addition("n".repeat(16_385), "", peerUrlOf("m4"))]],
       /cannot be the name/,
     ],
     [
       "zones that are words",
-      [[add("m4", "z".repeat(63))]],
-      ["z".repeat(64), "a@b", "-a"].map((zone) => [add("m4", zone)]),
+      [[addition("m4", "z".repeat(63))]],
+      ["z".repeat(64), "a@b", "-a"].map((zone) => [addition("m4", zone)]),
       /cannot be a zone/,
     ],
     [
       "new members with different names",
-      [[add("m4"), add("m5")]],
-      [[add("m4"), add("m4", "", urlOf("m5"))]],
+      [[addition("m4"), addition("m5")]],
+      [[addition("m4"), addition("m4", "", peerUrlOf("m5"))]],
       /Two new members/,
     ],
     [
       "peer URLs that are all free",
       [],
-      [withUrls([urlOf("m3"), urlOf("m4")]), [demote("m3"), add("m4", "", urlOf("m3"))]],
+      [withUrls([peerUrlOf("m3"), peerUrlOf("m4")]), [demote("m3"), addition("m4", "", peerUrlOf("m3"))]],
       /^PEER_URL_EXIST.*--remove 103\.$/,
     ],
     [
       "a voter at its end",
-      [[...["m1", "m2", "m3"].map(remove), add("m4")]],
+      [[...["m1", "m2", "m3"].map(remove), addition("m4")]],
       [[...["m1", "m2", "m3"].map(remove), learner("m4")]],
       /^LAST_VOTER/,
     ],
@@ -352,12 +352,12 @@ describe("edits", () => {
     const given = [
       { ...remove("0101"), zone: "z", peerUrls: ["x"] },
       promote("102"),
-      { ...learner("m3"), id: toMemberId(5n), peerUrls: ["b", "a", "b"].map(urlOf) },
+      { ...learner("m3"), id: toMemberId(5n), peerUrls: ["b", "a", "b"].map(peerUrlOf) },
     ];
     expect(resolveEdits(members, given)).toEqual([
       { ...remove("m1"), id: 0x101n },
       { ...promote("102"), id: 0x102n },
-      { ...learner("m3"), peerUrls: ["a", "b"].map(urlOf) },
+      { ...learner("m3"), peerUrls: ["a", "b"].map(peerUrlOf) },
     ]);
   });
 
@@ -368,14 +368,14 @@ describe("edits", () => {
     );
     expect(verdict([remove("")], changed(ten, 0, { name: "" }))).toMatch(/^MEMBER_NOT_FOUND.* m9 \(109\)\.$/);
     expect(verdict([remove(`\`${"x".repeat(100)}`)])).toContain(`"\\u0060${"x".repeat(99)}". The members`);
-    const twoUrls = changed(ten, 0, { peerUrls: [urlOf("a"), urlOf("m11")] });
-    expect(() => resolveEdits(twoUrls.members, [add("m11")])).toThrow(
+    const twoUrls = changed(ten, 0, { peerUrls: [peerUrlOf("a"), peerUrlOf("m11")] });
+    expect(() => resolveEdits(twoUrls.members, [addition("m11")])).toThrow(
       expect.objectContaining({ code: "peerUrlExist", details: { member: "101" } }),
     );
   });
 
   test("an edit is shown as the flag that gives it", () => {
-    expect([remove("a b"), add("m4"), add("m4", "z"), edit("spare", "m1")].map(editText)).toEqual([
+    expect([remove("a b"), addition("m4"), addition("m4", "z"), memberEdit("spare", "m1")].map(editText)).toEqual([
       "--remove 'a b'",
       "--add m4=http://m4:2380",
       "--add m4=http://m4:2380@z",
@@ -385,7 +385,7 @@ describe("edits", () => {
 
   test("refusals name only the voters that are down, and single steps refuse a demotion among other edits", () => {
     expect(refusalOf(() => makePlan(layout("- - -! -?!"), [remove("m2")]))).toContain("Not healthy: m3. Start");
-    expect(refusalOf(() => makePlan(layout("- - -", { isSingleSteps: true }), [add("m4"), demote("m3")]))).toMatch(
+    expect(refusalOf(() => makePlan(layout("- - -", { isSingleSteps: true }), [addition("m4"), demote("m3")]))).toMatch(
       /^DEMOTION_UNSUPPORTED/,
     );
   });
@@ -434,7 +434,7 @@ describe("layouts and states", () => {
   test("a configuration changes with a peer URL, but not with the order of the members", () => {
     const plain = layout("a b");
     expect(configurationOf(plain.members.toReversed())).toBe(configurationOf(plain.members));
-    expect(configurationOf(changed(plain, 0, { peerUrls: [urlOf("x")] }).members)).not.toBe(
+    expect(configurationOf(changed(plain, 0, { peerUrls: [peerUrlOf("x")] }).members)).not.toBe(
       configurationOf(plain.members),
     );
   });
@@ -484,7 +484,7 @@ describe("layouts and states", () => {
     ).toEqual(["", "cancelled", "failed", "failed"]);
     expect(asRunning(operation("paused"))).toBeUndefined();
     const edits = ["add", "add-learner", "remove", "promote", "demote", "update", "constructor"].map((action) =>
-      edit(action, "m1"),
+      memberEdit(action, "m1"),
     );
     expect([edits.filter(isAddition), edits.slice(4).map(actionOf)]).toEqual([
       edits.slice(0, 2),

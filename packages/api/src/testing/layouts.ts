@@ -3,7 +3,7 @@ import { toMemberId } from "@quorate/base";
 import { type MemberEdit, newMemberEdit } from "../gen/quorate.gen.ts";
 import type { Layout, LayoutMember } from "../planning/layout.ts";
 
-export const urlOf = (name: string): string => `http://${name}:2380`;
+export const peerUrlOf = (name: string): string => `http://${name}:2380`;
 
 /** `a` is a healthy voter in zone a, `a!` a dead one, `a?` a learner, and `-` a voter without a zone. */
 export function layout(words: string, more: Partial<Layout> = {}): Layout {
@@ -14,16 +14,16 @@ export function layout(words: string, more: Partial<Layout> = {}): Layout {
       role: word.includes("?") ? "learner" : "voter",
       half: "",
       zone: word.replace(/[-!?]/g, ""),
-      peerUrls: [urlOf(`m${at + 1}`)],
+      peerUrls: [peerUrlOf(`m${at + 1}`)],
       isHealthy: !word.includes("!"),
     }),
   );
   return { members, leader: toMemberId(0x101n), isSingleSteps: false, ...more };
 }
 
-export const edit = (action: string, member: string): MemberEdit => ({ ...newMemberEdit(), action, member });
-export const add = (member: string, zone = "", url = urlOf(member)): MemberEdit => ({
-  ...edit("add", member),
+export const memberEdit = (action: string, member: string): MemberEdit => ({ ...newMemberEdit(), action, member });
+export const addition = (member: string, zone = "", url = peerUrlOf(member)): MemberEdit => ({
+  ...memberEdit("add", member),
   zone,
   peerUrls: [url],
 });

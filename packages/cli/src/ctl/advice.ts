@@ -1,5 +1,5 @@
 /** Adapts the commands in an explanation to this invocation, so that they work when they are pasted. */
-import { type AdvisedCommand, shellWord, splitAdvice } from "@quorate/api";
+import { type AdvisedCommand, shellWord, splitAtCommands } from "@quorate/api";
 import { callFailureOf, lastErrorIn } from "@quorate/base";
 import type { Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
@@ -53,7 +53,7 @@ export function adaptAdvice(explanation: string, options: Options, variables: Io
       after.push(`--peers ${shellWord(options.strings("peers").join())}`);
     return [...before, "quoratectl", ...after, ...tls].join(" ");
   };
-  const text = splitAdvice(explanation)
+  const text = splitAtCommands(explanation)
     .map((part) => (typeof part === "string" ? part : commandText(part)))
     .join("");
   const { fault } = callFailureOf(lastErrorIn(explanation) ?? "");

@@ -5,7 +5,7 @@ import { AlarmType, encodeAlarmMember } from "@quorate/api";
 import { DiskError, emptyBytes, hexId, type MemberId, silentLogger, utf8Encode } from "@quorate/base";
 import { MemoryDisk, type MemoryDiskOptions, VirtualClock } from "@quorate/base/testing";
 import { inspectBackup, newCluster } from "@quorate/member";
-import { changedDatabase, databaseOf, TestCluster } from "@quorate/member/testing";
+import { changedDatabase, databaseOf, MemoryCluster } from "@quorate/member/testing";
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
 import { runUtl } from "./main.ts";
@@ -21,13 +21,13 @@ const mayBeTooLow = "this command cannot ensure that the revision rises";
 const sha256 = () => createHash("sha256");
 const withChecksum = (bytes: Uint8Array) => Buffer.concat([bytes, sha256().update(bytes).digest()]);
 
-let source: TestCluster;
+let source: MemoryCluster;
 /** Ends at revision 4. */
 let database: Uint8Array;
 let disk: MemoryDisk;
 
 beforeAll(async () => {
-  source = await TestCluster.start(1);
+  source = await MemoryCluster.start(1);
   for (const key of ["x", "y", "z"]) await source.settle(source.put(source.node("m1").running, key, "v"));
   database = await databaseOf(source);
 });

@@ -13,7 +13,7 @@ import { MemoryDisk } from "@quorate/base/testing";
 import type { ServerStream, UnaryHandler } from "@quorate/grpc";
 import type { Member, MemberOptions } from "@quorate/member";
 // The index of the server's helpers would also load its gateway and its JWT library.
-import { Node, TestCluster } from "../../../member/src/testing/cluster.ts";
+import { Node, MemoryCluster } from "../../../member/src/testing/cluster.ts";
 import { ServedMember } from "../../../server/src/testing/served-member.ts";
 import { parseEndpoint } from "../endpoint.ts";
 import type { Fields, Outcome } from "../transport.ts";
@@ -99,14 +99,14 @@ function copyTree(from: MemoryDisk, to: MemoryDisk, path: string): void {
 
 export class TestMembers {
   readonly net: TestNetwork;
-  readonly cluster: TestCluster;
+  readonly cluster: MemoryCluster;
   /** A client of all members. */
   readonly etcd: Etcd;
   /** The time that members need to tell each other their status. */
   statusDelayMs = 0;
   readonly #served: Map<Member, ServedMember> = new Map();
 
-  constructor(cluster: TestCluster) {
+  constructor(cluster: MemoryCluster) {
     this.cluster = cluster;
     this.net = new TestNetwork(cluster.clock);
     for (const member of cluster.up()) this.#serve(member);
@@ -193,7 +193,7 @@ export function withMembers<Row extends unknown[]>(
   body: (members: TestMembers, ...row: Row) => Promise<void>,
 ): (...row: Row) => Promise<void> {
   return async (...row) => {
-    const members = new TestMembers(await TestCluster.start(count));
+    const members = new TestMembers(await MemoryCluster.start(count));
     await members.net.run(() => body(members, ...row));
   };
 }

@@ -17,7 +17,7 @@ import type { CallerOptions, Client } from "@quorate/client";
 import { expect, test } from "vitest";
 import { TestMembers, withMember, withMembers } from "../../../client/src/testing/test-members.ts";
 import { unimplemented } from "../../../client/src/testing/test-network.ts";
-import { TestCluster } from "../../../member/src/testing/cluster.ts";
+import { MemoryCluster } from "../../../member/src/testing/cluster.ts";
 import { findAuthors } from "./find-authors.ts";
 
 const key = utf8Encode("key");
@@ -41,7 +41,7 @@ async function enableAuth({ net }: TestMembers): Promise<void> {
 
 function withOverrides(overrides: object, body: (members: TestMembers) => Promise<void>) {
   return async () => {
-    const members = new TestMembers(await TestCluster.start(3, { overrides }));
+    const members = new TestMembers(await MemoryCluster.start(3, { overrides }));
     await members.net.run(() => body(members));
   };
 }

@@ -3,15 +3,14 @@ import type { LogIndex, MemberId } from "@quorate/base";
 import * as v from "valibot";
 import type { RemoteMember } from "../options.ts";
 import {
-  count,
   boolean,
+  count,
   type JsonSchema,
   listOrEmpty,
   maybe,
   memberId,
   memberIdList,
   object,
-  string,
   strings,
 } from "../records/json.ts";
 import {
@@ -73,10 +72,10 @@ export const unknownBranch = (lastIndex: LogIndex): Branch => ({
 
 export const branchSchema: JsonSchema<Branch> = object({
   writtenAt: count,
-  members: v.array(object({ id: memberId, name: string, peerUrls: strings })),
+  members: v.array(object({ id: memberId, name: v.string(), peerUrls: strings })),
   recovery: maybe(recoveryRecordSchema),
   ancestor: maybe(ancestorSchema),
-  evictedPeers: listOrEmpty(string),
+  evictedPeers: listOrEmpty(v.string()),
   drops: v.array(dropRecordSchema),
   removedMembers: memberIdList,
   seedPeers: maybe(strings),

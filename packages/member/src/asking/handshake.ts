@@ -4,8 +4,8 @@ import type { Span } from "@quorate/state";
 import * as v from "valibot";
 import type { Incarnation, EntryPosition } from "../data-dir/identity-file.ts";
 import {
-  count,
   boolean,
+  count,
   id64,
   type JsonSchema,
   listOrEmpty,
@@ -14,7 +14,6 @@ import {
   memberIdList,
   object,
   spans,
-  string,
   strings,
 } from "../records/json.ts";
 import { type Branch, branchSchema, unknownBranch } from "./branch.ts";
@@ -110,7 +109,7 @@ export const memberOfRunId = (runId: string): MemberId | undefined =>
   parseHexId(runId.split(".", 1).join("")) as MemberId | undefined;
 
 const diskSchema: JsonSchema<Incarnation> = object({
-  name: string,
+  name: v.string(),
   generation: count,
   copyGeneration: v.exactOptional(count),
 });
@@ -120,10 +119,10 @@ export const positionSchema: JsonSchema<EntryPosition> = object({ term: count, i
 const knowledgeSchema: JsonSchema<Knowledge> = v.pipe(
   object({
     id: memberId,
-    standing: v.pipe(string, v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
+    standing: v.pipe(v.string(), v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
     claim: maybe(v.fallback(v.nullable(v.picklist(["started", "awaited", "none"])), "none")),
-    peerUrls: listOrEmpty(string),
-    runId: string,
+    peerUrls: listOrEmpty(v.string()),
+    runId: v.string(),
     disk: maybe(diskSchema),
     isPublished: boolean,
     isAwaitedInitialMember: boolean,
@@ -139,12 +138,12 @@ const knowledgeSchema: JsonSchema<Knowledge> = v.pipe(
 
 export const handshakeSchema: JsonSchema<Handshake> = v.pipe(
   object({
-    runId: string,
+    runId: v.string(),
     serial: count,
     clusterId: id64 as JsonSchema<ClusterId>,
     id: memberId,
-    name: string,
-    zone: string,
+    name: v.string(),
+    zone: v.string(),
     peerUrls: strings,
     disk: diskSchema,
     isPublished: boolean,
@@ -165,7 +164,7 @@ export const handshakeSchema: JsonSchema<Handshake> = v.pipe(
     laterVoters: memberIdList,
     isJoint: boolean,
     features: maybe(strings),
-    fence: maybe(string),
+    fence: maybe(v.string()),
     branch: maybe(branchSchema),
     about: maybe(knowledgeSchema),
   }),

@@ -14,7 +14,7 @@
 import { hexId } from "@quorate/base";
 import * as v from "valibot";
 import { newCluster, type NewCluster } from "../data-dir/first-log.ts";
-import { count, boolean, id64, type JsonSchema, maybe, object, string, strings } from "../records/json.ts";
+import { boolean, count, id64, type JsonSchema, maybe, object, strings } from "../records/json.ts";
 
 export interface InitialMember {
   readonly name: string;
@@ -49,10 +49,10 @@ export const clusterOf = ({ id, initialMembers }: InitPlan): NewCluster =>
   newCluster(new Map(initialMembers.map(({ name, peerUrls }) => [name, peerUrls])), `init-${hexId(id)}`);
 
 const initialMemberSchema: JsonSchema<InitialMember> = object({
-  name: string,
-  zone: string,
+  name: v.string(),
+  zone: v.string(),
   peerUrls: strings,
-  token: string,
+  token: v.string(),
 });
 
 const planFields = {

@@ -2,7 +2,7 @@
 import type { LogIndex, MemberId, Term } from "@quorate/base";
 import * as v from "valibot";
 import type { RecoverySettings } from "../options.ts";
-import { count, type JsonSchema, listOrEmpty, maybe, memberId, memberIdList, object, string } from "../records/json.ts";
+import { count, type JsonSchema, listOrEmpty, maybe, memberId, memberIdList, object } from "../records/json.ts";
 import { droppedLogSchema } from "../records/recoveries.ts";
 
 export type OrderReply =
@@ -14,7 +14,7 @@ export const done: OrderReply = { kind: "done" };
 
 export const replySchema: JsonSchema<OrderReply> = v.union([
   object({ kind: v.literal("done") }),
-  object({ kind: v.picklist(["refused", "overtaken"]), why: string }),
+  object({ kind: v.picklist(["refused", "overtaken"]), why: v.string() }),
 ]);
 
 /** The member as the plan has seen it, and the main facts of that plan. */
@@ -29,7 +29,7 @@ export interface Seen {
 export type HoldOrder = Seen & { readonly replaces: MemberId };
 export type RecoverOrder = Seen & { readonly recovery?: RecoverySettings };
 
-const seenFields = { runId: string, lastTerm: count, lastIndex: count, from: memberId, missing: memberIdList };
+const seenFields = { runId: v.string(), lastTerm: count, lastIndex: count, from: memberId, missing: memberIdList };
 
 const recoverySchema: JsonSchema<RecoverySettings> = object({
   kept: maybe(memberIdList),

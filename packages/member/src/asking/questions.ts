@@ -8,8 +8,8 @@ import * as v from "valibot";
 import type { Floor } from "../data-dir/identity-file.ts";
 import type { DroppedLog } from "../options.ts";
 import {
-  count,
   boolean,
+  count,
   fromJson,
   fromJsonValue,
   id64,
@@ -17,7 +17,6 @@ import {
   maybe,
   memberId,
   object,
-  string,
   strings,
 } from "../records/json.ts";
 import { droppedLogSchema } from "../records/recoveries.ts";
@@ -115,7 +114,7 @@ export type ResponseOf<Kind extends QuestionKind> = Questions[Kind][1];
 
 const nothing: JsonSchema<Nothing> = object({});
 const aboutMember = { clusterId: id64, id: memberId };
-const hex = v.pipe(string, v.transform(fromHex), v.transform(toHex));
+const hex = v.pipe(v.string(), v.transform(fromHex), v.transform(toHex));
 
 const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, JsonSchema<ResponseOf<Kind>>] } = {
   handshake: [handshakeSchema, object({ handshake: handshakeSchema })],
@@ -135,12 +134,12 @@ const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, 
   rejoin: [applicantSchema, decisionSchema],
   report: [reportRequestSchema, reportSchema],
   applicant: [nothing, object({ token: maybe(v.unknown()) })],
-  reach: [object({ clusterId: id64, urls: strings, token: string }), object({ why: string, isLate: boolean })],
+  reach: [object({ clusterId: id64, urls: strings, token: v.string() }), object({ why: v.string(), isLate: boolean })],
   operation: [
     object({
       clusterId: id64,
       call: v.pipe(
-        string,
+        v.string(),
         v.transform((call) => operationCalls.find((one) => one === call)),
       ),
       request: hex,
@@ -148,17 +147,17 @@ const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, 
     object({ response: maybe(hex), refusal: maybe(v.unknown() as JsonSchema<ForwardedAnswer["refusal"]>) }),
   ],
   leave: [object(aboutMember), nothing],
-  votes: [object({ ...aboutMember, runId: string, phase: v.picklist(phases) }), object({ areSettled: boolean })],
+  votes: [object({ ...aboutMember, runId: v.string(), phase: v.picklist(phases) }), object({ areSettled: boolean })],
   space: [object(aboutMember), object({ space: object({ isBusy: boolean, hasRoom: boolean }) })],
   limits: [nothing, object({ learnersMax: count })],
-  token: [object({ token: string }), object({ isSame: boolean })],
+  token: [object({ token: v.string() }), object({ isSame: boolean })],
   hold: [holdOrderSchema, replySchema],
   recover: [recoverOrderSchema, replySchema],
-  pause: [object({ runId: string, term: count }), replySchema],
+  pause: [object({ runId: v.string(), term: count }), replySchema],
   stop: [object({ kept: handshakeSchema }), replySchema],
-  drop: [object({ runId: string, logs: v.array(droppedLogSchema) }), replySchema],
+  drop: [object({ runId: v.string(), logs: v.array(droppedLogSchema) }), replySchema],
   reservation: [reservationRequestSchema, replySchema],
-  seal: [object({ id: id64, sha256: string }), replySchema],
+  seal: [object({ id: id64, sha256: v.string() }), replySchema],
   bootstrap: [object({ id: id64 }), replySchema],
 };
 

@@ -3,7 +3,7 @@ import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import * as v from "valibot";
 import { type FormerMember, formerMemberSchema } from "../data-dir/ended-mark.ts";
-import { boolean, id64, type JsonSchema, maybe, memberId, object, string, strings } from "../records/json.ts";
+import { boolean, id64, type JsonSchema, maybe, memberId, object, strings } from "../records/json.ts";
 
 interface StartApplication {
   readonly token: string;
@@ -50,14 +50,14 @@ export type JoinDecision =
     };
 
 export const applicantSchema: JsonSchema<Applicant> = object({
-  name: string,
+  name: v.string(),
   peerUrls: strings,
   start: maybe(
     object({
-      token: string,
+      token: v.string(),
       former: maybe(formerMemberSchema),
       rejoinsRemoved: boolean,
-      obstacle: maybe(string),
+      obstacle: maybe(v.string()),
       isLeaving: boolean,
     }),
   ),
@@ -73,7 +73,7 @@ export const applicantStatusSchema: JsonSchema<ApplicantStatus> = object({
 });
 
 export const membersSchema: JsonSchema<MemberRecord[]> = v.array(
-  object({ id: memberId, name: string, peerUrls: strings, clientUrls: strings, isLearner: boolean }),
+  object({ id: memberId, name: v.string(), peerUrls: strings, clientUrls: strings, isLearner: boolean }),
 );
 
 export const decisionSchema: JsonSchema<JoinDecision> = v.union([
@@ -81,7 +81,7 @@ export const decisionSchema: JsonSchema<JoinDecision> = v.union([
   object({ kind: v.literal("join"), clusterId: id64, id: memberId, members: membersSchema }),
   // An unknown kind means that the applicant must wait.
   object({
-    kind: v.pipe(string, v.notValue("join"), v.fallback(v.picklist(["refused", "wait"]), "wait")),
-    reason: string,
+    kind: v.pipe(v.string(), v.notValue("join"), v.fallback(v.picklist(["refused", "wait"]), "wait")),
+    reason: v.string(),
   }),
 ]);

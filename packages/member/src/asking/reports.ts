@@ -3,15 +3,14 @@ import { type Deadlines, type MemberId, noMember } from "@quorate/base";
 import * as v from "valibot";
 import type { KeyTrust, RemoteCluster, RemoteMember } from "../options.ts";
 import {
-  count,
   boolean,
+  count,
   type JsonSchema,
   listOrEmpty,
   maybe,
   memberId,
   memberIdList,
   object,
-  string,
   strings,
 } from "../records/json.ts";
 import { type Handshake, handshakeSchema } from "./handshake.ts";
@@ -131,19 +130,19 @@ const memberReportSchema: JsonSchema<MemberReport> = object({
   isPendingVoter: boolean,
   recoversFrom: memberId,
   finding: maybe(applicantStatusSchema),
-  refusal: maybe(string),
+  refusal: maybe(v.string()),
   divergentWrites: maybe(divergentWritesSchema),
   divergedMembers: listOrEmpty(divergedMemberSchema),
   compactRevision: v.optional(count, 0),
-  trust: maybe(v.array(object({ fingerprint: string, revocations: strings }))),
+  trust: maybe(v.array(object({ fingerprint: v.string(), revocations: strings }))),
 });
 
 const waitingReportSchema: JsonSchema<WaitingReport> = v.pipe(
   object({
-    kind: v.pipe(string, v.notValue("member")),
-    token: string,
-    name: string,
-    zone: string,
+    kind: v.pipe(v.string(), v.notValue("member")),
+    token: v.string(),
+    name: v.string(),
+    zone: v.string(),
     isStandby: boolean,
     peerUrls: strings,
     peers: maybe(strings),

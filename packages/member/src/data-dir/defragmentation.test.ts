@@ -5,10 +5,10 @@ import { WatchedDisk } from "@quorate/base/testing";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../running/member.ts";
-import { Node, TestCluster } from "../testing/cluster.ts";
+import { Node, MemoryCluster } from "../testing/cluster.ts";
 
 interface FragmentedMember {
-  readonly cluster: TestCluster;
+  readonly cluster: MemoryCluster;
   readonly member: Member;
   readonly disk: WatchedDisk;
   /** Log messages about defragmentations. */
@@ -23,7 +23,7 @@ async function startFragmented(): Promise<FragmentedMember> {
       if (message.includes("defragment")) messages.push(message);
     },
   };
-  const cluster = new TestCluster({ logger });
+  const cluster = new MemoryCluster({ logger });
   const disk = new WatchedDisk();
   cluster.nodes.set("m1", new Node("m1", disk));
   const member = await cluster.boot("m1");
@@ -33,7 +33,7 @@ async function startFragmented(): Promise<FragmentedMember> {
   return { cluster, member, disk, messages };
 }
 
-async function compact(cluster: TestCluster, member: Member): Promise<void> {
+async function compact(cluster: MemoryCluster, member: Member): Promise<void> {
   const body = encodeCompactionRequest({ revision: member.machine.store.revision });
   await cluster.settle(
     new Promise((resolve, reject) => {

@@ -3,6 +3,7 @@
  * member in it.
  */
 import type { Disk, MemberId } from "@quorate/base";
+import * as v from "valibot";
 import {
   fromJsonValue,
   id64,
@@ -10,7 +11,6 @@ import {
   maybe,
   memberId,
   object,
-  string,
   strings,
   toJsonValue,
 } from "../records/json.ts";
@@ -35,10 +35,10 @@ export interface EndedMark {
 }
 
 const endedMarkSchema: JsonSchema<EndedMark> = object({
-  own: maybe(object({ name: string, peerUrls: strings })),
+  own: maybe(object({ name: v.string(), peerUrls: strings })),
   former: formerMemberSchema,
   seedPeers: strings,
-  handshake: maybe(string),
+  handshake: maybe(v.string()),
 });
 
 const endedMarkIn = (dataDir: string): string => `${dataDir}/member/ended`;

@@ -6,7 +6,7 @@ import { MemoryDisk, type MemoryDiskOptions, VirtualClock } from "@quorate/base/
 import { decodeV2Store } from "@quorate/state";
 import { logStart, Snapshotter, validSnapshots, Wal } from "@quorate/wal";
 import { beforeAll, expect, test, vi } from "vitest";
-import { Node, TestCluster } from "../testing/cluster.ts";
+import { Node, MemoryCluster } from "../testing/cluster.ts";
 import { changedDatabase, databaseOf } from "../testing/databases.ts";
 import { valueAt } from "../testing/lagging.ts";
 import { newCluster } from "./first-log.ts";
@@ -19,11 +19,11 @@ const cluster = newCluster(new Map(["a", "b"].map((name) => [name, [`http://${na
 const ids = cluster.members.map(({ id }) => id);
 const idOf = (name: string) => cluster.members.find((member) => member.name === name)?.id ?? expect.fail(name);
 
-let source: TestCluster;
+let source: MemoryCluster;
 /** Ends at revision 3. */
 let database: Uint8Array;
 beforeAll(async () => {
-  source = await TestCluster.start(1);
+  source = await MemoryCluster.start(1);
   for (const value of ["1", "2"]) await source.settle(source.put(source.node("m1").running, "k", value));
   database = await databaseOf(source);
 });
@@ -51,7 +51,7 @@ test.each([
 ])(
   "members that were restored with a bump of %d form the new cluster after a power cut, at revision %d",
   async (bumpRevision, revision, compacted) => {
-    const restored = new TestCluster();
+    const restored = new MemoryCluster();
     for (const name of ["a", "b"]) {
       const { disk, restore, logged } = machineWith();
       await restore({ memberId: idOf(name), bumpRevision });

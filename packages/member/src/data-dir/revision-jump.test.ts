@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { TestCluster } from "../testing/cluster.ts";
+import { MemoryCluster } from "../testing/cluster.ts";
 import { valueAt } from "../testing/lagging.ts";
 
 test("--jump-revision raises the revision once, until there was a start without --force-new-cluster", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const node = cluster.node("m1");
   await cluster.settle(cluster.put(node.running, "k", "v"));
   for (const name of ["m2", "m3"]) cluster.kill(name);

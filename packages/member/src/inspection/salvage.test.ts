@@ -3,7 +3,7 @@ import { silentLogger } from "@quorate/base";
 import { expect, test } from "vitest";
 import { hashOfFile } from "../data-dir/offline.ts";
 import { verifyBackup } from "../data-dir/restore.ts";
-import { TestCluster } from "../testing/cluster.ts";
+import { MemoryCluster } from "../testing/cluster.ts";
 import { holdersOf } from "./holders.ts";
 import { inspectDirectory } from "./inspection.ts";
 import { salvageBackup } from "./salvage.ts";
@@ -20,7 +20,7 @@ function copy(from, to, path) {
 
 /** A stopped member that has run twice. `/old.db` is its database after the first run. */
 async function stopped(secondStart = {}, overrides = {}) {
-  const cluster = await TestCluster.start(1, { overrides });
+  const cluster = await MemoryCluster.start(1, { overrides });
   const node = cluster.node("m1");
   const { disk } = node;
   const writeAndStop = async (member) => {
@@ -96,7 +96,7 @@ test("a directory without .snap files and its first segment is intact, can be sa
 });
 
 test("a member that has caught up by a snapshot starts without its .snap files", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { snapshotCount: 10, snapshotCatchUpEntries: 2 } });
+  const cluster = await MemoryCluster.start(3, { overrides: { snapshotCount: 10, snapshotCatchUpEntries: 2 } });
   const leader = cluster.leader();
   const name = cluster.nameOf(cluster.up().find((member) => member !== leader));
   cluster.kill(name);

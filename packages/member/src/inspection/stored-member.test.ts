@@ -2,14 +2,14 @@ import { listSegments } from "@quorate/wal";
 import { expect, test } from "vitest";
 import { writeEndedMark } from "../data-dir/ended-mark.ts";
 import { missingVolume } from "../data-dir/missing-volume.ts";
-import { TestCluster } from "../testing/cluster.ts";
+import { MemoryCluster } from "../testing/cluster.ts";
 import { storedMember } from "./stored-member.ts";
 
 const database = "/data/member/snap/db";
 const walDir = "/data/member/wal";
 
 async function stopped(overrides = {}) {
-  const cluster = await TestCluster.start(1, { overrides: { walSegmentBytes: 4096, ...overrides } });
+  const cluster = await MemoryCluster.start(1, { overrides: { walSegmentBytes: 4096, ...overrides } });
   const node = cluster.node("m1");
   for (let at = 0; at < 20; at++) await cluster.settle(cluster.put(node.running, `k${at}`, "v".repeat(500)));
   await cluster.settle(node.running.stop());

@@ -1,7 +1,7 @@
 import { answered, brokenOff, silentLogger, sleepOn, timedOut } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import { TestCluster } from "../testing/cluster.ts";
+import { MemoryCluster } from "../testing/cluster.ts";
 import { asksAgain, checkRunsOnce } from "./runs-once.ts";
 
 const paused = timedOut(1000, true);
@@ -47,7 +47,7 @@ test.each([
 });
 
 test("a refused copy stays out while its original is down, until it starts with --trust-copy", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   await cluster.clock.advance(2000);
   async function restart(doesOriginalRun: boolean, trustCopy = false): Promise<void> {
     cluster.kill("m1");

@@ -57,13 +57,12 @@ export const maybe = <T>(schema: JsonSchema<T>): v.OptionalSchema<JsonSchema<T>,
 export const listOrEmpty = <T>(item: JsonSchema<T>): v.OptionalSchema<JsonSchema<T[]>, () => []> =>
   v.optional(v.array(item), (): [] => []);
 
-export const string: JsonSchema<string> = v.string();
-export const strings: JsonSchema<string[]> = v.array(string);
+export const strings: JsonSchema<string[]> = v.array(v.string());
 export const count: JsonSchema<number> = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 /** All but `true` is false, also a missing field. */
 export const boolean: JsonSchema<boolean> = v.fallback(v.boolean(), false);
 /** A 64-bit ID is a hexadecimal text. */
-export const id64: JsonSchema<bigint> = v.pipe(string, v.transform(parseHexId), v.bigint());
+export const id64: JsonSchema<bigint> = v.pipe(v.string(), v.transform(parseHexId), v.bigint());
 export const memberId = id64 as JsonSchema<MemberId>;
 export const memberIdList: JsonSchema<MemberId[]> = v.array(memberId);
 export const spans: JsonSchema<Span[]> = v.pipe(v.unknown(), v.transform(spansFromJson));

@@ -3,7 +3,7 @@ import { ConfChangeType, encodeConfChange, EntryType, MessageType, newEntry, new
 import { changeContext } from "@quorate/state";
 import { expect, test } from "vitest";
 import { checkedPeerUrls } from "./member-data.ts";
-import { TestCluster } from "../testing/cluster.ts";
+import { MemoryCluster } from "../testing/cluster.ts";
 import { startBeforeLag, valueAt } from "../testing/lagging.ts";
 
 test("peer URLs consist of a scheme, a host and a port only", () => {
@@ -37,7 +37,7 @@ test("peer URLs that Go cannot parse are refused, because they would end each et
 });
 
 test("a cluster of version 3.4 accepts unix sockets only with a port, as etcd 3.4 does", async () => {
-  const cluster = await TestCluster.start(1, { overrides: { serverVersion: "3.4.0" } });
+  const cluster = await MemoryCluster.start(1, { overrides: { serverVersion: "3.4.0" } });
   const { changes, machine } = cluster.node("m1").running;
   await cluster.clock.until(() => machine.membership.clusterVersion === "3.4.0");
   for (const url of ["unix://m2", "unix://m2:1/path"]) {
@@ -66,7 +66,7 @@ test("after a client has added a member with the longest permitted URL, snapshot
 });
 
 test("a member starts from its own snapshot with a very large member that a leader of etcd has added", async () => {
-  const cluster = await TestCluster.start(1, { overrides: { snapshotCount: 2, serverVersion: "3.5.0" } });
+  const cluster = await MemoryCluster.start(1, { overrides: { snapshotCount: 2, serverVersion: "3.5.0" } });
   const member = cluster.node("m1").running;
   const id = 0x77n as MemberId;
   const leader = 0x99n as MemberId;
@@ -84,7 +84,7 @@ test("a member starts from its own snapshot with a very large member that a lead
 });
 
 test("a member refuses to start with a name that other members would not accept", async () => {
-  const started = TestCluster.start(1, { overrides: { name: "n".repeat(20_000) } });
+  const started = MemoryCluster.start(1, { overrides: { name: "n".repeat(20_000) } });
   await expect(started).rejects.toThrow("--name and --advertise-client-urls have more than 16 KiB");
 });
 

@@ -4,7 +4,7 @@ import { memberKey, type OwnRow, profileKind, type StateMachine } from "@quorate
 import * as v from "valibot";
 import type { MemberOptions, Reserve } from "../options.ts";
 import { ownFeatures } from "./features.ts";
-import { fromJson, type JsonSchema, maybe, object, string, toJson } from "./json.ts";
+import { fromJson, type JsonSchema, maybe, object, toJson } from "./json.ts";
 
 export interface Profile {
   /** Empty if the member is a zone of its own. */
@@ -20,7 +20,7 @@ const names = v.array(v.pipe(v.unknown(), v.transform(String)));
 const orIgnored = <T>(schema: JsonSchema<T>) => v.fallback(maybe(schema), undefined);
 
 const profileSchema: JsonSchema<Profile> = object({
-  zone: string,
+  zone: v.string(),
   features: names,
   reserve: orIgnored(v.picklist(["spare", "standby"])),
   requiresCertificates: orIgnored(v.boolean()),

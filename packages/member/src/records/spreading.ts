@@ -8,7 +8,7 @@ interface Zoned {
 export const largestOdd = (count: number): number => Math.max(0, count - 1 + (count % 2));
 
 /** Returns how many of `voters`, apart from `one`, fail together with it. */
-export const neighboursOf = (one: Zoned, voters: readonly Zoned[]): number =>
+export const votersInZoneOf = (one: Zoned, voters: readonly Zoned[]): number =>
   voters.filter((other) => other !== one && one.zone !== "" && other.zone === one.zone).length;
 
 /** Returns up to `count` candidates, each from the zone with the fewest voters. Of equal ones, the earlier is taken. */
@@ -18,7 +18,7 @@ export function spread<One extends Zoned>(voters: readonly Zoned[], candidates: 
     const all = [...voters, ...chosen];
     const [best] = candidates
       .filter((one) => !chosen.includes(one))
-      .sort((a, b) => neighboursOf(a, all) - neighboursOf(b, all));
+      .sort((a, b) => votersInZoneOf(a, all) - votersInZoneOf(b, all));
     if (best === undefined) break;
     chosen.push(best);
   }

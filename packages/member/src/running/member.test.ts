@@ -3,7 +3,7 @@ import { utf8Decode, utf8Encode } from "@quorate/base";
 import { valueOf } from "@quorate/mvcc";
 import { expect, test, vi } from "vitest";
 import { BootError } from "../data-dir/boot-error.ts";
-import { Node, TestCluster } from "../testing/cluster.ts";
+import { Node, MemoryCluster } from "../testing/cluster.ts";
 import type { Member } from "./member.ts";
 
 function valueAt(member: Member, key: string): string | undefined {
@@ -12,14 +12,14 @@ function valueAt(member: Member, key: string): string | undefined {
   return utf8Decode(valueOf(found.rows[0]));
 }
 
-async function leaderOf(cluster: TestCluster): Promise<Member> {
+async function leaderOf(cluster: MemoryCluster): Promise<Member> {
   await cluster.clock.until(() => cluster.leader() !== undefined);
   return cluster.leader() as Member;
 }
 
-const others = (cluster: TestCluster, member: Member): Member[] => cluster.up().filter((other) => other !== member);
+const others = (cluster: MemoryCluster, member: Member): Member[] => cluster.up().filter((other) => other !== member);
 
-async function refusalOf(cluster: TestCluster, promise: Promise<unknown>): Promise<string> {
+async function refusalOf(cluster: MemoryCluster, promise: Promise<unknown>): Promise<string> {
   try {
     await cluster.settle(promise);
     return "accepted";
@@ -29,7 +29,7 @@ async function refusalOf(cluster: TestCluster, promise: Promise<unknown>): Promi
 }
 
 test("a single member becomes leader within a tick, and keeps acknowledged writes after a power cut", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   expect(member.isLeader).toBe(true);
   await cluster.settle(cluster.put(member, "a", "1"));
@@ -40,7 +40,7 @@ test("a single member becomes leader within a tick, and keeps acknowledged write
 });
 
 test("three members have the same state after writes through each of them", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   for (const [i, member] of cluster.up().entries()) {
     const outcome = await cluster.settle(cluster.put(member, `k${i}`, "v"));
     expect(outcome).toMatchObject({ kind: "put", revision: i + 2 });
@@ -51,7 +51,7 @@ test("three members have the same state after writes through each of them", asyn
 });
 
 test("a leader that loses power is replaced within three seconds, and catches up after its restart", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const name = cluster.nameOf(leader);
   await cluster.settle(cluster.put(leader, "a", "1"));
@@ -66,7 +66,7 @@ test("a leader that loses power is replaced within three seconds, and catches up
 });
 
 test("no acknowledged write is lost if all members lose power at the same time", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   for (let i = 0; i < 50; i++) await cluster.settle(cluster.put(leader, `k${i}`, "v"));
   for (const name of cluster.nodes.keys()) cluster.kill(name);
@@ -76,7 +76,7 @@ test("no acknowledged write is lost if all members lose power at the same time",
 });
 
 test("a proposal at a follower succeeds with the next leader if the old leader is disconnected", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   cluster.isolate(cluster.nameOf(leader));
   const follower = others(cluster, leader)[0] as Member;
@@ -85,7 +85,7 @@ test("a proposal at a follower succeeds with the next leader if the old leader i
 });
 
 test("a proposal that was forwarded to a killed leader fails as soon as there is a new leader", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const follower = others(cluster, leader)[0] as Member;
   const lost = cluster.put(follower, "a", "1");
@@ -96,7 +96,7 @@ test("a proposal that was forwarded to a killed leader fails as soon as there is
 });
 
 test("writes and linearizable reads time out without a quorum", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   for (const member of others(cluster, leader)) cluster.kill(cluster.nameOf(member));
   await cluster.clock.advance(3000);
@@ -106,7 +106,7 @@ test("writes and linearizable reads time out without a quorum", async () => {
 });
 
 test("a disconnected leader answers no linearizable read (N01)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const old = await leaderOf(cluster);
   cluster.isolate(cluster.nameOf(old));
   const read = new Promise<void>((resolve, reject) => old.linearizable({ ready: resolve, fail: reject }));
@@ -114,7 +114,7 @@ test("a disconnected leader answers no linearizable read (N01)", async () => {
 });
 
 test("a linearizable read at a follower sees all writes that were acknowledged before", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const follower = others(cluster, leader)[0] as Member;
   await cluster.settle(cluster.put(leader, "a", "1"));
@@ -122,7 +122,7 @@ test("a linearizable read at a follower sees all writes that were acknowledged b
   expect(valueAt(follower, "a")).toBe("1");
 });
 
-async function joined(cluster: TestCluster, name: string, learner = false): Promise<Member> {
+async function joined(cluster: MemoryCluster, name: string, learner = false): Promise<Member> {
   const leader = await leaderOf(cluster);
   cluster.nodes.set(name, new Node(name));
   await cluster.clock.advance(5000);
@@ -133,7 +133,7 @@ async function joined(cluster: TestCluster, name: string, learner = false): Prom
 }
 
 test("a fourth member joins, receives the log, publishes its name and becomes a voter", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   await cluster.settle(cluster.put(leader, "a", "1"));
   const fourth = await joined(cluster, "m4");
@@ -146,7 +146,7 @@ test("a fourth member joins, receives the log, publishes its name and becomes a 
 });
 
 test("a new member receives a snapshot if the log was compacted, and keeps it after a power cut", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { snapshotCount: 20, snapshotCatchUpEntries: 5 } });
+  const cluster = await MemoryCluster.start(3, { overrides: { snapshotCount: 20, snapshotCatchUpEntries: 5 } });
   const leader = await leaderOf(cluster);
   for (let i = 0; i < 100; i++) await cluster.settle(cluster.put(leader, `k${i}`, "v"));
   const fourth = await joined(cluster, "m4");
@@ -159,7 +159,7 @@ test("a new member receives a snapshot if the log was compacted, and keeps it af
 });
 
 test("a learner does not count for the quorum, and can be promoted once, after it has caught up", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = await leaderOf(cluster);
   cluster.nodes.set("m2", new Node("m2"));
   const added = await cluster.settle(leader.changes.add([cluster.node("m2").url], true));
@@ -175,7 +175,7 @@ test("a learner does not count for the quorum, and can be promoted once, after i
 });
 
 test("changes of members with a second learner, a known URL or an unknown member are refused with etcd's codes (M40)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   await cluster.clock.advance(5000);
   await cluster.settle(leader.changes.add(["http://x:1"], true));
@@ -188,7 +188,7 @@ test("changes of members with a second learner, a known URL or an unknown member
 });
 
 test("two simultaneous changes of members are both applied, one after the other", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   await cluster.clock.advance(5000);
   const update = others(cluster, leader)[0] as Member;
@@ -202,7 +202,7 @@ test("two simultaneous changes of members are both applied, one after the other"
 });
 
 test("a removed follower stops, also after a restart, and the other members continue", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const removed = others(cluster, leader)[0] as Member;
   const name = cluster.nameOf(removed);
@@ -218,7 +218,7 @@ test("a removed follower stops, also after a restart, and the other members cont
 });
 
 test("another member becomes leader after the leader is removed", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const name = cluster.nameOf(leader);
   await cluster.clock.advance(5000);
@@ -232,7 +232,7 @@ test("another member becomes leader after the leader is removed", async () => {
 });
 
 test("leadership moves to the requested member, and invalid requests are refused", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const target = others(cluster, leader)[0] as Member;
   expect(await refusalOf(cluster, target.leadership.moveTo(target.id))).toBe("notLeader");
@@ -242,7 +242,7 @@ test("leadership moves to the requested member, and invalid requests are refused
 });
 
 test("a member that has lost its data cannot start again, neither as new nor as existing (M24, M25)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const wiped = cluster.nameOf(others(cluster, leader)[0] as Member);
   cluster.kill(wiped);
@@ -252,7 +252,7 @@ test("a member that has lost its data cannot start again, neither as new nor as 
 });
 
 test("a member that has lost its data cannot start again, although the first member that it asks is still joining (M25)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   await leaderOf(cluster);
   cluster.kill("m2");
   cluster.node("m2").disk.removeTree("/data");
@@ -264,7 +264,7 @@ test("a member that has lost its data cannot start again, although the first mem
 });
 
 test("a second process with the same data directory changes nothing in it", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const { disk } = cluster.node("m1");
   disk.open("/data/member/snap/tmp-upload", "create", 0o600).close();
   await expect(cluster.boot("m1")).rejects.toThrow("another process");
@@ -272,7 +272,7 @@ test("a second process with the same data directory changes nothing in it", asyn
 });
 
 test("a start with a database but without a WAL is refused", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   await cluster.settle(cluster.put(member, "a", "1"));
   await cluster.settle(member.stop());
@@ -283,7 +283,7 @@ test("a start with a database but without a WAL is refused", async () => {
 });
 
 test("a member that was isolated for long neither raises the term nor disturbs the leader (M37)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const name = cluster.nameOf(others(cluster, leader)[0] as Member);
   cluster.isolate(name);

@@ -55,7 +55,7 @@ export class Node {
 /**
  * A cluster of real members with disks in memory. The test controls the clock, and can cut connections and the power.
  */
-export class TestCluster {
+export class MemoryCluster {
   readonly clock: VirtualClock = new VirtualClock();
   readonly nodes: Map<string, Node> = new Map();
   /** The time that a new connection takes, with its TLS handshake. */
@@ -72,8 +72,11 @@ export class TestCluster {
   }
 
   /** Starts a new cluster of `count` members and waits for its leader. */
-  static async start(count: number, options: ConstructorParameters<typeof TestCluster>[0] = {}): Promise<TestCluster> {
-    const cluster = new TestCluster(options);
+  static async start(
+    count: number,
+    options: ConstructorParameters<typeof MemoryCluster>[0] = {},
+  ): Promise<MemoryCluster> {
+    const cluster = new MemoryCluster(options);
     for (let i = 1; i <= count; i++) cluster.nodes.set(`m${i}`, new Node(`m${i}`));
     const names = [...cluster.nodes.keys()];
     for (const name of names) await cluster.boot(name, "new", names);

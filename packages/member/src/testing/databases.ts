@@ -2,10 +2,10 @@ import type { BatchTx } from "@quorate/backend";
 import { silentLogger } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import { openOffline } from "../data-dir/offline.ts";
-import type { TestCluster } from "./cluster.ts";
+import type { MemoryCluster } from "./cluster.ts";
 
 /** Returns a copy of the database file of a running member. */
-export async function databaseOf(cluster: TestCluster, name = "m1"): Promise<Uint8Array> {
+export async function databaseOf(cluster: MemoryCluster, name = "m1"): Promise<Uint8Array> {
   const { disk, running } = cluster.node(name);
   const { backend } = running.storage;
   await cluster.settle(backend.commit());
@@ -18,7 +18,7 @@ export async function databaseOf(cluster: TestCluster, name = "m1"): Promise<Uin
 
 /** Returns a copy of a database file in which some rows are changed. */
 export async function changedDatabase(
-  cluster: TestCluster,
+  cluster: MemoryCluster,
   database: Uint8Array,
   change: (batch: BatchTx) => void,
 ): Promise<Uint8Array> {

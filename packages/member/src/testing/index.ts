@@ -1,3 +1,3 @@
 /** Members in memory, for tests of other packages. */
-export { TestCluster } from "./cluster.ts";
+export { MemoryCluster } from "./cluster.ts";
 export { changedDatabase, databaseOf } from "./databases.ts";

@@ -5,7 +5,7 @@ import { valueOf } from "@quorate/mvcc";
 import { anonymous, RequestKind } from "@quorate/state";
 import type { Member } from "../running/member.ts";
 import type { MemberOptions } from "../options.ts";
-import { Node, TestCluster } from "./cluster.ts";
+import { Node, MemoryCluster } from "./cluster.ts";
 
 export function valueAt(member: Member, key: string): string | undefined {
   const found = member.machine.store.range({ key: utf8Encode(key) });
@@ -38,7 +38,7 @@ export interface LaggingOptions {
 }
 
 export interface Lagging {
-  readonly cluster: TestCluster;
+  readonly cluster: MemoryCluster;
   readonly leader: Member;
   readonly watched: WatchedDisk;
   /** Writes so many entries that `m3` needs a snapshot afterwards. Isolate `m3` first. */
@@ -57,7 +57,7 @@ export async function lagging(options: LaggingOptions = {}): Promise<Lagging> {
 export async function startBeforeLag(options: LaggingOptions = {}): Promise<Lagging> {
   const { rows = 60, bulkTxns = 0, bulkTxnsBefore = 0 } = options;
   const overrides = { snapshotCount: 20, snapshotCatchUpEntries: 5, ...options.overrides };
-  const cluster = new TestCluster({ overrides });
+  const cluster = new MemoryCluster({ overrides });
   const watched = new WatchedDisk(cluster.clock);
   cluster.nodes.set("m1", new Node("m1"));
   cluster.nodes.set("m2", new Node("m2"));

@@ -68,13 +68,13 @@ const running: Peer = {
   applied: 1,
   whyNotReady: undefined,
 };
-export const down: Partial<Peer> = {
+export const downPeer: Partial<Peer> = {
   isConnected: false,
   isHealthy: false,
   answers: false,
   whyNotReady: { kind: "other", text: "is not connected" },
 };
-const unstarted: Peer = { ...running, ...down, program: "unknown", whyNotReady: notReady.unstarted };
+const unstarted: Peer = { ...running, ...downPeer, program: "unknown", whyNotReady: notReady.unstarted };
 
 type Entry = Uint8Array | ConfChange | ConfChangeV2;
 type Answer = Awaited<ReturnType<ClusterDirectory["identity"]>>;

@@ -2,12 +2,12 @@ import { editText, isByPolicy, newApplyRequest, newMemberEdit } from "@quorate/a
 import { noMember } from "@quorate/base";
 import { expect } from "vitest";
 import type { Member } from "../running/member.ts";
-import { Node, TestCluster } from "./cluster.ts";
+import { Node, MemoryCluster } from "./cluster.ts";
 
 /** The letter of a name is its zone, and `m` has none. Members in the zone `s` are standbys. */
-export class Site extends TestCluster {
-  static async of(voters: string, settings: string, spares = ""): Promise<Site> {
-    const site = new Site();
+export class MachineSet extends MemoryCluster {
+  static async of(voters: string, settings: string, spares = ""): Promise<MachineSet> {
+    const site = new MachineSet();
     for (const name of voters.split(" ")) site.add(name);
     for (const name of voters.split(" ")) await site.boot(name);
     await site.clock.until(() => site.up().every(({ publisher }) => publisher.isPublished));

@@ -1,10 +1,10 @@
 import { MemoryDisk } from "@quorate/base/testing";
 import { type Message, MessageType } from "@quorate/raft";
 import { expect, test } from "vitest";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 
 test("a candidate requests votes only after its new term and its own vote are durable", async () => {
-  const cluster = new TestCluster({ overrides: { preVote: false } });
+  const cluster = new MemoryCluster({ overrides: { preVote: false } });
   const names = ["m1", "m2", "m3"];
   let slowMember = "";
   let release: (() => void)[] = [];
@@ -15,7 +15,7 @@ test("a candidate requests votes only after its new term and its own vote are du
   }
   for (const name of names) await cluster.boot(name, "new", names);
   await cluster.clock.until(() => cluster.up().every((member) => member.publisher.isPublished));
-  const leader = cluster.nameOf(cluster.leader() as NonNullable<ReturnType<TestCluster["leader"]>>);
+  const leader = cluster.nameOf(cluster.leader() as NonNullable<ReturnType<MemoryCluster["leader"]>>);
   const [candidate, witness] = names.filter((name) => name !== leader) as [string, string];
 
   const requestedTerms: number[] = [];

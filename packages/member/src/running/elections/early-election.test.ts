@@ -3,7 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { EarlyElection } from "./early-election.ts";
 import { partialContext } from "../../testing/context.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 const self = toMemberId(1n);
 const leader = toMemberId(2n);
@@ -88,7 +88,7 @@ describe("early election", () => {
 
 describe("early election in a cluster", () => {
   test("two remaining members elect a leader within three heartbeat intervals after the old leader's process has ended", async () => {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     const old = cluster.leader();
     const oldTerm = old?.term ?? 0;
     cluster.kill(cluster.nameOf(old as never));
@@ -101,10 +101,10 @@ describe("early election in a cluster", () => {
   });
 
   test("an early election is over with the next leader, and after two election timeouts without a quorum", async () => {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     /** Kills the leader, and returns how long the election runs at a follower. */
     const electionMs = async (): Promise<number> => {
-      const old = cluster.leader() as NonNullable<ReturnType<TestCluster["leader"]>>;
+      const old = cluster.leader() as NonNullable<ReturnType<MemoryCluster["leader"]>>;
       cluster.kill(cluster.nameOf(old));
       await cluster.clock.advance(5);
       const diedMs = cluster.clock.nowMs();
@@ -123,16 +123,16 @@ describe("early election in a cluster", () => {
   });
 
   test("a member that has lost its leader by a timeout runs no early election", async () => {
-    const cluster = await TestCluster.start(3);
-    const follower = cluster.up().find(({ isLeader }) => !isLeader) as NonNullable<ReturnType<TestCluster["leader"]>>;
+    const cluster = await MemoryCluster.start(3);
+    const follower = cluster.up().find(({ isLeader }) => !isLeader) as NonNullable<ReturnType<MemoryCluster["leader"]>>;
     cluster.isolate(cluster.nameOf(follower));
     await cluster.clock.until(() => follower.lead === noMember);
     expect(follower.earlyElection.isRunning).toBe(false);
   });
 
   test("a follower that alone believes that the leader has ended does not depose it or start a new term", async () => {
-    const cluster = await TestCluster.start(3);
-    const leading = cluster.leader() as NonNullable<ReturnType<TestCluster["leader"]>>;
+    const cluster = await MemoryCluster.start(3);
+    const leading = cluster.leader() as NonNullable<ReturnType<MemoryCluster["leader"]>>;
     const { term } = leading;
     const [mistaken] = cluster.up().filter((member) => member !== leading);
     for (let i = 0; i < 20; i++) {

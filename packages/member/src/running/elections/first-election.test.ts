@@ -3,7 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { FirstElection } from "./first-election.ts";
 import { partialContext } from "../../testing/context.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 const self = toMemberId(1n);
 const second = toMemberId(2n);
@@ -101,7 +101,7 @@ describe("first election", () => {
 describe("first election in a cluster", () => {
   test("three members that were killed together have a leader half an election timeout after their restart", async () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const cluster = await TestCluster.start(3, { seed });
+      const cluster = await MemoryCluster.start(3, { seed });
       const names = [...cluster.nodes.keys()];
       for (const name of names) cluster.kill(name);
       for (const name of names) await cluster.boot(name);
@@ -113,8 +113,8 @@ describe("first election in a cluster", () => {
 
   test.each([true, false])("a restarted follower does not disturb its leader (pre-vote: %s)", async (preVote) => {
     for (let seed = 1; seed <= 10; seed++) {
-      const cluster = await TestCluster.start(3, { seed, overrides: { preVote } });
-      const leader = cluster.leader() as NonNullable<ReturnType<TestCluster["leader"]>>;
+      const cluster = await MemoryCluster.start(3, { seed, overrides: { preVote } });
+      const leader = cluster.leader() as NonNullable<ReturnType<MemoryCluster["leader"]>>;
       const { term } = leader;
       const follower = cluster.up().find((member) => member !== leader) as typeof leader;
       const name = cluster.nameOf(follower);

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 test("members that need longer than an election timeout for a new connection still exchange their handshakes", async () => {
-  const cluster = await TestCluster.start(2);
+  const cluster = await MemoryCluster.start(2);
   cluster.kill("m2");
   cluster.connectMs = 2500;
   const restarted = await cluster.boot("m2");

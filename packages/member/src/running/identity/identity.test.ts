@@ -5,7 +5,7 @@ import { describe, expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import { AttributePublisher } from "../membership/attribute-publisher.ts";
 import { profileOf } from "../../records/profiles.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 
 /** Returns a function that puts the present files back. The disk has no file identities, so nothing shows the rollback. */
 function imageOf(disk: MemoryDisk): () => Promise<void> {
@@ -39,7 +39,7 @@ async function started(count = 3) {
     log: (_level: string, text: string, fields?: LogFields) =>
       void lines.push(text + JSON.stringify(fields?.["advice"] ?? "")),
   };
-  const cluster = await TestCluster.start(count, { logger, overrides: { walSegmentBytes: 64 * 1024 } });
+  const cluster = await MemoryCluster.start(count, { logger, overrides: { walSegmentBytes: 64 * 1024 } });
   const put = async (key: string) => {
     await cluster.clock.until(() => cluster.leader() !== undefined);
     await cluster.settle(cluster.put(cluster.leader() as Member, key, "1"));
@@ -303,7 +303,7 @@ test("a member whose bucket is stale gets the rows of the other members again, a
 });
 
 test("one of the first members that never ran can join with --initial-cluster-state=existing", async () => {
-  const cluster = new TestCluster();
+  const cluster = new MemoryCluster();
   for (const name of ["m1", "m2", "m3"]) cluster.nodes.set(name, new Node(name));
   for (const name of ["m1", "m2"]) await cluster.boot(name);
   await cluster.clock.until(() => cluster.leader()?.machine.membership.clusterVersion.startsWith("3.") === true);

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { scaled } from "../../../../../tests/support/scale.ts";
 import { toJson } from "../../records/json.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import { dropOf, span, urlOf } from "../../testing/handshakes.ts";
 
 /** Each value is a function of the receiver's handshake, so that it can be near the true one. */
@@ -96,7 +96,7 @@ test("arbitrary handshakes of a peer can stop or fence a member, but never trip 
   const seen = new Set();
   const messages = fc.array(fc.tuple(way, changes), { minLength: 12, maxLength: 12 });
   const property = fc.asyncProperty(setups, messages, async ({ members, rejoin, hasWrite, runsStart }, sent) => {
-    const cluster = await TestCluster.start(members, { overrides: { rejoin, walSegmentBytes: 64 * 1024 } });
+    const cluster = await MemoryCluster.start(members, { overrides: { rejoin, walSegmentBytes: 64 * 1024 } });
     const node = cluster.node("m1");
     if (hasWrite) await cluster.settle(cluster.put(node.running, "k", "v"));
     for (const [serial, [name, change]] of sent.entries()) {
@@ -124,7 +124,7 @@ test("arbitrary handshakes of a peer can stop or fence a member, but never trip 
 });
 
 test("a handshake with a field of another type is refused, and the member serves on", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const none = () => ({});
   const valid = handshakeFor(member.identity.lastHandshake(), { sender: none, branch: none, about: none }, 1);

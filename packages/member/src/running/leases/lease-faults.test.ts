@@ -4,7 +4,7 @@ import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import { Requests } from "../requests/requests.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 const propose = (member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> =>
   new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous));
@@ -14,14 +14,14 @@ const grant = (member: Member, id: LeaseId, ttl: number): Promise<ApplyResult> =
 
 const leaseIds = (count: number): LeaseId[] => Array.from({ length: count }, (_, i) => toLeaseId(BigInt(i + 1)));
 
-function leaderOf(cluster: TestCluster): Member {
+function leaderOf(cluster: MemoryCluster): Member {
   const leader = cluster.leader();
   if (leader === undefined) throw new Error("there is no leader");
   return leader;
 }
 
 test("a new leader with 100,000 leases ends none of them before its full time (T08)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const ids = leaseIds(100_000);
   // Directly in the state of each member: 100,000 entries would take much longer.
   for (const { machine } of cluster.up()) for (const id of ids) machine.leases.grant(id, 10);
@@ -36,7 +36,7 @@ test("a new leader with 100,000 leases ends none of them before its full time (T
 });
 
 test("renewals through any member find a lease that was just granted, and do not undo its revocation (T11)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const members = cluster.up();
   /** Returns the new time to live from each member. 0 means that the lease does not exist. */
   const renewals = (id: LeaseId): Promise<number[]> => Promise.all(members.map(({ leases }) => leases.keepAlive(id)));
@@ -56,8 +56,8 @@ test("renewals through any member find a lease that was just granted, and do not
 const lease = toLeaseId(7n);
 
 /** Starts three members with a lease of 3 s that was just renewed. */
-async function startWithLease(): Promise<{ cluster: TestCluster; leader: Member; followers: Member[] }> {
-  const cluster = await TestCluster.start(3);
+async function startWithLease(): Promise<{ cluster: MemoryCluster; leader: Member; followers: Member[] }> {
+  const cluster = await MemoryCluster.start(3);
   const leader = leaderOf(cluster);
   await cluster.settle(grant(leader, lease, 3));
   await cluster.settle(leader.leases.keepAlive(lease));

@@ -7,27 +7,27 @@ import { LeaseClock } from "./lease-clock.ts";
 import { leasePaths } from "../../asking/lease-paths.ts";
 import type { Member } from "../member.ts";
 import { PendingProposals, type Waiter } from "../requests/pending-proposals.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import { Requests } from "../requests/requests.ts";
 
 const id = toLeaseId(7n);
 
-function propose(cluster: TestCluster, member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> {
+function propose(cluster: MemoryCluster, member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> {
   return cluster.settle(
     new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous)),
   );
 }
 
-const grant = (cluster: TestCluster, member: Member, ttl: number, lease = id): Promise<ApplyResult> =>
+const grant = (cluster: MemoryCluster, member: Member, ttl: number, lease = id): Promise<ApplyResult> =>
   propose(cluster, member, RequestKind.leaseGrant, encodeLeaseGrantRequest({ id: lease, ttl }));
 
-function followerOf(cluster: TestCluster): Member {
+function followerOf(cluster: MemoryCluster): Member {
   const follower = cluster.up().find((member) => !member.isLeader);
   if (follower === undefined) throw new Error("there is no follower");
   return follower;
 }
 
-function leaderOf(cluster: TestCluster): Member {
+function leaderOf(cluster: MemoryCluster): Member {
   const leader = cluster.leader();
   if (leader === undefined) throw new Error("there is no leader");
   return leader;
@@ -35,7 +35,7 @@ function leaderOf(cluster: TestCluster): Member {
 
 describe("leases", () => {
   test("a lease and its keys are deleted when its time is over, and not before", async () => {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     await grant(cluster, followerOf(cluster), 5);
     const put = { key: utf8Encode("k"), value: utf8Encode("v"), lease: id };
     await propose(cluster, leaderOf(cluster), RequestKind.put, encodePutRequest(put));
@@ -50,7 +50,7 @@ describe("leases", () => {
   });
 
   test("a lease does not end while it is renewed, also through followers", async () => {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     await grant(cluster, leaderOf(cluster), 3);
     for (let i = 0; i < 6; i++) {
       await cluster.clock.advance(2000);
@@ -67,7 +67,7 @@ describe("leases", () => {
   });
 
   test("the renewal of an ended lease fails at once if the leader is too busy to revoke the lease", async () => {
-    const cluster = await TestCluster.start(1);
+    const cluster = await MemoryCluster.start(1);
     const leader = leaderOf(cluster);
     await grant(cluster, leader, 3);
     const busy = vi.spyOn(PendingProposals.prototype, "bytes", "get").mockReturnValue(Number.MAX_SAFE_INTEGER);
@@ -78,7 +78,7 @@ describe("leases", () => {
   });
 
   test("a revoked lease leaves no memory behind until its original end", async () => {
-    const cluster = await TestCluster.start(1);
+    const cluster = await MemoryCluster.start(1);
     const leader = leaderOf(cluster);
     for (const lease of [id, toLeaseId(8n)]) await grant(cluster, leader, 1_000_000, lease);
     await propose(cluster, leader, RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id }));
@@ -86,7 +86,7 @@ describe("leases", () => {
   });
 
   test("a lease gets its full time again from a new leader (T10)", async () => {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     await grant(cluster, leaderOf(cluster), 10);
     await cluster.clock.advance(8000);
     const before = leaderOf(cluster);
@@ -99,7 +99,7 @@ describe("leases", () => {
   });
 
   test("a lease is not ended by a leader that was replaced (T10)", async () => {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     await grant(cluster, leaderOf(cluster), 5);
     await cluster.clock.advance(4800);
     const deposed = leaderOf(cluster);
@@ -112,7 +112,7 @@ describe("leases", () => {
   });
 
   test("a lease is not ended by a revocation that was proposed for an earlier term", async () => {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     const leader = leaderOf(cluster);
     await grant(cluster, leader, 60);
     const body = encodeLeaseRevokeRequest({ id });
@@ -127,7 +127,7 @@ describe("leases", () => {
   });
 
   test("an empty entry, which Raft writes for a refused change of members, does not extend a lease", async () => {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     const leader = leaderOf(cluster);
     await grant(cluster, leader, 10);
     await cluster.clock.advance(6000);
@@ -141,7 +141,7 @@ describe("leases", () => {
   });
 
   test("with checkpoints, the next leader continues with the remaining time of a lease", async () => {
-    const cluster = await TestCluster.start(3, { overrides: { leaseCheckpoints: true } });
+    const cluster = await MemoryCluster.start(3, { overrides: { leaseCheckpoints: true } });
     await grant(cluster, leaderOf(cluster), 1000);
     await cluster.clock.advance(310_000);
     expect(cluster.up().map(({ machine }) => machine.leases.get(id)?.remainingTtlSeconds)).toEqual([700, 700, 700]);
@@ -155,7 +155,7 @@ describe("leases", () => {
   });
 
   test("a renewed lease has its full time on the next leader, also if a checkpoint was not applied yet at the renewal", async () => {
-    const cluster = await TestCluster.start(3, { overrides: { leaseCheckpoints: true, leaseCheckpointMs: 1000 } });
+    const cluster = await MemoryCluster.start(3, { overrides: { leaseCheckpoints: true, leaseCheckpointMs: 1000 } });
     const leader = leaderOf(cluster);
     await grant(cluster, leader, 10);
     await cluster.clock.advance(950);
@@ -171,7 +171,7 @@ describe("leases", () => {
 });
 
 test("no step of the lessor takes long if very many leases end at the same time", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const { machine, lessor } = leaderOf(cluster);
   const count = 40_000;
   const grantAll = (): void => {
@@ -200,7 +200,7 @@ test("no step of the lessor takes long if very many leases end at the same time"
 });
 
 test("thousands of leases that end at the same time are revoked within seconds", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = leaderOf(cluster);
   const granted = Array.from({ length: 3000 }, (_, i) => {
     const body = encodeLeaseGrantRequest({ id: toLeaseId(BigInt(i + 1)), ttl: 20 });
@@ -215,7 +215,7 @@ test("thousands of leases that end at the same time are revoked within seconds",
 });
 
 test("requests about leases from other members get the same HTTP statuses as in etcd", async () => {
-  const cluster = await TestCluster.start(2);
+  const cluster = await MemoryCluster.start(2);
   const ask = async (member: Member, path: string, body: Uint8Array): Promise<unknown> => {
     const { status, body: answer } = await cluster.settle(member.leases.answer(path, body));
     return [status, typeof answer === "string" ? answer : answer.length];
@@ -232,7 +232,7 @@ test("requests about leases from other members get the same HTTP statuses as in 
 });
 
 test("a bug in a renewal for another member is not reported as a malformed request", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = leaderOf(cluster);
   vi.spyOn(leader.lessor, "renew").mockRejectedValue(new RangeError("a bug"));
   const answer = leader.leases.answer(leasePaths.renew, encodeLeaseGrantRequest({ id }));
@@ -240,7 +240,7 @@ test("a bug in a renewal for another member is not reported as a malformed reque
 });
 
 test("a lease does not count as unknown while the leader runs f625f28, which has no leases", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const follower = followerOf(cluster);
   await grant(cluster, follower, 60);
   const leader = cluster.node(cluster.nameOf(leaderOf(cluster)));
@@ -256,7 +256,7 @@ test("a lease does not count as unknown while the leader runs f625f28, which has
 });
 
 test("the response to another member about a lease has a header, because etcd crashes without it", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   await grant(cluster, leaderOf(cluster), 60);
   const request = leasepb.encodeLeaseInternalRequest({ leaseTimeToLiveRequest: { id, keys: false } });
   const { body } = await cluster.settle(leaderOf(cluster).leases.answer(leasePaths.timeToLive, request));
@@ -265,7 +265,7 @@ test("the response to another member about a lease has a header, because etcd cr
 });
 
 test("at most 1000 requests of other members can wait for the keys of leases, and they copy no keys meanwhile", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = leaderOf(cluster);
   await grant(cluster, leader, 60);
   const { leases } = leader.machine;
@@ -310,7 +310,7 @@ function slowLists({ clock }, { machine: { leases } }) {
 }
 
 test("a member lists the keys of a lease itself, one list after the other, and the leader tells only the time", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const ids = Array.from({ length: 5 }, (_, i) => toLeaseId(BigInt(i + 1)));
   for (const lease of ids) await grant(cluster, leaderOf(cluster), 60, lease);
   const follower = followerOf(cluster);
@@ -326,7 +326,7 @@ test("a member lists the keys of a lease itself, one list after the other, and t
 });
 
 test("the leader builds the lists of leased keys for other members one after the other", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = leaderOf(cluster);
   const ids = Array.from({ length: 5 }, (_, i) => toLeaseId(BigInt(i + 1)));
   for (const lease of ids) await grant(cluster, leader, 60, lease);
@@ -368,7 +368,7 @@ test("the lease clock detects a suspended machine by the wall clock, and does no
 });
 
 test("after the process was stopped, a renewal fails if the leader cannot reach a majority", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = leaderOf(cluster);
   await grant(cluster, leader, 60);
   cluster.isolate(cluster.nameOf(leader));
@@ -383,7 +383,7 @@ test("after the process was stopped, a renewal fails if the leader cannot reach 
 });
 
 test("the first renewal after an election fails if the leader cannot reach a majority", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = leaderOf(cluster);
   await grant(cluster, leader, 60);
   // The machine may have been suspended after the votes and acknowledgements had arrived.
@@ -396,7 +396,7 @@ test("the first renewal after an election fails if the leader cannot reach a maj
 });
 
 test("thousands of renewals of a lease that cannot be revoked fail in several turns", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = leaderOf(cluster);
   await grant(cluster, leader, 3);
   const revocations: Waiter<ApplyResult>[] = [];
@@ -416,7 +416,7 @@ test("thousands of renewals of a lease that cannot be revoked fail in several tu
 });
 
 test("thousands of renewals that wait for the same confirmation of the leader continue in several turns", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = leaderOf(cluster);
   await grant(cluster, leader, 60);
   const turns = new TurnCounter(cluster.clock);

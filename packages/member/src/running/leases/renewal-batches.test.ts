@@ -1,12 +1,12 @@
 import { toLeaseId } from "@quorate/base";
 import { expect, test, vi } from "vitest";
 import { leasePaths } from "../../asking/lease-paths.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import type { Member } from "../member.ts";
 
 /** The leases from -1 to -200 have 100 to 299 seconds. */
 async function start() {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const ttls = Array.from({ length: 200 }, (_, i) => 100 + i);
   const idOf = (ttl: number) => toLeaseId(BigInt(99 - ttl));
   for (const { machine } of cluster.up()) for (const ttl of ttls) machine.leases.grant(idOf(ttl), ttl);

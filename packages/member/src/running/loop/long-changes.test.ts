@@ -13,7 +13,7 @@ import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../../options.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 const keys = 2000;
 const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -31,8 +31,8 @@ const countIn = (member: Member): number => {
 async function start(
   members: number,
   overrides: Partial<MemberOptions> = {},
-): Promise<{ cluster: TestCluster; leader: Member }> {
-  const cluster = await TestCluster.start(members, { overrides: { keysAtOnce: 100, ...overrides } });
+): Promise<{ cluster: MemoryCluster; leader: Member }> {
+  const cluster = await MemoryCluster.start(members, { overrides: { keysAtOnce: 100, ...overrides } });
   const leader = cluster.leader() as Member;
   const grant = encodeLeaseGrantRequest({ id: lease, ttl: 1000 });
   await cluster.settle(propose(leader, RequestKind.leaseGrant, grant));
@@ -45,7 +45,7 @@ async function start(
 }
 
 /** Advances the clock by one millisecond at each reading, so that turns reach their time limit. */
-function slowDown({ clock }: TestCluster): void {
+function slowDown({ clock }: MemoryCluster): void {
   const nowMs = clock.nowMs.bind(clock);
   let readings = 0;
   clock.nowMs = () => nowMs() + readings++;

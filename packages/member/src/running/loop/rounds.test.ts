@@ -4,7 +4,7 @@ import { WatchedDisk } from "@quorate/base/testing";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 import { isSwap, type Lagging, lagging, startBeforeLag, valueAt } from "../../testing/lagging.ts";
 
 // These tests repeat an operation, because some bugs appear only in the second round or after a failure.
@@ -21,13 +21,13 @@ function logLength(member: Member): number {
   return lastIndex - firstIndex + 1;
 }
 
-async function putSome(cluster: TestCluster, member: Member, count: number): Promise<void> {
+async function putSome(cluster: MemoryCluster, member: Member, count: number): Promise<void> {
   for (let i = 0; i < count; i++) await cluster.settle(cluster.put(member, `k${i}`, "v".repeat(100)));
 }
 
 /** Starts a single member with a disk that can fail. */
-async function single(): Promise<{ cluster: TestCluster; member: Member; watched: WatchedDisk }> {
-  const cluster = new TestCluster({ overrides });
+async function single(): Promise<{ cluster: MemoryCluster; member: Member; watched: WatchedDisk }> {
+  const cluster = new MemoryCluster({ overrides });
   const watched = new WatchedDisk(cluster.clock);
   cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1");
@@ -212,7 +212,7 @@ test("a request for the hash of the database waits while the member installs a s
 });
 
 test("the last Raft snapshot stays until the WAL names the next one, also if only one file is kept (D10)", async () => {
-  const cluster = new TestCluster({ overrides: { ...overrides, snapshotFilesMax: 1, walFilesMax: 1 } });
+  const cluster = new MemoryCluster({ overrides: { ...overrides, snapshotFilesMax: 1, walFilesMax: 1 } });
   const watched = new WatchedDisk(cluster.clock);
   cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1");
@@ -249,7 +249,7 @@ test("a member stops if a commit to a database that was received with a snapshot
 });
 
 test("large values do not fill the memory with log entries, and a member that lags behind catches up", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { memory: { ...largestLimits, log: 1024 * 1024 } } });
+  const cluster = await MemoryCluster.start(3, { overrides: { memory: { ...largestLimits, log: 1024 * 1024 } } });
   const value = "x".repeat(50_000);
   const isolated = cluster.up().find((member) => !member.isLeader) as Member;
   const name = cluster.nameOf(isolated);

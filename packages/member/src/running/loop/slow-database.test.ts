@@ -4,14 +4,14 @@ import { anonymous, RequestKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../../options.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 import { putMany } from "../../testing/lagging.ts";
 
 /** Starts one member. The test sets how long an fsync of its database takes. Its WAL is fast. */
 async function oneMember(
   overrides: Partial<MemberOptions>,
-): Promise<{ cluster: TestCluster; member: Member; slow: { ms: number } }> {
-  const cluster = new TestCluster({ overrides });
+): Promise<{ cluster: MemoryCluster; member: Member; slow: { ms: number } }> {
+  const cluster = new MemoryCluster({ overrides });
   const slow = { ms: 0 };
   let last: DiskStep | undefined;
   const disk = new MemoryDisk({
@@ -32,7 +32,7 @@ async function oneMember(
 }
 
 /** Compacts to the newest revision. The rows are deleted later. */
-async function compact(cluster: TestCluster, member: Member): Promise<void> {
+async function compact(cluster: MemoryCluster, member: Member): Promise<void> {
   const body = encodeCompactionRequest({ revision: member.machine.store.revision, physical: false });
   await cluster.settle(
     new Promise((resolve, reject) =>

@@ -1,15 +1,15 @@
 import { WatchedDisk } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 import { putMany } from "../../testing/lagging.ts";
 
 // Each tick requests a turn of the loop. This hides events that forget to request one. So these tests have rare ticks.
 
 /** Starts members with rare ticks and rare commits of the database. An fsync takes 2 ms. */
-async function startWithRareTicks(count: number): Promise<TestCluster> {
+async function startWithRareTicks(count: number): Promise<MemoryCluster> {
   const rare = { heartbeatMs: 1000, electionMs: 10_000, backendBatchMs: 5000, backendBatchLimit: 100 };
-  const cluster = new TestCluster({ overrides: rare });
+  const cluster = new MemoryCluster({ overrides: rare });
   const names = Array.from({ length: count }, (_, i) => `m${i + 1}`);
   const disks = names.map(() => new WatchedDisk(cluster.clock));
   for (const [i, disk] of disks.entries()) cluster.nodes.set(`m${i + 1}`, new Node(`m${i + 1}`, disk));
@@ -21,7 +21,7 @@ async function startWithRareTicks(count: number): Promise<TestCluster> {
 }
 
 /** Proposes transactions that fill several batches of the database. */
-async function burst(cluster: TestCluster, member: Member, count: number): Promise<void> {
+async function burst(cluster: MemoryCluster, member: Member, count: number): Promise<void> {
   const all: Promise<unknown>[] = [];
   for (let i = 0; i < count; i++) {
     all.push(putMany(member, `burst/${i}`));
@@ -62,7 +62,7 @@ test.each([1, 3])("a cluster with %i members answers requests without waiting fo
 });
 
 test("linearizable reads are answered without waiting for a tick, also if they arrive while others are being confirmed", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { heartbeatMs: 1000, electionMs: 10_000 } });
+  const cluster = await MemoryCluster.start(3, { overrides: { heartbeatMs: 1000, electionMs: 10_000 } });
   for (const member of cluster.up()) {
     for (let round = 0; round < 5; round++) {
       const answeredMs: number[] = [];

@@ -4,10 +4,10 @@ import { ConfChangeType, encodeConfChange, EntryType, MessageType, newEntry, new
 import { changeContext, memberKey, profileKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 import { startBeforeLag } from "../../testing/lagging.ts";
 
-async function codeOf(cluster: TestCluster, promise: Promise<unknown>): Promise<string> {
+async function codeOf(cluster: MemoryCluster, promise: Promise<unknown>): Promise<string> {
   try {
     await cluster.settle(promise);
     return "accepted";
@@ -17,7 +17,7 @@ async function codeOf(cluster: TestCluster, promise: Promise<unknown>): Promise<
 }
 
 test("of two simultaneous removals that would leave no member, the second is refused", async () => {
-  const cluster = await TestCluster.start(2);
+  const cluster = await MemoryCluster.start(2);
   await cluster.clock.advance(6000);
   const leader = cluster.leader() as Member;
   const other = cluster.up().find((member) => member !== leader) as Member;
@@ -29,7 +29,7 @@ test("of two simultaneous removals that would leave no member, the second is ref
 });
 
 test("of two removals through different members that would leave no member, only one takes effect", async () => {
-  const cluster = await TestCluster.start(2);
+  const cluster = await MemoryCluster.start(2);
   await cluster.clock.advance(6000);
   const leader = cluster.leader() as Member;
   const other = cluster.up().find((member) => member !== leader) as Member;
@@ -48,7 +48,7 @@ test.each([
   "two additions through different members do not take away the quorum (%s)",
   async (memberAddPolicy, outcomes) => {
     for (let delay = 0; delay < 5; delay++) {
-      const cluster = await TestCluster.start(2, { overrides: { memberAddPolicy } });
+      const cluster = await MemoryCluster.start(2, { overrides: { memberAddPolicy } });
       await cluster.clock.advance(6000);
       const leader = cluster.leader() as Member;
       const other = cluster.up().find((member) => member !== leader) as Member;
@@ -65,7 +65,7 @@ test.each([
 
 test("two removals through different members do not take away the quorum", async () => {
   for (let delay = 0; delay < 5; delay++) {
-    const cluster = await TestCluster.start(4);
+    const cluster = await MemoryCluster.start(4);
     await cluster.clock.advance(6000);
     const leader = cluster.leader() as Member;
     const [a, b, c] = cluster.up().filter((member) => member !== leader) as [Member, Member, Member];
@@ -80,7 +80,7 @@ test("two removals through different members do not take away the quorum", async
 });
 
 test("a proposal that is repeated after a newer change of the same URLs has no effect", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = cluster.leader() as Member;
   const other = cluster.up().find((member) => member !== leader) as Member;
   const record = { id: other.id, peerUrls: ["http://old:1"], isLearner: false, name: "", clientUrls: [] };
@@ -96,7 +96,7 @@ test("a proposal that is repeated after a newer change of the same URLs has no e
 });
 
 test("a change that only the leader refuses ends at once with the leader's explanation, also the second time", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   await cluster.clock.advance(6000);
   const leader = cluster.leader() as Member;
   const [asked, hidden] = cluster.up().filter((member) => member !== leader) as [Member, Member];
@@ -113,7 +113,7 @@ test("a change that only the leader refuses ends at once with the leader's expla
 });
 
 test("a change that the leader refuses without a report ends with a reason, and does not delay the next one for ever", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   await cluster.clock.advance(6000);
   const leader = cluster.leader() as Member;
   const [asked, stopped] = cluster.up().filter((member) => member !== leader) as [Member, Member];
@@ -129,7 +129,7 @@ test("a change that the leader refuses without a report ends with a reason, and 
 });
 
 test("the last voter cannot be removed, even without strict checks", async () => {
-  const cluster = await TestCluster.start(1, { overrides: { strictReconfigCheck: false } });
+  const cluster = await MemoryCluster.start(1, { overrides: { strictReconfigCheck: false } });
   const leader = cluster.leader() as Member;
   await cluster.settle(leader.changes.add(["http://learner:1"], true));
   expect(await codeOf(cluster, leader.changes.remove(leader.id))).toBe("notEnoughStarted");
@@ -139,7 +139,7 @@ test("the last voter cannot be removed, even without strict checks", async () =>
 test("clients that change members all the time cause only some log lines", async () => {
   const lines: string[] = [];
   const logger = { log: (_level: string, message: string) => void lines.push(message) };
-  const cluster = await TestCluster.start(1, { logger, overrides: { strictReconfigCheck: false } });
+  const cluster = await MemoryCluster.start(1, { logger, overrides: { strictReconfigCheck: false } });
   const leader = cluster.leader() as Member;
   for (let i = 0; i < 1200; i++) await cluster.settle(leader.changes.update(leader.id, [`http://member:${i + 1}`]));
   const logged = lines.filter((line) => line === "updated member").length;
@@ -148,7 +148,7 @@ test("clients that change members all the time cause only some log lines", async
 });
 
 test("a member refuses the 65th waiting change of members", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { strictReconfigCheck: false } });
+  const cluster = await MemoryCluster.start(3, { overrides: { strictReconfigCheck: false } });
   const leader = cluster.leader() as Member;
   for (const member of cluster.up()) if (member !== leader) cluster.kill(cluster.nameOf(member));
   const waiting = Array.from({ length: 64 }, (_, i) =>
@@ -160,7 +160,7 @@ test("a member refuses the 65th waiting change of members", async () => {
 });
 
 test("a member refuses the 65th promotion that waits for a leader", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const follower = cluster.up().find((member) => !member.isLeader) as Member;
   for (const member of cluster.up()) if (member !== follower) cluster.kill(cluster.nameOf(member));
   await cluster.clock.advance(3000);
@@ -181,7 +181,7 @@ test("a leader with a slow disk finds a learner that was just added at another m
 });
 
 test("a member can be added, removed and added again within one second", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = cluster.leader() as Member;
   const ids = new Set<bigint>();
   for (let i = 0; i < 3; i++) {
@@ -193,7 +193,7 @@ test("a member can be added, removed and added again within one second", async (
 });
 
 test("a learner that is not running is not promoted, because the cluster could lose its quorum for good", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = cluster.leader() as Member;
   cluster.nodes.set("m2", new Node("m2"));
   const { id } = await cluster.settle(leader.changes.add(["http://m2:2380"], true));
@@ -208,7 +208,7 @@ test("a learner that is not running is not promoted, because the cluster could l
 });
 
 test("a change of members whose caller has already cancelled is not proposed", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const leader = cluster.leader() as Member;
   const cancelled = AbortSignal.abort();
   expect(await codeOf(cluster, leader.changes.add(["http://learner:1"], true, cancelled))).toContain("AbortError");
@@ -218,7 +218,7 @@ test("a change of members whose caller has already cancelled is not proposed", a
 
 test("a change of members that could never get into the log is refused at once, and does not delay others", async () => {
   for (const atLeader of [true, false]) {
-    const cluster = await TestCluster.start(3);
+    const cluster = await MemoryCluster.start(3);
     await cluster.clock.advance(6000);
     const member = cluster.up().find(({ isLeader }) => isLeader === atLeader) as Member;
     const longUrl = `http://${"a".repeat(70_000)}:1`;
@@ -230,7 +230,7 @@ test("a change of members that could never get into the log is refused at once, 
 });
 
 test("the error for an invalid URL is short, also if the URL is not", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const adding = (cluster.leader() as Member).changes.add(["x".repeat(100_000)], true);
   const error = await adding.catch((thrown: unknown) => thrown);
   expect((error as KvError).explanation?.length).toBeLessThan(400);

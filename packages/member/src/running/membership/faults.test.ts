@@ -2,12 +2,12 @@ import { hexId, SeededRandom, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../../tests/support/scale.ts";
 import type { Member } from "../member.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 
 /** Adds and removes members at random, with power cuts, disconnections and strict checks. */
 async function run(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const cluster = await TestCluster.start(3, {
+  const cluster = await MemoryCluster.start(3, {
     seed,
     overrides: { snapshotCount: 15, snapshotCatchUpEntries: 3, learnersMax: 2 },
   });

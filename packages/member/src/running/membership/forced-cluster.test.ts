@@ -3,11 +3,11 @@ import { ConfChangeType, EntryType, encodeConfChange, newEntry } from "@quorate/
 import { changeContext } from "@quorate/state";
 import { logStart, Wal } from "@quorate/wal";
 import { expect, test } from "vitest";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 import { valueAt } from "../../testing/lagging.ts";
 
 test("a forced new cluster accepts another member if a torn write had lost the term of the last entry (D03)", async () => {
-  const old = await TestCluster.start(3);
+  const old = await MemoryCluster.start(3);
   const before = old.node("m1").running;
   await old.settle(old.put(before, "k", "v"));
   await old.clock.advance(1000);
@@ -18,13 +18,13 @@ test("a forced new cluster accepts another member if a torn write had lost the t
   wal.append(undefined, [newEntry(EntryType.normal, hardState.term + 1, entries.length + 1, new Uint8Array(0))]);
   await wal.close();
 
-  const forced = new TestCluster({ overrides: { forceNewCluster: true } });
+  const forced = new MemoryCluster({ overrides: { forceNewCluster: true } });
   forced.nodes.set("m1", new Node("m1", disk));
   const alone = await forced.boot("m1");
   await forced.clock.until(() => alone.isLeader);
   await forced.settle(alone.stop());
 
-  const cluster = new TestCluster();
+  const cluster = new MemoryCluster();
   cluster.nodes.set("m1", new Node("m1", disk));
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader);
@@ -41,7 +41,7 @@ test.each([
   ["addition of a learner", ConfChangeType.addLearnerNode],
   ["removal", ConfChangeType.removeNode],
 ])("a forced new cluster has a leader and one member if its log ends with an uncommitted %s", async (_what, type) => {
-  const old = await TestCluster.start(3);
+  const old = await MemoryCluster.start(3);
   await old.clock.advance(1000);
   const { disk, running } = old.node("m1");
   const nodeId = type === ConfChangeType.removeNode ? old.node("m2").running.id : (4n as MemberId);
@@ -54,7 +54,7 @@ test.each([
   await wal.close();
 
   for (const forceNewCluster of [true, false]) {
-    const cluster = new TestCluster({ overrides: { forceNewCluster } });
+    const cluster = new MemoryCluster({ overrides: { forceNewCluster } });
     cluster.nodes.set("m1", new Node("m1", disk));
     const member = await cluster.boot("m1");
     await cluster.clock.advance(5000);
@@ -65,10 +65,10 @@ test.each([
 });
 
 test("a forced new cluster does not remove members that were added later, if the flag is still set", async () => {
-  const old = await TestCluster.start(3);
+  const old = await MemoryCluster.start(3);
   const { disk } = old.node("m1");
   await old.settle(old.node("m1").running.stop());
-  const cluster = new TestCluster({ overrides: { forceNewCluster: true } });
+  const cluster = new MemoryCluster({ overrides: { forceNewCluster: true } });
   cluster.nodes.set("m1", new Node("m1", disk));
   // The flag has no effect while the member is alone.
   for (let start = 0; start < 2; start++) {
@@ -78,7 +78,7 @@ test("a forced new cluster does not remove members that were added later, if the
     await cluster.settle(alone.stop());
   }
   await expect(cluster.boot("m1")).rejects.toThrow("an earlier start had this flag");
-  const normal = new TestCluster();
+  const normal = new MemoryCluster();
   normal.nodes.set("m1", new Node("m1", disk));
   const member = await normal.boot("m1");
   await normal.clock.until(() => member.isLeader);

@@ -4,14 +4,14 @@ import { memberKey, profileKind } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../../options.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 import { decideLearnerSlot } from "./additions.ts";
 import { isPendingVoter, listedForPeers } from "../../records/pending-voters.ts";
 
 async function start(count: number, overrides: Partial<MemberOptions> = {}) {
   const lines: (LogFields & { message: string })[] = [];
   const logger = { log: (_level: string, message: string, fields = {}) => void lines.push({ message, ...fields }) };
-  const cluster = await TestCluster.start(count, { logger, overrides });
+  const cluster = await MemoryCluster.start(count, { logger, overrides });
   await cluster.clock.advance(6000);
   const leader = cluster.leader() as Member;
   const add = async (name: string, at: Member = leader): Promise<MemberId> => {
@@ -31,7 +31,7 @@ async function start(count: number, overrides: Partial<MemberOptions> = {}) {
 const votersAt = (member: Member): number => member.raftStatus().config.voters.length;
 
 /** Makes the members forget that `id` runs this release, as its start with an earlier one does. */
-function dropProfile(cluster: TestCluster, id: MemberId): void {
+function dropProfile(cluster: MemoryCluster, id: MemberId): void {
   for (const { id: other, machine } of cluster.up()) {
     if (other !== id) machine.own.put(memberKey(profileKind, id), "", Number.MAX_SAFE_INTEGER);
   }

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 
 test.each(["learner", "voter"])("a wiped %s returns with a new ID in the same role", async (role) => {
-  const cluster = await TestCluster.start(2);
+  const cluster = await MemoryCluster.start(2);
   const bootEmpty = async () => {
     cluster.nodes.set("m3", Object.assign(new Node("m3"), { overrides: { rejoin: true } }));
     const member = await cluster.boot("m3", "existing");

@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { Leadership } from "../elections/leadership.ts";
 import type { Member } from "../member.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 // A leader commits its own removal only if nobody takes over.
 beforeEach(() => void vi.spyOn(Leadership.prototype, "beginSuccession").mockReturnValue(undefined));
 afterEach(() => void vi.restoreAllMocks());
 
 interface TwoMembers {
-  readonly cluster: TestCluster;
+  readonly cluster: MemoryCluster;
   readonly leader: Member;
   readonly leaderName: string;
   readonly other: Member;
@@ -17,7 +17,7 @@ interface TwoMembers {
 
 /** Starts two members, and waits until each counts the other as healthy. */
 async function startTwo(): Promise<TwoMembers> {
-  const cluster = await TestCluster.start(2);
+  const cluster = await MemoryCluster.start(2);
   await cluster.clock.advance(5000);
   const leader = cluster.leader() as Member;
   const other = cluster.up().find((member) => member !== leader) as Member;
@@ -152,7 +152,7 @@ test("a member ignores a report of its removal that another voter contradicts (S
 });
 
 test("a member ignores a voter that alone claims its removal, because clients can add voters (S14)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   await cluster.clock.advance(5000);
   const [member, liar] = cluster.up() as [Member, Member];
   const { membership } = liar.machine;
@@ -164,7 +164,7 @@ test("a member ignores a voter that alone claims its removal, because clients ca
 });
 
 test("a removed member that was not running stops after another voter has confirmed its removal (M13)", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   await cluster.clock.advance(5000);
   const leader = cluster.leader() as Member;
   const gone = cluster.up().find((member) => member !== leader) as Member;

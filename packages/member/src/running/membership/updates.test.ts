@@ -3,7 +3,7 @@ import { RawNode } from "@quorate/raft";
 import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../../options.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import { keepsQuorum } from "./updates.ts";
 
 async function start(count: number) {
@@ -12,7 +12,7 @@ async function start(count: number) {
     log: (level: string, message: string, fields = {}) => void lines.push({ level, message, ...fields }),
   };
   const overrides: Partial<MemberOptions> = {};
-  const cluster = await TestCluster.start(count, { logger, overrides });
+  const cluster = await MemoryCluster.start(count, { logger, overrides });
   await cluster.clock.advance(6000);
   const leader = cluster.leader() as Member;
   const [a, b] = cluster.up().filter((member) => member !== leader) as [Member, Member];

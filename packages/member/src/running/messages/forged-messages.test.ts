@@ -17,7 +17,7 @@ import {
 import { encodeRaftRequest, encodeV2Store, RequestKind, toRaftChange } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 import { changedDatabase, databaseOf } from "../../testing/databases.ts";
 import { isSwap } from "../../testing/lagging.ts";
 
@@ -37,7 +37,7 @@ const addition = (context: string): Entry => {
 };
 
 /** Cuts the power of the only member, and checks that it still works after a restart. */
-async function expectRestart(cluster: TestCluster): Promise<void> {
+async function expectRestart(cluster: MemoryCluster): Promise<void> {
   await cluster.clock.advance(500);
   expect(cluster.node("m1").stopped).toBeUndefined();
   cluster.kill("m1");
@@ -114,7 +114,7 @@ const unappliable: Readonly<Record<string, Entry>> = {
 };
 
 test("a forged proposal that no member could apply does not get into the log (S14)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.committed;
   // Leaders append entries without data, but nobody proposes them.
@@ -128,7 +128,7 @@ test("a forged proposal that no member could apply does not get into the log (S1
 });
 
 test("posted alarms cannot fill the memory, but alarms can still be deactivated (S14)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const alarm = (action: string, id: number): Entry =>
     request(
@@ -159,7 +159,7 @@ function append(to: Member, { type, data }: Entry): Message {
 }
 
 test("a posted append with an entry that no member could apply does not get into the log (S14)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.term;
   for (const [what, entry] of Object.entries(unappliable)) {
@@ -170,7 +170,7 @@ test("a posted append with an entry that no member could apply does not get into
 });
 
 test("a posted joint entry must be well-formed, and its run ID counts only with a handshake (S14)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.term;
   const post = (data) => member.step(append(member, newEntry(EntryType.confChangeV2, 0, 0, data)), "posted", "99.1");
@@ -186,7 +186,7 @@ test("a posted joint entry must be well-formed, and its run ID counts only with 
 });
 
 test("posted appends that are never committed cannot fill the memory, and the leader's appends are accepted (S14)", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { memory: { ...largestLimits, log: 100_000 } } });
+  const cluster = await MemoryCluster.start(3, { overrides: { memory: { ...largestLimits, log: 100_000 } } });
   const member = cluster.up().find(({ isLeader }) => !isLeader) as Member;
   const { committed, term } = member;
   const body = encodePutRequest({ ...newPutRequest(), key: utf8Encode("a"), value: new Uint8Array(10_000) });
@@ -210,7 +210,7 @@ test("posted appends that are never committed cannot fill the memory, and the le
 
 test("a forged change of members that is impossible has no effect when it is applied (S14)", async () => {
   for (const impossible of ["removal", "joint"] as const) {
-    const cluster = await TestCluster.start(1);
+    const cluster = await MemoryCluster.start(1);
     const member = cluster.node("m1").running;
     const removal = encodeConfChange({ id: 5n, type: 1, nodeId: member.id, context: noData });
     const { confChange, confChangeV2 } = EntryType;
@@ -223,7 +223,7 @@ test("a forged change of members that is impossible has no effect when it is app
 });
 
 test("a downgrade to a higher version does not change the cluster version, because no member could start again (S14)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const downgrade = request(RequestKind.downgradeInfoSet, "\b\u0001\u0012\u00053.9.0");
   expect(member.step(append(member, downgrade), "streamed")).toBeUndefined();
@@ -234,7 +234,7 @@ test("a downgrade to a higher version does not change the cluster version, becau
 });
 
 test("a forwarded proposal of any kind is either refused or applied, and never stops a member (S14)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const put = encodePutRequest({ ...newPutRequest(), key: utf8Encode("a"), value: utf8Encode("1") });
   const entry = newEntry(EntryType.normal, 0, 0, encodeRaftRequest(RequestKind.put, put, by));
@@ -246,7 +246,7 @@ test("a forwarded proposal of any kind is either refused or applied, and never s
 });
 
 test("a message with a large context is refused, because its receiver would store it and send it back (S14, X15)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const context = new Uint8Array(10_000);
   const heartbeat = { ...newMessage(MessageType.heartbeat, member.id, attacker, member.term + 1), context };
@@ -257,7 +257,7 @@ test("a message with a large context is refused, because its receiver would stor
 });
 
 test("a snapshot message without its database does not change a member (S14)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const { term } = member;
   const confState = { voters: [member.id], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
@@ -283,7 +283,7 @@ function snapshotFor(to: Member, index: number, voters: readonly MemberId[]): Me
 }
 
 test("the database of a snapshot that is refused or ignored is removed (S14, D18)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const whole = await databaseOf(cluster);
   const many = Array.from({ length: 1001 }, (_, i) => BigInt(i + 1) as MemberId);
@@ -302,7 +302,7 @@ test("the database of a snapshot that is refused or ignored is removed (S14, D18
 });
 
 test("the database of a snapshot that is ignored during the installation of another one is removed afterwards (S14, D18)", async () => {
-  const cluster = new TestCluster();
+  const cluster = new MemoryCluster();
   const watched = new WatchedDisk(cluster.clock);
   cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1");
@@ -327,7 +327,7 @@ test("the database of a snapshot that is ignored during the installation of anot
 });
 
 test("a member starts after a power cut if the database of its last snapshot had a lower index (S14, D12)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   await cluster.settle(receive(member, await databaseOf(cluster), 1000));
   expect(member.step(snapshotFor(member, 1000, [member.id]), "posted")).toBeUndefined();
@@ -336,7 +336,7 @@ test("a member starts after a power cut if the database of its last snapshot had
 });
 
 test("a snapshot with an older database than that of the member is refused, because clients would see old data (S14)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const whole = await databaseOf(cluster);
   const step = async (): Promise<string | undefined> => {
@@ -350,7 +350,7 @@ test("a snapshot with an older database than that of the member is refused, beca
 });
 
 test("a received file that is not the complete database of its snapshot is refused (S14, D11)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   await cluster.settle(cluster.put(member, "a", "x".repeat(20_000)));
   const whole = await databaseOf(cluster);
@@ -373,7 +373,7 @@ test("a member starts again after a forged append whose entry has a term that is
   const put = encodePutRequest({ ...newPutRequest(), key: utf8Encode("a"), value: utf8Encode("1") });
   const data = encodeRaftRequest(RequestKind.put, put, by);
   for (const term of [0, 1]) {
-    const cluster = await TestCluster.start(1);
+    const cluster = await MemoryCluster.start(1);
     const member = cluster.node("m1").running;
     const before = member.committed;
     expect(member.term).toBeGreaterThan(1);
@@ -385,7 +385,7 @@ test("a member starts again after a forged append whose entry has a term that is
 });
 
 test("a member starts again after a forged snapshot with a lower term than its own one (S14, D12)", async () => {
-  const cluster = await TestCluster.start(1, { overrides: { snapshotCount: 5 } });
+  const cluster = await MemoryCluster.start(1, { overrides: { snapshotCount: 5 } });
   const member = cluster.node("m1").running;
   for (let i = 0; i < 12; i++) await cluster.settle(cluster.put(member, "a", "x"));
   await cluster.clock.advance(1000);
@@ -420,7 +420,7 @@ const unusable: Readonly<Record<string, (batch: BatchTx) => void>> = {
 };
 
 test("a received database that this member could not use is refused before Raft gets its snapshot (S14, D11)", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const whole = await databaseOf(cluster);
   for (const [what, change] of Object.entries(unusable)) {

@@ -4,11 +4,11 @@ import { EntryType, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { encodeRaftRequest, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 test("while large messages fill the memory for checks, no other one is accepted on this channel, but later again", async () => {
   const memory = { ...largestLimits, streamedChecks: 3_500_000 };
-  const cluster = await TestCluster.start(3, { overrides: { memory } });
+  const cluster = await MemoryCluster.start(3, { overrides: { memory } });
   const leader = cluster.leader() as Member;
   const follower = cluster.up().find((member) => member !== leader) as Member;
   const body = encodePutRequest({ key: utf8Encode("a"), value: new Uint8Array(1_000_000) });

@@ -4,7 +4,7 @@ import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quo
 import { decodeV2StoreInParts, encodeRaftRequest, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import { type CheckContext, contentFault } from "./message-checks.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 const by = { origin: 1, serial: 5, username: "", authRevision: 0 };
 const sender = 0x99n as MemberId;
@@ -39,7 +39,7 @@ test.each([
 });
 
 test("a member accepts a large proposal of another member after its check, and refuses a damaged one", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.committed;
   const message = proposal(member.id, RequestKind.txn, [puts(100), puts(5000)]);
@@ -74,7 +74,7 @@ test("large members in a snapshot are decoded one by one, and only after the dat
   let parts = 1;
   for (let next = steps.next(); next.done !== true; next = steps.next()) parts += 1;
   expect(parts).toBeGreaterThanOrEqual(50);
-  const { running } = (await TestCluster.start(1)).node("m1");
+  const { running } = (await MemoryCluster.start(1)).node("m1");
   const metadata = {
     index: 1,
     term: 1,

@@ -17,7 +17,7 @@ import { describe, expect, test } from "vitest";
 import { recordChange, recordedMembers } from "../../records/operation-history.ts";
 import { allOperations, findOperation, storedOperations } from "../../records/operation-store.ts";
 import { zoneOf } from "../../records/profiles.ts";
-import { add, down, edit, request, ScriptedLeader } from "../../testing/scripted-leader.ts";
+import { add, downPeer, edit, request, ScriptedLeader } from "../../testing/scripted-leader.ts";
 import { checkPeer } from "../membership/peer-check.ts";
 import { MemberOperations } from "./operations.ts";
 
@@ -96,7 +96,7 @@ describe("the decisions of the leader", () => {
     ],
     [
       "a member that stays is down and ran etcd",
-      (leader) => leader.peer("m2", { ...down, program: "etcd" }),
+      (leader) => leader.peer("m2", { ...downPeer, program: "etcd" }),
       /^OPERATIONS_UNSUPPORTED/,
     ],
     [
@@ -111,12 +111,12 @@ describe("the decisions of the leader", () => {
     ],
     [
       "the member that leaves is down and ran etcd",
-      (leader) => leader.peer("m3", { ...down, program: "etcd" }),
+      (leader) => leader.peer("m3", { ...downPeer, program: "etcd" }),
       /^accepted/,
     ],
     [
       "a member that gets a vote is down and ran etcd",
-      (leader) => leader.peer("m5", { ...down, program: "etcd" }),
+      (leader) => leader.peer("m5", { ...downPeer, program: "etcd" }),
       /^OPERATIONS_UNSUPPORTED/,
     ],
     ["a learner has never started", (leader) => leader.addMember("m9", true), /^accepted/],
@@ -554,7 +554,7 @@ describe("the check of a machine that wants to join", () => {
 
   test("each connected member tries to reach the machine, and the first five failures are named", async () => {
     const member = new ScriptedLeader("- - - - - - - - - -");
-    member.peer("m2", down);
+    member.peer("m2", downPeer);
     const answers: Record<string, object> = {
       new1: itself,
       new2: itself,

@@ -2,7 +2,7 @@ import { type MemberEdit, type Operation } from "@quorate/api";
 import { noMember } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { describe, expect, test } from "vitest";
-import { add, down, edit, notReady, ScriptedLeader } from "../../testing/scripted-leader.ts";
+import { add, downPeer, edit, notReady, ScriptedLeader } from "../../testing/scripted-leader.ts";
 import { prepareToLeave } from "./leaving.ts";
 import { rowOfOperation } from "../../records/operation-store.ts";
 
@@ -63,7 +63,7 @@ describe("when a leader decides", () => {
 
   test("in each term, a leader waits three heartbeats for connected members, and not at all for the others", async () => {
     const leader = new ScriptedLeader("- - -");
-    leader.peer("m3", down);
+    leader.peer("m3", downPeer);
     expect(leader.driver.mayDecide).toBe(true);
     leader.peer("m2", { isHealthy: false });
     for (const term of [3, 4]) {
@@ -134,14 +134,14 @@ describe("the steps of an operation", () => {
   test("a single promotion needs no joint change, and the removal of a dead member needs no answers", async () => {
     const leader = await driving("- - - -?", [edit("promote", "m4")]);
     expect([leader.operation.state, leader.greeted.splice(0)]).toEqual(["succeeded", ["m2", "m3", "m4"]]);
-    leader.peer("m4", down);
+    leader.peer("m4", downPeer);
     leader.begin([edit("remove", "m4")], { id: "second" });
     expect([await leader.run(), leader.greeted]).toEqual([["removed m4", "succeeded"], []]);
   });
 
   test("before a joint change, the leader asks the running members once, and its answers do not last", async () => {
     const leader = new ScriptedLeader("- - - - -");
-    leader.peer("m5", down);
+    leader.peer("m5", downPeer);
     leader.begin([edit("demote", "m2")], lower);
     leader.driver.advance();
     leader.driver.advance();
@@ -195,7 +195,7 @@ describe("the steps of an operation", () => {
   test("an operation waits while a later step would have no quorum", async () => {
     const leader = await driving("- - -", swap, lower);
     leader.start("m4");
-    for (const name of ["m2", "m3"]) leader.peer(name, down);
+    for (const name of ["m2", "m3"]) leader.peer(name, downPeer);
     expect([await leader.run(), leader.waitingFor]).toEqual([
       [],
       'too few voters are healthy for the step "enter the joint configuration"',
@@ -212,14 +212,14 @@ describe("the steps of an operation", () => {
     const leader = await driving("a b c", [add("m4", "c"), add("m5", "d", "add-learner"), edit("remove", "m3")], more);
     leader.start("m4", "a");
     leader.start("m5");
-    if (isWeak) leader.peer("m3", down);
+    if (isWeak) leader.peer("m3", downPeer);
     await leader.run();
     expect([leader.waitingFor, leader.operation.state]).toEqual([reason, reason === "" ? "succeeded" : "running"]);
   });
 
   test("an operation goes on if its end is as good as its start, although the cluster has become better since", async () => {
     const leader = new ScriptedLeader("- - -");
-    leader.peer("m3", down);
+    leader.peer("m3", downPeer);
     leader.begin([edit("remove", "m3")]);
     leader.start("m3");
     expect(await leader.run()).toEqual(["enter + ~ -m3", "leave", "succeeded"]);
@@ -243,7 +243,7 @@ describe("the end of a wait", () => {
     const leader = await driving("- - -", swap, { waitTimeoutMs: 1000 });
     leader.start("m4", "", { whyNotReady: notReady.catchingUp });
     expect([await leader.run(5000), await leader.run(5000)]).toEqual([[], []]);
-    leader.peer("m4", down);
+    leader.peer("m4", downPeer);
     expect([await leader.run(999), leader.waitingFor]).toEqual([[], "m4 is not connected"]);
     leader.node.term = leader.applier.appliedTerm = 3;
     expect([leader.waitingFor, await leader.run(1), await leader.run(999)]).toEqual(["", [], []]);
@@ -252,7 +252,7 @@ describe("the end of a wait", () => {
 
   test.each<[string, (leader: ScriptedLeader) => void]>([
     ["a learner that answers no new connection", (leader) => leader.start("m4", "", { answers: false })],
-    ["a missing quorum", (leader) => [leader.start("m4"), leader.peer("m2", down), leader.peer("m3", down)]],
+    ["a missing quorum", (leader) => [leader.start("m4"), leader.peer("m2", downPeer), leader.peer("m3", downPeer)]],
     ["a leadership that nobody takes", (leader) => leader.start("m4")],
   ])("the time limit counts for %s", async (_what, cause) => {
     const leader = await driving("- - -", [add("m4"), edit("remove", "m1")], { waitTimeoutMs: 1000 });
@@ -395,7 +395,7 @@ describe("members of etcd", () => {
 describe("leaving members", () => {
   test("a leader that leaves hands over to a healthy voter that stays", async () => {
     const leader = new ScriptedLeader("- - - - - -");
-    leader.peer("m4", down);
+    leader.peer("m4", downPeer);
     leader.begin([edit("remove", "m1"), edit("remove", "m2"), edit("demote", "m3")], lower);
     expect([await leader.run(), leader.transfers]).toEqual([[], ["m5,m6"]]);
     expect(leader.waitingFor).toBe("no other voter has taken over the leadership");
@@ -420,7 +420,7 @@ describe("leaving members", () => {
     async (words) => {
       const leader = new ScriptedLeader(words);
       if (words === "- - - -") enter(leader, [], ["m1"]);
-      leader.peer("m2", down);
+      leader.peer("m2", downPeer);
       leader.peer("m3", { program: "etcd" });
       expect([await leader.run(), leader.transfers]).toEqual([[], ["m4"]]);
     },
@@ -435,7 +435,7 @@ describe("leaving members", () => {
       const leader = new ScriptedLeader("- - - - -");
       leader.options.electionMs = electionMs;
       leader.onPost = () => leader.clock.sleep(100).then(() => ({ kind: "closed" }));
-      leader.peer("m3", down);
+      leader.peer("m3", downPeer);
       enter(leader, [], ["m2", "m3"]);
       expect([await leader.run(), await leader.run(99)]).toEqual([[], []]);
       expect(leader.posts).toEqual([{ to: "m2", body: { leave: { clusterId: "c1", id: "102" } }, timeoutMs }]);
@@ -461,7 +461,7 @@ describe("leaving members", () => {
       0,
       ["leave"],
     ]);
-    fast.peer("m2", down);
+    fast.peer("m2", downPeer);
     fast.driver.advance();
     expect(fast.apply()).toEqual(["leave"]);
   });

@@ -4,7 +4,7 @@ import { encodeConfChangeV2, EntryType, MessageType, newEntry, newMessage } from
 import { toRaftChange } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 
 const edit = (action: string, member: string): MemberEdit => ({ ...newMemberEdit(), action, member });
 const add = (member: string, zone = ""): MemberEdit => ({
@@ -26,7 +26,7 @@ const votersAt = ({ machine }: Member): string[] =>
 const etcd = { server: "3.6.14" };
 
 async function started(count: number) {
-  const cluster = await TestCluster.start(count);
+  const cluster = await MemoryCluster.start(count);
   await cluster.clock.advance(500);
   const leader = cluster.leader() as Member;
   const [follower = leader, other = leader] = cluster.up().filter((member) => member !== leader);
@@ -35,7 +35,7 @@ async function started(count: number) {
 
 /** Starts a new member when the leader lists it. */
 async function boot(
-  cluster: TestCluster,
+  cluster: MemoryCluster,
   name: string,
   prepare: (node: Node) => void = () => undefined,
 ): Promise<Member> {
@@ -53,7 +53,7 @@ async function boot(
   return await cluster.boot(name, "existing", listed());
 }
 
-async function ended(cluster: TestCluster, id = "op"): Promise<Operation> {
+async function ended(cluster: MemoryCluster, id = "op"): Promise<Operation> {
   const find = () => cluster.leader()?.operations.stored.find((one) => one.id === id && one.state !== "running");
   await cluster.clock.until(() => find() !== undefined, 60_000);
   const operation = find() as Operation;
@@ -177,7 +177,7 @@ describe("operations", () => {
   });
 
   test("an operation waits if a new member runs in a zone that lowers the tolerance", async () => {
-    const cluster = new TestCluster();
+    const cluster = new MemoryCluster();
     for (const [at, zone] of ["a", "b", "c"].entries())
       cluster.nodes.set(`m${at + 1}`, Object.assign(new Node(`m${at + 1}`), { overrides: { zone } }));
     for (const name of cluster.nodes.keys()) await cluster.boot(name);
@@ -215,7 +215,7 @@ describe("operations", () => {
 
   test("a member that learns of a joint configuration by a snapshot knows both halves, and leaves it with the others", async () => {
     const overrides = { snapshotCount: 2, snapshotCatchUpEntries: 1, electionMs: 5000 };
-    const cluster = await TestCluster.start(5, { overrides });
+    const cluster = await MemoryCluster.start(5, { overrides });
     await cluster.clock.advance(500);
     const leader = cluster.leader() as Member;
     const [leaving, lagging] = cluster.up().filter((member) => member !== leader) as [Member, Member];

@@ -1,10 +1,10 @@
 import { noMember } from "@quorate/base";
 import { expect, test } from "vitest";
-import { TestCluster } from "../../testing/cluster.ts";
-import { Site } from "../../testing/site.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
+import { MachineSet } from "../../testing/site.ts";
 
 test("a cluster grows from one to three to five voters, and gives none to standbys and further spares", async () => {
-  const site = await Site.of("a1", "voters=5");
+  const site = await MachineSet.of("a1", "voters=5");
   const seen = [];
   for (const name of ["b1", "s1", "c1", "a2", "b2", "c2"]) {
     await site.join(name);
@@ -19,7 +19,7 @@ test("a cluster grows from one to three to five voters, and gives none to standb
 });
 
 test("a silent voter swaps at the announced time, and swaps back after it is steady, later each time that it flaps", async () => {
-  const site = await Site.of("a1 b1 c1", "voters=3 replace-after=5s", "a2");
+  const site = await MachineSet.of("a1 b1 c1", "voters=3 replace-after=5s", "a2");
   const waits = [];
   for (let round = 0; round < 3; round++) {
     site.kill("c1");
@@ -41,7 +41,7 @@ test("a silent voter swaps at the announced time, and swaps back after it is ste
 });
 
 test("reboots that are shorter than replace-after move no vote, and the settings outlast them", async () => {
-  const site = await Site.of("a1 b1 c1", "voters=3 replace-after=5s", "a2 b2");
+  const site = await MachineSet.of("a1 b1 c1", "voters=3 replace-after=5s", "a2 b2");
   for (const name of ["c1", "c1", "b1", "a1", "a2", "b2"]) {
     site.kill(name);
     await site.clock.advance(3500);
@@ -58,7 +58,7 @@ test("reboots that are shorter than replace-after move no vote, and the settings
 });
 
 test("the policy keeps an operator's swap until the operator sets voters again", async () => {
-  const site = await Site.of("a1 b1 c1", "voters=3", "a2");
+  const site = await MachineSet.of("a1 b1 c1", "voters=3", "a2");
   await site.apply("promote a2, demote c1");
   await site.clock.advance(12_000);
   expect([site.voters, site.node("c1").running.isSpare]).toEqual(["a1 a2 b1", true]);
@@ -72,7 +72,7 @@ test.each([
   ["voters=5", "a1 b1 c1"],
   ["voters=3", "a1 b1 d1"],
 ])("with %s, two of five voters are demoted, and a third fails: the voters are %s", async (setting, voters) => {
-  const site = await Site.of("a1 b1 c1 d1 e1", `${setting} replace-after=1s`);
+  const site = await MachineSet.of("a1 b1 c1 d1 e1", `${setting} replace-after=1s`);
   await site.apply("demote d1, demote e1");
   site.kill("e1");
   site.kill("c1");
@@ -81,7 +81,7 @@ test.each([
 });
 
 test("a learner from etcd's API gets a slot next to spares, serves no clients, and gets no vote by itself", async () => {
-  const site = await Site.of("a1 b1 c1", "replace-after=1s", "s1 s2");
+  const site = await MachineSet.of("a1 b1 c1", "replace-after=1s", "s1 s2");
   await site.clock.advance(5000);
   const follower = site.node("b1").running;
   const learner = await site.join("d1", (urls) => follower.changes.add(urls, true));
@@ -95,7 +95,7 @@ test("a learner from etcd's API gets a slot next to spares, serves no clients, a
 });
 
 test("leader-zone moves the leadership once, and leaves a leader that an operator has chosen", async () => {
-  const site = await Site.of("a1 b1 c1", "leader-zone=b");
+  const site = await MachineSet.of("a1 b1 c1", "leader-zone=b");
   const leaderAfter = (ms: number) => site.clock.advance(ms).then(() => site.lead.options.name);
   expect([await leaderAfter(8000), await leaderAfter(3000)]).toEqual(["a1", "b1"]);
   expect(site.actions).toEqual(['--move-leader b1: succeeded: leader-zone is "b"']);
@@ -106,7 +106,7 @@ test("leader-zone moves the leadership once, and leaves a leader that an operato
 });
 
 test("an action whose spare fails ends soon, and an operator's change waits for it instead of being refused", async () => {
-  const site = await Site.of("a1", "voters=1", "b1 c1");
+  const site = await MachineSet.of("a1", "voters=1", "b1 c1");
   await site.set("voters=3");
   await site.clock.until(() => site.lead.operations.running !== undefined);
   site.kill("c1");
@@ -115,7 +115,7 @@ test("an action whose spare fails ends soon, and an operator's change waits for 
 });
 
 test("a spare that is cut off forgets its leader, as a follower does", async () => {
-  const site = await Site.of("a1", "voters=1", "b1");
+  const site = await MachineSet.of("a1", "voters=1", "b1");
   const spare = site.node("b1").running;
   site.isolate("b1");
   await site.clock.advance(2500);
@@ -126,7 +126,7 @@ test("a spare that is cut off forgets its leader, as a follower does", async () 
 });
 
 test("spares join while an initial member is still starting", async () => {
-  const site = new Site();
+  const site = new MachineSet();
   for (const name of ["a1", "b1", "c1"]) site.add(name);
   for (const name of ["a1", "b1"]) await site.boot(name);
   await site.clock.until(() => site.up().every(({ publisher }) => publisher.isPublished));
@@ -137,7 +137,7 @@ test("spares join while an initial member is still starting", async () => {
 });
 
 test("the policy rests while a member runs etcd", async () => {
-  const site = await Site.of("a1 b1 c1", "voters=3 replace-after=3s", "a2");
+  const site = await MachineSet.of("a1 b1 c1", "voters=3 replace-after=3s", "a2");
   site.kill("b1");
   site.node("b1").program = { server: "3.6.4" };
   await site.boot("b1");
@@ -148,7 +148,7 @@ test("the policy rests while a member runs etcd", async () => {
 });
 
 test("a cluster with etcd's flags has no policy, and refuses its settings", async () => {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const { policy, settings } = cluster.node("m1").running;
   expect(policy.status()).toBeUndefined();
   await expect(cluster.settle(settings.set([{ name: "voters", value: "3" }]))).rejects.toMatchObject({

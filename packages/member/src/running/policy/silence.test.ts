@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Site } from "../../testing/site.ts";
+import { MachineSet } from "../../testing/site.ts";
 
 test("a re-elected leader does not count the silence of a voter from its earlier term", async () => {
-  const site = await Site.of("a1 b1 c1", "voters=3 replace-after=10s", "a2");
+  const site = await MachineSet.of("a1 b1 c1", "voters=3 replace-after=10s", "a2");
   const electWithoutC1 = async (name) => {
     site.kill("c1");
     await site.clock.advance(3000);

@@ -16,7 +16,7 @@ import { areCut, type LayoutMember, nameOrId, layoutNamesOf, podAt, type Toleran
 import { durationText, type MemberId, plural } from "@quorate/base";
 import type { Reserve } from "../../options.ts";
 import type { Settings } from "../../records/settings.ts";
-import { largestOdd, neighboursOf, spread } from "../../records/spreading.ts";
+import { largestOdd, votersInZoneOf, spread } from "../../records/spreading.ts";
 
 export interface PolicyMember extends LayoutMember {
   /** Undefined if it does not run `quorate start`. */
@@ -190,7 +190,7 @@ const rebalance: Rule = ({ voters, candidates, leader, settings }) => {
   // One swap may not be enough, as from 4 + 1 to 2 + 2 + 1.
   for (let after = voters; whenHealthy(after).zones <= whenHealthy(voters).zones; ) {
     const before = after;
-    const crowding = (one: PolicyMember): number => neighboursOf(one, before);
+    const crowding = (one: PolicyMember): number => votersInZoneOf(one, before);
     const [from] = movable
       .filter((one) => !losing.includes(one))
       .sort((a, b) => crowding(b) - crowding(a) || Number(a.id === leader) - Number(b.id === leader));

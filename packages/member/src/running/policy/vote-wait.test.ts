@@ -1,11 +1,11 @@
 import { newApplyRequest, newMemberEdit } from "@quorate/api";
 import { expect, test } from "vitest";
-import { Site } from "../../testing/site.ts";
+import { MachineSet } from "../../testing/site.ts";
 
 const namesFrom = (first: number, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `m${first + at}`);
 
-async function expectWrite(site: Site): Promise<void> {
+async function expectWrite(site: MachineSet): Promise<void> {
   await site.clock.until(() => site.leader() !== undefined);
   expect(await site.settle(site.put(site.lead, "k", "v"))).toMatchObject({ kind: "put" });
 }
@@ -15,7 +15,7 @@ test.each([
   [2, 3],
   [3, 2],
 ])("a cluster keeps three running voters while %i at a time are replaced %i times", async (count, rounds) => {
-  const site = await Site.of("m1 m2 m3", "");
+  const site = await MachineSet.of("m1 m2 m3", "");
   for (let oldest = 1; oldest <= count * rounds; oldest += count) {
     await site.arrive(...namesFrom(oldest + 3, count));
     await site.stop(...namesFrom(oldest, count));
@@ -29,7 +29,7 @@ test.each([
 });
 
 test("a cluster keeps its quorum while an old machine is killed after each new one is ready", async () => {
-  const site = await Site.of("m1 m2 m3", "");
+  const site = await MachineSet.of("m1 m2 m3", "");
   for (let oldest = 1; oldest <= 6; oldest++) {
     await site.arrive(`m${oldest + 3}`);
     expect(site.voters).toBe(namesFrom(oldest, 3).join(" "));
@@ -40,14 +40,14 @@ test("a cluster keeps its quorum while an old machine is killed after each new o
 });
 
 test("a new machine is not ready before the swap of a voter that has just frozen with open connections", async () => {
-  const site = await Site.of("m1 m2 m3", "");
+  const site = await MachineSet.of("m1 m2 m3", "");
   site.node("m3").running.abandon();
   await site.arrive("m4");
   expect(site.voters).toBe("m1 m2 m4");
 });
 
 test("a spare that restarts during the reboot of a voter moves no vote", async () => {
-  const site = await Site.of("m1 m2 m3", "", "m4");
+  const site = await MachineSet.of("m1 m2 m3", "", "m4");
   await site.stop("m4");
   site.kill("m3");
   await site.settle((await site.boot("m4")).whenReady());
@@ -59,14 +59,14 @@ test.each([
   ["a1 b1 c1", "a2", "c1", "a1 b1 c1"],
   ["a1 b1 c1", "c2", "a1 b1", "a1 c1 c2"],
 ])("with the voters %s and the spare %s, a stop of %s leaves the voters %s", async (voters, spare, stopped, after) => {
-  const site = await Site.of(voters, "", spare);
+  const site = await MachineSet.of(voters, "", spare);
   await site.stop(...stopped.split(" "));
   await expectWrite(site);
   expect(site.voters).toBe(after);
 });
 
 test("in a rolling restart with a spare, all voters run at each time", async () => {
-  const site = await Site.of("m1 m2 m3", "", "m4");
+  const site = await MachineSet.of("m1 m2 m3", "", "m4");
   for (const name of namesFrom(1, 4)) {
     await site.stop(name);
     expect(site.voters).not.toContain(name);
@@ -76,7 +76,7 @@ test("in a rolling restart with a spare, all voters run at each time", async () 
 });
 
 test("members that all stop together move no vote, and do not wait for their time limit", async () => {
-  const site = await Site.of("m1 m2 m3", "", "m4");
+  const site = await MachineSet.of("m1 m2 m3", "", "m4");
   const sinceMs = site.clock.nowMs();
   await site.stop(...namesFrom(1, 4));
   expect(site.clock.nowMs() - sinceMs).toBeLessThan(2000);
@@ -86,21 +86,21 @@ test("members that all stop together move no vote, and do not wait for their tim
 });
 
 test("a voter hands its vote to a spare to which it has no connection yet", async () => {
-  const site = await Site.of("m1 m2 m3", "", "m4");
+  const site = await MachineSet.of("m1 m2 m3", "", "m4");
   site.cut("m3", "m4");
   await site.stop("m3");
   expect(site.voters).toBe("m1 m2 m4");
 });
 
 test("a voter stops although its leader does not answer", async () => {
-  const site = await Site.of("m1 m2 m3", "", "m4");
+  const site = await MachineSet.of("m1 m2 m3", "", "m4");
   site.connectMs = 60_000;
   await site.stop("m3");
   expect(site.actions).toEqual([]);
 });
 
 test("members start and stop under a leader that does not know the question", async () => {
-  const site = await Site.of("m1 m2 m3", "");
+  const site = await MachineSet.of("m1 m2 m3", "");
   const answer = site.lead.answerIdentity.bind(site.lead);
   site.lead.answerIdentity = (body) => answer(body.replace('{"votes"', '{"unknown"'));
   await site.arrive("m4");
@@ -110,13 +110,13 @@ test("members start and stop under a leader that does not know the question", as
 });
 
 test("a machine that completes three voters has its vote when it is ready", async () => {
-  const site = await Site.of("m1 m2", "");
+  const site = await MachineSet.of("m1 m2", "");
   await site.arrive("m3");
   expect(site.voters).toBe("m1 m2 m3");
 });
 
 test("a cluster grows beyond three voters when the spares have stayed for replace-after", async () => {
-  const site = await Site.of("m1 m2 m3", "replace-after=5s", "m4 m5");
+  const site = await MachineSet.of("m1 m2 m3", "replace-after=5s", "m4 m5");
   await site.clock.advance(3000);
   expect(site.voters).toBe("m1 m2 m3");
   await site.clock.advance(1500);
@@ -124,7 +124,7 @@ test("a cluster grows beyond three voters when the spares have stayed for replac
 });
 
 test("with replace-after=never, a cluster grows beyond three voters after the advised command", async () => {
-  const site = await Site.of("m1 m2 m3", "replace-after=never", "m4 m5");
+  const site = await MachineSet.of("m1 m2 m3", "replace-after=never", "m4 m5");
   const [, advised = ""] = /`quoratectl cluster set (.*)`/.exec(site.lead.policy.status()?.notes.join() ?? "") ?? [];
   await site.set(advised);
   await site.clock.advance(1000);
@@ -132,7 +132,7 @@ test("with replace-after=never, a cluster grows beyond three voters after the ad
 });
 
 test("a new machine is not ready before its vote, which a dead pending voter holds back", async () => {
-  const site = await Site.of("m1 m2", "");
+  const site = await MachineSet.of("m1 m2", "");
   await site.clock.advance(6000);
   await site.settle(site.lead.changes.add([site.add("m9").url], false));
   const ready = (await site.join("m4")).whenReady().then(() => site.voters);
@@ -141,7 +141,7 @@ test("a new machine is not ready before its vote, which a dead pending voter hol
 });
 
 test("a new machine is not ready while an operator's change keeps it from taking a vote", async () => {
-  const site = await Site.of("m1 m2 m3", "");
+  const site = await MachineSet.of("m1 m2 m3", "");
   await site.settle(site.lead.changes.addSpare([site.add("m4").url]));
   const edits = [{ ...newMemberEdit(), action: "add", member: "m9", peerUrls: [site.add("m9").url] }];
   await site.settle(site.lead.operations.apply({ ...newApplyRequest(), id: "op", edits, waitTimeoutMs: 10_000 }));
@@ -152,7 +152,7 @@ test("a new machine is not ready while an operator's change keeps it from taking
 });
 
 test.each([1300, 2100])("all voters hand over their votes although each question takes %i ms", async (ms) => {
-  const site = await Site.of("m1 m2 m3", "", "m4 m5 m6");
+  const site = await MachineSet.of("m1 m2 m3", "", "m4 m5 m6");
   site.connectMs = ms;
   await site.stop("m1", "m2", "m3");
   await expectWrite(site);

@@ -3,20 +3,20 @@ import { InvariantError } from "@quorate/base";
 import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { type Node, TestCluster } from "../../testing/cluster.ts";
+import { type Node, MemoryCluster } from "../../testing/cluster.ts";
 
 const f625f28: Node["program"] = { server: "3.6.14", hasLeases: false };
 
 /** Starts three members. Returns the leader and the node of a follower. */
-async function start(): Promise<{ cluster: TestCluster; leader: Member; other: Node }> {
-  const cluster = await TestCluster.start(3, { overrides: { requestBytesMax: 20 * 1024 * 1024 } });
+async function start(): Promise<{ cluster: MemoryCluster; leader: Member; other: Node }> {
+  const cluster = await MemoryCluster.start(3, { overrides: { requestBytesMax: 20 * 1024 * 1024 } });
   await cluster.clock.advance(100);
   const leader = cluster.leader() as Member;
   const other = [...cluster.nodes.values()].find(({ member }) => member !== leader) as Node;
   return { cluster, leader, other };
 }
 
-function setDowngrade(cluster: TestCluster, member: Member, enabled: boolean): Promise<ApplyResult> {
+function setDowngrade(cluster: MemoryCluster, member: Member, enabled: boolean): Promise<ApplyResult> {
   const body = membershippb.encodeDowngradeInfoSetRequest({ enabled, ver: enabled ? "3.5.0" : "" });
   return cluster.settle(
     new Promise((settle, fail) => member.propose(RequestKind.downgradeInfoSet, body, { settle, fail }, anonymous)),

@@ -3,10 +3,10 @@ import { VirtualClock } from "@quorate/base/testing";
 import { type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { expect, test } from "vitest";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 test("no proposal fails while the leadership moves from member to member", async () => {
-  const cluster = await TestCluster.start(3, { seed: 1 });
+  const cluster = await MemoryCluster.start(3, { seed: 1 });
   const failures: string[] = [];
   let settled = 0;
   let sent = 0;

@@ -5,7 +5,7 @@ import { type MemberId, newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { RequestIds } from "../../records/ids.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import { type Waiter, PendingProposals } from "./pending-proposals.ts";
 
 test("a proposal counts towards the byte limit until its outcome, and each waiter receives exactly one outcome", async () => {
@@ -86,7 +86,7 @@ test("thousands of proposals that were lost with a leader fail over several turn
 });
 
 test("proposals that wait for a leader are refused above a limit in bytes", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { requestBytesMax: 200 * 1024 * 1024 } });
+  const cluster = await MemoryCluster.start(3, { overrides: { requestBytesMax: 200 * 1024 * 1024 } });
   const leader = cluster.leader();
   const follower = cluster.up().find((member) => member !== leader);
   for (const member of cluster.up()) if (member !== follower) cluster.kill(cluster.nameOf(member));
@@ -111,7 +111,7 @@ test("proposals that wait for a leader are refused above a limit in bytes", asyn
 });
 
 test("a request of more than 10 MiB is applied by all members if --max-request-bytes permits it", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { requestBytesMax: 20 * 1024 * 1024 } });
+  const cluster = await MemoryCluster.start(3, { overrides: { requestBytesMax: 20 * 1024 * 1024 } });
   const leader = cluster.leader() as Member;
   await cluster.settle(cluster.put(leader, "large", "x".repeat(12 * 1024 * 1024)));
   await cluster.clock.until(() => cluster.up().every((member) => member.applied === leader.applied));

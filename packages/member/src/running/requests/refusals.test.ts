@@ -3,11 +3,11 @@ import { DiskError, silentLogger, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
 import { BootError } from "../../data-dir/boot-error.ts";
 import { toBootError } from "../../data-dir/opening.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
+import { Node, MemoryCluster } from "../../testing/cluster.ts";
 
 /** Changes the database of a stopped member, starts the member, and returns the error. */
 async function refusalAfter(change: (backend: Backend) => void): Promise<unknown> {
-  const cluster = await TestCluster.start(1);
+  const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   await cluster.settle(cluster.put(member, "a", "1"));
   cluster.node("m1").member = undefined;
@@ -46,7 +46,7 @@ test("a start with a damaged row in the database is refused with the name of the
 });
 
 test("a start with a missing WAL segment is refused with one line that names the segment (D07)", async () => {
-  const cluster = new TestCluster({ overrides: { walSegmentBytes: 2048 } });
+  const cluster = new MemoryCluster({ overrides: { walSegmentBytes: 2048 } });
   cluster.nodes.set("m1", new Node("m1"));
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader);

@@ -1,11 +1,11 @@
 import { membershippb } from "@quorate/api";
 import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 test("after an upgrade from etcd 3.5, the log has no requests that would end members of etcd 3.7", async () => {
   const overrides = { serverVersion: "3.5.0" };
-  const cluster = await TestCluster.start(1, { overrides });
+  const cluster = await MemoryCluster.start(1, { overrides });
   const [member] = cluster.up();
   if (member === undefined) throw new Error("the member does not run");
   const setVersion = (ver: string): Promise<ApplyResult> =>

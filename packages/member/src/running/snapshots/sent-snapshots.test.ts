@@ -2,7 +2,7 @@ import { toMemberId } from "@quorate/base";
 import { MessageType, newMessage } from "@quorate/raft";
 import { expect, test } from "vitest";
 import { SentSnapshots } from "./sent-snapshots.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import { lagging, valueAt } from "../../testing/lagging.ts";
 
 const a = toMemberId(1n);
@@ -86,7 +86,7 @@ test("a receiver keeps the entries that it lacks as long as it catches up, but n
 });
 
 test("large entries leave the memory before the next snapshot, but a leader keeps those that a follower lacks", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { snapshotCatchUpEntries: 10 } });
+  const cluster = await MemoryCluster.start(3, { overrides: { snapshotCatchUpEntries: 10 } });
   const leader = cluster.leader() ?? expect.unreachable();
   const [near, away] = cluster.up().filter((member) => member !== leader);
   cluster.isolate(away.options.name);

@@ -8,7 +8,7 @@ import {
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import { bootstrapRow } from "../../records/settings.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import { allHaveHeadroom, hasHeadroom, isWorthDefragmenting, type OtherMember, whyNotItsTurn } from "./verdict.ts";
 
 const mebibyte = 2 ** 20;
@@ -51,7 +51,7 @@ test.each<[string, OtherMember["report"], boolean, boolean]>([
 });
 
 async function clusterWithQuota(autoDefrag = true) {
-  const cluster = await TestCluster.start(3, { overrides: { autoDefrag, quotaBytes: mebibyte } });
+  const cluster = await MemoryCluster.start(3, { overrides: { autoDefrag, quotaBytes: mebibyte } });
   const leader = cluster.leader() ?? expect.unreachable();
   const propose = (kind: number, body: Uint8Array) => cluster.settle(leader.whenProposed(kind, body, anonymous));
   return {
@@ -121,7 +121,7 @@ test("without --auto-defrag, files and alarm stay", async () => {
 });
 
 async function compactingCluster(overrides = {}) {
-  const cluster = await TestCluster.start(1, {
+  const cluster = await MemoryCluster.start(1, {
     overrides: { quotaBytes: mebibyte, bootstrapRows: [bootstrapRow], ...overrides },
   });
   const leader = cluster.leader();

@@ -11,7 +11,7 @@ import { utf8Encode } from "@quorate/base";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import { toJson } from "../../records/json.ts";
-import { TestCluster } from "../../testing/cluster.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 
 const put = (key, lease = 0n) => [RequestKind.put, encodePutRequest({ key: utf8Encode(key), lease })];
 const del = (key) => [RequestKind.deleteRange, encodeDeleteRangeRequest({ key: utf8Encode(key) })];
@@ -22,7 +22,7 @@ const numbers = (count) => Array.from({ length: count }, (_, at) => String(at));
 
 /** Starts a cluster with a leased key. `divergentWrites` compares its leader with a member that was recovered at this moment. */
 async function parting() {
-  const cluster = await TestCluster.start(3);
+  const cluster = await MemoryCluster.start(3);
   const leader = cluster.leader();
   const propose = ([kind, body]) => leader.whenProposed(kind, body, anonymous).catch(() => undefined);
   for (const request of [grant(1n), put("leased", 1n)]) await cluster.settle(propose(request));
