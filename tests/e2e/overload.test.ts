@@ -56,7 +56,7 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)(
       const leaked = () => ({ key: Buffer.from(`leak/a/b/${"k".repeat(1400)}`) });
       await expect(leak.watch(4000, leaked)).rejects.toThrow("the server canceled a watch");
       for (const at of [0, 1]) await watchesAt(at).watch(50, () => ({ key: Buffer.from("quiet/key") }));
-      await logged(0, /holds most.*"account":"watches","remote":"127.0.0.1:\d+"/);
+      await logged(0, /uses the most.*"account":"watches","remote":"127.0.0.1:\d+"/);
       const metrics = await (await fetch(`${cluster.endpoints[0]}/metrics`)).text();
       expect(metrics).toMatch(/largest_holder_ratio\{account="watches",remote="127.0.0.1:\d+"\} 0.99/);
       const { code, stdout, stderr } = await run("top", "--duration=10ms", "-w", "json");

@@ -64,7 +64,7 @@ test("the window of writes grows if single writes are slow", () => {
   expect(counts("a")).toEqual([5 * 192]);
 });
 
-test("waiting writes all go on after a second without a success, and later ones take turns again", () => {
+test("waiting writes all go on after a second without a success, and later ones are queued again", () => {
   const { clock, send, end, counts } = setUp();
   send("a", 2000);
   for (const [hasSucceeded, running] of [

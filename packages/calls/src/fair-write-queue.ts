@@ -1,5 +1,5 @@
 /**
- * Lets connections take turns with their writes.
+ * Fair queuing of writes among connections.
  *
  * All members apply the log in its order, so a write waits for all that were proposed before it. Therefore only a window
  * of writes is proposed at a time. The others wait here, in one queue for each connection (round robin). A connection
@@ -32,7 +32,7 @@ interface Writer {
   readonly waiting: Fifo<Write>;
 }
 
-/** Several of the largest writes fit into the window, so that one is received while another one is synced. */
+/** Several of the largest writes fit into the window, so that one is received while another one waits for its fsync. */
 const costOf = ({ bytes }: Write): number => Math.min(writeCost + bytes, windowCost / 8);
 
 /** @param own what a connection has in flight. @param all the same for all connections. */
@@ -45,7 +45,7 @@ export function nextRoundMs(roundMs: number, tookMs: number): number {
   return Math.max(roundMsMin, Math.min(tookMs, 2 * roundMs, roundMsMax));
 }
 
-/** The accounts for open calls and requests limit the queues. */
+/** The memory budgets for open calls and requests limit the queues. */
 export class FairWriteQueue {
   readonly #scheduler: Scheduler;
   readonly #writers: WeakMap<CallPeer, Writer> = new WeakMap();
@@ -64,10 +64,10 @@ export class FairWriteQueue {
     this.#scheduler = scheduler;
   }
 
-  /** Begins the write, now or in its turn. */
+  /** Begins the write, now or when its connection is next. */
   add(write: Write): void {
     const writer = this.#writerOf(write);
-    // Free room belongs to the connections that wait already.
+    // A free part of the window belongs to the connections that wait already.
     const all = this.#waiting.size === 0 ? this.#cost : Number.POSITIVE_INFINITY;
     if (writer.waiting.length === 0 && mayWrite(writer.cost, all, this.#roundMs)) return this.#begin(writer, write);
     writer.waiting.push(write);

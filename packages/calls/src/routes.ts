@@ -14,7 +14,7 @@ export type AsyncHandler<Path extends MethodPath, Who> = (
 ) => Promise<Partial<MethodTypes[Path]["response"]> | Uint8Array[]>;
 
 /** Serves one streaming call. */
-export interface StreamHandler<Request> {
+export interface StreamReceiver<Request> {
   /** Gets each request. If only the server streams, it gets exactly one, after the client has half-closed. */
   take(request: Request): void;
   /** Called when the client has cancelled the call, or a request has ended it: a malformed one, or an error of `take`. */
@@ -117,13 +117,13 @@ export class Routes<Who> {
 
   stream<Path extends PathOf<"server_stream" | "bidi_stream">>(
     path: Path,
-    open: (stream: StreamCall, who: Who) => StreamHandler<MethodRequest<Path>>,
+    open: (stream: StreamCall, who: Who) => StreamReceiver<MethodRequest<Path>>,
   ): void {
     this.rawStream(path, (stream, who) => this.listen(path, stream, open(stream, who)));
   }
 
   /** Passes the requests of an admitted stream to a listener. */
-  listen<Path extends MethodPath>(path: Path, stream: StreamCall, listener: StreamHandler<MethodRequest<Path>>): void {
+  listen<Path extends MethodPath>(path: Path, stream: StreamCall, listener: StreamReceiver<MethodRequest<Path>>): void {
     const method = methods.get(path) as unknown as Method<Path>;
     let isOver = false;
     // The reader of the connection calls the listeners, so an error that escaped would end the process.

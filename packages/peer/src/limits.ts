@@ -54,7 +54,7 @@ export interface PeerLimits {
   readonly connectionsMax: number;
 }
 
-/** Returns the limits that depend on the memory. Queued entries are proposals, which that account has counted already. */
+/** Returns the limits that depend on the memory. Queued entries are proposals, which their own budget has counted. */
 export function peerMemory(
   memory: MemorySizes,
 ): Pick<PeerLimits, "queuedBytesMax" | "postBytesMax" | "leaseAnswerBytesMax"> {

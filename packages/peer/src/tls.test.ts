@@ -43,7 +43,7 @@ async function start(id: bigint, tls: TlsPolicy): Promise<TransportMember> {
 const asks = (url: string, tls: TlsPolicy): Promise<unknown> =>
   fetchMembers([url], { tls, timeoutMs: 3_000, logger: new MemoryLogger(), scheduler: newScheduler(processClock) });
 
-test("members with certificates of the same authority connect in both directions", async () => {
+test("members with certificates of the same CA connect in both directions", async () => {
   const a = await start(0xa1n, certificates.policy("good"));
   const b = await start(0xb2n, certificates.policy("good"));
   expect(a.url).toMatch(/^https:/);
@@ -84,7 +84,7 @@ test("appends with very many entries also arrive completely over TLS", async () 
   expect(received.flatMap(({ entries }) => entries).findIndex(({ index }, i) => index !== i + 1)).toBe(-1);
 });
 
-test("a member refuses a client without a certificate, or with one of another authority", async () => {
+test("a member refuses a client without a certificate, or with one of another CA", async () => {
   const { url } = await start(0xa1n, certificates.policy("good"));
   const port = Number(new URL(url).port);
   const outcome = await new Promise<string>((resolve) => {
@@ -119,7 +119,7 @@ test("TLS handshakes with many clients at a time are spread over several turns (
   nextTurn.mockRestore();
 });
 
-test("a member does not trust a server whose certificate is for another address, from another authority, or revoked", async () => {
+test("a member does not trust a server whose certificate is for another address, from another CA, or revoked", async () => {
   const elsewhere = await start(0xa1n, certificates.policy("elsewhere"));
   await expect(asks(elsewhere.url, certificates.policy("good"))).resolves.toHaveProperty("kind", "unknown");
   await expect(asks(elsewhere.url, certificates.policy("good", { trustAnyServer: true }))).resolves.toHaveProperty(

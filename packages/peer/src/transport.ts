@@ -33,7 +33,7 @@ import { UrlPicker } from "./dialing/urls.ts";
  * resolves only two names at a time.
  */
 const remoteLookupsMax = 16;
-/** The number of posts to remotes that run at a time. Each needs a file descriptor, and the log needs some, too. */
+/** The number of posts to remotes that run at a time. Each needs a file descriptor, and the WAL needs some, too. */
 const remotePostsMax = 16;
 
 export interface PeerTransportOptions extends DialSettings {
@@ -107,7 +107,7 @@ export class PeerTransport {
     this.#beatLater();
   }
 
-  /** Returns the bytes that the accounts of the transport use. */
+  /** Returns the bytes that the memory budgets of the transport use. */
   memoryUsed(): Partial<MemorySizes> {
     return this.#handler.memoryUsed();
   }

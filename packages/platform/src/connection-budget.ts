@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { descriptorLimit } from "./process-facts.ts";
 
-/** File descriptors for the log, the database and other members. etcd keeps the same number. */
+/** File descriptors for the WAL, the database and other members. etcd keeps the same number. */
 const reservedDescriptors = 150;
 /** The part of them for connections that other members open. Anybody can open such connections. */
 const reservedForPeers = 100;

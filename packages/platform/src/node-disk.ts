@@ -1,5 +1,5 @@
 /**
- * Implements the `Disk` port with `node:fs`. Reads and writes use the page cache and run in the event loop. Syncs run
+ * Implements the `Disk` port with `node:fs`. Reads and writes use the page cache and run in the event loop. Fsyncs run
  * in Node's threads.
  */
 import * as fs from "node:fs";
@@ -24,7 +24,7 @@ import { cannotSyncDirectory, finishReplacing, isReplacedName, renameOnWindows }
 /** Linux accepts at most this many buffers in one `writev`. */
 const partsPerWriteMax = 1024;
 const zeroChunkBytes = 1024 * 1024;
-/** Zeros are synced after this many bytes. Otherwise the first sync after the allocation would wait for all of them. */
+/** Zeros get an fsync after this many bytes. Otherwise the first one after that would wait for all of them. */
 const zeroSyncBytes = 4 * 1024 * 1024;
 /**
  * Above this size, the process does not start `fallocate`: a fork blocks the event loop for about 40 µs per megabyte.
@@ -201,7 +201,7 @@ class NodeFile implements DiskFile {
   readonly #running: RunningOperations;
   /** The descriptors of all open files of the disk. */
   readonly #open: Set<number>;
-  /** The last read in the background. They run one by one, so that threads remain for the syncs of the log. */
+  /** The last read in the background. They run one by one, so that threads remain for the fsyncs of the WAL. */
   #reading: Promise<unknown> = Promise.resolve();
 
   constructor(path: string, descriptor: number, running: RunningOperations, open: Set<number>) {

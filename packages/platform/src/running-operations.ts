@@ -1,6 +1,6 @@
 import type { DiskOperation } from "@quorate/base";
 
-/** The writes and syncs that run in Node's threads, in the order of their start. */
+/** The writes and fsyncs that run in Node's threads, in the order of their start. */
 export class RunningOperations {
   readonly #all: Set<DiskOperation> = new Set();
 

@@ -1,5 +1,5 @@
 /**
- * Renames and syncs on Windows. It can rename a file that Node has open, but cannot replace one.
+ * Renames and fsync on Windows. It can rename a file that Node has open, but cannot replace one.
  *
  * So a rename onto an open file has three steps, and a crash can come between them:
  *
@@ -66,7 +66,7 @@ export function finishReplacing(path: string): void {
 
 /**
  * Tells whether an error means that this directory cannot be synced. Windows syncs only a directory that is open for
- * writing, and not on all file systems. NTFS writes changes of names to its journal in order, so the next sync of a
+ * writing, and not on all file systems. NTFS writes changes of names to its journal in order, so the next fsync of a
  * file makes them durable too.
  */
 export const cannotSyncDirectory = (error: unknown): boolean =>

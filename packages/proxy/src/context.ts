@@ -16,7 +16,7 @@ export interface ProxyContext extends FailContext {
   readonly metrics: ProxyMetrics;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  /** The limits of the accounts. */
+  /** The limits of the memory budgets. */
   readonly memory: ProxyMemorySizes;
   /** Limits the memory for responses. */
   answers(): Answers;

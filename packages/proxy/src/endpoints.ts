@@ -12,7 +12,7 @@ export interface EndpointSettings {
   readonly endpoints: readonly string[];
   readonly discovery: Discovery | undefined;
   readonly listenAddress: string;
-  /** Certificate authorities of the members as PEM text. */
+  /** CAs of the members as PEM text. */
   readonly ca: string | undefined;
 }
 

@@ -390,7 +390,7 @@ test.each([false, true])(
 );
 
 test.each([false, true])(
-  "with a trusted authority = %s, a proxy demands certificates and shows its own in its check",
+  "with a trusted CA = %s, a proxy demands certificates and shows its own in its check",
   async (isTrusting) => {
     const shown: boolean[] = [];
     const advertiseAddress = await listening(

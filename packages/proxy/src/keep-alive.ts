@@ -6,7 +6,7 @@ import {
   LeaseMethods,
 } from "@quorate/api";
 import { IdMap, type LeaseId, type StreamCall } from "@quorate/base";
-import { failCall, type StreamHandler } from "@quorate/calls";
+import { failCall, type StreamReceiver } from "@quorate/calls";
 import type { CallerStream } from "@quorate/client";
 import { credentialsOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
 import { forwardStream } from "./forward.ts";
@@ -208,7 +208,7 @@ class KeepAliveStream {
 /** `LeaseKeepAlive` of `etcdserverpb.Lease`. */
 export function registerKeepAlive(routes: ProxyRoutes, context: ProxyContext, leader: ClusterLeaderMonitor): void {
   const renewals = new RenewalStream(context);
-  const shared = (stream: StreamCall): StreamHandler<LeaseKeepAliveRequest> => {
+  const shared = (stream: StreamCall): StreamReceiver<LeaseKeepAliveRequest> => {
     const client = new KeepAliveStream(stream, renewals);
     const close = leader.follow(stream, () => client.close());
     client.onCompleted = close;

@@ -1,13 +1,13 @@
 import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
-import { contains, type RequestRange, overlaps, RangeSet } from "./key-range.ts";
+import { contains, type EncodedRange, overlaps, RangeSet } from "./key-range.ts";
 
 test("a set of ranges has the keys that one of its ranges contains", () => {
   const random = new SeededRandom(1);
   const letters = (): Buffer => Buffer.from(String.fromCharCode(97 + random.below(26)).repeat(1 + random.below(2)));
   const end = (): Uint8Array => (random.below(20) === 0 ? Uint8Array.of(0) : letters());
   for (let i = 0; i < 500; i++) {
-    const ranges: RequestRange[] = Array.from({ length: random.below(6) }, () => ({ key: letters(), rangeEnd: end() }));
+    const ranges: EncodedRange[] = Array.from({ length: random.below(6) }, () => ({ key: letters(), rangeEnd: end() }));
     const set = new RangeSet([...ranges, { key: Buffer.from("m"), rangeEnd: new Uint8Array(0) }]);
     for (let j = 0; j < 30; j++) {
       const key = letters();
@@ -17,7 +17,7 @@ test("a set of ranges has the keys that one of its ranges contains", () => {
   }
 });
 
-const range = (key: string, end = ""): RequestRange => ({ key: Buffer.from(key), rangeEnd: Buffer.from(end) });
+const range = (key: string, end = ""): EncodedRange => ({ key: Buffer.from(key), rangeEnd: Buffer.from(end) });
 
 test.each([
   ["b", "", ["b"]],

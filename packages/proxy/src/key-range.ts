@@ -1,7 +1,7 @@
 import { compareBytes } from "@quorate/base";
 
 /** The keys of a request. */
-export interface RequestRange {
+export interface EncodedRange {
   readonly key: Uint8Array;
   /** Empty for a single key, one zero byte for all keys from `key` on. */
   readonly rangeEnd: Uint8Array;
@@ -9,7 +9,7 @@ export interface RequestRange {
 
 export const isOpenEnd = (rangeEnd: Uint8Array): boolean => rangeEnd.length === 1 && rangeEnd[0] === 0;
 
-export function contains({ key: from, rangeEnd }: RequestRange, key: Uint8Array): boolean {
+export function contains({ key: from, rangeEnd }: EncodedRange, key: Uint8Array): boolean {
   const start = compareBytes(from, key);
   if (rangeEnd.length === 0) return start === 0;
   return start <= 0 && (isOpenEnd(rangeEnd) || compareBytes(key, rangeEnd) < 0);
@@ -20,7 +20,7 @@ export class RangeSet {
   /** The merged ranges in order. Without an end, they have all further keys. */
   readonly #ranges: { readonly key: Uint8Array; end: Uint8Array | undefined }[] = [];
 
-  constructor(ranges: readonly RequestRange[]) {
+  constructor(ranges: readonly EncodedRange[]) {
     const sorted = ranges.filter(({ rangeEnd }) => rangeEnd.length > 0).sort((a, b) => compareBytes(a.key, b.key));
     for (const { key, rangeEnd } of sorted) {
       const end = isOpenEnd(rangeEnd) ? undefined : rangeEnd;
@@ -50,6 +50,6 @@ export class RangeSet {
   }
 }
 
-export function overlaps(a: RequestRange, b: RequestRange): boolean {
+export function overlaps(a: EncodedRange, b: EncodedRange): boolean {
   return contains(a, b.key) || contains(b, a.key);
 }

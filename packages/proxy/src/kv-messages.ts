@@ -9,7 +9,7 @@ import {
   type TxnRequest,
 } from "@quorate/api";
 import { emptyBytes } from "@quorate/base";
-import type { RequestRange } from "./key-range.ts";
+import type { EncodedRange } from "./key-range.ts";
 
 /** Maximum of operations in a transaction through a proxy with leasing, which must know all of them. */
 const leasedOpsMax = 2000;
@@ -36,8 +36,8 @@ export function hasTooManyOps(txn: Uint8Array): boolean {
 }
 
 /** Returns the keys that a transaction may write. */
-export function writesOf(txn: TxnRequest): RequestRange[] {
-  const writes: RequestRange[] = [];
+export function writesOf(txn: TxnRequest): EncodedRange[] {
+  const writes: EncodedRange[] = [];
   const add = ({ requestPut, requestDeleteRange, requestTxn }: RequestOp): void => {
     if (requestPut !== undefined) writes.push({ key: requestPut.key, rangeEnd: emptyBytes });
     else if (requestDeleteRange !== undefined) writes.push(requestDeleteRange);

@@ -342,7 +342,7 @@ test("a proxy does not cache an answer if a write began after its request, unles
   }
 });
 
-test("the cache of a proxy has the size of its account, and its answers age with the proxy's clock", async () => {
+test("the cache of a proxy has the size of its memory budget, and its answers age with the proxy's clock", async () => {
   const small = kvWorld({ memory: { rangeCache: 64 } });
   expect([await small.isCached("k"), await small.isCached("k")]).toEqual([false, false]);
   const { world, isCached } = kvWorld();

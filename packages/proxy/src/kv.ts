@@ -29,13 +29,13 @@ import { smallMessageBytes } from "@quorate/grpc";
 import { credentialsOf, metadataOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
 import { type Convert, type ConvertAnswer, forward, type ForwardOptions, requestOptions, respond } from "./forward.ts";
 import { type Converted, convertMessage } from "./message-parts.ts";
-import type { RequestRange } from "./key-range.ts";
+import type { EncodedRange } from "./key-range.ts";
 import type { Leasing, Send } from "./leasing/leasing.ts";
 import { hasTooManyOps, revisionOf, writesOf } from "./kv-messages.ts";
 import { Permits } from "./permits.ts";
 import { RangeCache } from "./range-cache.ts";
 
-const allKeys: RequestRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const allKeys: EncodedRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** A larger transaction can contain very many operations, which would take long to decode. */
 const decodedTxnBytesMax = 16 * 1024;
 /** These calls can take a permission away. */
@@ -61,7 +61,7 @@ export interface KvProxyOptions {
 /** `etcdserverpb.KV`: forwards requests, and answers serializable reads from a cache. */
 export class KvProxy {
   readonly #context: ProxyContext;
-  /** A member sees all clients of the proxy as one connection, so they must take their turns here. */
+  /** A member sees all clients of the proxy as one connection, so the fair queuing must happen here. */
   readonly #writeQueue: FairWriteQueue;
   readonly #cache: RangeCache;
   readonly #permits: Permits;
@@ -197,7 +197,7 @@ export class KvProxy {
   /** Forwards a write. Cached answers are removed twice, because others may be added while it runs. */
   #write(
     call: UnaryCall,
-    writes: readonly RequestRange[],
+    writes: readonly EncodedRange[],
     options: Pick<ForwardOptions, "message" | "convert"> = {},
   ): void {
     const { message = call.message } = options;
@@ -284,11 +284,11 @@ export class KvProxy {
 
   readonly #stripTxn: ConvertAnswer = (answer) => this.#strip(answer, "encodedTxnResponse");
 
-  /** Writes after other proxies have given up the keys. */
+  /** Writes after other proxies have released the keys. */
   #writeLeased(
     call: UnaryCall,
     txn: TxnRequest,
-    writes: readonly RequestRange[],
+    writes: readonly EncodedRange[],
     encode: (response: TxnResponse) => Uint8Array,
   ): void {
     this.#cache.invalidate(writes);

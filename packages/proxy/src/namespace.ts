@@ -24,7 +24,7 @@ import {
 } from "@quorate/api";
 import { concatBytes, equalBytes } from "@quorate/base";
 import { prefixEnd } from "@quorate/client";
-import { isOpenEnd, type RequestRange } from "./key-range.ts";
+import { isOpenEnd, type EncodedRange } from "./key-range.ts";
 import type { MessageShape } from "./message-parts.ts";
 
 /** Protobuf tags of the fields 1 to 4 if they have a length. */
@@ -55,7 +55,7 @@ export class Namespace {
     return concatBytes([this.prefix, key]);
   }
 
-  range<T extends RequestRange>(request: T): T {
+  range<T extends EncodedRange>(request: T): T {
     if (this.isEmpty) return request;
     const { rangeEnd } = request;
     const end = isOpenEnd(rangeEnd)

@@ -1,7 +1,7 @@
 /** A shared watch and a cache serve clients without the cluster. So the proxy asks whether a user may read the keys. */
 import { encodeRangeRequest, KvError, type KvErrorCode, KVMethods } from "@quorate/api";
 import type { Caller, Fields } from "@quorate/client";
-import type { RequestRange } from "./key-range.ts";
+import type { EncodedRange } from "./key-range.ts";
 
 const denials: ReadonlySet<KvErrorCode> = new Set([
   "invalidAuthToken",
@@ -22,7 +22,7 @@ export function ignoreDenial(error: unknown): undefined {
 export async function denialOf(
   caller: Caller,
   credentials: Fields,
-  range: RequestRange,
+  range: EncodedRange,
   timeoutMs = 5000,
 ): Promise<KvError | undefined> {
   const request = encodeRangeRequest({ ...range, serializable: true, countOnly: true });

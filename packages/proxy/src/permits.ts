@@ -1,7 +1,7 @@
 /** An answer from the memory of the proxy passes no check of the cluster. So its reader is checked once a second. */
 import type { Fields } from "@quorate/client";
 import type { ProxyContext } from "./context.ts";
-import type { RequestRange } from "./key-range.ts";
+import type { EncodedRange } from "./key-range.ts";
 import { denialOf } from "./permissions.ts";
 
 const validMs = 1000;
@@ -40,7 +40,7 @@ export class Permits {
   }
 
   /** @param id names the reader and the range. Empty without a token, because then all keys are open or none is. */
-  check(id: string, credentials: () => Fields, { key, rangeEnd }: RequestRange): Permit {
+  check(id: string, credentials: () => Fields, { key, rangeEnd }: EncodedRange): Permit {
     const permits = this.#current();
     const known = permits.get(id);
     if (known !== undefined) return known;

@@ -1,7 +1,7 @@
 import { newRangeRequest, type RangeRequest } from "@quorate/api";
 import { emptyBytes } from "@quorate/base";
 import { expect, test } from "vitest";
-import type { RequestRange } from "./key-range.ts";
+import type { EncodedRange } from "./key-range.ts";
 import { ProxyMetrics } from "./metrics.ts";
 import { RangeCache } from "./range-cache.ts";
 
@@ -40,7 +40,7 @@ test("requests that differ in any field but `serializable` do not share an answe
 test("a transaction with very many writes empties the cache without comparing each key with each write", () => {
   const { cache, cached } = cacheOf(Array.from({ length: 2000 }, (_, i) => `k${i}`));
   let comparisons = 0;
-  const write: RequestRange = {
+  const write: EncodedRange = {
     key: Buffer.from("x"),
     get rangeEnd() {
       comparisons += 1;

@@ -1,6 +1,6 @@
 import type { RangeRequest } from "@quorate/api";
 import { concatBytes, textOfBytes } from "@quorate/base";
-import { type RequestRange, overlaps } from "./key-range.ts";
+import { type EncodedRange, overlaps } from "./key-range.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 
 const entriesMax = 2048;
@@ -15,7 +15,7 @@ const idLengthMax = 4096;
 /** Another proxy may have changed a key. So an answer is used for this time at most. */
 const ageMsMax = 10_000;
 
-interface Entry extends RequestRange {
+interface Entry extends EncodedRange {
   answer: Uint8Array;
   /** Time of the answer. */
   atMs: number;
@@ -140,14 +140,14 @@ export class RangeCache {
   }
 
   /** Removes the answers that a write to these keys changes. Call it before and after the write. */
-  invalidate(writes: readonly RequestRange[]): void {
+  invalidate(writes: readonly EncodedRange[]): void {
     if (writes.length === 0) return;
     this.#writes += 1;
     if (writes.length > writesMax) this.#clear();
     else for (const range of writes) this.#invalidate(range);
   }
 
-  #invalidate(range: RequestRange): void {
+  #invalidate(range: EncodedRange): void {
     const { key, rangeEnd } = range;
     if (this.#entries.size === 0) return;
     const ids =

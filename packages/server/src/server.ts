@@ -280,13 +280,13 @@ export class QuorateServer {
     return server;
   }
 
-  /** Tells whether the cluster that has removed this member waits for this machine again, and the directory has room. */
+  /** Tells whether the cluster waits for this machine again after its removal, and the old files can be quarantined. */
   async #mayReturn(joiner: ServerJoiner, disk: Disk): Promise<boolean> {
     const { id, clusterId, options } = this.member;
     const isAdded = await joiner.isAddedAgain(clusterId, { id, hasServed: this.#hasServed });
     if (!isAdded || this.#closing !== undefined) return false;
     const obstacle = whyNoQuarantine(disk, options.dataDir);
-    const outcome = obstacle === undefined ? "it starts again" : `it cannot set its old files aside: ${obstacle}`;
+    const outcome = obstacle === undefined ? "it starts again" : `it cannot quarantine its old files: ${obstacle}`;
     this.#logger.log("warn", `join: this member was removed and added again; ${outcome}`, {
       "removed-member-id": hexId(id),
       "data-dir": options.dataDir,

@@ -37,7 +37,7 @@ export interface HttpAnswer {
 
 /** How a member connects to its peers. */
 export interface DialSettings {
-  /** Needed for https URLs, unless the certificates are signed by an authority that the system trusts. */
+  /** Needed for https URLs, unless the certificates are signed by a CA that the system trusts. */
   readonly tls?: TlsPolicy | undefined;
   /** The local address for connections. By default, the system chooses it. */
   readonly localAddress?: string | undefined;

@@ -10,7 +10,7 @@ export type ApplicantRoutes = ReadonlyMap<string, (body: Buffer) => Promise<Peer
 
 /**
  * Members ask for a refused stream ten times a second, each time over a new connection. With TLS, a small machine would
- * have no time left to apply for its place. Closing the port ends this delay.
+ * have no time left to join. Closing the port ends this delay.
  */
 const streamDelayMs = 3000;
 

@@ -51,7 +51,7 @@ import { UploadSlots } from "../snapshots/upload-slots.ts";
 import { parseTarget } from "../dialing/urls.ts";
 
 /**
- * How many posted messages may raise the term: at once, and per second. Each one writes to the log, which cannot be
+ * How many posted messages may raise the term: at once, and per second. Each one writes to the WAL, which cannot be
  * shortened without new entries. An election needs a few.
  */
 const raises = { burst: 1000, perSecond: 10 } as const;

@@ -10,7 +10,7 @@ export interface MeasuredUpload {
 }
 
 /**
- * Limits the number of snapshots that are received at a time. Node's threads write them, and also sync the log.
+ * Limits the number of snapshots that are received at a time. Node's threads write them, and also fsync the WAL.
  *
  * A new upload replaces the slowest one of the address with the most uploads. The new upload counts too. So neither uploads
  * that never end nor many short ones from one address keep out the snapshot of the leader.

@@ -1,4 +1,4 @@
-/** Creates the authorities of a cluster key, and their certificates. This module loads a library. */
+/** Creates the CAs of a cluster key, and their certificates. This module loads a library. */
 import "reflect-metadata";
 import { generateKeyPairSync, type KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
 import * as x509 from "@peculiar/x509";
@@ -6,7 +6,7 @@ import { type CertificatePair, hostExtensions, randomSerial } from "../tls/self-
 import { type CaKeyPair, caName, type Generation, hasSigned, type CaRole } from "./key-file.ts";
 
 const dayMs = 24 * 3_600_000;
-/** Machines with a clock that is behind accept a new authority too. */
+/** Machines with a clock that is behind accept a new CA too. */
 const backdatedMs = 365 * dayMs;
 const caLifetimeMs = 100 * 365 * dayMs;
 
@@ -19,7 +19,7 @@ function algorithmOf({ asymmetricKeyType: type, asymmetricKeyDetails: details }:
   const namedCurve = curves[details?.namedCurve ?? ""];
   const name = namedCurve === undefined ? { rsa: "RSASSA-PKCS1-v1_5", ed25519: "Ed25519" }[type as string] : "ECDSA";
   if (name === undefined)
-    throw new Error(`an authority has a key of type ${details?.namedCurve ?? type}; use P-256, P-384, RSA or Ed25519`);
+    throw new Error(`a CA has a key of type ${details?.namedCurve ?? type}; use P-256, P-384, RSA or Ed25519`);
   const algorithm = { name, namedCurve, hash: "SHA-256" };
   return algorithm;
 }
@@ -63,7 +63,7 @@ async function sign(
   return `${certificate.toString("pem")}\n`;
 }
 
-/** The certificate begins with its authority, so the clock of this machine does not matter. */
+/** The certificate begins with its CA, so the clock of this machine does not matter. */
 function signBy(ca: CaKeyPair, content: Content): Promise<string> {
   const issuer = opened(ca);
   const keyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
@@ -102,16 +102,16 @@ export interface CertificateSubject {
   readonly units?: readonly string[];
   readonly usages: readonly ("serverAuth" | "clientAuth")[];
   readonly hosts?: readonly string[];
-  /** Default: as long as the authority. */
+  /** Default: as long as the CA. */
   readonly validDays?: number | undefined;
 }
 
-/** @throws Error if the authority has expired. */
+/** @throws Error if the CA has expired. */
 export async function issue(ca: CaKeyPair, holder: CertificateSubject): Promise<CertificatePair> {
   const { commonName, usages, hosts = [], validDays = Number.POSITIVE_INFINITY } = holder;
   const endMs = Date.parse(ca.certificate.validTo);
   if (endMs <= Date.now())
-    throw new Error(`an authority of the cluster key has expired at ${new Date(endMs).toISOString()}; rotate the key`);
+    throw new Error(`a CA of the cluster key has expired at ${new Date(endMs).toISOString()}; rotate the key`);
   const { publicKey, privateKey } = newKeys();
   const cert = await signBy(ca, {
     subject: nameOf(holderOrganization, commonName, holder.units),
@@ -137,7 +137,7 @@ export function crossSign(newer: CaKeyPair, older: CaKeyPair): Promise<string> {
 
 /**
  * Returns the certificate that clients trust. Many clients, such as grpc-js, need a self-signed one, and Python 3.13 needs
- * a key usage. So an authority without these signs itself again. Its own root would admit the servers of others too.
+ * a key usage. So a CA without these signs itself again. Its own root would admit the servers of others too.
  */
 export async function anchorOf(ca: CaKeyPair): Promise<string> {
   const isUsable = hasSigned(ca, ca.certificate) && hasUsage(ca);

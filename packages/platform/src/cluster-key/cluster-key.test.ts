@@ -59,7 +59,7 @@ test("a file with revocations is refused if one of its lines is missing", () => 
   for (const at of lines.keys()) expect(() => parse(lines.toSpliced(at, 1).join("\n"))).toThrow();
 });
 
-test("a file with its authorities in another order is refused", () => {
+test("a file with its CAs in another order is refused", () => {
   const [a, b] = stages[1];
   for (const key of [
     [{ ...a, members: a.clients, clients: a.members }],
@@ -81,7 +81,7 @@ test("a file with its authorities in another order is refused", () => {
 const hasOpenSsl = String(spawnSync("openssl", ["version"]).stdout).startsWith("OpenSSL 3");
 
 test.runIf(hasOpenSsl)(
-  "with intermediate authorities, ca.pem passes the strict checks of OpenSSL without their root",
+  "with intermediate CAs, ca.pem passes the strict checks of OpenSSL without their root",
   async () => {
     files.createCa("root");
     for (const name of ["one", "two"]) files.certificate(name, { ca: "root", isCa: true, names: "", purposes: "" });
@@ -113,7 +113,7 @@ test("other files are refused with the cause", async () => {
   files.certificate("expired", { isCa: true, days: -1 });
   expect(() => parse("")).toThrow("it is empty");
   expect(() => parse(btoa(text))).toThrow("base64 -d");
-  expect(() => parse(pairOf("leaf"))).toThrow("no certificate authority");
+  expect(() => parse(pairOf("leaf"))).toThrow("no CA");
   expect(() => parse(pairOf("ca"))).toThrow("a cluster key has two");
   for (const clients of ["ca", "below"])
     expect(() => parse(pairOf("ca") + pairOf(clients))).toThrow("could act as a member");

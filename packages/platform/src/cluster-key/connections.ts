@@ -12,7 +12,7 @@ interface Link {
   readonly role: CaRole;
   readonly isDialled: boolean;
   readonly certificate: X509Certificate;
-  /** It has signed the certificate. Undefined if there is another authority between them. */
+  /** It has signed the certificate. Undefined if there is another CA between them. */
   readonly generation: Generation | undefined;
 }
 

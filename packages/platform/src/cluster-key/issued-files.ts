@@ -13,7 +13,7 @@ import { type CredentialPaths, credentialPaths } from "./saving.ts";
 const isFrom = (key: ClusterKey, certificate: X509Certificate): boolean =>
   casOf(key).some((one) => hasSigned(one, certificate) || certificate.checkPrivateKey(one.key));
 
-/** A dropped generation has left no key to check with. An authority from another tool is the first generation. */
+/** A dropped generation has left no key to check with. A CA from another tool is the first generation. */
 const mayBeDropped = (key: ClusterKey, { issuer }: X509Certificate): boolean =>
   key.every(({ number }) => number > (parseCaName(issuer).number ?? 1));
 
@@ -70,7 +70,7 @@ export function readIssued(key: ClusterKey, path: string): X509Certificate[] {
   return files.flatMap((file) =>
     parsed(file, (bytes) => {
       const found = parseCertificates(pemText(bytes)).filter(({ ca }) => !ca);
-      if (found.length === 0) throw new Error("it has only authorities; name the cert.pem of the credentials");
+      if (found.length === 0) throw new Error("it has only CAs; name the cert.pem of the credentials");
       if (found.every((one) => isFrom(key, one))) return found;
       throw new Error("this cluster key has not issued it, or its generation was dropped");
     }),

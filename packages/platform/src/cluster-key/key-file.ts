@@ -1,4 +1,4 @@
-/** The format of the cluster key: a PEM file with two certificate authorities for each generation, and their keys. */
+/** The format of the cluster key: a PEM file with two CAs for each generation, and their keys. */
 import { createPrivateKey, type KeyObject, type X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
 import { errorText } from "@quorate/base";
@@ -25,7 +25,7 @@ export type ClusterKey = readonly [signing: Generation] | readonly [signing: Gen
 
 export const caName = (role: CaRole, number: number): string => `Quorate ${role} generation ${number}`;
 
-/** Reads the name of an authority from `authorityName`, or from the manual's recipe for OpenSSL, which has no number. */
+/** Reads the name of a CA from `caName`, or from the manual's recipe for OpenSSL, which has no number. */
 export function parseCaName(name = ""): {
   readonly role: string | undefined;
   readonly number: number | undefined;
@@ -73,7 +73,7 @@ const subjectOf = ({ subject }: X509Certificate): string => JSON.stringify((subj
 
 function toCa(certificate: X509Certificate, keys: readonly KeyObject[]): CaKeyPair {
   const subject = subjectOf(certificate);
-  if (!certificate.ca) throw new Error(`${subject} is no certificate authority, so this is no cluster key`);
+  if (!certificate.ca) throw new Error(`${subject} is no CA certificate, so this is no cluster key`);
   const key = keys.find((one) => certificate.checkPrivateKey(one));
   if (key !== undefined) return { certificate, key };
   throw new Error(`the private key of ${subject} is missing; the file is cut short, or is no cluster key`);
@@ -86,7 +86,7 @@ function toGeneration([members, clients]: readonly CaKeyPair[], fallback: number
   if (first.role === "clients" || second.role === "members" || (first.number ?? 1) !== (second.number ?? 1)) {
     const found = `${subjectOf(members.certificate)} stands before ${subjectOf(clients.certificate)}`;
     throw new Error(
-      `the authorities are in the wrong order: ${found}; put that of the members first, and then that of the clients of the same generation`,
+      `the CAs are in the wrong order: ${found}; put that of the members first, and then that of the clients of the same generation`,
     );
   }
   return [{ members, clients, number: first.number ?? fallback, revocations: [] }];
@@ -110,13 +110,11 @@ export function parseClusterKey(bytes: Uint8Array): ClusterKey {
   const [other] = toGeneration(all.slice(2), !isNumbered && first <= second ? 2 : 1);
   if (signing === undefined || ![2, 4].includes(all.length)) {
     const expected = "two, first that of the members and then that of the clients, or four during a rotation";
-    throw new Error(`the number of certificate authorities is ${all.length}; a cluster key has ${expected}`);
+    throw new Error(`the number of CAs is ${all.length}; a cluster key has ${expected}`);
   }
   const key: ClusterKey = other === undefined ? [signing] : [signing, other];
   if (key.some(({ clients }) => key.some(({ members }) => opensPeerPort(clients, members))))
-    throw new Error(
-      "every client could act as a member, because their authority is that of the members or signed by it",
-    );
+    throw new Error("every client could act as a member, because their CA is that of the members or signed by it");
   return parseRevocations(text).reduce((sum, { generation, ...one }) => withRevocation(sum, one, generation), key);
 }
 

@@ -72,7 +72,7 @@ test("a revocation leaves the file together with its generation", () => {
   expect([keys.drop, keys.lateDrop].map((key) => revocationsOf(key).length)).toEqual([0, 1]);
 });
 
-test("the peer port refuses a client's certificate from any authority, but no member with a revoked user's name", () => {
+test("the peer port refuses a client's certificate from any CA, but no member with a revoked user's name", () => {
   expect(certificateRefusal(plain, "members", certificates.first)).toContain("certificate of a client");
   expect(certificateRefusal(once, "members", member)).toBeUndefined();
 });

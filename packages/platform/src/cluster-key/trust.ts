@@ -1,4 +1,4 @@
-/** What a machine with a cluster key refuses: certificates that its authorities have signed, and changed files. */
+/** What a machine with a cluster key refuses: certificates that its CAs have signed, and changed files. */
 import type { X509Certificate } from "node:crypto";
 import { subjectValues } from "../tls/names.ts";
 import { holderOrganization } from "./certificates.ts";
@@ -11,11 +11,11 @@ const serverAuth = "1.3.6.1.5.5.7.3.1";
 const isOfClient = (certificate: X509Certificate): boolean =>
   certificate.keyUsage?.includes(serverAuth) !== true && subjectValues(certificate, "O").includes(holderOrganization);
 
-/** Returns why a verified certificate is refused on one side. */
+/** Returns why a verified certificate is refused at the port of this role. */
 export function certificateRefusal(key: ClusterKey, role: CaRole, certificate: X509Certificate): string | undefined {
-  // The names of authorities from another tool may not show that they are swapped.
+  // The names of CAs from another tool may not show that they are swapped.
   if (role === "members" && isOfClient(certificate))
-    return "this is the certificate of a client; the authorities in one copy of the cluster key are in the wrong order";
+    return "this is the certificate of a client; the CAs in one copy of the cluster key are in the wrong order";
   const all = revocationsOf(key);
   const revocation = all.length === 0 ? undefined : revocationOf(all, toRevocable(certificate, role === "clients"));
   return revocation && `the certificate is revoked: the cluster key revokes ${revocationText(revocation)}`;

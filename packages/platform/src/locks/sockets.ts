@@ -14,7 +14,7 @@ const pathBytesMax = 103;
 
 const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
 
-/** Tells whether a name in a directory is the socket of a lock. It ends in `.tmp`, so that etcd ignores it in its log. */
+/** Tells whether a name in a directory is the socket of a lock. It ends in `.tmp`, so etcd ignores it in its WAL. */
 export const isLockSocket = (name: string): boolean => /^quorate-lock-\d+-[0-9a-f]{8}\.tmp$/.test(name);
 
 function listen(path: string, writableAll = false): Promise<Server> {

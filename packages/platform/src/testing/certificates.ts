@@ -21,7 +21,7 @@ const listOf = (text: string): string[] => (text === "" ? [] : text.split(","));
 
 /** Content of a certificate. By default it is valid for clients and servers, for 127.0.0.1, and for two days. */
 export interface CertificateOptions {
-  /** The certificate authority that signs it. Default: `ca`. */
+  /** The CA that signs it. Default: `ca`. */
   readonly ca?: string;
   readonly commonName?: string;
   /** Replaces the common name, for example `/O=tests`. */
@@ -49,12 +49,12 @@ interface PolicyFiles {
 export class Certificates {
   readonly folder: string = mkdtempSync(join(tmpdir(), "quorate-tls-"));
 
-  /** Creates a certificate authority. */
+  /** Creates a CA. */
   createCa(name: string, days = 2, keyType: CertificateOptions["keyType"] = "ec"): void {
     this.certificate(name, { ca: name, isCa: true, names: "", purposes: "", days, keyType });
   }
 
-  /** Creates a certificate signed by an authority. */
+  /** Creates a certificate signed by a CA. */
   certificate(name: string, options: CertificateOptions = {}): void {
     const {
       ca = "ca",
@@ -107,7 +107,7 @@ export class Certificates {
   }
 
   /**
-   * Returns the policy of a member with the certificate `name`, which trusts the authority `ca`. The member uses the
+   * Returns the policy of a member with the certificate `name`, which trusts the CA `ca`. The member uses the
    * certificate `client` for outgoing connections, if given.
    */
   policy(name: string, rest: Partial<TlsPolicy> & PolicyFiles = {}): TlsPolicy {

@@ -16,7 +16,7 @@ export interface TlsFileNames {
   /** A separate certificate for outgoing connections. */
   readonly clientCertFile: string;
   readonly clientKeyFile: string;
-  /** Trusted certificate authorities. Default: those of the operating system. */
+  /** Trusted CAs. Default: those of the operating system. */
   readonly trustedCaFile: string;
   /** A revocation list in DER or PEM. */
   readonly crlFile: string;
@@ -25,14 +25,14 @@ export interface TlsFileNames {
 /** Called after files have changed. */
 export interface TlsFileEvents {
   onRenewed(): void;
-  /** The new certificates, keys or authorities cannot be used. The previous ones stay in force. */
+  /** The new certificates, keys or CAs cannot be used. The previous ones stay in force. */
   onProblem(error: Error): void;
   /** The new revocation list cannot be used. Listeners refuse all certificates until it is corrected. */
   onListProblem?(error: Error): void;
 }
 
 /**
- * No session tickets: a resumed session would skip the current revocation list and authorities. No renegotiation: it
+ * No session tickets: a resumed session would skip the current revocation list and CAs. No renegotiation: it
  * would be another handshake, which nothing limits.
  */
 const secureOptions = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
@@ -42,7 +42,7 @@ export const contextDefaults = ({ minVersion, maxVersion, ciphers }: TlsVersions
   minVersion,
   secureOptions,
   honorCipherOrder: true,
-  // As in Go, a trusted authority need not be self-signed. Its own authority may be missing.
+  // As in Go, a trusted CA need not be self-signed. Its own CA may be missing.
   allowPartialTrustChain: true,
   ...(maxVersion === undefined ? {} : { maxVersion }),
   ...(ciphers === undefined ? {} : { ciphers }),
@@ -124,7 +124,7 @@ export class TlsFiles {
   /**
    * Reads all files.
    *
-   * @param verifies true if this side verifies certificates. Otherwise the system's authorities are not read.
+   * @param verifies true if this side verifies certificates. Otherwise the system's CAs are not read.
    * @throws Error if a file cannot be read, or if a certificate does not match its key.
    */
   constructor(

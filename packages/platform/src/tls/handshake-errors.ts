@@ -61,7 +61,7 @@ export function dialFailure(error: NodeJS.ErrnoException, url: string): string {
   const message = errorText(error);
   const why = verification[code];
   if (why === unknownAuthority)
-    return `${why}; one side has the cluster key of another cluster or another authority, or this is a client port`;
+    return `${why}; one side has the cluster key of another cluster or another CA, or this is a client port`;
   if (/wrong version number|packet length too long/.test(message)) return "it does not use TLS";
   const alert = /alert ([a-z ]+)/.exec(message)?.[1];
   if (alert !== undefined) return `remote error: tls: ${alert}; it accepts only the certificate of a member`;

@@ -14,7 +14,7 @@ const handleOf = (socket: Socket): Handle | undefined =>
   (socket as { readonly _handle?: Handle | null })._handle ?? undefined;
 
 /**
- * Lets only a few open TLS handshakes read at a time. If there are more, they take turns.
+ * Lets only a few open TLS handshakes read at a time. If there are more, they read in round robin.
  *
  * Clients can make their second message the expensive one, and thousands of them can send it at the same moment.
  */

@@ -35,7 +35,7 @@ function otherContent(text: string): string {
 }
 
 /**
- * Parses all certificates of a file. OpenSSL accepts a file of authorities without any, and then trusts nobody.
+ * Parses all certificates of a file. OpenSSL accepts a file of CAs without any, and then trusts nobody.
  *
  * @param text from `pemText`.
  * @throws Error if there is none, or if one is damaged.

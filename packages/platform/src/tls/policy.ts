@@ -13,7 +13,7 @@ export interface CertificateInUse {
 
 /** The certificates, keys and revocation list that are in force. */
 export interface TlsMaterial {
-  /** Certificate, key and authorities for listeners. */
+  /** Certificate, key and CAs for listeners. */
   readonly server: SecureContextOptions;
   readonly serverContext: SecureContext;
   /** The same for outgoing connections. */
@@ -36,7 +36,7 @@ export interface TlsPolicy {
   material(): TlsMaterial;
   /** See `TlsFiles.isRefused`. */
   areFilesRefused?(): boolean;
-  /** Accept only clients with a certificate from a trusted authority. */
+  /** Accept only clients with a certificate from a trusted CA. */
   readonly requireClientCertificate: boolean;
   /** The other side's certificate must have one of these common names. Empty allows all. */
   readonly allowedCommonNames: readonly string[];
@@ -46,7 +46,7 @@ export interface TlsPolicy {
   readonly checkClientAddress: boolean;
   /** Accept every server certificate. For members with self-signed certificates. */
   readonly trustAnyServer: boolean;
-  /** A server's certificate from a trusted authority need not be valid for its host. */
+  /** A server's certificate from a trusted CA need not be valid for its host. */
   readonly ignoresServerName?: boolean;
   /** Learns of each new connection, and dismisses it when it no longer trusts the certificate. */
   follow?(connection: SecureConnection): void;

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { readBytes } from "../small-files.ts";
 
-/** Files with the certificate authorities of the operating system. Go uses the same list. */
+/** Files with the CAs of the operating system. Go uses the same list. */
 const systemCaFiles = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -11,7 +11,7 @@ const systemCaFiles = [
 ];
 
 /**
- * Returns the file with the operating system's authorities. If there is none, returns undefined, and Node uses its own
+ * Returns the file with the operating system's CAs. If there is none, returns undefined, and Node uses its own
  * list.
  */
 export function systemCaFile(): string | undefined {
@@ -19,7 +19,7 @@ export function systemCaFile(): string | undefined {
 }
 
 /**
- * Returns the authorities of the operating system, and those in the file that `NODE_EXTRA_CA_CERTS` names, as PEM text.
+ * Returns the CAs of the operating system, and those in the file that `NODE_EXTRA_CA_CERTS` names, as PEM text.
  * Undefined if the operating system has none.
  */
 export function readSystemCas(): string | undefined {

@@ -146,7 +146,7 @@ describe("a port with TLS", () => {
     }
   });
 
-  test("a trusted authority need not be self-signed, for clients and for servers", async () => {
+  test("a trusted CA need not be self-signed, for clients and for servers", async () => {
     certificates.certificate("middle-ca", { isCa: true });
     certificates.certificate("below", { ca: "middle-ca" });
     const policy = certificates.policy("below", { ca: "middle-ca", checkClientAddress: false });
@@ -251,7 +251,7 @@ describe("a port with TLS", () => {
     expect(outcome).toMatch(/no renegotiation/);
   });
 
-  test("a TLS port uses renewed certificates, authorities and revocation lists from the next connection on", async () => {
+  test("a TLS port uses renewed certificates, CAs and revocation lists from the next connection on", async () => {
     for (const end of ["pem", "key"]) certificates.replace(`own.${end}`, `server.${end}`);
     certificates.replace("trusted.pem", "ca.pem");
     certificates.replace("revoked.der", "none.der");
@@ -315,7 +315,7 @@ describe("a port with TLS", () => {
     }
   });
 
-  test("a TLS port still accepts its clients after the file of trusted authorities was emptied or damaged", async () => {
+  test("a TLS port still accepts its clients after the file of trusted CAs was emptied or damaged", async () => {
     certificates.replace("only-ca.pem", "ca.pem");
     const gate = await open(clientPolicy({ ca: "only-ca" }));
     for (const content of ["", "rubbish", certificates.read("ca.pem").toString().replace("MI", "--")]) {
@@ -382,7 +382,7 @@ test.each<[string, (text: string) => string | Buffer]>([
   ["spaces for line breaks", (text) => text.replaceAll("\n", " ")],
   ["the quotation marks and escapes of JSON", (text) => JSON.stringify(text)],
   ["no line break between two blocks", (text) => text.replaceAll("-\n-", "--")],
-])("certificates, keys, authorities and revocation lists with %s work like clean files", async (_form, save) => {
+])("certificates, keys, CAs and revocation lists with %s work like clean files", async (_form, save) => {
   const files = {
     "saved.pem": certificates.read("server.pem"),
     "saved.key": certificates.read("server.key"),
@@ -397,7 +397,7 @@ test.each<[string, (text: string) => string | Buffer]>([
   expect(answers).toEqual(["welcome", "welcome", ""]);
 });
 
-test("an authority whose first line is a comment is not trusted", async () => {
+test("a CA whose first line is a comment is not trusted", async () => {
   const text = `${certificates.read("ca.pem")}# ${certificates.read("other-ca.pem")}`;
   writeFileSync(certificates.path("disabled.pem"), text);
   const gate = await open(certificates.policy("server", { ca: "disabled", checkClientAddress: false }));

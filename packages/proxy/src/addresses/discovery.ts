@@ -34,7 +34,7 @@ export interface FoundEndpoint extends GivenEndpoint {
  * Makes a TLS handshake. The certificate must be valid for the domain. Its host is not enough, because an attacker who
  * forges the records chooses the host.
  *
- * @param ca certificate authorities as PEM text. Undefined for those of the system.
+ * @param ca CAs as PEM text. Undefined for those of the system.
  */
 export function verifyServer({ host, port }: Address, domain: string, ca: string | undefined): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -104,7 +104,7 @@ test.each(
     ["http://", ca, undefined],
   ].map(([scheme, given, tls]) => ({ scheme, hasCa: given !== undefined, tls })),
 )(
-  "a gateway asks for the members with TLS as the scheme $scheme and an authority ($hasCa) say",
+  "a gateway asks for the members with TLS as the scheme $scheme and a CA ($hasCa) say",
   async ({ scheme, hasCa, tls }) => {
     const { connect } = await start({
       endpoints: [`${scheme as string}${await freeAddress()}`],

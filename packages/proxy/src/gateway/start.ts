@@ -14,7 +14,7 @@ export interface GatewaySettings {
   /** `host:port` or URLs. With `discovery`, they are used only if it finds no endpoint. */
   readonly endpoints: readonly string[];
   readonly discovery: Discovery | undefined;
-  /** Certificate authorities of the members as PEM text. With it, endpoints without a scheme use TLS. */
+  /** CAs of the members as PEM text. With it, endpoints without a scheme use TLS. */
   readonly ca: string | undefined;
   /** For members that require a certificate. It counts only for the member list. */
   readonly credentials?: TlsOptions | undefined;

@@ -36,7 +36,7 @@ test("a key that others have written is not taken again before the pause is over
   expect(keys.startAcquiring(a, "")).toBeDefined();
 });
 
-test("the least recently used keys are given up above 10,000 keys or 64 MiB", () => {
+test("the least recently used keys are evicted above 10,000 keys or 64 MiB", () => {
   const { keys } = open();
   const names = Array.from({ length: 10_001 }, (_, i) => utf8Encode(`k${i}`));
   const take = (key: Uint8Array, value: Uint8Array): string[] => {
@@ -53,7 +53,7 @@ const single = (key: string) => ({ key: utf8Encode(key), rangeEnd: new Uint8Arra
 
 function withKeys(bytesMax: number, ...names: string[]) {
   const keys = new LeasedKeys(() => 0, 2000, bytesMax);
-  /** Returns the keys that must be given up. */
+  /** Returns the keys that must be evicted. */
   const take = (name: string, pairBytes = 98): string[] =>
     keys
       .update(keys.startAcquiring(utf8Encode(name), "") as LeasedKey, new Uint8Array(pairBytes), 5)
@@ -90,7 +90,7 @@ test("a pair is not used until all writes that may change it have ended", () => 
   expect(readable()).toEqual(["a", "b", "c", "d"]);
 });
 
-test("kept keys and pairs have 15 sixteenths of the account, and those that are replaced or forgotten free their part", () => {
+test("kept keys and pairs have 15 sixteenths of the memory budget, and those that are replaced or forgotten free their part", () => {
   // Room for three keys of one byte with pairs of 98 bytes.
   const { keys, take, find } = withKeys(320, "x", "y", "z");
   keys.clear();

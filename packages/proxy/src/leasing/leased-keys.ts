@@ -1,5 +1,5 @@
 import { EvictingMemoryBudget, textOfBytes } from "@quorate/base";
-import { type RequestRange, RangeSet } from "../key-range.ts";
+import { type EncodedRange, RangeSet } from "../key-range.ts";
 
 /** A write of a range is compared with all of these. */
 const keysMax = 10_000;
@@ -85,7 +85,7 @@ export class LeasedKeys {
   /**
    * Sets the pair, unless a newer one is known.
    *
-   * @returns the keys that must be given up, because the limits are exceeded.
+   * @returns the keys that must be evicted, because the limits are exceeded.
    */
   update(known: LeasedKey, pair: Uint8Array, revision: number): LeasedKey[] {
     if (!this.owns(known) || revision < known.revision) return [];
@@ -132,7 +132,7 @@ export class LeasedKeys {
   // Writes through this proxy
 
   /** Call this before a write. Returns the keys that it may change. Their pairs are not used until `endWrite`. */
-  startWrite(writes: readonly RequestRange[]): LeasedKey[] {
+  startWrite(writes: readonly EncodedRange[]): LeasedKey[] {
     const touched = new Set<LeasedKey>();
     for (const range of writes) {
       const single = range.rangeEnd.length === 0 ? this.find(range.key) : undefined;

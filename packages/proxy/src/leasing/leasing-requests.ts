@@ -24,23 +24,23 @@ import {
 } from "@quorate/api";
 import { concatBytes, emptyBytes, type LeaseId, textOfBytes, utf8Encode } from "@quorate/base";
 import { prefixEnd } from "@quorate/client";
-import { isOpenEnd, type RequestRange } from "../key-range.ts";
+import { isOpenEnd, type EncodedRange } from "../key-range.ts";
 import type { LeasedKey } from "./leased-keys.ts";
 
 export const revokeValue: Uint8Array = utf8Encode("REVOKE");
 
 const noLease = 0n as LeaseId;
-const readOp = (range: RequestRange): RequestOp => ({
+const readOp = (range: EncodedRange): RequestOp => ({
   ...newRequestOp(),
   requestRange: { ...newRangeRequest(), ...range },
 });
-const deleteOp = (range: RequestRange): RequestOp => ({
+const deleteOp = (range: EncodedRange): RequestOp => ({
   ...newRequestOp(),
   requestDeleteRange: { ...newDeleteRangeRequest(), ...range },
 });
 const txnOp = (requestTxn: TxnRequest): RequestOp => ({ ...newRequestOp(), requestTxn });
 
-function createdAt(range: RequestRange, result: number, createRevision: number): Compare {
+function createdAt(range: EncodedRange, result: number, createRevision: number): Compare {
   return { ...newCompare(), ...range, result, target: CompareTarget.CREATE, createRevision };
 }
 
@@ -59,7 +59,7 @@ function forUnchanged<T extends LeasingKey>(leasing: readonly T[], operation: (o
 export class LeasingRequests {
   readonly #prefix: Uint8Array;
   /** All leasing keys. */
-  readonly all: RequestRange;
+  readonly all: EncodedRange;
 
   constructor(prefix: string) {
     this.#prefix = utf8Encode(prefix);
@@ -72,7 +72,7 @@ export class LeasingRequests {
   }
 
   /** Returns the leasing keys of a range. */
-  leasingKeys({ key, rangeEnd }: RequestRange): RequestRange {
+  leasingKeys({ key, rangeEnd }: EncodedRange): EncodedRange {
     const end = rangeEnd.length === 0 ? emptyBytes : concatBytes([this.#prefix, rangeEnd]);
     return { key: concatBytes([this.#prefix, key]), rangeEnd: isOpenEnd(rangeEnd) ? this.all.rangeEnd : end };
   }
@@ -100,12 +100,12 @@ export class LeasingRequests {
    * @param kept the single keys that this proxy owns. Their new pairs follow the response of the client.
    * @param revision at this revision, no other proxy owned one of the keys. 0: unknown.
    */
-  write(txn: TxnRequest, writes: readonly RequestRange[], kept: readonly LeasedKey[], revision: number): TxnRequest {
+  write(txn: TxnRequest, writes: readonly EncodedRange[], kept: readonly LeasedKey[], revision: number): TxnRequest {
     const ownRevisions = new Map(kept.map(({ name, leasingRevision }) => [name, leasingRevision]));
     const leasing = writes.map((range) => this.leasingKeys(range));
     return {
       compare: leasing.map((range, i) => {
-        const { key, rangeEnd } = writes[i] as RequestRange;
+        const { key, rangeEnd } = writes[i] as EncodedRange;
         const own = rangeEnd.length === 0 ? (ownRevisions.get(textOfBytes(key)) ?? 0) : 0;
         return createdAt(range, CompareResult.LESS, Math.max(revision, own) + 1);
       }),
@@ -139,7 +139,7 @@ export class LeasingRequests {
     });
   }
 
-  /** Gives up leasing keys. */
+  /** Releases leasing keys. */
   release(leasing: readonly LeasingKey[]): TxnRequest {
     return forUnchanged(leasing, ({ key }) => deleteOp({ key, rangeEnd: emptyBytes }));
   }

@@ -406,7 +406,7 @@ test("an owner forgets a key as soon as it is asked for it, and its release spar
   expect(proxy.leased).toEqual(["a newer"]);
 });
 
-test("a proxy gives up its oldest keys when their account is full, after a read and after a write, 50 in a transaction", async () => {
+test("a proxy evicts its oldest keys when their memory budget is full, after a read and after a write, 50 in a transaction", async () => {
   const proxy = await start({ memory: { leasedKeys: 3200 } });
   const keys = Array.from({ length: 60 }, (_, i) => `k${i + 10}`);
   for (const key of keys) proxy.served.begin(KVMethods.put, encodePutRequest({ key: bytes(`app/${key}`) }));

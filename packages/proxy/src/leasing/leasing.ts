@@ -15,7 +15,7 @@ import { emptyBytes, equalBytes, errorText, textOfBytes } from "@quorate/base";
 import { Session } from "@quorate/client";
 import { userAdvice } from "../cluster-check.ts";
 import type { ProxyContext } from "../context.ts";
-import { contains, type RequestRange, overlaps, RangeSet } from "../key-range.ts";
+import { contains, type EncodedRange, overlaps, RangeSet } from "../key-range.ts";
 import { type LeasedKey, LeasedKeys } from "./leased-keys.ts";
 import { type LeasingKey, LeasingRequests, revokeValue } from "./leasing-requests.ts";
 
@@ -34,7 +34,7 @@ const batchSize = 50;
 /** Limit for one transaction. Its ranges are compared with all keys of the proxy, which would delay other clients. */
 const deletedRangesMax = 100;
 
-const allKeys: RequestRange = { key: emptyBytes, rangeEnd: new Uint8Array(1) };
+const allKeys: EncodedRange = { key: emptyBytes, rangeEnd: new Uint8Array(1) };
 
 /** A write that waits until other proxies have deleted their leasing keys. */
 interface Waiter {
@@ -128,7 +128,7 @@ export class Leasing {
     }
   }
 
-  /** Gives up all keys, so that others can write them at once. */
+  /** Releases all keys, so that others can write them at once. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const session = this.#session;
@@ -221,11 +221,11 @@ export class Leasing {
   // Writes
 
   /**
-   * Applies the transaction of a client after all other proxies have given up the keys that it may write.
+   * Applies the transaction of a client after all other proxies have released the keys that it may write.
    *
    * @throws the error of the cluster, or KvError for a transaction that writes too much.
    */
-  async write(txn: TxnRequest, writes: readonly RequestRange[], send: Send): Promise<TxnResponse> {
+  async write(txn: TxnRequest, writes: readonly EncodedRange[], send: Send): Promise<TxnResponse> {
     const deletedRanges = writes.filter(({ rangeEnd }) => rangeEnd.length > 0).length;
     if (deletedRanges > deletedRangesMax) throw new KvError("tooManyOps");
     for (let revision = 0; ; ) {
@@ -244,7 +244,7 @@ export class Leasing {
 
   async #tryWrite(
     txn: TxnRequest,
-    writes: readonly RequestRange[],
+    writes: readonly EncodedRange[],
     send: Send,
     revision: number,
   ): Promise<TxnResponse> {
@@ -279,7 +279,7 @@ export class Leasing {
     }
   }
 
-  /** Asks other proxies to give up leasing keys, and waits a little for them. */
+  /** Asks other proxies to release leasing keys, and waits a little for them. */
   async #revoke(others: readonly KeyValue[], send: Send): Promise<void> {
     const waiter: Waiter = {
       leasingKeys: new Set(others.map(({ key }) => textOfBytes(key))),

@@ -1,6 +1,6 @@
 import type { WatchBatch, WatchStream } from "@quorate/client";
 import type { ProxyContext } from "../context.ts";
-import type { RequestRange } from "../key-range.ts";
+import type { EncodedRange } from "../key-range.ts";
 import { SharedEventBatch } from "./event-batch.ts";
 
 /** Where a watch is in the history, and what it needs. */
@@ -60,7 +60,7 @@ export class Broadcast implements WatchPosition {
    * @param onAdvance called after each batch.
    * @throws CompactedError or another final error of the watch.
    */
-  async run(upstream: WatchStream, range: RequestRange, onAdvance: () => void): Promise<void> {
+  async run(upstream: WatchStream, range: EncodedRange, onAdvance: () => void): Promise<void> {
     const { namespace, metrics } = this.#context;
     const { nextRevision: startRevision, withPrevious: prevKv } = this;
     const request = { ...range, startRevision, prevKv, progressNotify: true };

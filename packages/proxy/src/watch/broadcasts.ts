@@ -2,13 +2,13 @@ import { textOfBytes } from "@quorate/base";
 import { CompactedError, type Fields, WatchStream } from "@quorate/client";
 import { mapKeyOf } from "@quorate/platform";
 import type { ProxyContext } from "../context.ts";
-import type { RequestRange } from "../key-range.ts";
+import type { EncodedRange } from "../key-range.ts";
 import { Broadcast, type BroadcastReceiver } from "./broadcast.ts";
 import { ProgressRequests } from "./progress-requests.ts";
 
 /** The watches of one range. */
 interface Shared {
-  readonly range: RequestRange;
+  readonly range: EncodedRange;
   readonly all: Set<Broadcast>;
 }
 
@@ -34,7 +34,7 @@ export class Broadcasts {
    *
    * @param newestRevision of the cluster. Without it, the receiver may have to read old events first.
    */
-  add(range: RequestRange, receiver: BroadcastReceiver, newestRevision: number = Number.POSITIVE_INFINITY): void {
+  add(range: EncodedRange, receiver: BroadcastReceiver, newestRevision: number = Number.POSITIVE_INFINITY): void {
     const id = mapKeyOf(`${range.key.length}-${textOfBytes(range.key)}${textOfBytes(range.rangeEnd)}`);
     let shared = this.#ranges.get(id);
     if (shared === undefined) {

@@ -308,7 +308,7 @@ test.each([
   expect([taken(client), world.watches.map((one) => one.request)]).toMatchObject([[response], atMember]);
 });
 
-test("the watches of all clients share the proxy's account, which counts both ends of a range", async () => {
+test("the watches of all clients share the proxy's memory budget, which counts both ends of a range", async () => {
   const range = { key: bytes("a".repeat(100)), rangeEnd: bytes("b".repeat(100)) };
   const world = new Watching({ memory: { watches: 2 * (2048 + 200) } });
   const other = world.client();

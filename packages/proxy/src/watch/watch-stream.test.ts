@@ -13,7 +13,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import type { ServerStream } from "@quorate/grpc";
 import { expect, test } from "vitest";
 import type { ProxyContext } from "../context.ts";
-import type { RequestRange } from "../key-range.ts";
+import type { EncodedRange } from "../key-range.ts";
 import { contextFor } from "../testing/context.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import { CurrentRevision } from "./current-revision.ts";
@@ -118,9 +118,9 @@ test("a cancelled watch of a proxy uses no memory while no member can be reached
 test("watches of a proxy keep only their keys in memory, and are refused when there are too many", async () => {
   const header = { ...newResponseHeader(), revision: 9 };
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
-  const ranges: RequestRange[] = [];
+  const ranges: EncodedRange[] = [];
   const broadcasts = {
-    add: (range: RequestRange) => ranges.push(range),
+    add: (range: EncodedRange) => ranges.push(range),
     remove: () => undefined,
     progress: { stop() {} },
   };
@@ -175,8 +175,8 @@ test("the watches of a client that has left end in several turns, so that a prox
 test("a stream that ends while it takes the next requests creates no watches any more", async () => {
   const header = { ...newResponseHeader(), revision: 9 };
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
-  const added: RequestRange[] = [];
-  const broadcasts = { add: (range: RequestRange) => added.push(range), progress: { stop: () => undefined } };
+  const added: EncodedRange[] = [];
+  const broadcasts = { add: (range: EncodedRange) => added.push(range), progress: { stop: () => undefined } };
   const parts = { ...partsOf(context), broadcasts: broadcasts as unknown as Broadcasts };
   const client = { onDrain: () => undefined, holdRequest: () => undefined, resume: () => stream.close() };
   const stream = new ProxyWatchStream(client as unknown as ServerStream, parts);

@@ -19,7 +19,7 @@ import {
   type StreamCall,
 } from "@quorate/base";
 import type { Caller, Fields } from "@quorate/client";
-import { isOpenEnd, type RequestRange } from "../key-range.ts";
+import { isOpenEnd, type EncodedRange } from "../key-range.ts";
 import type { Namespace } from "../namespace.ts";
 import type { Broadcasts } from "./broadcasts.ts";
 import type { CurrentRevision } from "./current-revision.ts";
@@ -53,7 +53,7 @@ interface Progress {
 }
 
 /** Returns the range of a request. Undefined if it contains no key. */
-function rangeOf(request: WatchCreateRequest, namespace: Namespace): RequestRange | undefined {
+function rangeOf(request: WatchCreateRequest, namespace: Namespace): EncodedRange | undefined {
   // Without a key, the range starts with the first one.
   const key = request.key.length === 0 ? Uint8Array.of(0) : request.key;
   const { rangeEnd } = request;
@@ -73,7 +73,7 @@ function withOwnKeys(request: WatchRequest): WatchRequest {
 /** Estimated memory of a watch without its keys: 1 KB, or 4 KB if no other client watches the same range. */
 const watchBytes = 2048;
 
-const keyBytesOf = ({ key, rangeEnd }: RequestRange): number => key.length + rangeEnd.length;
+const keyBytesOf = ({ key, rangeEnd }: EncodedRange): number => key.length + rangeEnd.length;
 
 /** The watch stream of one client. */
 export class ProxyWatchStream implements WatcherOwner {

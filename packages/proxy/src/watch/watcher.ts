@@ -1,7 +1,7 @@
 import { encodeWatchResponse, newResponseHeader, type WatchCreateRequest } from "@quorate/api";
 import { errorText } from "@quorate/base";
 import { CompactedError } from "@quorate/client";
-import type { RequestRange } from "../key-range.ts";
+import type { EncodedRange } from "../key-range.ts";
 import type { BroadcastReceiver } from "./broadcast.ts";
 import type { SharedEventBatch, EventFilter } from "./event-batch.ts";
 import { isPermissionDenial } from "../permissions.ts";
@@ -29,7 +29,7 @@ export interface WatcherOwner {
 /** One watcher of a client. */
 export class Watcher implements BroadcastReceiver {
   readonly id: number;
-  readonly range: RequestRange;
+  readonly range: EncodedRange;
   readonly #startRevision: number;
   nextRevision: number;
   isCompacted = false;
@@ -41,7 +41,7 @@ export class Watcher implements BroadcastReceiver {
   constructor(
     id: number,
     request: WatchCreateRequest,
-    range: RequestRange,
+    range: EncodedRange,
     startRevision: number,
     owner: WatcherOwner,
   ) {

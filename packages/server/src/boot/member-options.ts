@@ -14,11 +14,11 @@ const heapBytesPerLease = 3 * 700;
 const textsOf = (urls: readonly MemberUrl[]): string[] => urls.map((url) => url.text).sort();
 
 /**
- * Tells whether the member already has a log. Then it knows its cluster, and ignores the `--initial-cluster*` flags.
+ * Tells whether the member already has a WAL. Then it knows its cluster, and ignores the `--initial-cluster*` flags.
  *
  * @throws BootError if this process may not read the directory.
  */
-export function hasWal(config: Pick<ServerConfig, "dataDir" | "walDir">, disk: Disk): boolean {
+export function hasWalFiles(config: Pick<ServerConfig, "dataDir" | "walDir">, disk: Disk): boolean {
   const walDir = config.walDir === "" ? `${config.dataDir}/member/wal` : config.walDir;
   try {
     return disk.info(walDir)?.kind === "directory" && disk.list(walDir).some((name) => name.endsWith(".wal"));
@@ -45,7 +45,7 @@ function initialCluster(text: string, isBootstrapped: () => boolean): Map<string
 /**
  * Converts the configuration to the member's options.
  *
- * @param disk used to find out whether the member has a log: only a new member needs a valid `--initial-cluster`.
+ * @param disk used to find out whether the member has a WAL: only a new member needs a valid `--initial-cluster`.
  * @throws BootError, one line for the operator.
  */
 export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
@@ -56,7 +56,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     walDir,
     advertisePeerUrls: textsOf(config.initialAdvertisePeerUrls),
     advertiseClientUrls: textsOf(config.advertiseClientUrls),
-    initialCluster: initialCluster(config.initialCluster, () => hasWal(config, disk)),
+    initialCluster: initialCluster(config.initialCluster, () => hasWalFiles(config, disk)),
     initialClusterState: config.initialClusterState,
     initialClusterToken: config.initialClusterToken,
     heartbeatMs: config.heartbeatIntervalMs,

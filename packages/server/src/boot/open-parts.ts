@@ -23,7 +23,7 @@ import { openTlsPolicies, type TlsPolicies } from "../tls/policies.ts";
 import { PortAccess } from "../tls/port-access.ts";
 import { checkInitialData, defragmentAtStart } from "../upkeep/upkeep.ts";
 import { warnOfMode, warnOfNoFlock } from "./directory-warnings.ts";
-import { hasWal, memberOptions } from "./member-options.ts";
+import { hasWalFiles, memberOptions } from "./member-options.ts";
 import type { ServerOverrides } from "./overrides.ts";
 import type { StartAttempt, ServerJoiner } from "./start-hooks.ts";
 
@@ -82,7 +82,7 @@ export async function openServerParts(
   };
   await hold?.(ports);
   warnOfMode(config.dataDir, ports.disk, logger);
-  const isNew = !hasWal(config, ports.disk);
+  const isNew = !hasWalFiles(config, ports.disk);
   const discovers =
     isNew && hooks === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
   const complete = discovers

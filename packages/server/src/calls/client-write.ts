@@ -59,7 +59,7 @@ class ClientWrite implements Write, Waiter<ApplyResult> {
   }
 }
 
-/** Proposes a write in the turn of its connection, unless the client has given up by then. */
+/** Proposes a write when the fair queue reaches it, unless the client has given up by then. */
 export function queueWrite(context: CallContext, request: WriteRequest): void {
   context.writeQueue.add(new ClientWrite(context, request));
 }

@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import { noMember, type StreamCall, type Timer } from "@quorate/base";
-import { failCall, type FailContext, requiresLeader, type StreamHandler } from "@quorate/calls";
+import { failCall, type FailContext, requiresLeader, type StreamReceiver } from "@quorate/calls";
 import type { Member } from "@quorate/member";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
@@ -54,7 +54,7 @@ export class OpenStreams {
   serve<Request>(
     stream: StreamCall,
     run: (request: Request, signal: AbortSignal) => Promise<void>,
-  ): StreamHandler<Request> {
+  ): StreamReceiver<Request> {
     const controller = new AbortController();
     const close = (): void => {
       this.remove(stream);

@@ -99,7 +99,7 @@ export async function discover(
     return { ...config, initialCluster };
   }
   if (config.initialClusterState !== "new")
-    throw new BootError("--discovery-endpoints only founds a cluster; use 'quorate join' to add a member");
+    throw new BootError("--discovery-endpoints only bootstraps a cluster; use 'quorate join' to add a member");
   try {
     const initialCluster = await askRegistry(config, peerUrls, logger);
     logger.log("info", "discovery joined cluster successfully", { "initial-cluster": initialCluster });

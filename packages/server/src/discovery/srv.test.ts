@@ -20,6 +20,6 @@ test("a member finds itself in SRV records by its address, and gives no other me
   expect(await find("0", "http://10.0.0.2:1")).toBe("1=http://a:1,0=http://b:1,2=http://c:1");
 });
 
-test("a member founds no cluster while DNS gives only a part of the records", async () => {
+test("a member bootstraps no cluster while DNS gives only a part of the records", async () => {
   await expect(find("m", "http://a:1", "ETIMEOUT")).rejects.toThrow("_etcd-server-ssl._tcp.d: ETIMEOUT");
 });

@@ -22,7 +22,7 @@ async function urlsOf(scheme: string, service: string, tools: SrvTools): Promise
     return (await tools.resolveSrv(service)).map(({ name, port }) => `${scheme}://${name.replace(/\.$/, "")}:${port}`);
   } catch (error) {
     if (["ENOTFOUND", "ENODATA"].includes((error as NodeJS.ErrnoException).code ?? "")) return [];
-    // With only a part of the records, this member would found a second cluster.
+    // With only a part of the records, this member would bootstrap a second cluster.
     throw new BootError(`error querying DNS SRV records for ${service}: ${errorText(error)} (--discovery-srv)`, {
       cause: error,
     });

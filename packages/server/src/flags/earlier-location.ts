@@ -34,7 +34,7 @@ function locationsOf(readings: (name: string) => readonly string[]): Location[] 
 }
 
 function shown({ dataDir, walDir }: Location): string {
-  return quoteSetting(dataDir) + (walDir === "" ? "" : ` with the log in ${quoteSetting(walDir)}`);
+  return quoteSetting(dataDir) + (walDir === "" ? "" : ` with the WAL in ${quoteSetting(walDir)}`);
 }
 
 /**

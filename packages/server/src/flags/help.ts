@@ -5,7 +5,7 @@ import { hasNoEffect } from "./unsupported.ts";
 /** Opens `--help`, and follows the error of an invalid command line. */
 export const usageText = `Usage:
 
-  quorate start --peers a,b,c --cluster-key FILE     Run a member. The line is the same on each machine.
+  quorate start --peers a,b,c --cluster-key FILE     Run a member. The same command on each machine.
   quorate init --peers a,b,c --cluster-key FILE      Found one cluster of the waiting machines, or restore a backup.
   quorate recover --peers a,b,c --cluster-key FILE   Continue a cluster that has lost its quorum for good.
   quorate console --peers a,b,c --cluster-key FILE   Show a cluster in the browser.

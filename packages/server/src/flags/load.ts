@@ -27,7 +27,7 @@ export interface GivenFlags {
 /** Sets flags that follow from others. Returns the flag that is missing, and why, if there is one. */
 export type CompleteFlags = (flags: GivenFlags) => Pick<FlagProblem, "flag" | "message"> | undefined;
 
-/** Refuses the flags of `quorate start` on another line, which could found a cluster. */
+/** Refuses the flags of `quorate start` in another start mode, which could bootstrap a cluster. */
 export const withoutStart: CompleteFlags = (flags) => {
   const name = ["peers", "cluster-key", "certificate-hosts", "rejoin-removed", "insecure", "standby"].find((one) =>
     flags.isGiven(one),
@@ -186,7 +186,7 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
 
 /**
  * Reads the server's command line, variables and configuration file, and checks everything that can be checked before
- * the start. `--initial-cluster` is checked later, because a member with a log ignores it.
+ * the start. `--initial-cluster` is checked later, because a member with a WAL ignores it.
  *
  * @param args without the program's name.
  */

@@ -33,7 +33,7 @@ export const memberFlags: readonly FlagDefinition[] = [
       "Number of snapshot files to keep. 0 keeps all.",
       { deprecation: "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8." },
     ],
-    ["max-wals", "uint", "5", "Number of log segments to keep. 0 keeps all."],
+    ["max-wals", "uint", "5", "Number of WAL segments to keep. 0 keeps all."],
     ["memory-mlock", "bool", "false", "Lock the database into memory."],
     [
       "quota-backend-bytes",
@@ -117,12 +117,7 @@ export const memberFlags: readonly FlagDefinition[] = [
     ],
     ["discovery-cert", "string", "", "v3 discovery: file with the client certificate."],
     ["discovery-key", "string", "", "v3 discovery: file with the key of the client certificate."],
-    [
-      "discovery-cacert",
-      "string",
-      "",
-      "v3 discovery: file with the certificate authorities that sign the server's certificate.",
-    ],
+    ["discovery-cacert", "string", "", "v3 discovery: file with the CAs that sign the server's certificate."],
     ["discovery-user", "string", "", "v3 discovery: user name, or name:password."],
     ["discovery-password", "string", "", "v3 discovery: password.", { isExact: true }],
     ["discovery-fallback", "string", "exit", "What to do when discovery fails.", { choices: ["exit", "proxy"] }],

@@ -7,7 +7,7 @@ export const ownFlags: readonly FlagDefinition[] = [
       "peers",
       "string",
       "",
-      "The contacts of quorate start: hosts, host:port or peer URLs. One DNS name may stand for many machines. Several lists add up.",
+      "The seed peers of quorate start: hosts, host:port or peer URLs. One DNS name may stand for many machines. Several lists add up.",
     ],
     [
       "cluster-key",
@@ -49,7 +49,7 @@ export const ownFlags: readonly FlagDefinition[] = [
       "rejoin-removed",
       "bool",
       "false",
-      "With quorate start: a removed member joins again at its next start, and sets its files aside. For supervisors that start only the wanted members, such as Kubernetes.",
+      "With quorate start: a removed member joins again at its next start, and quarantines its old files. For supervisors that start only the wanted members, such as Kubernetes.",
     ],
     [
       "restored",

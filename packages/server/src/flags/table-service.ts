@@ -22,7 +22,7 @@ export const serviceFlags: readonly FlagDefinition[] = [
       "",
       "Host names. The certificate of a client must be valid for one of them.",
     ],
-    ["trusted-ca-file", "string", "", "File with the certificate authorities for certificates of clients."],
+    ["trusted-ca-file", "string", "", "File with the CAs for certificates of clients."],
     ["auto-tls", "bool", "false", "Create a self-signed certificate for https client URLs."],
     [
       "peer-cert-file",
@@ -34,7 +34,7 @@ export const serviceFlags: readonly FlagDefinition[] = [
     ["peer-client-cert-auth", "bool", "false", "Require a valid certificate from other members."],
     ["peer-client-cert-file", "string", "", "File with a separate certificate for connections to other members."],
     ["peer-client-key-file", "string", "", "File with the key of that certificate."],
-    ["peer-trusted-ca-file", "string", "", "File with the certificate authorities for certificates of other members."],
+    ["peer-trusted-ca-file", "string", "", "File with the CAs for certificates of other members."],
     ["peer-cert-allowed-cn", "strings", "", "Common names. The certificate of another member must have one of them."],
     [
       "peer-cert-allowed-hostname",
@@ -106,7 +106,7 @@ export const serviceFlags: readonly FlagDefinition[] = [
   ]),
   ...define("Unsafe feature", [
     ["force-new-cluster", "bool", "false", "Start a new cluster of one member with the existing data."],
-    ["unsafe-no-fsync", "bool", "false", "Do not sync files to the disk. A crash of the machine can lose data."],
+    ["unsafe-no-fsync", "bool", "false", "Do not call fsync. A crash of the machine can lose data."],
   ]),
 ];
 

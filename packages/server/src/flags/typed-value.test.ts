@@ -152,7 +152,7 @@ describe("a member that has run with an odd setting", () => {
     expect(flagRefusal(args, variables, { f, [old]: "a", [fresh]: "b" })[0]).toContain("both contain a member");
   });
 
-  test("a member keeps its log if an earlier version ignored the key Wal-Dir", () => {
+  test("a member keeps its WAL if an earlier version ignored the key Wal-Dir", () => {
     const c = config(fromFile, {}, { f: "data-dir: d\nWal-Dir: w", "d/member/wal": "a" });
     expect([c.dataDir, c.walDir]).toEqual(["d", ""]);
   });

@@ -26,7 +26,7 @@ const messagesAtOnce = 64;
 const sizeOf = (message: Uint8Array | readonly Uint8Array[]): number =>
   message instanceof Uint8Array ? message.length : message.reduce((sum, part) => sum + part.length, 0);
 
-/** What all calls of the gateway share. The accounts are those of the gRPC server. */
+/** What all calls of the gateway share. The memory budgets are those of the gRPC server. */
 export interface GatewayParts extends ResponderParts {
   readonly messageBytesMax: number;
   readonly incoming: EvictingMemoryBudget<IncompleteRequest>;

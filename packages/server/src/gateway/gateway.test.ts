@@ -15,7 +15,7 @@ import {
   setUpGateway,
   putPath,
   keepAlivePath,
-  failureText,
+  failedResponse,
   renewed,
   resultLine,
   okHeaders,
@@ -42,19 +42,19 @@ describe("routes", () => {
 
   const webSocket = () => Promise.resolve(undefined);
   test.each<[string, string, ScriptedRequest, string[]]>([
-    ["an unknown path", "kv/none", {}, [failureText(404, 5, "Not Found")]],
-    ["a GET", putPath, { method: "GET", webSocket }, [failureText(501, 12, "Method Not Allowed")]],
+    ["an unknown path", "kv/none", {}, [failedResponse(404, 5, "Not Found")]],
+    ["a GET", putPath, { method: "GET", webSocket }, [failedResponse(501, 12, "Method Not Allowed")]],
     [
       "an upgrade over HTTP/2",
       putPath,
       { method: "GET", headers: { upgrade: "websocket" } },
-      [failureText(501, 12, "Method Not Allowed")],
+      [failedResponse(501, 12, "Method Not Allowed")],
     ],
     [
       "a malformed time limit",
       putPath,
       { headers: { "grpc-timeout": "5" } },
-      [failureText(400, 3, "invalid grpc-timeout: 5")],
+      [failedResponse(400, 3, "invalid grpc-timeout: 5")],
     ],
     [
       "a failed handshake of a WebSocket",
@@ -161,11 +161,11 @@ describe("unary calls", () => {
   });
 
   test.each([
-    ['{"key":5}', failureText(400, 3, "invalid value for field key: it must be a text in base64")],
-    ['{"key"', failureText(400, 3, "unexpected EOF: the JSON object is incomplete")],
+    ['{"key":5}', failedResponse(400, 3, "invalid value for field key: it must be a text in base64")],
+    ['{"key"', failedResponse(400, 3, "unexpected EOF: the JSON object is incomplete")],
     [
       `{"key":"${btoa("k".repeat(39))}"}`,
-      failureText(429, 8, "grpc: received message larger than max (more than 60 bytes of JSON)"),
+      failedResponse(429, 8, "grpc: received message larger than max (more than 60 bytes of JSON)"),
     ],
   ])("the body %s is refused before the handler runs", async (body, response) => {
     const { open, calls, grpc } = setUpGateway({ receiveMessageBytesMax: 40 });
@@ -179,7 +179,7 @@ describe("unary calls", () => {
     const withKey = (bytes: number) => open(putPath, `{"key":"${btoa("k".repeat(bytes))}"}`);
     expect((await withKey(99)).http.sent).toEqual([]);
     expect((await withKey(100)).http.sent).toEqual([
-      failureText(429, 8, "grpc: received message larger than max (102 vs. 101)"),
+      failedResponse(429, 8, "grpc: received message larger than max (102 vs. 101)"),
     ]);
     expect(calls).toHaveLength(1);
   });
@@ -216,7 +216,7 @@ describe("unary calls", () => {
     expect([call.deadlineMs, call.cancelled]).toEqual([100 + ms, false]);
     await clock.advance(ms);
     call.onCancel((reason) => events.push(`late listener: ${reason}`));
-    expect([http.sent, call.cancelled]).toEqual([[failureText(504, 4, "context deadline exceeded")], true]);
+    expect([http.sent, call.cancelled]).toEqual([[failedResponse(504, 4, "context deadline exceeded")], true]);
     expect(events.slice(-2)).toEqual(["deadline", "late listener: deadline"]);
   });
 
@@ -247,7 +247,7 @@ describe("unary calls", () => {
     await expect(open("kv/range", "{}")).rejects.toThrow("a bug");
   });
 
-  test("a long response in several pieces is converted in several turns", async () => {
+  test("a long response in several parts is converted in several turns", async () => {
     const { open, clock, state, gateway } = setUpGateway();
     const { http, call } = await open(putPath, "{}");
     const value = Buffer.alloc(1024 * 1024, "v");

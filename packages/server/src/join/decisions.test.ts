@@ -39,7 +39,7 @@ const facts = (more: Partial<JoinFacts>): JoinFacts => ({
 const swap = done(add("m4", 4), remove("m3", 3));
 
 test.each<[string, boolean, Partial<JoinFacts>]>([
-  ["the line is new", false, {}],
+  ["the command line is new", false, {}],
   ["this machine has replaced an earlier m3", true, { history: [swap] }],
   ["it has done so at another address", true, { history: [swap], peerUrls: ["http://new:1"] }],
   ["it has done so under the name m3", true, { name: "m3", history: [done(add("m3", 4), remove("m3", 3))] }],
@@ -67,7 +67,7 @@ test.each<[string, "never" | "always" | "after a restart", Partial<JoinFacts>]>(
     { history: [{ ...again, ending: "cancelled" }], members: [listed("", 5)] },
   ],
   ["that learner has run elsewhere", "never", { history: [again], members: [listed("m4", 5)] }],
-  ["the contact still lists it", "never", { history: [again], members: [listed("m4", 4, there)] }],
+  ["the cluster still lists it", "never", { history: [again], members: [listed("m4", 4, there)] }],
   ["an operation adds its name at another URL", "never", { history: [running(add("m4", 5, there))] }],
   [
     "an operation adds another name at its URL",

@@ -1,4 +1,4 @@
-/** Decides what a line of `quorate join` may do. Such a line stays in a service file, so it can be years old. */
+/** Decides what `quorate join` may do. Its command line stays in a service file, so it can be years old. */
 import { isAddition, isRunning, knownEditsOf, type MemberHealth, type Operation } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
 import type { RemovedMember } from "../boot/start-hooks.ts";
@@ -8,7 +8,7 @@ export interface JoinFacts {
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly members: readonly Pick<MemberHealth, "id" | "name" | "peerUrls" | "clientUrls">[];
-  /** Empty if the contact runs etcd. */
+  /** Empty if the endpoint runs etcd. */
   readonly history: readonly Operation[];
 }
 

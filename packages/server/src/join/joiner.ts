@@ -48,7 +48,7 @@ const pollMs = 20;
 const pollsMax = 10;
 /** A cluster that has answered once may be without a leader for this time. */
 const patienceMs = 30_000;
-/** A member that is removed while it serves waits only this long for its contacts, which may be gone. */
+/** A member that is removed while it serves waits only this long for its endpoints, which may be gone. */
 const leavingMs = 1000;
 
 /** Returns the TLS options with which a member is a client of its own cluster. */
@@ -137,7 +137,7 @@ export class ClusterJoiner implements ServerJoiner {
       await client?.close();
     }
     logger.log("warn", `join: ${config.name} was removed, and stays out`, {
-      advice: `to add it again, run \`quoratectl member apply ${this.#editsText(undefined)} --no-wait\`, and then this line again`,
+      advice: `to add it again, run \`quoratectl member apply ${this.#editsText(undefined)} --no-wait\`, and then this command again`,
     });
     return false;
   }
@@ -177,7 +177,7 @@ export class ClusterJoiner implements ServerJoiner {
     }
     if (reason !== "LOWERS_TOLERANCE") return explanation ?? message;
     const fall = (what: string): string => `from ${details[`${what}Before`]} to ${details[`${what}After`]}`;
-    return `The members that the cluster can lose would go ${fall("members")}, and the zones ${fall("zones")}. Check --zone. To go on anyway, run \`quoratectl member apply ${this.#editsText(this.#request.replace)} --allow-lower-tolerance --no-wait\`, and then this line again.`;
+    return `The members that the cluster can lose would go ${fall("members")}, and the zones ${fall("zones")}. Check --zone. To go on anyway, run \`quoratectl member apply ${this.#editsText(this.#request.replace)} --allow-lower-tolerance --no-wait\`, and then this command again.`;
   }
 
   #editsText(replace: string | undefined): string {

@@ -1,4 +1,4 @@
-/** Connects the line of `quorate join` with the start of a server. */
+/** Connects `quorate join` with the start of a server. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { findFastest } from "@quorate/base";
 import { type Endpoint, parseEndpoint } from "@quorate/client";
@@ -8,12 +8,12 @@ import { localAddressTo, storedPeerUrl } from "../network/url-defaults.ts";
 import { completeJoinFlags } from "./join-flags.ts";
 import { ClusterJoiner, type ClusterJoinRequest } from "./joiner.ts";
 
-/** The first contact counts as gone if DNS is silent about it for this time. */
+/** The first endpoint counts as gone if DNS is silent about it for this time. */
 const firstEndpointMs = 1000;
 
 /**
- * The address of this machine is that of its route to the first contact. If that contact is gone, it is the one in the data
- * directory, or else that of the route to another contact.
+ * The address of this machine is that of its route to the first endpoint. If that is gone, it is the one in the data
+ * directory, or else that of the route to another endpoint.
  */
 async function readWithAddress(
   endpoints: readonly Endpoint[],

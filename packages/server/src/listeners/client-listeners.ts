@@ -69,7 +69,7 @@ export class ClientListeners {
     const refusals = new RepeatFilter(() => clock.nowMs());
     const budget = new ConnectionBudget((connections) => {
       if (!refusals.passes("")) return;
-      const reason = "the remaining file descriptors are reserved for the log, the database and other members";
+      const reason = "the remaining file descriptors are reserved for the WAL, the database and other members";
       logger.log("warn", "refused a client connection", { "max-connections": connections, reason });
     });
     this.#budget = budget;

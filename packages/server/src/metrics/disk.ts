@@ -4,16 +4,16 @@ import { quarantinedIn, type Storage } from "@quorate/member";
 import { MissingFiles } from "../disk/missing-files.ts";
 import type { StallDetector } from "../disk/stall-detector.ts";
 import type { ServerConfig } from "../flags/index.ts";
-import { flag, type MetricsWriter, type Sample } from "./exposition.ts";
+import { zeroOrOne, type MetricsWriter, type Sample } from "./exposition.ts";
 
-/** The free space of the member's disks, what lies aside or is missing there, and whether they hang. */
+/** The free space of the member's disks, their quarantined and missing folders, and whether they hang. */
 export class DiskMetrics {
   readonly #disk: Disk;
   readonly #detector: StallDetector;
   readonly #paths: readonly [data: string, wal: string];
   readonly #files: MissingFiles;
   #missing: readonly string[] = [];
-  #aside: readonly string[] = [];
+  #quarantined: readonly string[] = [];
   #free: readonly FreeSpace[] = [];
 
   constructor(disk: Disk, detector: StallDetector, { dataDir, walDir }: ServerConfig, { wal }: Storage) {
@@ -29,11 +29,11 @@ export class DiskMetrics {
     if (state.kind === "working") {
       this.#free = freeSpaceOf(this.#disk, this.#paths);
       this.#missing = this.#files.folders();
-      this.#aside = quarantinedIn(this.#disk, this.#paths[0]);
+      this.#quarantined = quarantinedIn(this.#disk, this.#paths[0]);
     }
     w.own(
       "quorate_disk_set_aside",
-      this.#aside.map((path): Sample => [{ path }, 1]),
+      this.#quarantined.map((path): Sample => [{ path }, 1]),
     );
     w.own(
       "quorate_disk_free_bytes",
@@ -43,6 +43,6 @@ export class DiskMetrics {
       "quorate_disk_files_missing",
       this.#missing.map((path): Sample => [{ path }, 1]),
     );
-    w.own("quorate_disk_stalled", flag(state.kind === "stalled"));
+    w.own("quorate_disk_stalled", zeroOrOne(state.kind === "stalled"));
   }
 }

@@ -109,4 +109,4 @@ export function numberText(value: number): string {
 }
 
 /** Converts a condition to a metric value: 1 or 0. */
-export const flag = (condition: boolean): number => (condition ? 1 : 0);
+export const zeroOrOne = (condition: boolean): number => (condition ? 1 : 0);

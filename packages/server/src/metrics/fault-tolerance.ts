@@ -1,6 +1,6 @@
 import type { ClusterStatusResponse } from "@quorate/api";
 import type { Member } from "@quorate/member";
-import { flag, type MetricsWriter } from "./exposition.ts";
+import { zeroOrOne, type MetricsWriter } from "./exposition.ts";
 
 /** What the cluster can lose, as this member knows it, and whether this member is fenced. */
 export function membershipMetrics(
@@ -8,10 +8,10 @@ export function membershipMetrics(
   { blocked, identity }: Member,
   { canLose, hasQuorum, members }: ClusterStatusResponse,
 ): void {
-  w.own("quorate_choice_waiting", flag(identity.branches.choice !== undefined));
+  w.own("quorate_choice_waiting", zeroOrOne(identity.branches.choice !== undefined));
   w.own("quorate_cluster_can_lose_members", canLose?.members ?? 0);
   w.own("quorate_cluster_can_lose_zones", canLose?.zones ?? 0);
-  w.own("quorate_cluster_has_quorum", flag(hasQuorum));
+  w.own("quorate_cluster_has_quorum", zeroOrOne(hasQuorum));
   const spares = members.filter(({ isSpare }) => isSpare);
   w.own("quorate_cluster_spares", spares.filter(({ isStandby, state }) => !isStandby && state === "healthy").length);
   w.own(
@@ -20,7 +20,7 @@ export function membershipMetrics(
   );
   w.own("quorate_machine_waiting", 0);
   w.own("quorate_machine_waiting_info", []);
-  w.own("quorate_member_fenced", flag(identity.fence !== undefined));
+  w.own("quorate_member_fenced", zeroOrOne(identity.fence !== undefined));
   w.own("quorate_member_fenced_total", identity.fencedCount);
   w.own(
     "quorate_standby_lag_seconds",

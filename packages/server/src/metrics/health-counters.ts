@@ -1,4 +1,4 @@
-import { flag, type MetricsWriter } from "./exposition.ts";
+import { zeroOrOne, type MetricsWriter } from "./exposition.ts";
 
 /** Counts health checks for the metrics. */
 export class HealthCounters {
@@ -28,7 +28,7 @@ export class HealthCounters {
     const last: [Record<string, string>, number][] = [];
     for (const [key, ok] of this.#last) {
       const [type = "", name = ""] = key.split("/");
-      last.push([{ type, name }, flag(ok)]);
+      last.push([{ type, name }, zeroOrOne(ok)]);
     }
     w.metric("etcd_server_healthcheck", "gauge", "The result of each kind of healthcheck.", last);
   }

@@ -2,7 +2,7 @@ import { hexId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { etcdVersion, type FeatureGate, type ServerConfig, stageGates } from "../flags/index.ts";
 import { healthAlarmName } from "../status/alarm-text.ts";
-import { flag, type MetricsWriter } from "./exposition.ts";
+import { zeroOrOne, type MetricsWriter } from "./exposition.ts";
 
 /** Leadership, proposals, versions and alarms. */
 export function serverMetrics(w: MetricsWriter, member: Member, config: ServerConfig): void {
@@ -11,17 +11,17 @@ export function serverMetrics(w: MetricsWriter, member: Member, config: ServerCo
   w.gauge(
     "etcd_server_has_leader",
     "Whether or not a leader exists. 1 is existence, 0 is not.",
-    flag(member.lead !== noMember),
+    zeroOrOne(member.lead !== noMember),
   );
   w.gauge(
     "etcd_server_is_leader",
     "Whether or not this member is a leader. 1 if is, 0 otherwise.",
-    flag(member.isLeader),
+    zeroOrOne(member.isLeader),
   );
   w.gauge(
     "etcd_server_is_learner",
     "Whether or not this member is a learner. 1 if is, 0 otherwise.",
-    flag(member.isLearner),
+    zeroOrOne(member.isLearner),
   );
   w.metric(
     "etcd_server_id",
@@ -97,6 +97,6 @@ function featureMetrics(w: MetricsWriter, gates: Readonly<Record<FeatureGate, bo
     "Whether or not a feature is enabled. 1 is enabled, 0 is not.",
     Object.entries(gates)
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, on]) => [{ name, stage: beta.has(name) ? "BETA" : "ALPHA" }, flag(on)]),
+      .map(([name, on]) => [{ name, stage: beta.has(name) ? "BETA" : "ALPHA" }, zeroOrOne(on)]),
   );
 }

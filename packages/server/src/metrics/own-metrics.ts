@@ -29,12 +29,12 @@ const table = {
   quorate_member_fenced_total: { type: "counter", help: "The number of times that this process was fenced." },
   quorate_machine_blocked_info: {
     type: "gauge",
-    help: "1 for each machine that has told this member in the last hour that it cannot set its old files aside to join.",
+    help: "1 for each machine that has told this member in the last hour that it cannot quarantine its old files to join.",
     labels: ["name", "reason"],
   },
   quorate_choice_waiting: {
     type: "gauge",
-    help: "Whether the cluster has two sides, and waits for quorate recover --keep. 1 if so, 0 otherwise.",
+    help: "Whether the cluster has a split brain, and waits for quorate recover --keep. 1 if so, 0 otherwise.",
   },
   quorate_machine_waiting: {
     type: "gauge",
@@ -43,7 +43,7 @@ const table = {
   quorate_machine_waiting_info: { type: "gauge", help: "What a waiting machine waits for.", labels: ["reason"] },
   quorate_disk_set_aside: {
     type: "gauge",
-    help: "1 for each folder in the data directory with the files of a former member.",
+    help: "1 for each folder in the data directory with the quarantined files of a former member.",
     labels: ["path"],
   },
   quorate_disk_files_missing: {
@@ -82,13 +82,13 @@ const table = {
   quorate_memory_index_limit_bytes: { type: "gauge", help: "The memory budget of that index." },
   quorate_memory_account_limit_bytes: {
     type: "gauge",
-    help: "The memory that an account may use.",
+    help: "The limit of a memory budget.",
     labels: ["account"],
   },
-  quorate_memory_account_used_bytes: { type: "gauge", help: "The memory that an account uses.", labels: ["account"] },
+  quorate_memory_account_used_bytes: { type: "gauge", help: "The used part of a memory budget.", labels: ["account"] },
   quorate_memory_account_largest_holder_ratio: {
     type: "gauge",
-    help: "The part of the used memory that the largest connection holds, while an account is at least 80 % full.",
+    help: "The part of the used memory that the largest connection holds, while a memory budget is at least 80 % full.",
     labels: ["account", "remote"],
   },
   quorate_loop_turn_duration_seconds: {
@@ -129,7 +129,7 @@ const table = {
   },
   quorate_tls_files_refused: {
     type: "gauge",
-    help: "Whether certificates, authorities or revocation lists have changed and cannot be used. The log says why.",
+    help: "Whether certificates, CAs or revocation lists have changed and cannot be used. The log says why.",
   },
   quorate_ports_info: {
     type: "gauge",

@@ -1,7 +1,7 @@
 import { hexId, type MemberId } from "@quorate/base";
 import type { PeerTransport } from "@quorate/peer";
 import { ByMember } from "./by-member.ts";
-import { exponentialBounds, flag, Histogram, type MetricsWriter } from "./exposition.ts";
+import { exponentialBounds, zeroOrOne, Histogram, type MetricsWriter } from "./exposition.ts";
 
 const roundTripBounds = exponentialBounds(0.0001, 2, 16);
 
@@ -37,7 +37,7 @@ export class PeerMetrics {
       failures,
     );
     const active = traffic.map(
-      ({ id }) => [{ Local: local, Remote: hexId(id) }, flag(transport.activeSince(id) > 0)] as const,
+      ({ id }) => [{ Local: local, Remote: hexId(id) }, zeroOrOne(transport.activeSince(id) > 0)] as const,
     );
     w.metric("etcd_network_active_peers", "gauge", "The current number of active peer connections.", active);
     w.histogram(

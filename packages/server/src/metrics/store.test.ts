@@ -10,7 +10,7 @@ import { utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
 import { ServedMember } from "../testing/served-member.ts";
 
-test("the durations of syncs, writes and commits are shown in seconds", async () => {
+test("the durations of fsyncs, writes and commits are shown in seconds", async () => {
   const served = await ServedMember.start();
   const { observer } = served.metrics.store;
   const reports: readonly (readonly [name: string, report: () => void])[] = [

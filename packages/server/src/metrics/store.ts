@@ -1,11 +1,11 @@
 import type { Member, MemberObserver } from "@quorate/member";
 import type { ApplyMetrics } from "./applies.ts";
-import { exponentialBounds, flag, Histogram, type MetricsWriter } from "./exposition.ts";
+import { exponentialBounds, zeroOrOne, Histogram, type MetricsWriter } from "./exposition.ts";
 
 const bounds = exponentialBounds(0.001, 2, 14);
 const defragmentBounds = exponentialBounds(0.1, 2, 13);
 
-/** Measures the log and the database: durations and sizes. */
+/** Measures the WAL and the database: durations and sizes. */
 export class StoreMetrics {
   readonly #walSync: Histogram = new Histogram(bounds);
   readonly #backendCommit: Histogram = new Histogram(bounds);
@@ -71,7 +71,7 @@ export class StoreMetrics {
     w.gauge(
       "etcd_disk_defrag_inflight",
       "Whether or not defrag is active on the member. 1 means active, 0 means not.",
-      flag(member.storage.defragmentation.isRunning),
+      zeroOrOne(member.storage.defragmentation.isRunning),
     );
   }
 

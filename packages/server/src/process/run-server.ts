@@ -3,7 +3,7 @@ import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, diskErrorText, type MemberStopReason } from "@quorate/member";
 import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
 import { AuditOutput } from "../audit/audit-output.ts";
-import { hasWal } from "../boot/member-options.ts";
+import { hasWalFiles } from "../boot/member-options.ts";
 import type { ServerOverrides } from "../boot/overrides.ts";
 import type { StartHooks } from "../boot/start-hooks.ts";
 import {
@@ -153,7 +153,7 @@ async function serveOnce(
   });
   let server: QuorateServer;
   try {
-    logger.log("info", "starting an etcd server", startFields(config, hasWal(config, new NodeDisk())));
+    logger.log("info", "starting an etcd server", startFields(config, hasWalFiles(config, new NodeDisk())));
     server = await QuorateServer.start(
       config,
       logger,

@@ -48,7 +48,7 @@ const changedGates = ({ featureGates: gates }: ServerConfig): string =>
 /**
  * Returns the settings in force, with the names and the order of etcd's log line "starting an etcd server".
  *
- * @param isInitialized the data directory has a log, so the `--initial-cluster*` flags have no effect.
+ * @param isInitialized the data directory has a WAL, so the `--initial-cluster*` flags have no effect.
  */
 export function startFields(config: ServerConfig, isInitialized: boolean): Record<string, unknown> {
   const { usable, all } = processors();

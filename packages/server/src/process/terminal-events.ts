@@ -1,7 +1,7 @@
 /** Chooses the log entries that a person at a terminal needs, and words them. */
 
 /** A log entry, as its JSON has it. */
-export interface LoggedEntry {
+export interface JsonLogEntry {
   readonly level: string;
   readonly msg: string;
   readonly [field: string]: unknown;
@@ -48,10 +48,10 @@ const peerEvent = (id: unknown, error?: unknown): TerminalEvent => ({
 });
 
 /** The entries that get a form of their own, by their message. */
-export const rewordedEntries: ReadonlyMap<string, (entry: LoggedEntry) => TerminalEvent> = new Map([
+export const rewordedEntries: ReadonlyMap<string, (entry: JsonLogEntry) => TerminalEvent> = new Map([
   [
     "this machine waits for its cluster",
-    (entry: LoggedEntry): TerminalEvent => ({
+    (entry: JsonLogEntry): TerminalEvent => ({
       kind: "waiting",
       sentences: valueText(entry["reason"]).split(/(?<=\.) (?=[A-Z])/),
     }),
@@ -72,7 +72,7 @@ const proseFields: readonly string[] = ["error", "reason", "advice"];
 const hiddenFields: readonly string[] = ["level", "ts", "caller", "logger", "msg", "local-member-id", "cluster-id"];
 
 /** Returns the sentences of an entry, and one line with its other fields. */
-function detailsOf(entry: LoggedEntry, nameOf: (id: string) => string): string[] {
+function detailsOf(entry: JsonLogEntry, nameOf: (id: string) => string): string[] {
   const { stacktrace = "", ...fields } = entry;
   const shown = Object.entries(fields)
     .map(([name, value]) => ({ name, value: valueText(value) }))
@@ -91,7 +91,7 @@ function detailsOf(entry: LoggedEntry, nameOf: (id: string) => string): string[]
  *
  * @param nameOf returns the name of the member with a hexadecimal ID, or else that ID.
  */
-export function terminalEventOf(entry: LoggedEntry, nameOf: (id: string) => string): TerminalEvent | undefined {
+export function terminalEventOf(entry: JsonLogEntry, nameOf: (id: string) => string): TerminalEvent | undefined {
   const { level, msg } = entry;
   const reworded = rewordedEntries.get(msg);
   if (reworded !== undefined) return reworded(entry);

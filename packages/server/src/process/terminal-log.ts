@@ -4,7 +4,7 @@ import { ctlAdvice } from "@quorate/api";
 import { escapeControls, hexId, type MemberId } from "@quorate/base";
 import { type MemberUrl, quorateVersion, type ServerConfig } from "../flags/index.ts";
 import { unknownHost } from "../network/url-defaults.ts";
-import { type LoggedEntry, type TerminalEvent, terminalEventOf } from "./terminal-events.ts";
+import { type JsonLogEntry, type TerminalEvent, terminalEventOf } from "./terminal-events.ts";
 
 /** With one of these settings, the operator has chosen etcd's log. */
 export const logFlags: readonly string[] = [
@@ -84,7 +84,7 @@ export class TerminalLog {
   }
 
   write(line: string): void {
-    const event = terminalEventOf(JSON.parse(line) as LoggedEntry, (id) => this.#nameOf(id));
+    const event = terminalEventOf(JSON.parse(line) as JsonLogEntry, (id) => this.#nameOf(id));
     if (event !== undefined) this.#onEvent(event);
   }
 

@@ -10,7 +10,7 @@ import {
   LeaseMethods,
 } from "@quorate/api";
 import type { Call, LeaseId, Steps, StreamCall, UnaryCall } from "@quorate/base";
-import { failCall, type StreamHandler } from "@quorate/calls";
+import { failCall, type StreamReceiver } from "@quorate/calls";
 import type { Requester, Waiter } from "@quorate/member";
 import { type ApplyResult, RequestKind } from "@quorate/state";
 import { refuse } from "../auth/users.ts";
@@ -65,7 +65,7 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
       answer,
     });
   });
-  // A revocation frees locks and keys, so it does not wait for a turn.
+  // A revocation frees locks and keys, so it does not wait in the fair queue.
   routes.unary(LeaseMethods.leaseRevoke, (_request, call, who) => {
     const waiter = answerWhenApplied(context, call, who, () => encodeLeaseRevokeResponse({ header: headers.now() }));
     member.propose(RequestKind.leaseRevoke, call.message, waiter, who);
@@ -85,7 +85,7 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
 }
 
 /** A keep-alive stream. It answers renewals in the order of the requests. */
-class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
+class KeepAliveStream implements StreamReceiver<LeaseKeepAliveRequest> {
   readonly #stream: StreamCall;
   readonly #context: CallContext;
   readonly #controller = new AbortController();

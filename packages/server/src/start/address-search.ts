@@ -58,7 +58,7 @@ export class AddressSearch {
         isAlone: question.others?.length === 0,
         routes: [...this.#routes],
       });
-    // A member that is at its place does not wait for the names of its contacts.
+    // A member that has its stored address does not wait for the names of its seed peers.
     const typed = question.seedPeers.map((one) => ({ ...one, addresses: isIP(one.host) === 0 ? [] : [one.host] }));
     const isHere = stored?.addresses.every((one) => isLoopback(one) || networks.map(addressIn).includes(one));
     if (isHere === true && decide(typed) === stored) return stored;

@@ -43,7 +43,7 @@ function orNone<T>(read: () => T[]): T[] {
   }
 }
 
-/** Returns the notes of starts that had one of these contacts, newest first. Other lines belong to other clusters. */
+/** Returns the notes of starts that had one of these seed peers, newest first. Other notes belong to other clusters. */
 function readNotes({ seedPeers }: CommandLine): DirectoryNote[] {
   const read = (file: string): DirectoryNote[] => {
     const [words = "", path = "", name = ""] = utf8Decode(readBytes(file)).split("\n");

@@ -38,7 +38,7 @@ test("the search finds the own directory although another reader has its lock fo
 test.each([
   ["its only entry in --peers", { seedPeers: [...seedPeers, { host: "192.0.2.1", port: 2380 }] }],
   ["its peer URL", { ...twoSeedPeers, typedUrls: seedPeers }],
-])("a machine whose stored place is %s finds its directory although a process keeps the lock", async (_, line) => {
+])("a machine whose stored address is %s finds its directory although a process keeps the lock", async (_, line) => {
   vi.spyOn(NodeDisk.prototype, "lock").mockResolvedValue(undefined);
   expect(await new DirectorySearch().find({ ...question, ...line })).toMatchObject([{ path: dataDir }]);
 });
@@ -94,7 +94,7 @@ test("a start follows the newest note of 0.3.0, and no older one after that dire
   });
   expect(await start()).toMatchObject({
     command: { config: { dataDir: newest } },
-    choice: { followsLegacyNote: true },
+    settings: { followsLegacyNote: true },
   });
   rmSync(newest, { recursive: true });
   expect((await start()).command.config.dataDir).toBe("a.etcd");

@@ -22,7 +22,7 @@ function namesIn(path: string): string[] {
   }
 }
 
-/** Tells whether a directory has files of a member, or a promise to `quorate init`. */
+/** Tells whether a directory has files of a member, or a reservation of `quorate init`. */
 export const hasFiles = (dataDir: string): boolean =>
   ["member/snap", "member/wal", "founding"].some((part) => namesIn(`${dataDir}/${part}`).length > 0);
 

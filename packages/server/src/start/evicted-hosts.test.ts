@@ -11,6 +11,6 @@ test.each([
   ["fd00::1", "https://[fd00::1]:2380", true],
   ["[fd00::1]:2380", "https://[fd00::1]:2380", true],
   ["fd00::1", "https://[fd00::2]:2380", false],
-])("--without %s names the contact %s: %s", async (text, url, expected) => {
+])("--without %s names the seed peer %s: %s", async (text, url, expected) => {
   expect((await evictedHosts([text]))[0].has(url)).toBe(expected);
 });

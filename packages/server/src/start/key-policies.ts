@@ -3,10 +3,10 @@ import { shellCommand } from "@quorate/api";
 import { errorText, type Logger } from "@quorate/base";
 import { hostName, isHost, localAddresses } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
-import { type TlsPolicies, versionsOf } from "../tls/policies.ts";
+import { type TlsPolicies, tlsVersionsOf } from "../tls/policies.ts";
 import { parseSeedPeers } from "./seed-peers.ts";
 
-/** Clients check the host that they have called. A contact may be a name for all members. */
+/** Clients check the host that they have called. A seed peer may be a name for all members. */
 function hostsOf(config: ServerConfig): string[] {
   const { advertiseClientUrls, listenClientUrls, initialAdvertisePeerUrls, peers, name } = config;
   const urls = [
@@ -41,7 +41,12 @@ export async function openKeyPolicies(
   earlier?: TlsPolicies,
 ): Promise<TlsPolicies> {
   const { KeyRing } = await import("@quorate/platform/cluster-key");
-  const machine = { file: config.clusterKey, name: config.name, hosts: hostsOf(config), versions: versionsOf(config) };
+  const machine = {
+    file: config.clusterKey,
+    name: config.name,
+    hosts: hostsOf(config),
+    versions: tlsVersionsOf(config),
+  };
   await earlier?.ring?.reissue(machine);
   if (earlier !== undefined) return earlier;
   const ring = await KeyRing.open(machine, logger).catch((cause: unknown) => {

@@ -19,14 +19,14 @@ export type ReadCommand = (completeFlags: CompleteFlags) => ServerCommand;
 const addressAdvice =
   "If it has moved for good, put its new address into --peers, or set --initial-advertise-peer-urls.";
 const noAddress =
-  "It does not know its address: no entry of --peers is this machine, and no contact has answered. " +
+  "It does not know its address: no entry of --peers is this machine, and no seed peer has answered. " +
   "Check the network and DNS, or add this machine to --peers, or set --initial-advertise-peer-urls.";
 
 const swapped =
   "A copy of its files has taken their place while it ran, and may lack the last writes. " +
   "Stop this process, put the newest files into the data directory, and start it again.";
 
-/** What the start line says, and what it leaves open. */
+/** What the command line says, and what it leaves open. */
 interface CommandLine extends DirectoryQuestion {
   readonly isDirectoryDefault: boolean;
 }
@@ -140,7 +140,7 @@ export class MachineSettings {
     this.#isBound ||= hasFiles(this.#dataDir);
     const wasBound = this.#isBound;
     const change = this.#volumeChange() ?? (await this.#ownerChange()) ?? (await this.#addressChange());
-    // Otherwise the machine has got its place in a cluster meanwhile.
+    // Otherwise the machine has become a member meanwhile.
     if (wasBound || this.obstacle !== undefined || !hasFiles(this.#dataDir)) this.#change ??= change;
   }
 

@@ -26,7 +26,7 @@ export interface AddressFacts {
   readonly stored: ResolvedHost | undefined;
   /** The data directory knows no other member. */
   readonly isAlone: boolean;
-  /** The addresses from which a contact or a stored member has answered. */
+  /** The addresses from which a seed peer or a stored member has answered. */
   readonly routes: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Connects the line of `quorate start` with the start of a server. The member may start several times in one process. */
+/** Connects `quorate start` with the start of a server. The member may start several times in one process. */
 import { createHash } from "node:crypto";
 import { invariant } from "@quorate/base";
 import type { StartHooks } from "../boot/start-hooks.ts";

@@ -1,4 +1,4 @@
-/** Looks at the machine in each round, and starts the server again when its `Choice` no longer holds. */
+/** Looks at the machine in each round, and starts the server again when its `MachineSettings` no longer fit. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { shellWord } from "@quorate/api";
 import { errorText, InvariantError, type Logger, type MemberId } from "@quorate/base";
@@ -19,7 +19,7 @@ export class Restarts {
   /** Of the last member that has run in this process. */
   #memberId: MemberId | undefined;
   #watched: MachineSettings | undefined;
-  /** Ends what runs with the present choice. A machine that waits for its cluster asks `isOutdated` instead. */
+  /** Ends what runs with the present settings. A machine that waits for its cluster asks `isOutdated` instead. */
   #onChange: (() => void) | undefined;
 
   constructor(read: ReadCommand, settings: MachineSettings, config: ServerConfig) {
@@ -32,7 +32,7 @@ export class Restarts {
     return this.#settings.change !== undefined;
   }
 
-  /** See `Joining.supervise`. */
+  /** See `StartHooks.supervise`. */
   async start<Server extends Supervised>(
     logger: Logger,
     onStop: (reason: MemberStopReason) => void,

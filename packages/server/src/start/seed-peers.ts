@@ -40,7 +40,7 @@ function parseSeedPeer(text: string, isTls: boolean): SeedPeerAddress {
   return { scheme: wanted, host, port };
 }
 
-/** Commas and spaces separate the contacts. @throws ValueError */
+/** Commas and spaces separate the seed peers. @throws ValueError */
 export function parseSeedPeers(text: string, isTls: boolean): SeedPeerAddress[] {
   const items = settingItems(text).flatMap((item) => item.split(/\s+/));
   if (items.length === 0) throw new ValueError("--peers is missing; list the hosts of the members, such as a,b,c");

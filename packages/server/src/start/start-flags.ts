@@ -10,7 +10,7 @@ import { parseSeedPeers } from "./seed-peers.ts";
 
 type Problem = ReturnType<CompleteFlags>;
 
-const byInit = "it finds its cluster through --peers, and `quorate init` founds one";
+const byInit = "it finds its cluster through --peers, and `quorate init` bootstraps one";
 
 /** The flags that `quorate start` refuses, each with the reason. */
 const replaced: Readonly<Record<string, string>> = {

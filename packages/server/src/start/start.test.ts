@@ -13,7 +13,7 @@ test.each([
   ["a, B  c,\r\n", "a:2380 b:2380 c:2380"],
   ["https://a:7000/,10.0.0.1:7001", "a:7000 10.0.0.1:7001"],
   ["::1,[fd00::2]:7000", "::1:2380 fd00::2:7000"],
-])("the contacts %j are read", (text, expected) => {
+])("the seed peers %j are read", (text, expected) => {
   expect(
     parseSeedPeers(text, true)
       .map(({ host, port }) => `${host}:${port}`)
@@ -61,7 +61,7 @@ test.each([
   expect(read(line).problems?.[0].message).toContain(message);
 });
 
-test("the flags of quorate start are refused without it, because that line founds a cluster", () => {
+test("the flags of quorate start are refused without it, because that start mode bootstraps a cluster", () => {
   for (const flag of ["--peers=a", "--rejoin-removed", "--certificate-hosts=b", "--cluster-key=k", "--insecure"])
     expect(readCommand([flag], {}).problems?.[0].message).toContain("only with `quorate start`");
 });
@@ -104,7 +104,7 @@ const sites = [at("etcd.dc1"), at("etcd.dc2"), at("etcd.dc3")];
 
 test.each([
   ["is empty, and has only a bridge", { ...booting, seedPeers: listed.seedPeers }, undefined],
-  ["is empty, and DNS knows no contact", { seedPeers: [at("all")] }, undefined],
+  ["is empty, and DNS knows no seed peer", { seedPeers: [at("all")] }, undefined],
   ["is listed, and has only a bridge", { ...booting, ...listed }, undefined],
   ["is listed, and is answered in another network", { ...booting, ...listed, routes: [bridge] }, undefined],
   ["is listed, and has an unanswered address in its network", listed, undefined],
@@ -175,7 +175,7 @@ test.each([
   ).toBe(expected);
 });
 
-test("--auto-defrag is on only with quorate start, and --standby needs that line", () => {
+test("--auto-defrag is on only with quorate start, and --standby needs that start mode", () => {
   const commands = [
     read("--peers=a --insecure"),
     read("--peers=a --insecure --auto-defrag=false"),
@@ -190,7 +190,7 @@ test.each([
   "--cluster-key=/k.pem",
   "--insecure --auto-tls",
   "--peer-cert-file=/p --peer-key-file=/pk --peer-trusted-ca-file=/ca --peer-cert-allowed-cn=a,b --cert-file=/c --key-file=/ck --trusted-ca-file=/ca --client-cert-auth --client-crl-file=/crl",
-])("the advised line for a new machine protects its ports as %s does", (flags) => {
+])("the advised command line for a new machine protects its ports as %s does", (flags) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-flags-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const [path] of flags.matchAll(/\/\S+/g)) writeFileSync(folder + path, "");

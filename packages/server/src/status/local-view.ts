@@ -36,7 +36,7 @@ interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
   readonly zone: string | undefined;
   readonly isForeign: boolean;
   readonly holds: Pick<MemberHealth, "lastTerm" | "lastIndex" | "revision">;
-  readonly line: Partial<Pick<MemberOptions, "accessFlags" | "startFlags"> & { contacts: string | undefined }>;
+  readonly commandLine: Partial<Pick<MemberOptions, "accessFlags" | "startFlags"> & { contacts: string | undefined }>;
 }
 
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
@@ -220,7 +220,7 @@ export class LocalView {
       zone: options.zone ?? "",
       isForeign: false,
       holds,
-      line: { ...options, contacts: options.seedPeers },
+      commandLine: { ...options, contacts: options.seedPeers },
     };
   }
 
@@ -251,11 +251,20 @@ export class LocalView {
     else if (id === leader) index = this.#member.committed;
     else if (view !== undefined && own !== undefined) index = view.commitIndex - own.lagEntries;
     const fence = this.#fenceOf(id) ?? this.#fenceIn(answers, id);
-    // The log of a fenced member does not grow, so its card stays right.
+    // The log of a fenced member does not grow, so its handshake stays right.
     const { lastTerm = 0, lastIndex = 0 } = own ?? (fence === undefined ? undefined : handshake) ?? {};
     const holds = { lastTerm, lastIndex, revision: own?.revision || (handshake?.revision ?? 0) };
     const ofDisk = { stall: record.stallAt(this.#member.clock.nowMs()), isDiskSlow: own?.isDiskSlow ?? false };
-    return { fence, silence, ...ofDisk, index, zone: own?.zone ?? handshake?.zone, isForeign, holds, line: own ?? {} };
+    return {
+      fence,
+      silence,
+      ...ofDisk,
+      index,
+      zone: own?.zone ?? handshake?.zone,
+      isForeign,
+      holds,
+      commandLine: own ?? {},
+    };
   }
 
   /** Only the leader knows what is committed. Others count from its last answer, unless it runs etcd and gives none. */
@@ -311,9 +320,9 @@ export class LocalView {
       isForeign: found.isForeign,
       isDiskSlow: found.isDiskSlow,
       ...found.holds,
-      accessFlags: [...(found.line.accessFlags ?? [])],
-      startFlags: [...(found.line.startFlags ?? [])],
-      contacts: found.line.contacts ?? "",
+      accessFlags: [...(found.commandLine.accessFlags ?? [])],
+      startFlags: [...(found.commandLine.startFlags ?? [])],
+      contacts: found.commandLine.contacts ?? "",
     };
   }
 }

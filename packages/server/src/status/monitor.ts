@@ -187,7 +187,7 @@ export class StatusMonitor {
       const ofLeader = [...answers.values()]
         .map(viewIn)
         .filter(isOfLeader)
-        // The quorum of another side is not that of this member.
+        // The quorum of another branch is not that of this member.
         .filter(
           (view) => !this.#member.identity.branches.diverged.some(({ handshake }) => handshake.id === view.leader),
         )

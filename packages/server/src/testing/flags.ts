@@ -11,7 +11,7 @@ export function load(args: readonly string[], variables: Variables = {}, files: 
   return loadServerConfig(args, {
     variables,
     parseYaml,
-    // A member is a "file" with the name of its log directory.
+    // A member is a "file" with the name of its WAL directory.
     findMember: ({ dataDir, walDir }) => files[walDir || `${dataDir}/member/wal`],
     readFile: (path) => {
       const text = files[path];

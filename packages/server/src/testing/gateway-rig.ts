@@ -111,7 +111,7 @@ export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0]
 
 export const putPath = "kv/put";
 export const keepAlivePath = "lease/keepalive";
-export const failureText = (status: number, code: number, message: string): string =>
+export const failedResponse = (status: number, code: number, message: string): string =>
   `${status} ${JSON.stringify({ error: message, code, message })}`;
 export const renewal = (id: number): Uint8Array => encodeLeaseKeepAliveRequest({ id: BigInt(id) });
 export const renewed = (ttl: number): Uint8Array => encodeLeaseKeepAliveResponse({ ttl });

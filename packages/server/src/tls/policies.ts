@@ -13,7 +13,7 @@ import {
   type TlsConfig,
 } from "../flags/index.ts";
 
-/** TLS policies by port. Undefined if neither certificates nor authorities are configured. */
+/** TLS policies by port. Undefined if neither certificates nor CAs are configured. */
 export interface TlsPolicies {
   readonly peer: TlsPolicy | undefined;
   readonly client: TlsPolicy | undefined;
@@ -28,7 +28,7 @@ type PortKind = "client" | "peer";
 const nodeVersion = (version: "TLS1.2" | "TLS1.3"): TlsVersions["minVersion"] =>
   version === "TLS1.2" ? "TLSv1.2" : "TLSv1.3";
 
-export function versionsOf(config: ServerConfig): TlsVersions {
+export function tlsVersionsOf(config: ServerConfig): TlsVersions {
   // Without a TLS listener, the list may contain no suite that Node has. OpenSSL would refuse such a list.
   const ciphers = config.cipherSuites
     .flatMap((name) => opensslCipher(name) ?? [])
@@ -136,7 +136,7 @@ class PolicyMaker {
     };
     return new TlsFiles(
       { ...names, ...dialPair(portKind, names) },
-      { versions: versionsOf(this.#config), verifies, events },
+      { versions: tlsVersionsOf(this.#config), verifies, events },
     );
   }
 }

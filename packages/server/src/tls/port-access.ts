@@ -44,12 +44,12 @@ export class PortAccess {
     return { requiresCertificates: this.#requiresCertificates, certificateNames: this.#ownNames };
   }
 
-  /** Returns the authorities that only the peer port trusts. Undefined if no certificate of a client opens that port. */
+  /** Returns the CAs that only the peer port trusts. Undefined if no certificate of a client opens that port. */
   #unsharedCas(): X509Certificate[] | undefined {
     const { clientTls, peerTls } = this.#config;
     const { client, peer, ring } = this.#tls;
     if (ring !== undefined || !this.#requiresCertificates || peerTls.allowedCommonNames.length > 0) return undefined;
-    // The authorities of the system may include any other.
+    // The CAs of the system may include any other.
     if (clientTls.trustedCaFile === "" || peerTls.trustedCaFile === "") return [];
     const ofClients = certificatesIn(client, clientTls.trustedCaFile);
     const ofPeers = certificatesIn(peer, peerTls.trustedCaFile);

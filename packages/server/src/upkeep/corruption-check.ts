@@ -1,6 +1,6 @@
 /**
  * Finds members whose data differ from those of the others: before the start, regularly, and after compactions. Members
- * with the same history have the same hash at the same revision, if they are also compacted to the same revision.
+ * with the same timeline have the same hash at the same revision, if they are also compacted to the same revision.
  */
 import { hexId, type Logger, type MemberId, noMember } from "@quorate/base";
 import { adviseOther, type MemberOptions } from "@quorate/member";

@@ -208,7 +208,7 @@ test("a transaction whose response is too large is refused with an explanation, 
 test.each([
   ["a transaction", KVMethods.txn, encodeTxnRequest({ success: [rangeOp] })],
   ["a deletion", KVMethods.deleteRange, encodeDeleteRangeRequest({ ...rangeOp.requestRange, prevKv: true })],
-])("the large response of %s counts in the member's account until it is encoded", async (_, path, request) => {
+])("the large response of %s counts in the member's memory budget until it is encoded", async (_, path, request) => {
   const served = await ServedMember.start();
   await served.call(KVMethods.put, put("key", 300_000));
   const add = vi.spyOn(served.member.txnResponses, "add");

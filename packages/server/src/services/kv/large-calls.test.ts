@@ -35,7 +35,7 @@ test("the work for a cancelled call ends, and the call does not count as abandon
   expect(events.slice(3)).toEqual(["listens"]);
 });
 
-test("of a thousand large requests, only those with room in the account keep their first part, and one response is in memory", async () => {
+test("of a thousand large requests, only those with room in the memory budget keep their first part, and one response is in memory", async () => {
   const clock = new VirtualClock();
   const queue = new LargeCalls(newScheduler(clock).transactions, new MemoryBudget(20 * mib), fail, () => undefined);
   const call = { cancelled: false } as unknown as ServerCall;
@@ -75,7 +75,7 @@ test("of a thousand large requests, only those with room in the account keep the
   expect(most).toEqual({ running: 11, responses: 1 });
 });
 
-test("no further outcomes are made while outcomes wait and their account is exceeded, but reads alone hold back none", async () => {
+test("no further outcomes are made while outcomes wait and their memory budget is exceeded, but reads alone hold back none", async () => {
   const clock = new VirtualClock();
   const events: string[] = [];
   const memory = new MemoryBudget(400);

@@ -10,8 +10,8 @@ const ranks = { outcome: 0, response: 1, request: 2 } as const;
  * Does the work of large calls in parts. Each call starts at once, so small ones do not wait. The rest is done one call
  * after the other, so that only one large response is built at a time.
  *
- * The calls that wait share an account. Without room in it, a request drops its first part and begins again later, and
- * an outcome holds back further entries.
+ * The calls that wait share a memory budget. If it is full, a request drops its first part and begins again later,
+ * and an outcome holds back further entries.
  */
 export class LargeCalls {
   readonly #lane: Lane;
@@ -23,7 +23,7 @@ export class LargeCalls {
 
   /**
    * @param fail receives an error of the work or of its `done`.
-   * @param onFull called when outcomes wait while the account is exceeded, and again when this has ended.
+   * @param onFull called when outcomes wait while the memory budget is exceeded, and again when this has ended.
    */
   constructor(
     lane: Lane,
@@ -38,7 +38,7 @@ export class LargeCalls {
   }
 
   /**
-   * @param begin starts the work. For a request, it is called again if the account has no room.
+   * @param begin starts the work. For a request, it is called again if the memory budget has no room.
    * @param bytes the memory that the work needs while it waits.
    */
   start<T>(

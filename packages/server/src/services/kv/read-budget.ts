@@ -1,8 +1,8 @@
 import type { AnswerReservation, Answers, Lane, UnaryCall } from "@quorate/base";
 
 /**
- * The memory for the response of a read that is not built in slices. Without room, the read drops its result, and runs
- * again when the memory is reserved. A later result is as linearizable as the first one.
+ * The memory for the response of a read that is not built in slices. If the budget is full, the read drops its result,
+ * and runs again when the memory is reserved. A later result is as linearizable as the first one.
  */
 export class ReadBudget {
   readonly #reservation: AnswerReservation;

@@ -132,7 +132,7 @@ test.each([
   whenFirst.mockRestore();
 });
 
-test("a leader that campaigns again keeps its place, and its key is written only if the value has changed", async () => {
+test("a leader that campaigns again keeps its queue position, and its key is written only if the value has changed", async () => {
   const { served, campaign, leader } = await withLeases();
   const states = [];
   for (const value of ["a", "a", "b"]) {

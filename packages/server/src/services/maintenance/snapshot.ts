@@ -5,7 +5,7 @@ import type { BackendSnapshot } from "@quorate/backend";
 import { LogLimit, type StreamCall, type Timer } from "@quorate/base";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 
-/** Size of the pieces that etcd sends. */
+/** Size of the blobs that etcd sends. */
 const blobBytes = 32 * 1024;
 /** Bytes per read from the database file. */
 const readBytes = 8 * blobBytes;
@@ -34,9 +34,9 @@ function blobHeader(length: number): Uint8Array {
 }
 
 /**
- * Sends one copy of the database to a client: pieces of 32 KiB, then the SHA-256 of all of them.
+ * Sends one copy of the database to a client: blobs of 32 KiB, then the SHA-256 of all of them.
  *
- * It reads no faster than the client takes the pieces, and at most one chunk of the file in each turn.
+ * It reads no faster than the client takes the blobs, and at most one chunk of the file in each turn.
  */
 class DatabaseStream {
   readonly #context: CallContext;
