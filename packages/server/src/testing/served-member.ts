@@ -14,7 +14,7 @@ import {
   Metadata,
   type ServerCall,
   type ServerStream,
-  type StreamReceiver,
+  type StreamHandler,
   type UnaryHandler,
 } from "@quorate/grpc";
 import { type ClusterDirectory, Member, openMember, type PeerLink, Storage } from "@quorate/member";
@@ -94,7 +94,7 @@ export class TestStream {
   #onDrain: (() => void) | undefined;
   #onHalfClose: (() => void) | undefined;
 
-  constructor(path: string, handler: StreamReceiver, metadata: Metadata) {
+  constructor(path: string, handler: StreamHandler, metadata: Metadata) {
     const stream: Partial<ServerStream> = {
       path,
       metadata,
@@ -184,7 +184,7 @@ export class ServedMember {
   /** Memory of the responses that clients have not read. */
   readonly answers: AnswerMemory;
   readonly #handlers: Map<string, UnaryHandler> = new Map();
-  readonly #streamHandlers: Map<string, StreamReceiver> = new Map();
+  readonly #streamHandlers: Map<string, StreamHandler> = new Map();
   readonly streams: OpenStreams;
   readonly refusals: Refusals;
   readonly status: StatusMonitor;
@@ -277,7 +277,7 @@ export class ServedMember {
   }
 
   /** Returns the handler of a method, for a test that brings its own transport. */
-  handlersOf(path: string): { readonly unary: UnaryHandler | undefined; readonly stream: StreamReceiver | undefined } {
+  handlersOf(path: string): { readonly unary: UnaryHandler | undefined; readonly stream: StreamHandler | undefined } {
     return { unary: this.#handlers.get(path), stream: this.#streamHandlers.get(path) };
   }
 
