@@ -2,19 +2,13 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { hexId, type LeaseId, noMember } from "@quorate/base";
-import { InputError, type User } from "@quorate/client";
+import { InputError } from "@quorate/client";
 import type { Member } from "@quorate/member";
 import { temporaryPolicy } from "@quorate/platform";
+import type { ClusterPlan } from "./cluster-plan.ts";
 import { type ClusterSetUp, HostedMember } from "./hosted-member.ts";
 import { Quorum } from "./quorum.ts";
-import { LockedOutError, type Seed, StoreAdmin, throwForLogin } from "./store-admin.ts";
-
-export interface ClusterPlan {
-  readonly members: number;
-  readonly seed: Seed;
-  readonly hasTls: boolean;
-  readonly root: User | undefined;
-}
+import { LockedOutError, StoreAdmin, throwForLogin } from "./store-admin.ts";
 
 export interface StartedCluster {
   readonly members: readonly { readonly name: string; readonly endpoint: string }[];

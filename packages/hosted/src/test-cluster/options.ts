@@ -3,7 +3,7 @@ import { errorText } from "@quorate/base";
 import { InputError, json, text } from "@quorate/client";
 import { checkName, checkNames, demand } from "@quorate/client/input";
 import { types } from "node:util";
-import type { ClusterPlan } from "./cluster-host.ts";
+import type { ClusterPlan } from "./cluster-plan.ts";
 
 export interface TestClusterOptions {
   /** From 1 to 9. Default: 1. */

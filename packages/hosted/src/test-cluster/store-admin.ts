@@ -3,8 +3,7 @@ import { AlarmAction, KvError } from "@quorate/api";
 import { errorText, type LeaseId, utf8Encode } from "@quorate/base";
 import { Client, InputError, type User } from "@quorate/client";
 import type { Member } from "@quorate/member";
-
-export type Seed = readonly (readonly [key: string, value: Uint8Array])[];
+import type { Seed } from "./cluster-plan.ts";
 
 const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** Requests that run at the same time. */
