@@ -1,7 +1,7 @@
 /** What the commands for keys and for backups share: checks of their arguments, progress and errors. */
 import type { LongTask } from "@quorate/backup";
-import { escapeControls } from "@quorate/base";
-import { KeysError, type ReadOptions } from "@quorate/keys";
+import { escapeControls, plural } from "@quorate/base";
+import { jsonText, KeysError, type ReadOptions } from "@quorate/keys";
 import { CommandError, Exit, type Io } from "./io.ts";
 import type { Options } from "./pflag.ts";
 import { ProgressBar } from "./progress.ts";
@@ -15,7 +15,7 @@ export const badArgs = (message: string, advice?: string): CommandError =>
   new CommandError(Exit.badArgs, message, advice);
 
 /** It has no separators of thousands, because scripts read these numbers. */
-export const keysText = (count: number): string => `${count} ${count === 1 ? "key" : "keys"}`;
+export const keysText = (count: number): string => `${count} ${plural(count, "key")}`;
 
 export function throwWithAdvice(error: unknown): never {
   throw error instanceof KeysError ? new CommandError(Exit.error, escapeControls(error.message), error.advice) : error;
@@ -30,9 +30,8 @@ export function givenText({ options }: FlagContext, name: string): string | unde
 
 export function expectArguments(args: readonly string[], ...names: readonly string[]): readonly string[] {
   if (args.length === names.length) return args;
-  const advice =
-    args.length > names.length ? 'Put a value with spaces in quotation marks, such as "10m ago".' : undefined;
-  throw badArgs(`expected ${names.join(" and ") || "no argument"}, but got ${JSON.stringify(args)}`, advice);
+  const advice = args.length > names.length ? "Put a value with spaces in quotation marks." : undefined;
+  throw badArgs(`expected ${names.join(" and ") || "no argument"}, but got ${jsonText(args)}`, advice);
 }
 
 /** Returns `--write-out`. @throws CommandError unless it is `simple` or one of `others`. */

@@ -1,6 +1,6 @@
 /** Reads and writes against a real member under virtual time. tests/e2e/keys.test.ts runs the commands. */
 import { toLeaseId } from "@quorate/base";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { withMember } from "../../client/src/testing/test-members.ts";
 import { applyPlan } from "./apply.ts";
 import { childrenOf } from "./children.ts";
@@ -35,10 +35,13 @@ async function exported(client, prefix, revision, parts = []) {
 function beforeRead(client, fits, act) {
   const range = client.range.bind(client);
   let isDone = false;
-  vi.spyOn(client, "range").mockImplementation(async (request, options) => {
-    if (!isDone && fits(request)) [isDone] = [true, await act()];
+  client.range = async (request, options) => {
+    if (!isDone && fits(request)) {
+      isDone = true;
+      await act();
+    }
     return await range(request, options);
-  });
+  };
 }
 
 test(
@@ -89,7 +92,7 @@ test(
       "x".repeat(900_000),
       '"'.repeat(900_000),
     ];
-    await importAll(client, "a/", { ...values });
+    await importAll(client, "a/", Object.fromEntries(values.entries()));
     const file = await exported(client, "a/", 0);
     expect(Object.values(JSON.parse(file))).toEqual(values);
     expect(file.replaceAll("\n", "")).not.toMatch(/\p{Cc}/u);

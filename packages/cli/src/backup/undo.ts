@@ -1,6 +1,5 @@
 /** undo */
 import { keysInBackup } from "@quorate/backup";
-import { plural } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import {
   allKeys,

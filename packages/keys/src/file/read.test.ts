@@ -4,7 +4,9 @@ import { fileBytesMax } from "./tree.ts";
 
 const read = (file: string | Buffer, path = "-") => readKeyFile(Buffer.from(file), path);
 const pairsOf = async (file: string | Buffer, path?: string) =>
-  (await read(file, path)).entries.map(({ name, value }) => `${name}=${Buffer.from(value).toString("latin1")}`);
+  (await read(file, path)).entries.map(
+    ({ name, value }) => `${Buffer.from(name).toString()}=${Buffer.from(value).toString("latin1")}`,
+  );
 const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, "utf16le");
 const header = '"header":{"cluster_id":14841639068965178418,"member_id":1,"revision":9}';
 
