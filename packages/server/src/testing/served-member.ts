@@ -269,7 +269,7 @@ export class ServedMember {
     return new ServedMember(member, clock, metrics, config, logger, jwt);
   }
 
-  /** Gives the services to a member that runs already, for example in a `TestCluster`. */
+  /** Gives the services to a member that runs already, for example in a `MemoryCluster`. */
   static around(member: Member, clock: VirtualClock, peers: Peers): ServedMember {
     const config = configOf([]);
     const metrics = new ServerMetrics(config.warningApplyDurationMs, () => undefined);
