@@ -3,7 +3,7 @@ import { type Top, topCells, topColumns } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { shown } from "./bytes.ts";
-import { Card, Loaded, Table } from "./parts.tsx";
+import { Card, Loaded, DataTable } from "./parts.tsx";
 import { usePolled } from "./server.ts";
 
 function Row({ name, amounts }: { name: string; amounts: Top["total"] }): JSX.Element {
@@ -25,18 +25,18 @@ function Tables({ durationMs, members, total, clients, prefixes }: Top): JSX.Ele
       <p class="quiet">
         The clients of {members.join(", ")} in {durationMs / 1000} s
       </p>
-      <Table columns={["Client", ...topColumns]}>
+      <DataTable columns={["Client", ...topColumns]}>
         <Row name="(total)" amounts={total} />
         {clients.map((row) => (
           <Row key={row.client} name={row.client} amounts={row} />
         ))}
-      </Table>
+      </DataTable>
       {prefixes.length > 0 && (
-        <Table columns={["Prefix", ...topColumns]}>
+        <DataTable columns={["Prefix", ...topColumns]}>
           {prefixes.map((row) => (
             <Row key={row.prefix} name={shown(row.prefix)} amounts={row} />
           ))}
-        </Table>
+        </DataTable>
       )}
     </div>
   );

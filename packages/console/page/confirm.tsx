@@ -1,19 +1,19 @@
 /** Every change passes this dialog: it shows the effects and the equal command first. */
 import { createContext, type Context, type JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Change, Undoable } from "../src/messages.ts";
-import { Difference } from "./difference.tsx";
-import { Command, Loaded, Steps } from "./parts.tsx";
+import type { ClusterChange, Undoable } from "../src/messages.ts";
+import { ValueDiff } from "./difference.tsx";
+import { CommandBox, Loaded, StepList } from "./parts.tsx";
 import { ask, usePolled } from "./server.ts";
 
-export interface ChangeRequest {
-  readonly change: Change;
+export interface PendingChange {
+  readonly change: ClusterChange;
   readonly onDone?: (() => void) | undefined;
   /** The value that a save replaces, in base64. */
   readonly before?: string | undefined;
 }
 
-type Opener = (change: Change, onDone?: () => void, before?: string) => void;
+type Opener = (change: ClusterChange, onDone?: () => void, before?: string) => void;
 
 /** Opens the dialog. */
 export const Propose: Context<Opener> = createContext<Opener>(() => undefined);
@@ -24,7 +24,7 @@ export function Confirm({
   onApplied,
   onClose,
 }: {
-  request: ChangeRequest;
+  request: PendingChange;
   allowsChanges: boolean;
   onApplied: (undoable: Undoable | null) => void;
   onClose: () => void;
@@ -58,8 +58,8 @@ export function Confirm({
       <Loaded from={preview}>
         {({ effects, steps, difference, command }) => (
           <>
-            {steps !== undefined && <Steps steps={steps} />}
-            {change.kind === "save" && <Difference before={before} after={change.value} />}
+            {steps !== undefined && <StepList steps={steps} />}
+            {change.kind === "save" && <ValueDiff before={before} after={change.value} />}
             {difference !== undefined && (
               <pre class="difference" tabIndex={0}>
                 {difference.join("\n")}
@@ -68,7 +68,7 @@ export function Confirm({
             {effects.map((effect) => (
               <p>{effect}</p>
             ))}
-            <Command text={command} />
+            <CommandBox text={command} />
           </>
         )}
       </Loaded>

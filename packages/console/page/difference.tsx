@@ -86,7 +86,7 @@ function partText({ text, isChanged }: Part): string {
 }
 
 /** @param before base64, like `after`. Empty also for a key that does not exist. */
-export function Difference({ before, after }: { before: string; after: string }): JSX.Element {
+export function ValueDiff({ before, after }: { before: string; after: string }): JSX.Element {
   const lines = useMemo(() => (before === after ? [] : differenceOf(before, after)), [before, after]);
   if (before === after) return <p class="quiet">{after === "" ? "The value is empty." : "The value is the same."}</p>;
   return (

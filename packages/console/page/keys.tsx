@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import { encodeText, fromBase64, shown, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
-import { Card, Loaded, Table } from "./parts.tsx";
+import { Card, Loaded, DataTable } from "./parts.tsx";
 import { keysHref, type KeysRoute, navigate } from "./route.ts";
 import { usePolled } from "./server.ts";
 import { Value } from "./value.tsx";
@@ -114,7 +114,7 @@ function Live({ prefix }: { prefix: string }): JSX.Element {
           changes.length === 0 ? (
             <p class="quiet">Changes below this folder appear here.</p>
           ) : (
-            <Table columns={["Revision", "Change", "Key"]}>
+            <DataTable columns={["Revision", "Change", "Key"]}>
               {changes.slice(0, 12).map(({ revision, type, key }) => (
                 <tr>
                   <td>{revision}</td>
@@ -124,7 +124,7 @@ function Live({ prefix }: { prefix: string }): JSX.Element {
                   </td>
                 </tr>
               ))}
-            </Table>
+            </DataTable>
           )
         }
       </Loaded>

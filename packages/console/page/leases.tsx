@@ -4,7 +4,7 @@ import { useContext, useEffect, useState } from "preact/hooks";
 import { type LeasePage, rowsPerPage } from "../src/messages.ts";
 import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
-import { Card, Loaded, Table } from "./parts.tsx";
+import { Card, Loaded, DataTable } from "./parts.tsx";
 import { usePolled } from "./server.ts";
 
 const more = (count: number): string => (count > 0 ? ` and ${count.toLocaleString("en-US")} more` : "");
@@ -15,7 +15,7 @@ function Locks({ locks, searched, total, lockTotal }: LeasePage): JSX.Element | 
   const owner = ({ lease, value }: { lease: string; value: string }): string =>
     value === "" ? lease : `${shown(value)} (${lease})`;
   return (
-    <Table columns={["Name", "Holder", "Time left", "Queue"]}>
+    <DataTable columns={["Name", "Holder", "Time left", "Queue"]}>
       {locks.map(({ name, queue, holders, count, secondsLeft }) => (
         <tr key={name}>
           <th scope="row">
@@ -33,7 +33,7 @@ function Locks({ locks, searched, total, lockTotal }: LeasePage): JSX.Element | 
           </td>
         </tr>
       ))}
-    </Table>
+    </DataTable>
   );
 }
 
@@ -89,7 +89,7 @@ export function LeasesScreen(): JSX.Element {
             leases.length === 0 ? (
               <p class="quiet">There are no leases.</p>
             ) : (
-              <Table columns={["Lease", "Time left", "Keys", ""]}>
+              <DataTable columns={["Lease", "Time left", "Keys", ""]}>
                 {leases.map(({ id, secondsLeft, ttlSeconds, keys, keyCount }) => (
                   <tr key={id}>
                     <th scope="row" class="tight">
@@ -109,7 +109,7 @@ export function LeasesScreen(): JSX.Element {
                     </td>
                   </tr>
                 ))}
-              </Table>
+              </DataTable>
             )
           }
         </Loaded>

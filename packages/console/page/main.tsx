@@ -5,7 +5,7 @@ import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Undoable } from "../src/messages.ts";
 import { ClientsScreen } from "./clients.tsx";
-import { Confirm, Propose, type ChangeRequest } from "./confirm.tsx";
+import { Confirm, Propose, type PendingChange } from "./confirm.tsx";
 import { KeysScreen } from "./keys.tsx";
 import { LeasesScreen } from "./leases.tsx";
 import { MembersScreen } from "./members.tsx";
@@ -44,8 +44,8 @@ function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): J
 function App(): JSX.Element {
   const route = useRoute();
   const screen = Object.hasOwn(screens, route.screen) ? (route.screen as Screen) : "quorum";
-  const [request, setRequest] = useState<ChangeRequest>();
-  const [offer, setOffer] = useState<ChangeRequest & { readonly text: string }>();
+  const [request, setRequest] = useState<PendingChange>();
+  const [offer, setOffer] = useState<PendingChange & { readonly text: string }>();
   const onApplied = (undoable: Undoable | null): void => {
     if (undoable !== null) setOffer({ text: undoable.text, change: undoable.undo, onDone: request?.onDone });
     else if (request === offer) setOffer(undefined);

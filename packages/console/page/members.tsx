@@ -6,7 +6,7 @@ import { useContext, useState } from "preact/hooks";
 import type { ClusterState, OperationRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure } from "./figure.tsx";
-import { Card, Command, Loaded, Steps, Table } from "./parts.tsx";
+import { Card, CommandBox, Loaded, StepList, DataTable } from "./parts.tsx";
 import { usePolled } from "./server.ts";
 
 const modes = ["Replace", "Add", "Remove"] as const;
@@ -90,7 +90,7 @@ function Progress({ operation, state }: { operation: OperationRow; state: Cluste
       <p>
         <code>{edits}</code>
       </p>
-      <Steps steps={steps} done={stepsDone} />
+      <StepList steps={steps} done={stepsDone} />
       {waitingFor !== "" && <p role="status">Waiting: {waitingFor}</p>}
       {catchUps.map(({ member, unit, done, total }) => (
         <label>
@@ -115,7 +115,7 @@ function Progress({ operation, state }: { operation: OperationRow; state: Cluste
             <p>
               Start {name} on its machine, with its --data-dir. For etcd, use --initial-cluster-state=existing instead.
             </p>
-            <Command text={[...state.newMachineWords, ...flags].map(shellWord).join(" ")} />
+            <CommandBox text={[...state.newMachineWords, ...flags].map(shellWord).join(" ")} />
           </>
         );
       })}
@@ -140,7 +140,7 @@ export function MembersScreen({ state }: { state: ClusterState }): JSX.Element {
             rows.length === 0 ? (
               <p class="quiet">No change of members is recorded. etcd records none.</p>
             ) : (
-              <Table columns={["Started", "Change", "By", "Outcome"]}>
+              <DataTable columns={["Started", "Change", "By", "Outcome"]}>
                 {rows.map(({ startedAtMs, edits, requestedBy, state: outcome, reason }) => (
                   <tr>
                     <td class="tight">{startedAtMs === 0 ? "–" : new Date(startedAtMs).toLocaleString()}</td>
@@ -154,7 +154,7 @@ export function MembersScreen({ state }: { state: ClusterState }): JSX.Element {
                     </td>
                   </tr>
                 ))}
-              </Table>
+              </DataTable>
             )
           }
         </Loaded>

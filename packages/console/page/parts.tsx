@@ -62,7 +62,7 @@ export function Loaded<Value>({
 }
 
 /** A long command scrolls, and is copied whole. */
-export function Command({ text }: { text: string }): JSX.Element {
+export function CommandBox({ text }: { text: string }): JSX.Element {
   const [copied, setCopied] = useState<string>();
   const copy = (): void =>
     void navigator.clipboard.writeText(text).then(
@@ -79,7 +79,13 @@ export function Command({ text }: { text: string }): JSX.Element {
   );
 }
 
-export function Table({ columns, children }: { columns: readonly string[]; children: ComponentChildren }): JSX.Element {
+export function DataTable({
+  columns,
+  children,
+}: {
+  columns: readonly string[];
+  children: ComponentChildren;
+}): JSX.Element {
   const labels = Object.fromEntries(columns.map((name, at) => [`--column-${at + 1}`, JSON.stringify(name)]));
   return (
     <div class="scrolling">
@@ -94,11 +100,11 @@ export function Table({ columns, children }: { columns: readonly string[]; child
 }
 
 /** @param done undefined for a plan that has not begun. */
-export function Steps({ steps, done }: { steps: readonly StepRow[]; done?: number }): JSX.Element {
+export function StepList({ steps, done }: { steps: readonly StepRow[]; done?: number }): JSX.Element {
   const stateOf = (at: number): string =>
     done === undefined ? "" : at < done ? "✓ done" : at === done ? "▶ now" : "later";
   return (
-    <Table columns={[...(done === undefined ? [] : ["State"]), "Step", "Voters", "Can lose", "Undo"]}>
+    <DataTable columns={[...(done === undefined ? [] : ["State"]), "Step", "Voters", "Can lose", "Undo"]}>
       {steps.map(({ description, voters, outgoing, canLose, isReversible }, at) => (
         <tr aria-current={at === done ? "step" : undefined}>
           {done !== undefined && <td class="tight">{stateOf(at)}</td>}
@@ -113,6 +119,6 @@ export function Steps({ steps, done }: { steps: readonly StepRow[]; done?: numbe
           <td>{isReversible === undefined ? "" : isReversible ? "yes" : "no"}</td>
         </tr>
       ))}
-    </Table>
+    </DataTable>
   );
 }

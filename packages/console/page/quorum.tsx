@@ -6,7 +6,7 @@ import { useContext, useState } from "preact/hooks";
 import type { ClusterState, Downtime, Health, MemberRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure, isWorking, signOf } from "./figure.tsx";
-import { toleranceCell, Card, Command, Loaded, Table } from "./parts.tsx";
+import { Card, CommandBox, DataTable, Loaded, toleranceCell } from "./parts.tsx";
 import type { Polled } from "./server.ts";
 
 const hasZones = ({ members }: ClusterState): boolean => members.some(({ zone }) => zone !== "");
@@ -176,7 +176,7 @@ function FindingItem({ finding }: { finding: Finding }): JSX.Element {
               </strong>
             )}
             {text}
-            {command !== undefined && <Command text={command} />}
+            {command !== undefined && <CommandBox text={command} />}
           </li>
         ))}
       </ol>
@@ -216,11 +216,11 @@ export function QuorumScreen({
         <WhatIf state={state} />
         <div class="stack">
           <Card title="Members">
-            <Table columns={["Name", "Zone", "Role", "State", "Lag", ""]}>
+            <DataTable columns={["Name", "Zone", "Role", "State", "Lag", ""]}>
               {state.members.map((member) => (
                 <MemberLine key={member.id} member={member} canLead={state.hasQuorum} />
               ))}
-            </Table>
+            </DataTable>
           </Card>
           {state.policy.length > 0 && (
             <Card title="Policy">

@@ -5,7 +5,7 @@ import { useContext, useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import type { Health, Point } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
-import { Card, Loaded, Table } from "./parts.tsx";
+import { Card, Loaded, DataTable } from "./parts.tsx";
 import { type Polled, withToken } from "./server.ts";
 import { UsageCard } from "./usage.tsx";
 
@@ -110,7 +110,7 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
         <Loaded from={health}>
           {({ space }) => (
             <>
-              <Table columns={["Member", "Size", "In use", "Quota", "Share of the quota"]}>
+              <DataTable columns={["Member", "Size", "In use", "Quota", "Share of the quota"]}>
                 {space.map(({ id, label, bytes, usedBytes, quotaBytes }) => (
                   <tr key={id}>
                     <th scope="row">{label}</th>
@@ -126,7 +126,7 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
                     </td>
                   </tr>
                 ))}
-              </Table>
+              </DataTable>
               <p class="quiet">
                 {space.length === 0
                   ? "No member tells its size."

@@ -3,7 +3,7 @@ import { type Amounts, sizeText, type Usage } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { shown } from "./bytes.ts";
-import { Card, Loaded, Table } from "./parts.tsx";
+import { Card, Loaded, DataTable } from "./parts.tsx";
 import { usePolled } from "./server.ts";
 
 function Cells({ row, total }: { row: Amounts; total: Amounts }): JSX.Element {
@@ -27,7 +27,7 @@ function Cells({ row, total }: { row: Amounts; total: Amounts }): JSX.Element {
 function Drawing({ total, prefixes, mostRevisions }: Usage): JSX.Element {
   return (
     <div class="usage">
-      <Table columns={["Prefix", "Keys", "Live", "Old revisions", "Share"]}>
+      <DataTable columns={["Prefix", "Keys", "Live", "Old revisions", "Share"]}>
         <tr>
           <th scope="row">All keys</th>
           <Cells row={total} total={total} />
@@ -40,9 +40,9 @@ function Drawing({ total, prefixes, mostRevisions }: Usage): JSX.Element {
             <Cells row={row} total={total} />
           </tr>
         ))}
-      </Table>
+      </DataTable>
       {mostRevisions.length > 0 && (
-        <Table columns={["Key", "Revisions", "Size"]}>
+        <DataTable columns={["Key", "Revisions", "Size"]}>
           {mostRevisions.map(({ key, revisions, bytes }) => (
             <tr key={key}>
               <th scope="row">
@@ -52,7 +52,7 @@ function Drawing({ total, prefixes, mostRevisions }: Usage): JSX.Element {
               <td class="tight">{sizeText(bytes)}</td>
             </tr>
           ))}
-        </Table>
+        </DataTable>
       )}
     </div>
   );

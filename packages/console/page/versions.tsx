@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { KeyVersions, VersionRow } from "../src/messages.ts";
 import { escaped } from "./bytes.ts";
-import { Difference } from "./difference.tsx";
+import { ValueDiff } from "./difference.tsx";
 import { Card, Loaded } from "./parts.tsx";
 import { keysHref, type KeysRoute } from "./route.ts";
 import { type Polled, usePolled } from "./server.ts";
@@ -63,7 +63,7 @@ function Version({
           {before === undefined ? (
             <p class="quiet">The previous value is not available.</p>
           ) : (
-            <Difference before={before} after={value} />
+            <ValueDiff before={before} after={value} />
           )}
           {!authorship.isKnown && <p class="quiet">The author is unknown: {escaped(authorship.reason)}.</p>}
           {change !== "deleted" && <a href={keysHref({ ...route, revision })}>Open the value at revision {revision}</a>}

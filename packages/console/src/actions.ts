@@ -1,7 +1,7 @@
 /** A change has two halves: one tells what it would do, and the other does it. */
 import type { Client } from "@quorate/client";
 import type { Observation } from "@quorate/doctor";
-import type { Change, Preview, Undoable } from "./messages.ts";
+import type { ClusterChange, Preview, Undoable } from "./messages.ts";
 import type { Operations } from "./operations.ts";
 
 /** What changes work with. */
@@ -16,12 +16,15 @@ export interface Tools {
   readonly operations: Operations;
 }
 
-export interface Action {
+export interface ConsoleAction {
   preview(): Promise<Omit<Preview, "basis"> & { readonly basis?: string }>;
   /** @param basis from the preview. */
   run(basis: string): Promise<Undoable | void>;
 }
 
 export type Actions = {
-  readonly [Kind in Change["kind"]]: (tools: Tools, change: Extract<Change, { kind: Kind }>) => Action;
+  readonly [Kind in ClusterChange["kind"]]: (
+    tools: Tools,
+    change: Extract<ClusterChange, { kind: Kind }>,
+  ) => ConsoleAction;
 };

@@ -11,19 +11,19 @@ import {
   type Top,
   usageOfCluster,
 } from "@quorate/doctor";
-import type { Action, Actions, Tools } from "./actions.ts";
+import type { ConsoleAction, Actions, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
 import { downtimeOf } from "./downtime.ts";
 import { keyActions } from "./key-changes.ts";
 import { Feeds, keyPage, modRevisionOf, type ReadRange, versionOf } from "./keys.ts";
 import { leasePage, lockNamesOf } from "./leases.ts";
 import { LockSearch } from "./lock-search.ts";
-import type { Api, Change, MemberRow } from "./messages.ts";
+import type { Api, ClusterChange, MemberRow } from "./messages.ts";
 import { Monitor } from "./monitor.ts";
 import { Operations } from "./operations.ts";
-import { bytesOf, counterOf, memberRow, operationRow, Refusal } from "./rows.ts";
+import { bytesOf, counterOf, memberRow, toOperationRow, Refusal } from "./rows.ts";
 import { readFromSurvivor } from "./survivor.ts";
-import { versionsOf } from "./versions.ts";
+import { readKeyVersions } from "./versions.ts";
 
 /** The state must not wait long for the settings, which need a quorum. */
 const settingsMs = 500;
@@ -38,7 +38,7 @@ export interface Target {
   readonly commandStart: CommandStart;
 }
 
-export interface Backend {
+export interface ConsoleBackend {
   readonly api: Api;
   /** Yields the parts of a backup. @throws after the last one if it is damaged. */
   backup(signal: AbortSignal): AsyncIterable<{ readonly blob: Uint8Array }>;
@@ -49,7 +49,7 @@ const sampleMs = 3000;
 
 const actions: Actions = { ...keyActions, ...clusterActions };
 
-export function openBackend({ options, diagnosis, commandStart }: Target, allowsChanges: boolean): Backend {
+export function openBackend({ options, diagnosis, commandStart }: Target, allowsChanges: boolean): ConsoleBackend {
   const caller = new Caller({ ...options, followMembers: true, oneCluster: true });
   caller.keepsStatusConnections = true;
   const monitor = new Monitor(diagnosis, caller.timeoutMs);
@@ -81,9 +81,9 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       return monitor.observation as Observation;
     },
   };
-  const actionOf = (change: Change): Action => {
+  const actionOf = (change: ClusterChange): ConsoleAction => {
     if (!Object.hasOwn(actions, change?.kind)) throw new Refusal("The console knows no such change.");
-    return (actions[change.kind] as (tools: Tools, change: Change) => Action)(tools, change);
+    return (actions[change.kind] as (tools: Tools, change: ClusterChange) => ConsoleAction)(tools, change);
   };
   const statusNow = async (): Promise<ClusterStatusResponse> => {
     const status = await client.clusterStatus();
@@ -145,16 +145,16 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
         quorumDoubt,
         canLose,
         members: rows,
-        operation: operation && operationRow(operation),
+        operation: operation && toOperationRow(operation),
       };
     },
     health: () => monitor.health(),
-    history: async () => (await operations.history()).map(operationRow),
+    history: async () => (await operations.history()).map(toOperationRow),
     keys: ({ prefix, from, filter = "" }) =>
       keyPage(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from), String(filter)),
     key: ({ key, revision }) => versionOf(read, bytesOf(key), counterOf(revision)),
     modRevision: ({ key }) => modRevisionOf(read, bytesOf(key)),
-    versions: ({ key }) => versionsOf(client, options, bytesOf(key), caller.closing),
+    versions: ({ key }) => readKeyVersions(client, options, bytesOf(key), caller.closing),
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),
     leases: ({ offset, lockOffset = 0 }) =>
       leasePage(client, lockSearch, { leases: counterOf(offset), locks: counterOf(lockOffset) }),

@@ -4,13 +4,13 @@ import { hexId, toMemberId } from "@quorate/base";
 import type { Edit } from "@quorate/client";
 import { alarmsIn, type ObservedMember, sizeText } from "@quorate/doctor";
 import type { Actions, Tools } from "./actions.ts";
-import type { Change } from "./messages.ts";
-import { counterOf, idOf, Refusal, stepRow } from "./rows.ts";
+import type { ClusterChange } from "./messages.ts";
+import { counterOf, parseIdField, Refusal, stepRow } from "./rows.ts";
 
 /** A large database takes long to compact or defragment. */
 const longMs = 600_000;
 
-function editsOf({ add, remove }: Extract<Change, { kind: "members" }>): Edit[] {
+function editsOf({ add, remove }: Extract<ClusterChange, { kind: "members" }>): Edit[] {
   const edits: Edit[] = [];
   if (add !== undefined) {
     const [member, peerUrl, zone] = [add.name, add.peerUrl, add.zone].map((text: unknown) => String(text).trim()) as [
@@ -20,7 +20,7 @@ function editsOf({ add, remove }: Extract<Change, { kind: "members" }>): Edit[] 
     ];
     edits.push({ action: "add", member, peerUrls: [peerUrl.replace(/(?<=:\d+)\/$/, "")], zone });
   }
-  if (remove !== undefined) edits.push({ action: "remove", member: hexId(idOf(remove)) });
+  if (remove !== undefined) edits.push({ action: "remove", member: hexId(parseIdField(remove)) });
   return edits;
 }
 
@@ -42,7 +42,7 @@ async function inDefragmentOrder({ observe }: Tools): Promise<ObservedMember[]> 
 
 export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"> = {
   moveLeader: ({ observe, at, ctlAt }, change) => {
-    const id = toMemberId(idOf(change.id));
+    const id = toMemberId(parseIdField(change.id));
     const find = async (): Promise<{ from: ObservedMember; to: ObservedMember }> => {
       const { members, status } = await observe();
       const [from, to] = [status.leader, id].map((wanted) => members.find((member) => member.id === wanted));

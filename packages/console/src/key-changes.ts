@@ -15,7 +15,7 @@ import {
   applyPlan,
   isCompactedError,
   keyWord,
-  type Plan,
+  type KeyPlan,
   planLines,
   planSummary,
   planUndo,
@@ -26,7 +26,7 @@ import {
 import type { Actions } from "./actions.ts";
 import { readLease, readLock } from "./leases.ts";
 import { rowsPerPage } from "./messages.ts";
-import { bytesOf, counterOf, idOf, Refusal } from "./rows.ts";
+import { bytesOf, counterOf, parseIdField, Refusal } from "./rows.ts";
 
 const isPlain = (bytes: Buffer): boolean => isUtf8(bytes) && !/\p{Cc}/u.test(bytes.toString());
 
@@ -46,7 +46,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
     const key = keyOf(change.key);
     const value = bytesOf(change.value);
     const modRevision = counterOf(change.modRevision);
-    const lease = toLeaseId(change.lease === undefined ? 0n : idOf(change.lease));
+    const lease = toLeaseId(change.lease === undefined ? 0n : parseIdField(change.lease));
     const put = `put ${lease === 0n ? "" : `--lease=${leaseHex(lease)} `}-- ${goQuoteBytes(key)} ${goQuoteBytes(value)}`;
     return {
       preview: async () => ({
@@ -119,7 +119,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
       key.includes(0)
         ? "# No command line can contain the zero byte of this key."
         : `${ctl("undo", `--to-revision=${past}`, ...flags, change.isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
-    const planAt = (basis?: number): Promise<Plan> =>
+    const planAt = (basis?: number): Promise<KeyPlan> =>
       planUndo(client, { ranges: [range], past, basis }).catch((error: unknown) => {
         if (!isCompactedError(error)) throw error;
         throw new Refusal(`Revision ${past} is compacted. With a continuous backup, run:\n${command("--from=TARGET")}`);
@@ -148,7 +148,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
   },
 
   revoke: ({ client, ctl }, change) => {
-    const id = toLeaseId(idOf(change.id));
+    const id = toLeaseId(parseIdField(change.id));
     return {
       preview: async () => {
         const lease = await readLease(client, id);

@@ -6,7 +6,7 @@ import { lockModeOf, holderCount } from "@quorate/client/queue-rules";
 import { rangeOfPrefix } from "@quorate/keys";
 import type { LockSearch } from "./lock-search.ts";
 import { type LeasePage, type LeaseRow, type LockRow, rowsPerPage } from "./messages.ts";
-import { toBase64 } from "./rows.ts";
+import { encodeBase64Field } from "./rows.ts";
 
 const keysMax = 10;
 const queueMax = 10;
@@ -23,13 +23,13 @@ export async function readLease(
   const suffix = Buffer.from(`/${id.toString(16)}`);
   const names = keys
     .filter((key) => suffix.equals(key.subarray(-suffix.length)) || lockModeOf({ key, lease: id }).mode !== "write")
-    .map((key) => toBase64(key.subarray(0, Buffer.from(key).lastIndexOf("/"))));
+    .map((key) => encodeBase64Field(key.subarray(0, Buffer.from(key).lastIndexOf("/"))));
   const row = {
     id: hexId(id),
     secondsLeft: ttl,
     ttlSeconds: grantedTtl,
     keyCount: keys.length,
-    keys: keys.slice(0, keysMax).map(toBase64),
+    keys: keys.slice(0, keysMax).map(encodeBase64Field),
   };
   return { row, lockNames: [...new Set(names)] };
 }
@@ -47,7 +47,7 @@ export async function readLock(client: Client, name: string): Promise<LockRow> {
   const { ttl } = holder === undefined ? { ttl: -1 } : await client.leaseTimeToLive(holder.lease, false);
   const queue = candidates.map(({ lease, value }) => ({
     lease: hexId(lease),
-    value: toBase64(value.subarray(0, valueBytesMax)),
+    value: encodeBase64Field(value.subarray(0, valueBytesMax)),
   }));
   return { name, queue, holders: holderCount(candidates), count, secondsLeft: ttl < 0 ? undefined : ttl };
 }

@@ -189,7 +189,7 @@ export interface NewMemberRow {
 }
 
 /** Everything that changes the cluster. */
-export type Change =
+export type ClusterChange =
   | { readonly kind: "moveLeader"; readonly id: string }
   | { readonly kind: "members"; readonly add: NewMemberRow | undefined; readonly remove: string | undefined }
   | { readonly kind: "cancel" }
@@ -223,7 +223,7 @@ export interface Preview {
 /** A change that was made, and the change that takes it back. */
 export interface Undoable {
   readonly text: string;
-  readonly undo: Change;
+  readonly undo: ClusterChange;
 }
 
 /** Each is a POST to `/api/NAME`. */
@@ -249,8 +249,8 @@ export interface Api {
   usage(request: object): Promise<Usage>;
   /** Samples all members for some seconds. Requests at the same time share the sample. */
   top(request: object): Promise<Top>;
-  preview(request: { readonly change: Change }): Promise<Preview>;
-  change(request: { readonly change: Change; readonly basis: string }): Promise<Undoable | null>;
+  preview(request: { readonly change: ClusterChange }): Promise<Preview>;
+  change(request: { readonly change: ClusterChange; readonly basis: string }): Promise<Undoable | null>;
 }
 
 export const rowsPerPage = 50;

@@ -6,7 +6,7 @@ import type { MemberRow, OperationRow, StepRow } from "./messages.ts";
 /** The page has asked for something that cannot be done. The message is for the user. */
 export class Refusal extends Error {}
 
-export const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
+export const encodeBase64Field = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
 
 export function bytesOf(base64: unknown): Buffer {
   if (typeof base64 !== "string" || !/^[\w+/]*={0,2}$/.test(base64))
@@ -14,7 +14,7 @@ export function bytesOf(base64: unknown): Buffer {
   return Buffer.from(base64, "base64");
 }
 
-export function idOf(text: unknown): bigint {
+export function parseIdField(text: unknown): bigint {
   const id = typeof text === "string" ? parseHexId(text) : undefined;
   if (id === undefined) throw new Refusal("an ID is not hexadecimal");
   return id;
@@ -58,7 +58,7 @@ export function stepRow({
   return { description, voters, outgoing, canLose, isReversible: reversible };
 }
 
-export function operationRow({
+export function toOperationRow({
   id,
   state,
   reason,

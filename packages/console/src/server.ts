@@ -8,7 +8,7 @@ import { errorText } from "@quorate/base";
 import { KeysError } from "@quorate/keys";
 import { ClientError, isOutcomeUnknown } from "@quorate/client";
 import { script, style } from "../dist/console-page.js";
-import { type Backend, openBackend, type Target } from "./api.ts";
+import { type ConsoleBackend, openBackend, type Target } from "./api.ts";
 import { Refusal } from "./rows.ts";
 
 /** The largest value in base64, and some more. */
@@ -58,7 +58,7 @@ function failureText(error: unknown, isChange: boolean): string {
 }
 
 export class ConsoleServer {
-  readonly #backend: Backend;
+  readonly #backend: ConsoleBackend;
   readonly #allowsChanges: boolean;
   readonly #token: string = randomBytes(24).toString("base64url");
   readonly #server: Server = createServer((request, response) => {

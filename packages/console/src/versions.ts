@@ -3,7 +3,7 @@ import type { CallerOptions, Client } from "@quorate/client";
 import { type Authorship, findAuthors } from "@quorate/doctor";
 import { historyOf } from "@quorate/keys";
 import type { KeyVersions, VersionRow } from "./messages.ts";
-import { toBase64 } from "./rows.ts";
+import { encodeBase64Field } from "./rows.ts";
 
 const versionsMax = 50;
 const bytesMax = 8 * 1024 * 1024;
@@ -11,7 +11,7 @@ const silenceMs = 5000;
 /** A member that is down delays the versions by this time. */
 const authorsTimeoutMs = 3000;
 
-export async function versionsOf(
+export async function readKeyVersions(
   client: Client,
   options: CallerOptions,
   key: Uint8Array,
@@ -34,7 +34,7 @@ export async function versionsOf(
     ({ type, kv }): VersionRow => ({
       revision: kv.modRevision,
       change: type === "delete" ? "deleted" : kv.version === 1 ? "created" : "updated",
-      value: toBase64(kv.value),
+      value: encodeBase64Field(kv.value),
       authorship: authors.get(kv.modRevision) as Authorship,
     }),
   );

@@ -13,7 +13,7 @@ import {
 import { errorText, invariant, mapAhead, toLeaseId } from "@quorate/base";
 import { type Client, ClientError, isOutcomeUnknown, Status } from "@quorate/client";
 import { KeysError } from "./errors.ts";
-import { type Difference, isSame, type Plan, type Skipped } from "./plan.ts";
+import { type KeyDifference, isSame, type KeyPlan, type Skipped } from "./plan.ts";
 import { shortKeyText } from "./preview.ts";
 import type { ReadOptions } from "./ranges.ts";
 
@@ -40,9 +40,9 @@ const leaseCallsMax = 64;
 /** Returns the keys that can still get their lease, and adds the others to `skipped`. */
 export async function withLiveLeases(
   client: Client,
-  keys: readonly Difference[],
+  keys: readonly KeyDifference[],
   skipped: Skipped[],
-): Promise<Difference[]> {
+): Promise<KeyDifference[]> {
   const leases = new Set(keys.flatMap((one) => one.wanted?.lease || []));
   const ended = new Set<bigint | undefined>();
   const ask = async (id: bigint) => ({ id, ttl: (await client.leaseTimeToLive(toLeaseId(id))).ttl });
@@ -51,13 +51,13 @@ export async function withLiveLeases(
   return keys.filter((one) => !ended.has(one.wanted?.lease));
 }
 
-const toOp = ({ key, wanted }: Difference): RequestOp =>
+const toOp = ({ key, wanted }: KeyDifference): RequestOp =>
   wanted === undefined
     ? { ...newRequestOp(), requestDeleteRange: { ...newDeleteRangeRequest(), key } }
     : { ...newRequestOp(), requestPut: { ...newPutRequest(), key, value: wanted.value, lease: wanted.lease } };
 
 /** Writes all keys or none, and updates `applied`. @returns the keys for another attempt, which are fewer. */
-async function attempt(client: Client, keys: readonly Difference[], applied: Applied): Promise<Difference[]> {
+async function attempt(client: Client, keys: readonly KeyDifference[], applied: Applied): Promise<KeyDifference[]> {
   const { skipped } = applied;
   const unchanged = { ...newCompare(), target: CompareTarget.MOD };
   const compare = keys.map(({ key, now }) => ({ ...unchanged, key, modRevision: now?.modRevision ?? 0 }));
@@ -68,7 +68,7 @@ async function attempt(client: Client, keys: readonly Difference[], applied: App
       applied.revisionBefore ??= header && header.revision - 1;
       return [];
     }
-    const left: Difference[] = [];
+    const left: KeyDifference[] = [];
     for (const [at, one] of keys.entries()) {
       const row = responses[at]?.responseRange?.kvs[0];
       const now = row && decodeKeyValue(row);
@@ -91,7 +91,7 @@ const isTooLarge = (error: unknown): boolean =>
     : error instanceof ClientError && error.status === Status.resourceExhausted;
 
 /** Returns what to do after a transaction has failed. Undefined if the error does not tell. */
-function adviceFor(error: unknown, command: string, [first, second]: readonly Difference[]): string | undefined {
+function adviceFor(error: unknown, command: string, [first, second]: readonly KeyDifference[]): string | undefined {
   if (first === undefined || !isTooLarge(error))
     return error instanceof KvError || error instanceof ClientError ? error.explanation : undefined;
   if (second !== undefined) return `Run the ${command} again with a lower --max-txn-ops.`;
@@ -106,7 +106,7 @@ function adviceFor(error: unknown, command: string, [first, second]: readonly Di
  */
 export async function applyPlan(
   client: Client,
-  { basis, transactions }: Plan,
+  { basis, transactions }: KeyPlan,
   command: "undo" | "import",
   { signal, onProgress }: ReadOptions = {},
 ): Promise<Applied> {

@@ -6,9 +6,9 @@ import type { KeyFile } from "./file/formats.ts";
 import { KeyFileError } from "./file/tree.ts";
 import {
   batchBytesMax,
-  type Difference,
+  type KeyDifference,
   differencesOf,
-  type Plan,
+  type KeyPlan,
   type Skipped,
   toTransactions,
   txnBytesOf,
@@ -23,7 +23,7 @@ export interface ImportRequest {
   readonly txnOpsMax: number;
 }
 
-export interface ImportPlan extends Plan {
+export interface ImportPlan extends KeyPlan {
   /** Hexadecimal. */
   readonly clusterId: string;
   /** The number of keys that only `prunes` would delete. */
@@ -49,7 +49,7 @@ export function checkImport({ prefix, file, prunes }: ImportRequest): void {
     throw new KeyFileError(first.line, "the name and the prefix are both empty, but a key cannot be empty");
 }
 
-function decide({ wanted, now }: Difference, prunes: boolean): "write" | "keep" | "leave" | "hasLease" {
+function decide({ wanted, now }: KeyDifference, prunes: boolean): "write" | "keep" | "leave" | "hasLease" {
   if (now !== undefined && now.lease !== 0n)
     return wanted === undefined || equalBytes(wanted.value, now.value) ? "leave" : "hasLease";
   return wanted === undefined && !prunes ? "keep" : "write";
@@ -73,7 +73,7 @@ export function planImport(client: Client, request: ImportRequest, options: Read
       return verdict === "write";
     });
     // Only the cluster knows its limit of a request. With the largest value first, it refuses before any write.
-    const oversize = (one: Difference): number => Math.max(txnBytesOf(one), batchBytesMax);
+    const oversize = (one: KeyDifference): number => Math.max(txnBytesOf(one), batchBytesMax);
     writes.sort((a, b) => oversize(b) - oversize(a));
     return { clusterId, basis, transactions: toTransactions(writes, txnOpsMax), skipped, kept };
   });

@@ -5,7 +5,7 @@ export { exportKeys } from "./export.ts";
 export { readKeyFile } from "./file/read.ts";
 export { KeyFileError } from "./file/tree.ts";
 export { checkImport, type ImportPlan, type ImportRequest, planImport } from "./import.ts";
-export type { Plan, Skipped } from "./plan.ts";
+export type { KeyPlan, Skipped } from "./plan.ts";
 export {
   changesOf,
   importLines,
@@ -35,4 +35,4 @@ export {
 export { keysDeletedAfter, lastDeletions } from "./undo/last-deletions.ts";
 export type { Selection } from "./undo/selection.ts";
 export { planUndo } from "./undo/undo.ts";
-export { historyOf, type KeyHistory, neighboursOf, type Version } from "./versions.ts";
+export { historyOf, type KeyHistory, comparedValuesOf, type KeyVersion } from "./versions.ts";

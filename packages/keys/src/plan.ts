@@ -3,13 +3,13 @@ import type { KeyValue } from "@quorate/api";
 import { compareBytes, equalBytes } from "@quorate/base";
 
 /** At least one of the two states exists. */
-export interface Difference {
+export interface KeyDifference {
   readonly key: Uint8Array;
   readonly wanted: KeyValue | undefined;
   readonly now: KeyValue | undefined;
 }
 
-export interface Skipped extends Difference {
+export interface Skipped extends KeyDifference {
   /**
    * - `leaseEnded`: without its lease, the key would stay for ever.
    * - `createdAgain`: it was deleted, but exists by now.
@@ -20,10 +20,10 @@ export interface Skipped extends Difference {
   readonly why: "leaseEnded" | "createdAgain" | "changed" | "mayBeDeleted" | "hasLease";
 }
 
-export interface Plan {
+export interface KeyPlan {
   /** The revision of `now` in the differences. */
   readonly basis: number;
-  readonly transactions: readonly (readonly Difference[])[];
+  readonly transactions: readonly (readonly KeyDifference[])[];
   readonly skipped: readonly Skipped[];
 }
 
@@ -35,7 +35,7 @@ const requestBytesMax = 1532 * 1024;
 export const batchBytesMax: number = 1024 * 1024;
 
 /** An upper bound of what a key adds to a transaction, which names it in a compare, a write and a read. */
-export const txnBytesOf = ({ key, wanted }: Difference): number => 3 * key.length + (wanted?.value.length ?? 0) + 64;
+export const txnBytesOf = ({ key, wanted }: KeyDifference): number => 3 * key.length + (wanted?.value.length ?? 0) + 64;
 
 export type SortedKeys = AsyncIterator<KeyValue, unknown> | Iterator<KeyValue, unknown>;
 
@@ -49,14 +49,14 @@ export const isSame = (wanted: KeyValue | undefined, now: KeyValue | undefined):
 export async function differencesOf(
   wantedKeys: SortedKeys,
   nowKeys: SortedKeys,
-  isNeeded: (difference: Difference) => boolean = () => true,
-): Promise<Difference[]> {
+  isNeeded: (difference: KeyDifference) => boolean = () => true,
+): Promise<KeyDifference[]> {
   const take = async (keys: SortedKeys): Promise<KeyValue | undefined> => {
     const next = await keys.next();
     return next.done === true ? undefined : next.value;
   };
-  const differences: Difference[] = [];
-  const add = (difference: Difference): void => {
+  const differences: KeyDifference[] = [];
+  const add = (difference: KeyDifference): void => {
     if (isNeeded(difference)) differences.push(difference);
   };
   let wanted = await take(wantedKeys);
@@ -82,12 +82,12 @@ export async function differencesOf(
  * The keys return in the order of their creation, and deletions come last. So an owner exists before its dependents,
  * which a garbage collector such as that of Kubernetes would otherwise delete again.
  */
-export function toTransactions(differences: readonly Difference[], opsMax: number): Difference[][] {
-  const transactions: Difference[][] = [];
+export function toTransactions(differences: readonly KeyDifference[], opsMax: number): KeyDifference[][] {
+  const transactions: KeyDifference[][] = [];
   const allBytes = differences.reduce((sum, one) => sum + txnBytesOf(one), 0);
   const bytesMax = allBytes <= requestBytesMax ? requestBytesMax : batchBytesMax;
   let bytes = 0;
-  const rank = ({ wanted }: Difference): number => wanted?.createRevision ?? Number.MAX_SAFE_INTEGER;
+  const rank = ({ wanted }: KeyDifference): number => wanted?.createRevision ?? Number.MAX_SAFE_INTEGER;
   for (const difference of differences.toSorted((a, b) => rank(a) - rank(b))) {
     const size = txnBytesOf(difference);
     const open = transactions.at(-1);

@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { type KeyValue, shellWord } from "@quorate/api";
 import { compareBytes, goQuoteBytes, leaseHex } from "@quorate/base";
-import type { Difference, Plan, Skipped } from "./plan.ts";
+import type { KeyDifference, KeyPlan, Skipped } from "./plan.ts";
 
 const valueBytesShown = 40;
 /** How much of the equal part stands before a difference. */
@@ -78,11 +78,11 @@ export function skipLine({ key, wanted, why }: Skipped): string {
 }
 
 /** Returns the writes of a plan in the order of their keys. */
-export const changesOf = ({ transactions }: Plan): Difference[] =>
+export const changesOf = ({ transactions }: KeyPlan): KeyDifference[] =>
   transactions.flat().sort((a, b) => compareBytes(a.key, b.key));
 
 /** Yields one line for each key of an undo. */
-export function* planLines(plan: Plan): Generator<string, void> {
+export function* planLines(plan: KeyPlan): Generator<string, void> {
   yield* plan.skipped.map(skipLine);
   for (const { key, wanted, now } of changesOf(plan)) {
     const action =
@@ -92,7 +92,7 @@ export function* planLines(plan: Plan): Generator<string, void> {
 }
 
 /** Yields one line for each key of an import. */
-export function* importLines(plan: Plan): Generator<string, void> {
+export function* importLines(plan: KeyPlan): Generator<string, void> {
   yield* plan.skipped.map(skipLine);
   const changes = changesOf(plan);
   const width = changes.reduce((most, { key }) => Math.max(most, Math.min(keyText(key).length, keyColumnsMax)), 0);
@@ -104,7 +104,7 @@ export function* importLines(plan: Plan): Generator<string, void> {
   }
 }
 
-export function planSummary({ transactions, skipped }: Plan): string {
+export function planSummary({ transactions, skipped }: KeyPlan): string {
   const all = transactions.flat();
   const puts = all.filter(({ wanted }) => wanted !== undefined).length;
   const counts = `Keys: ${puts} to put, ${all.length - puts} to delete, ${skipped.length} to skip.`;

@@ -6,11 +6,11 @@ import { againAfterCompaction, type RequestRange, readHead, readKeys, type ReadO
 import { searchRange } from "./search.ts";
 
 /** One change of one key. For a deletion, `kv` has only `key` and `modRevision`. */
-export type Version = Pick<WatchEvent, "type" | "kv">;
+export type KeyVersion = Pick<WatchEvent, "type" | "kv">;
 
 export interface KeyHistory {
   /** The newest revision first, and the keys of one revision in order. */
-  readonly versions: readonly Version[];
+  readonly versions: readonly KeyVersion[];
   /** The revision of the cluster when the search began. No version is newer. */
   readonly revision: number;
   /** Of earlier changes, only the values that keys had at this revision are left. 0 if nothing is compacted. */
@@ -32,11 +32,11 @@ export interface HistoryOptions extends ReadOptions {
 /** etcd's `watchBatchMaxRevs`. */
 const etcdBatchRevisions = 1000;
 
-const bytesOf = ({ kv }: Version): number => kv.key.length + kv.value.length + 400;
+const bytesOf = ({ kv }: KeyVersion): number => kv.key.length + kv.value.length + 400;
 
 /** Keeps the newest versions within a limit of memory. */
 class NewestVersions {
-  readonly kept: Fifo<Version> = new Fifo();
+  readonly kept: Fifo<KeyVersion> = new Fifo();
   omitted = 0;
   bytesLeft: number;
 
@@ -44,15 +44,15 @@ class NewestVersions {
     this.bytesLeft = bytesMax;
   }
 
-  add(version: Version): void {
+  add(version: KeyVersion): void {
     this.kept.push(version);
     this.bytesLeft -= bytesOf(version);
     for (; this.bytesLeft < 0 && this.kept.length > 1; this.omitted += 1)
-      this.bytesLeft += bytesOf(this.kept.shift() as Version);
+      this.bytesLeft += bytesOf(this.kept.shift() as KeyVersion);
   }
 
-  take(): Version[] {
-    return Array.from({ length: this.kept.length }, () => this.kept.shift() as Version);
+  take(): KeyVersion[] {
+    return Array.from({ length: this.kept.length }, () => this.kept.shift() as KeyVersion);
   }
 }
 
@@ -95,7 +95,7 @@ async function readHistory(client: Client, range: RequestRange, options: History
     first > 1 ? readKeys(client, range, Math.min(first, revision), { signal }) : [];
   for await (const kv of compacted) {
     if (kv.modRevision >= first) continue;
-    const version: Version = { type: "put", kv };
+    const version: KeyVersion = { type: "put", kv };
     bytesLeft -= bytesOf(version);
     if (omitted > 0 || (bytesLeft < 0 && versions.length > 0)) omitted += 1;
     else versions.push(version);
@@ -110,7 +110,7 @@ export function historyOf(client: Client, range: RequestRange, options: HistoryO
 }
 
 /** Returns for each version the value to compare it with: the previous value of its key, or else the next one. */
-export function neighboursOf(versions: readonly Version[]): (Uint8Array | undefined)[] {
+export function comparedValuesOf(versions: readonly KeyVersion[]): (Uint8Array | undefined)[] {
   const neighbours = versions.map((): Uint8Array | undefined => undefined);
   const newer = new Map<string, number>();
   for (const [at, { type, kv }] of versions.entries()) {

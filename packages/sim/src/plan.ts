@@ -121,7 +121,7 @@ export const maintenanceKinds = ["defragment", "hash"] as const;
 export type MaintenanceKind = (typeof maintenanceKinds)[number];
 
 /** All parameters of a run. Swarm testing: the seed disables about half of all operations and faults. */
-export interface Plan {
+export interface RunPlan {
   readonly seed: number;
   readonly members: number;
   readonly events: number;
@@ -184,7 +184,7 @@ function half<T extends string>(seed: number, what: string, all: readonly T[]): 
 /**
  * Adjusts the plan for lease clients: leases need time, and only few kinds of faults make them end at the wrong moment.
  */
-function withLeases(plan: Plan, request: SeedRunRequest): Plan {
+function withLeases(plan: RunPlan, request: SeedRunRequest): RunPlan {
   if (plan.leaseClients === 0) return plan;
   const random = new RandomStream(plan.seed, "plan lease faults");
   const slower = { ...plan, thinkUs: Math.max(400_000, 10 * plan.thinkUs) };
@@ -198,7 +198,7 @@ function withLeases(plan: Plan, request: SeedRunRequest): Plan {
  * Adds a few kinds of disasters to half of all plans. They take seconds, so clients are slow. Watches and leases are left
  * out, because their checks need a single timeline.
  */
-function withDisasters(plan: Plan, { kinds }: SeedRunRequest): Plan | undefined {
+function withDisasters(plan: RunPlan, { kinds }: SeedRunRequest): RunPlan | undefined {
   const random = new RandomStream(plan.seed, "plan disasters");
   const isDrawn = random.chance(500);
   if (!(kinds?.some((kind) => disasters.some((one) => one === kind)) ?? isDrawn)) return undefined;
@@ -220,7 +220,7 @@ function withDisasters(plan: Plan, { kinds }: SeedRunRequest): Plan | undefined 
 }
 
 /** A run with the policy starts small, and its clients and faults leave time for swaps. */
-function withPolicy(plan: Plan, { hasPolicy, members, events }: SeedRunRequest): Plan {
+function withPolicy(plan: RunPlan, { hasPolicy, members, events }: SeedRunRequest): RunPlan {
   if (hasPolicy !== true) return plan;
   return {
     ...plan,
@@ -236,13 +236,13 @@ function withPolicy(plan: Plan, { hasPolicy, members, events }: SeedRunRequest):
 }
 
 /** Returns what the command line of a machine tells the policy. */
-export function lineOf({ seed, hasPolicy }: Plan, name: string): Pick<MemberOptions, "zone" | "reserve"> {
+export function lineOf({ seed, hasPolicy }: RunPlan, name: string): Pick<MemberOptions, "zone" | "reserve"> {
   if (!hasPolicy) return {};
   const random = new RandomStream(seed, `plan line ${name}`);
   return { zone: random.pick(["a", "a", "b", "c"]), reserve: random.chance(120) ? "standby" : "spare" };
 }
 
-export function drawPlan(request: SeedRunRequest): Plan {
+export function drawPlan(request: SeedRunRequest): RunPlan {
   const random = new RandomStream(request.seed, "plan");
   // Drawn in any case, so that the rest of the plan does not depend on the options.
   const drawn = random.pick([1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 6, 7]);
@@ -250,7 +250,7 @@ export function drawPlan(request: SeedRunRequest): Plan {
   const operations = half(request.seed, "operation", operationKinds);
   const slow = random.chance(200);
   const membership = random.chance(600);
-  const plan: Plan = {
+  const plan: RunPlan = {
     seed: request.seed,
     members,
     events: request.events ?? eventsDefault,

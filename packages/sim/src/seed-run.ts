@@ -5,8 +5,8 @@ import { checkClientHistory } from "./clients/history-check.ts";
 import { LeaseClients } from "./clients/leases/lease-clients.ts";
 import { Operators } from "./operators/operators.ts";
 import { PolicySite } from "./operators/policy-site.ts";
-import { drawPlan, type Plan, type SeedRunRequest } from "./plan.ts";
-import { Recovery } from "./operators/recovery.ts";
+import { drawPlan, type RunPlan, type SeedRunRequest } from "./plan.ts";
+import { RecoveryOperator } from "./operators/recovery.ts";
 import { Violation } from "./invariants/violation.ts";
 import { WatchClients } from "./clients/watch-clients.ts";
 import { type Note, World, type WorldOptions } from "./world.ts";
@@ -14,7 +14,7 @@ import { type Note, World, type WorldOptions } from "./world.ts";
 /** The result of a run. */
 export interface RunResult {
   readonly seed: number;
-  readonly plan: Plan;
+  readonly plan: RunPlan;
   readonly events: number;
   readonly trace: string;
   /** Duration in virtual time. */
@@ -52,7 +52,7 @@ export class SeedRun implements Steppable {
   readonly watchClients: WatchClients;
   readonly leaseClients: LeaseClients;
   readonly policy: PolicySite | undefined;
-  readonly #plan: Plan;
+  readonly #plan: RunPlan;
   #healing: Healing | undefined;
   #healEvents = 0;
   /** Whether the histories were checked at the end; undefined before. */
@@ -105,7 +105,7 @@ export class SeedRun implements Steppable {
       ]);
       this.#healEvents = count;
       const healing = this.#healing;
-      if (this.#plan.hasDisasters) new Recovery(world, this.operators, () => healing.start()).start();
+      if (this.#plan.hasDisasters) new RecoveryOperator(world, this.operators, () => healing.start()).start();
       else healing.start();
     } else if (count - this.#healEvents > healEventsMax) {
       world.fail(new Violation("G7", `not healed after ${healEventsMax} events`));

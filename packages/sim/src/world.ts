@@ -7,14 +7,14 @@ import { Meetings } from "./timelines/meetings.ts";
 import { InvariantChecks } from "./invariants/invariant-checks.ts";
 import { RandomStream } from "./time/random-stream.ts";
 import { type CrashMode, DeadProcessError } from "./disk/disk.ts";
-import { EventKind, Scheduler } from "./time/scheduler.ts";
+import { EventKind, EventScheduler } from "./time/scheduler.ts";
 import { GlobalLog } from "./invariants/global-log.ts";
 import type { LogReader } from "./machine/member-log.ts";
 import { KeyValueModel } from "./invariants/key-value-model.ts";
 import { Network } from "./network/network.ts";
 import { type NodeWatcher, type NodeWorld, SimNode } from "./machine/node.ts";
 import type { InitialCluster } from "./machine/node-state.ts";
-import type { Plan } from "./plan.ts";
+import type { RunPlan } from "./plan.ts";
 import { Violation } from "./invariants/violation.ts";
 
 /** Options of a world in addition to its plan. */
@@ -41,8 +41,8 @@ const urlsOf = (cluster: InitialCluster["cluster"]): string => [...cluster.value
 
 /** A simulated cluster with its machines, network, virtual time and checks. */
 export class World implements NodeWorld, NodeWatcher {
-  readonly plan: Plan;
-  readonly scheduler: Scheduler = new Scheduler();
+  readonly plan: RunPlan;
+  readonly scheduler: EventScheduler = new EventScheduler();
   readonly network: Network;
   readonly globalLog: GlobalLog = new GlobalLog();
   readonly model: KeyValueModel = new KeyValueModel();
@@ -67,7 +67,7 @@ export class World implements NodeWorld, NodeWatcher {
   /** The peer URLs of the first members. */
   #initialMembers = "";
 
-  constructor(plan: Plan, options: WorldOptions = {}) {
+  constructor(plan: RunPlan, options: WorldOptions = {}) {
     this.plan = plan;
     this.overrides = options.overrides ?? {};
     this.logLines = options.logLines;

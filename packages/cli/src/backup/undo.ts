@@ -8,7 +8,7 @@ import {
   type RequestRange,
   keysDeletedAfter,
   lastDeletions,
-  type Plan,
+  type KeyPlan,
   planLines,
   planSummary,
   planUndo,
@@ -67,7 +67,7 @@ async function withoutRevision(c: Context, client: Client, message: string): Pro
   return badArgs(message, lines.join("\n"));
 }
 
-async function planOf(c: Context, client: Client): Promise<Plan> {
+async function planOf(c: Context, client: Client): Promise<KeyPlan> {
   const ranges = rangesOf(c);
   const request = restoreRequestOf(c);
   const from = givenText(c, "from");

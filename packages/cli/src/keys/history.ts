@@ -1,6 +1,6 @@
 import { escapeControls, leaseHex } from "@quorate/base";
 import { type Authorship, findAuthors } from "@quorate/doctor";
-import { historyOf, type KeyHistory, keyText, neighboursOf, rangeOfPrefix, valueText } from "@quorate/keys";
+import { historyOf, type KeyHistory, keyText, comparedValuesOf, rangeOfPrefix, valueText } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
 import { badArgs, expectArguments } from "../invocation.ts";
@@ -13,7 +13,7 @@ type Authors = ReadonlyMap<number, Authorship>;
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
 
 function* tableLines({ versions }: KeyHistory, authors: Authors, showsKeys: boolean): Generator<string, void> {
-  const neighbours = neighboursOf(versions);
+  const neighbours = comparedValuesOf(versions);
   const rows = versions.map(({ type, kv }, at) => {
     const author = authors.get(kv.modRevision);
     return [

@@ -10,7 +10,7 @@ import {
   type UnaryCall,
 } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
-import type { ServerStream, UnaryHandler } from "@quorate/grpc";
+import type { ServerStream, GrpcUnaryHandler } from "@quorate/grpc";
 import type { Member, MemberOptions } from "@quorate/member";
 // The index of the server's helpers would also load its gateway and its JWT library.
 import { Node, MemoryCluster } from "../../../member/src/testing/cluster.ts";
@@ -78,7 +78,7 @@ function serveUnary(served: ServedMember, from: Call): Promise<Outcome> {
         resolve({ ...failed(status, text), ...(statusDetails && decodeStatusDetails(statusDetails)) }),
     };
     if (unary === undefined) resolve(unimplemented);
-    else unary(call as Parameters<UnaryHandler>[0]);
+    else unary(call as Parameters<GrpcUnaryHandler>[0]);
   });
 }
 

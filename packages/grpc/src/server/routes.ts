@@ -3,20 +3,20 @@ import { Status } from "@quorate/base";
 import type { ServerCall, ServerStream } from "./calls.ts";
 
 /** Serves one unary call. It must call `respond` or `fail` once, now or later. */
-export type UnaryHandler = (call: ServerCall) => void;
+export type GrpcUnaryHandler = (call: ServerCall) => void;
 /** Serves one streaming call. Called when the headers have arrived. Messages may follow immediately. */
-export type StreamHandler = (call: ServerStream) => void;
+export type GrpcStreamHandler = (call: ServerStream) => void;
 
 export interface GrpcRoute {
   readonly path: string;
-  readonly unary: UnaryHandler | undefined;
-  readonly stream: StreamHandler | undefined;
+  readonly unary: GrpcUnaryHandler | undefined;
+  readonly stream: GrpcStreamHandler | undefined;
 }
 
 export class GrpcRoutes {
   readonly #byPath = new Map<string, GrpcRoute>();
   readonly #services = new Set<string>();
-  #unknown: StreamHandler = (call) => {
+  #unknown: GrpcStreamHandler = (call) => {
     call.fail(Status.unimplemented, this.describe(call.path));
   };
   /** Serves all paths without a route of their own. */
@@ -27,7 +27,7 @@ export class GrpcRoutes {
   }
 
   /** @throws TypeError if the path does not have the form `/service/method`, or already has a handler. */
-  add(path: string, unary: UnaryHandler | undefined, stream: StreamHandler | undefined): void {
+  add(path: string, unary: GrpcUnaryHandler | undefined, stream: GrpcStreamHandler | undefined): void {
     const cut = path.lastIndexOf("/");
     if (!path.startsWith("/") || cut <= 1 || cut === path.length - 1)
       throw new TypeError(`invalid method path ${path}; it must have the form /service/method`);
@@ -36,7 +36,7 @@ export class GrpcRoutes {
     this.#services.add(path.slice(1, cut));
   }
 
-  setUnknown(handler: StreamHandler | undefined): void {
+  setUnknown(handler: GrpcStreamHandler | undefined): void {
     this.fallback = { path: "", unary: undefined, stream: handler ?? this.#unknown };
   }
 

@@ -26,7 +26,7 @@ import type { HttpExchange, HttpHandler } from "./http-exchange.ts";
 import { OpenCalls } from "./open-calls.ts";
 import { type GrpcServerOptions, type Http1Handler, type ServerSettings, toSettings } from "./options.ts";
 import { type PrefaceOutcome, PrefaceReader } from "./preface.ts";
-import { GrpcRoutes, type StreamHandler, type UnaryHandler } from "./routes.ts";
+import { GrpcRoutes, type GrpcStreamHandler, type GrpcUnaryHandler } from "./routes.ts";
 import { ServerSession } from "./session.ts";
 import type { CallBase, IncompleteRequest } from "./calls.ts";
 import { SlowReaders } from "./slow-readers.ts";
@@ -120,17 +120,17 @@ export class GrpcServer implements PrefaceOutcome {
    *
    * @throws TypeError if the path does not have the form `/service/method`, or already has a handler.
    */
-  unary(path: string, handler: UnaryHandler): void {
+  unary(path: string, handler: GrpcUnaryHandler): void {
     this.routes.add(path, handler, undefined);
   }
 
   /** Adds the handler of a streaming method. @throws TypeError as `unary` does. */
-  stream(path: string, handler: StreamHandler): void {
+  stream(path: string, handler: GrpcStreamHandler): void {
     this.routes.add(path, undefined, handler);
   }
 
   /** Sets the handler for all other paths. Without an argument, they get UNIMPLEMENTED again. */
-  unknown(handler?: StreamHandler): void {
+  unknown(handler?: GrpcStreamHandler): void {
     this.routes.setUnknown(handler);
   }
 

@@ -4,7 +4,7 @@ import { GrowingBuffer } from "../growing-buffer.ts";
 import { totalBytes } from "../parts.ts";
 import type { ServerStream } from "./calls.ts";
 import { GrpcStream } from "./grpc-stream.ts";
-import type { StreamHandler } from "./routes.ts";
+import type { GrpcStreamHandler } from "./routes.ts";
 
 const noBytes: Buffer = Buffer.alloc(0);
 
@@ -32,7 +32,7 @@ export class GrpcStreamCall extends GrpcStream implements ServerStream {
   #halfCloseTold = false;
 
   /** Calls the handler. Called once. */
-  start(handler: StreamHandler): void {
+  start(handler: GrpcStreamHandler): void {
     this.running = true;
     handler(this);
   }

@@ -5,7 +5,7 @@ import { totalBytes } from "../parts.ts";
 import type { ServerCall } from "./calls.ts";
 import { type CallSession, GrpcStream } from "./grpc-stream.ts";
 import type { RequestHead } from "./request-head.ts";
-import type { UnaryHandler } from "./routes.ts";
+import type { GrpcUnaryHandler } from "./routes.ts";
 
 const noMessage = new Uint8Array(0);
 /** Smaller requests are not counted. */
@@ -22,7 +22,7 @@ const answerDropped =
 const onePart: Uint8Array[] = [noMessage];
 
 export class GrpcUnaryCall extends GrpcStream implements ServerCall {
-  readonly #handler: UnaryHandler;
+  readonly #handler: GrpcUnaryHandler;
   message: Uint8Array = noMessage;
   keyCount = 0;
   readType: string | undefined = undefined;
@@ -32,7 +32,7 @@ export class GrpcUnaryCall extends GrpcStream implements ServerCall {
   #requestBytes = 0;
   #isCounted = false;
 
-  constructor(session: CallSession, id: number, head: RequestHead, handler: UnaryHandler) {
+  constructor(session: CallSession, id: number, head: RequestHead, handler: GrpcUnaryHandler) {
     super(session, id, head);
     this.#handler = handler;
   }

@@ -5,7 +5,7 @@ import { decodeText } from "@quorate/platform";
 import { shortKeyText } from "../preview.ts";
 import { type KeyFile, keysInTree } from "./formats.ts";
 import { parseJsonTree } from "./json.ts";
-import { fileBytesMax, KeyFileError, splitAdvice } from "./tree.ts";
+import { fileBytesMax, KeyFileError, smallerFilesAdvice } from "./tree.ts";
 import { parseYamlTrees } from "./yaml.ts";
 
 function lineAt(text: string, offset: number): number {
@@ -40,7 +40,7 @@ const isJson = (text: string, path: string): boolean =>
  */
 export async function readKeyFile(bytes: Uint8Array, path: string): Promise<KeyFile> {
   if (bytes.length > fileBytesMax)
-    throw new KeyFileError(undefined, `the file is larger than ${fileBytesMax / 2 ** 20} MiB`, splitAdvice);
+    throw new KeyFileError(undefined, `the file is larger than ${fileBytesMax / 2 ** 20} MiB`, smallerFilesAdvice);
   const text = decodeStrictly(bytes);
   const parts = (await (isJson(text, path) ? parseJsonTree : parseYamlTrees)(text)).map(keysInTree);
   const entries = parts.flatMap((part) => part.entries).sort((a, b) => compareBytes(a.name, b.name));

@@ -38,7 +38,7 @@ export function syntaxError(text: string, offset: number, line: number, problem:
   );
 }
 
-export const splitAdvice = "Export and import narrower prefixes, one file each.";
+export const smallerFilesAdvice = "Export and import narrower prefixes, one file each.";
 export const nestingAdvice =
   'Write one name for each key, such as "flags/beta". If the structure is one value, write it as a string.';
 
@@ -57,5 +57,6 @@ export function checkDepth(depth: number, line: number): void {
 }
 
 export function checkCount(count: number, line: number): void {
-  if (count > fileKeysMax) throw new KeyFileError(line, `the file has more than ${fileKeysMax} keys`, splitAdvice);
+  if (count > fileKeysMax)
+    throw new KeyFileError(line, `the file has more than ${fileKeysMax} keys`, smallerFilesAdvice);
 }

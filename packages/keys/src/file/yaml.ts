@@ -1,5 +1,13 @@
 /** Parses YAML without types, so that `1.10`, `007` and `no` keep their spelling. */
-import { checkDepth, type FileNode, fileKeysMax, KeyFileError, splitAdvice, syntaxError, textNode } from "./tree.ts";
+import {
+  checkDepth,
+  type FileNode,
+  fileKeysMax,
+  KeyFileError,
+  smallerFilesAdvice,
+  syntaxError,
+  textNode,
+} from "./tree.ts";
 
 const standardTag = "tag:yaml.org,2002:";
 const quoteAdvice = "If this is a text, put it in quotes.";
@@ -14,7 +22,7 @@ export async function parseYamlTrees(source: string): Promise<FileNode[]> {
   const lineCounter = new LineCounter();
   lineCounter.addNewLine = (offset) => {
     if (lineCounter.lineStarts.length > fileKeysMax)
-      throw new KeyFileError(undefined, `the YAML has more than ${fileKeysMax} lines`, splitAdvice);
+      throw new KeyFileError(undefined, `the YAML has more than ${fileKeysMax} lines`, smallerFilesAdvice);
     return lineCounter.lineStarts.push(offset);
   };
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line;

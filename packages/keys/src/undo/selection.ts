@@ -1,6 +1,6 @@
 import type { KeyValue } from "@quorate/api";
 import { textOfBytes } from "@quorate/base";
-import type { Difference, Skipped } from "../plan.ts";
+import type { KeyDifference, Skipped } from "../plan.ts";
 
 /** Limits an undo to a part of the differences. */
 export interface Selection {
@@ -15,7 +15,7 @@ export interface Selection {
 }
 
 export function select(
-  { wanted: past, now }: Difference,
+  { wanted: past, now }: KeyDifference,
   { isDeletedOnly, lostAfter, deletedSince, isInBackup }: Selection,
 ): "undo" | "leave" | Skipped["why"] {
   if (isDeletedOnly === true && now !== undefined)

@@ -4,9 +4,9 @@ import type { Client } from "@quorate/client";
 import { withLiveLeases } from "../apply.ts";
 import { KeysError } from "../errors.ts";
 import {
-  type Difference,
+  type KeyDifference,
   differencesOf,
-  type Plan,
+  type KeyPlan,
   type Skipped,
   type SortedKeys,
   toTransactions,
@@ -26,7 +26,7 @@ export interface UndoRequest extends Selection {
 }
 
 /** Only reads. @throws the errors of the client, such as `compacted`. */
-export async function planUndo(client: Client, request: UndoRequest): Promise<Plan> {
+export async function planUndo(client: Client, request: UndoRequest): Promise<KeyPlan> {
   const { ranges, past, txnOpsMax = txnOpsDefault } = request;
   const basis = request.basis ?? (await readHead(client, undefined, ranges[0]?.key)).revision;
   if (typeof past === "number" && past > basis)
@@ -34,7 +34,7 @@ export async function planUndo(client: Client, request: UndoRequest): Promise<Pl
   async function* keysAt(revision: number): AsyncGenerator<KeyValue, void> {
     for (const range of ranges) yield* readKeys(client, range, revision);
   }
-  const selected: Difference[] = [];
+  const selected: KeyDifference[] = [];
   const skipped: Skipped[] = [];
   for (const difference of await differencesOf(typeof past === "number" ? keysAt(past) : past, keysAt(basis))) {
     const why = select(difference, request);

@@ -14,8 +14,8 @@ import {
   Metadata,
   type ServerCall,
   type ServerStream,
-  type StreamHandler,
-  type UnaryHandler,
+  type GrpcStreamHandler,
+  type GrpcUnaryHandler,
 } from "@quorate/grpc";
 import { type ClusterDirectory, Member, openMember, type PeerLink, Storage } from "@quorate/member";
 import { runJob } from "../auth/bcrypt.ts";
@@ -94,7 +94,7 @@ export class TestStream {
   #onDrain: (() => void) | undefined;
   #onHalfClose: (() => void) | undefined;
 
-  constructor(path: string, handler: StreamHandler, metadata: Metadata) {
+  constructor(path: string, handler: GrpcStreamHandler, metadata: Metadata) {
     const stream: Partial<ServerStream> = {
       path,
       metadata,
@@ -183,8 +183,8 @@ export class ServedMember {
   readonly metrics: ServerMetrics;
   /** Memory of the responses that clients have not read. */
   readonly answers: AnswerMemory;
-  readonly #handlers: Map<string, UnaryHandler> = new Map();
-  readonly #streamHandlers: Map<string, StreamHandler> = new Map();
+  readonly #handlers: Map<string, GrpcUnaryHandler> = new Map();
+  readonly #streamHandlers: Map<string, GrpcStreamHandler> = new Map();
   readonly streams: OpenStreams;
   readonly refusals: Refusals;
   readonly status: StatusMonitor;
@@ -277,7 +277,10 @@ export class ServedMember {
   }
 
   /** Returns the handler of a method, for a test that brings its own transport. */
-  handlersOf(path: string): { readonly unary: UnaryHandler | undefined; readonly stream: StreamHandler | undefined } {
+  handlersOf(path: string): {
+    readonly unary: GrpcUnaryHandler | undefined;
+    readonly stream: GrpcStreamHandler | undefined;
+  } {
     return { unary: this.#handlers.get(path), stream: this.#streamHandlers.get(path) };
   }
 

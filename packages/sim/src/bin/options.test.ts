@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { parseOptions } from "./options.ts";
+import { parseSimOptions } from "./options.ts";
 
 describe("the options of the simulator", () => {
   test("default to seed 1", () => {
-    const options = parseOptions([]);
+    const options = parseSimOptions([]);
     expect(options).toMatchObject({ seed: 1, seeds: 0, from: 1, jobs: 1, members: undefined, faults: undefined });
   });
 
   test("accept a space or an equals sign before the value", () => {
-    expect(parseOptions(["--seed=7", "--faults", "3,9", "--members=5"])).toMatchObject({
+    expect(parseSimOptions(["--seed=7", "--faults", "3,9", "--members=5"])).toMatchObject({
       seed: 7,
       faults: new Set([3, 9]),
       members: 5,
@@ -26,6 +26,6 @@ describe("the options of the simulator", () => {
     [["--faults", "3,x"], "--faults needs numbers with commas between them, not 3,x"],
     [["--bogus"], "unknown option --bogus"],
   ])("%j are refused", (args, why) => {
-    expect(parseOptions(args)).toBe(why);
+    expect(parseSimOptions(args)).toBe(why);
   });
 });

@@ -1,5 +1,5 @@
 /** Options of the command `npm run sim`. */
-export interface Options {
+export interface SimOptions {
   readonly seed: number;
   /** How many seeds to run; 0 runs `seed` alone. */
   readonly seeds: number;
@@ -64,7 +64,7 @@ const listProblem = (value: string): string | undefined =>
   /^\d+(,\d+)*$/.test(value) ? undefined : `--faults needs numbers with commas between them, not ${value}`;
 
 /** Returns the options, or a text that says why they are invalid. */
-export function parseOptions(args: readonly string[]): Options | string {
+export function parseSimOptions(args: readonly string[]): SimOptions | string {
   const given = new Map<string, string>();
   const shared: string[] = [];
   for (let i = 0; i < args.length; i++) {

@@ -17,14 +17,14 @@ import { replayCommand, failureLines, heldLine } from "../report.ts";
 import { type RunResult, SeedRun } from "../seed-run.ts";
 import { runScenarios } from "../scenarios/command.ts";
 import { shrinkFaults } from "../shrink.ts";
-import { type Options, parseOptions, usage } from "./options.ts";
+import { type SimOptions, parseSimOptions, usage } from "./options.ts";
 import { exitOnRejections } from "./rejections.ts";
 
 const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
-function requestOf(options: Options, seed: number): SeedRunRequest {
+function requestOf(options: SimOptions, seed: number): SeedRunRequest {
   return {
     seed,
     hasPolicy: options.hasPolicy,
@@ -43,7 +43,7 @@ async function runSeed(request: SeedRunRequest, logs: boolean, slowly: boolean):
 }
 
 /** Prints the full report of a failed run, with the fewest faults that break the same invariant. */
-async function printShrunk(options: Options, result: RunResult): Promise<void> {
+async function printShrunk(options: SimOptions, result: RunResult): Promise<void> {
   const { failure, seed } = result;
   if (failure === undefined) return;
   if (options.quick || options.faults !== undefined) {
@@ -60,7 +60,7 @@ async function printShrunk(options: Options, result: RunResult): Promise<void> {
 }
 
 /** Runs one seed and prints the result. Returns whether no invariant was broken. */
-async function runOne(options: Options): Promise<boolean> {
+async function runOne(options: SimOptions): Promise<boolean> {
   const result = await runSeed(requestOf(options, options.seed), options.logs, options.slowly);
   if (result.failure === undefined) print(heldLine(result));
   else await printShrunk(options, result);
@@ -74,7 +74,7 @@ interface Totals {
 }
 
 /** Runs seeds one after the other. Prints a full report for the first one that fails, and one line for each other. */
-async function runRange(options: Options, from: number, to: number, totals: Totals): Promise<void> {
+async function runRange(options: SimOptions, from: number, to: number, totals: Totals): Promise<void> {
   for (let seed = from; seed < to; seed++) {
     const result = await runSeed(requestOf(options, seed), false, options.slowly);
     totals.seeds += 1;
@@ -91,7 +91,7 @@ async function runRange(options: Options, from: number, to: number, totals: Tota
 }
 
 /** Splits the seeds among processes. Each prints its counts in its last line. */
-async function runJobs(options: Options, totals: Totals): Promise<void> {
+async function runJobs(options: SimOptions, totals: Totals): Promise<void> {
   const share = Math.ceil(options.seeds / options.jobs);
   const jobs: Promise<void>[] = [];
   for (let job = 0; job < options.jobs; job++) {
@@ -126,7 +126,7 @@ async function runJobs(options: Options, totals: Totals): Promise<void> {
   await Promise.all(jobs);
 }
 
-async function runMany(options: Options): Promise<boolean> {
+async function runMany(options: SimOptions): Promise<boolean> {
   const totals: Totals = { seeds: 0, events: 0, failed: 0 };
   const started = performance.now();
   if (options.jobs > 1) await runJobs(options, totals);
@@ -141,7 +141,7 @@ async function runMany(options: Options): Promise<boolean> {
 exitOnRejections();
 
 const args = process.argv.slice(2);
-const parsed = parseOptions(args);
+const parsed = parseSimOptions(args);
 if (args.includes("--help")) {
   print(usage);
 } else if (typeof parsed === "string") {

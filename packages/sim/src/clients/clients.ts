@@ -19,7 +19,7 @@ import { anonymous } from "@quorate/member";
 
 /** An operation that has no result yet. */
 interface Call {
-  readonly client: Client;
+  readonly client: SimClient;
   readonly request: HistoryRequest;
   readonly id: number;
   /** The process that received the request. When it ends, the client loses its connection. */
@@ -41,7 +41,7 @@ export class Clients {
   refused = 0;
   unknown = 0;
   running = true;
-  readonly #clients: Client[] = [];
+  readonly #clients: SimClient[] = [];
   readonly #calls: Set<Call> = new Set();
   /**
    * Responses wait here until the end of the event that produced them. Only then does the model contain the committed
@@ -58,7 +58,7 @@ export class Clients {
 
   start(count: number): void {
     for (let i = 0; i < count; i++) {
-      const client = new Client(this, `c${i + 1}`);
+      const client = new SimClient(this, `c${i + 1}`);
       this.#clients.push(client);
       client.later();
     }
@@ -76,7 +76,7 @@ export class Clients {
   }
 
   /** Sends a request to a node. Returns undefined when no member runs there. */
-  begin(client: Client, node: SimNode, request: HistoryRequest): Call | undefined {
+  begin(client: SimClient, node: SimNode, request: HistoryRequest): Call | undefined {
     const { member, process } = node;
     if (member === undefined || process === undefined) return undefined;
     const { world } = this;
@@ -216,7 +216,7 @@ export class Clients {
 }
 
 /** A client that sends one request at a time. It changes to another member when it gets no response. */
-export class Client {
+export class SimClient {
   readonly name: string;
   readonly #clients: Clients;
   readonly #random: RandomStream;

@@ -3,7 +3,7 @@ import { decodeKeyValue } from "@quorate/mvcc";
 import type { EventBatch, WatchChannel, HubWatcher, EncodedEvent, WatchSink, WatchSpec } from "@quorate/watch";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
-import { keyText, type KeyValueModel } from "../invariants/key-value-model.ts";
+import { modelKeyOf, type KeyValueModel } from "../invariants/key-value-model.ts";
 import type { SimNode } from "../machine/node.ts";
 import { check } from "../invariants/violation.ts";
 import type { World } from "../world.ts";
@@ -250,9 +250,9 @@ class WatchClient implements WatchSink {
 
   #checkPrevious(model: KeyValueModel, { key, revision, previous }: EncodedEvent): void {
     const before = model.at(key, revision - 1);
-    const told = previous === undefined ? undefined : keyText(decodeKeyValue(previous).value);
+    const told = previous === undefined ? undefined : modelKeyOf(decodeKeyValue(previous).value);
     const existed = before !== undefined && before.version > 0;
-    const due = existed ? keyText(before.value) : undefined;
+    const due = existed ? modelKeyOf(before.value) : undefined;
     const mayMiss = revision - 1 < model.compactRevision;
     check(
       told === due || (told === undefined && mayMiss),

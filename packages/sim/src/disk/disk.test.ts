@@ -7,12 +7,12 @@ import type { Directory } from "./directory-tree.ts";
 import { DiskPort } from "./disk-port.ts";
 import { drive } from "../time/drive.ts";
 import { FilePages } from "./file-pages.ts";
-import { Scheduler, SimProcess } from "../time/scheduler.ts";
+import { EventScheduler, SimProcess } from "../time/scheduler.ts";
 
 const fast = { syncUs: 1, syncJitterUs: 0 };
 
 /** Runs the events of a scheduler as soon as they are added. */
-function runAlways(scheduler: Scheduler): () => void {
+function runAlways(scheduler: EventScheduler): () => void {
   const timer = setInterval(() => {
     while (scheduler.step());
   }, 1);
@@ -20,7 +20,7 @@ function runAlways(scheduler: Scheduler): () => void {
 }
 
 describeDisk("the simulated disk", () => {
-  const scheduler = new Scheduler();
+  const scheduler = new EventScheduler();
   const stop = runAlways(scheduler);
   const disk = new DiskPort(new SimDisk(scheduler, new RandomStream(1, "disk"), fast), new SimProcess(0), () => 0);
   disk.makeDirectory("/under/test");
@@ -29,7 +29,7 @@ describeDisk("the simulated disk", () => {
 
 /** Returns a disk after `write` has used it and its process has ended. */
 async function withFile(write: (port: DiskPort, disk: SimDisk) => Promise<void>): Promise<SimDisk> {
-  const scheduler = new Scheduler();
+  const scheduler = new EventScheduler();
   const disk = new SimDisk(scheduler, new RandomStream(7, "disk"), fast);
   const process = new SimProcess(0);
   let done = false;

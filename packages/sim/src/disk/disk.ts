@@ -1,7 +1,7 @@
 import { DiskError } from "@quorate/base";
 import type { RandomStream } from "../time/random-stream.ts";
 import { Directory, Inode, DirectoryTree, overwritten } from "./directory-tree.ts";
-import { EventKind, type Scheduler, type SimProcess } from "../time/scheduler.ts";
+import { EventKind, type EventScheduler, type SimProcess } from "../time/scheduler.ts";
 
 /** A process used its disk after it had ended. The error stops the rest of its code. */
 export class DeadProcessError extends Error {
@@ -99,7 +99,7 @@ const writeUs = 50;
 export class SimDisk {
   readonly names: DirectoryTree = new DirectoryTree();
   readonly faults: DiskFaults = noDiskFaults();
-  readonly scheduler: Scheduler;
+  readonly scheduler: EventScheduler;
   readonly random: RandomStream;
   watcher: DiskWatcher | undefined;
   /** Called before the operation at which `stepsLeft` reaches 0. */
@@ -113,7 +113,7 @@ export class SimDisk {
   #ignoresReadFaults = false;
   #slowSyncsEndUs = 0;
 
-  constructor(scheduler: Scheduler, random: RandomStream, speed: DiskSpeed) {
+  constructor(scheduler: EventScheduler, random: RandomStream, speed: DiskSpeed) {
     this.scheduler = scheduler;
     this.random = random;
     this.#speed = speed;

@@ -5,7 +5,7 @@ import type { InitialCluster } from "../machine/node-state.ts";
 import type { FaultKind } from "../plan.ts";
 import { EventKind } from "../time/scheduler.ts";
 import { backupOf, restoredImage } from "./backups.ts";
-import { type FaultAction, type FaultContext, type InjectedFault, namesOf } from "./fault-context.ts";
+import { type FaultAction, type FaultContext, type InjectedFault, nodeNames } from "./fault-context.ts";
 
 type Disaster = Extract<
   FaultKind,
@@ -36,7 +36,7 @@ function keepAway(context: FaultContext, nodes: readonly SimNode[], us: number):
   const { world, random } = context;
   if (nodes.length === 0) return;
   const isDown = random.chance(600);
-  world.note(`${namesOf(nodes)} ${isDown ? "down" : "cut off"} for ${us / 1000} ms`);
+  world.note(`${nodeNames(nodes)} ${isDown ? "down" : "cut off"} for ${us / 1000} ms`);
   if (isDown) {
     for (const node of nodes) world.keepDown(node, us);
     return;
@@ -70,12 +70,12 @@ function disaster(context: FaultContext, victims: readonly SimNode[], strike: ()
     const afterUs = random.between(2_000_000, 9_000_000);
     if (isAimed && random.chance(650)) keepAway(context, others, afterUs);
     else if (lagging.length > 0 && others.length > 0 && random.chance(700)) {
-      context.world.note(`${namesOf(others)} cut off from ${namesOf(lagging)} for ${afterUs / 1000} ms`);
+      context.world.note(`${nodeNames(others)} cut off from ${nodeNames(lagging)} for ${afterUs / 1000} ms`);
       cutApart(context, others, lagging, afterUs);
     }
     strike();
   });
-  return { text: `${namesOf(victims)} in ${beforeUs / 1000} ms` };
+  return { text: `${nodeNames(victims)} in ${beforeUs / 1000} ms` };
 }
 
 const wipe: FaultAction = (context) => {
@@ -202,7 +202,7 @@ const wrongUpdate: FaultAction = (context) => {
       operators.follow(`update ${node.name} to ${url} at ${member.options.name}`, member.changes.update(id, [url]));
     });
   }
-  return { text: namesOf(victims) };
+  return { text: nodeNames(victims) };
 };
 
 export const disasterActions: Readonly<Record<Disaster, FaultAction>> = {

@@ -1,7 +1,7 @@
 import { MessageType } from "@quorate/raft";
 import { disasterActions } from "./disaster-actions.ts";
 import { diskFaultActions } from "./disk-fault-actions.ts";
-import { type FaultAction, type InjectedFault, type FaultContext, namesOf } from "./fault-context.ts";
+import { type FaultAction, type InjectedFault, type FaultContext, nodeNames } from "./fault-context.ts";
 import type { Link } from "../network/link.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { FaultKind } from "../plan.ts";
@@ -53,7 +53,7 @@ function hold(node: SimNode, us: number, nowUs: number): void {
 
 function power(context: FaultContext, nodes: readonly SimNode[]): InjectedFault {
   for (const node of nodes) node.losePower(context.world.drawCrashMode(context.random));
-  return { text: namesOf(nodes) };
+  return { text: nodeNames(nodes) };
 }
 
 const crashMessages = [
@@ -73,7 +73,7 @@ export const faultActions: Readonly<Record<FaultKind, FaultAction>> = {
   powerAll: (context) => power(context, context.running),
   killAll: ({ running }) => {
     for (const node of running) node.kill();
-    return { text: namesOf(running) };
+    return { text: nodeNames(running) };
   },
   crashAtStep: ({ victim, random, world }) => {
     const steps = random.between(1, 30);
@@ -87,7 +87,7 @@ export const faultActions: Readonly<Record<FaultKind, FaultAction>> = {
     onLinks(context.world, between([context.victim], others(context)), cut, uncut, context.victim.name),
   split: (context) => {
     const { left, right } = split(context);
-    return onLinks(context.world, between(left, right), cut, uncut, `${namesOf(left)} | ${namesOf(right)}`);
+    return onLinks(context.world, between(left, right), cut, uncut, `${nodeNames(left)} | ${nodeNames(right)}`);
   },
   oneWay: (context) => {
     const { random, victim, world } = context;
@@ -115,7 +115,7 @@ export const faultActions: Readonly<Record<FaultKind, FaultAction>> = {
       left.filter((node) => node !== victim),
       right.filter((node) => node !== victim),
     );
-    return onLinks(context.world, apart, cut, uncut, `${victim.name} sees ${namesOf(left)} | ${namesOf(right)}`);
+    return onLinks(context.world, apart, cut, uncut, `${victim.name} sees ${nodeNames(left)} | ${nodeNames(right)}`);
   },
   halfOpen: (context) =>
     onLinks(
@@ -221,7 +221,7 @@ export const faultActions: Readonly<Record<FaultKind, FaultAction>> = {
     const ms = random.pick([3_600_000, -3_600_000, 315_360_000_000, -315_360_000_000, 5000, -5000]);
     const struck = random.chance(300) ? running : [random.pick(running)];
     for (const node of struck) node.time.jump(ms);
-    return { text: `${namesOf(struck)} by ${ms / 1000} s` };
+    return { text: `${nodeNames(struck)} by ${ms / 1000} s` };
   },
   drift: ({ victim, random }) => {
     const ppm = random.pick([-100_000, 100_000]);

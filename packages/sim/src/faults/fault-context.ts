@@ -23,4 +23,4 @@ export interface InjectedFault {
 /** Starts a fault of one kind. Returns undefined when it is not possible now. */
 export type FaultAction = (context: FaultContext) => InjectedFault | undefined;
 
-export const namesOf = (nodes: readonly SimNode[]): string => nodes.map(({ name }) => name).join(" ");
+export const nodeNames = (nodes: readonly SimNode[]): string => nodes.map(({ name }) => name).join(" ");

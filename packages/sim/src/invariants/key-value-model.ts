@@ -39,13 +39,13 @@ export interface ModelChange {
 }
 
 /** Returns a key as text with one character per byte, so that text and bytes have the same order. */
-export function keyText(bytes: Uint8Array): string {
+export function modelKeyOf(bytes: Uint8Array): string {
   let text = "";
   for (let i = 0; i < bytes.length; i++) text += String.fromCharCode(bytes[i] as number);
   return text;
 }
 
-/** The inverse of {@link keyText}. */
+/** The inverse of {@link modelKeyOf}. */
 export const keyBytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0));
 
 interface Effect {
@@ -184,7 +184,7 @@ export class KeyValueModel {
   }
 
   #canPut({ key, lease, ignoreLease }: PutRequest): boolean {
-    if (ignoreLease && (this.at(keyText(key), this.revision)?.version ?? 0) === 0) return false;
+    if (ignoreLease && (this.at(modelKeyOf(key), this.revision)?.version ?? 0) === 0) return false;
     return lease === noLease || this.leases.has(lease);
   }
 
@@ -219,11 +219,11 @@ export class KeyValueModel {
   }
 
   #put(request: PutRequest, revision: number): void {
-    const key = keyText(request.key);
+    const key = modelKeyOf(request.key);
     const before = this.at(key, revision);
     const isNew = before === undefined || before.version === 0;
     const value = request.ignoreValue && before !== undefined ? before.value : request.value;
-    const text = keyText(request.value);
+    const text = modelKeyOf(request.value);
     this.values.set(text, (this.values.get(text) ?? 0) + 1);
     const lease = request.ignoreLease && before !== undefined ? before.lease : request.lease;
     this.#attach(key, lease);
@@ -237,7 +237,7 @@ export class KeyValueModel {
   }
 
   #delete(request: DeleteRangeRequest, revision: number): number {
-    const found = this.range(keyText(request.key), keyText(request.rangeEnd), revision);
+    const found = this.range(modelKeyOf(request.key), modelKeyOf(request.rangeEnd), revision);
     for (const { key } of found) this.#remove(key, revision);
     return found.length;
   }
@@ -265,7 +265,7 @@ export class KeyValueModel {
 
   /** All keys of the compared range must satisfy the comparison. An empty range is compared like a missing key. */
   #holds(compare: Compare): boolean {
-    const found = this.range(keyText(compare.key), keyText(compare.rangeEnd), this.revision);
+    const found = this.range(modelKeyOf(compare.key), modelKeyOf(compare.rangeEnd), this.revision);
     if (found.length === 0) return holdsFor(compare, undefined);
     return found.every(({ version }) => holdsFor(compare, version));
   }

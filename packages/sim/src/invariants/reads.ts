@@ -1,6 +1,6 @@
 import { equalBytes } from "@quorate/base";
 import { decodeKeyValue } from "@quorate/mvcc";
-import { type KeyValueModel, keyText } from "./key-value-model.ts";
+import { type KeyValueModel, modelKeyOf } from "./key-value-model.ts";
 import { check } from "./violation.ts";
 
 /** A range request with its response. */
@@ -42,13 +42,13 @@ export class Reads {
       const want = expected[i];
       const same =
         want !== undefined &&
-        keyText(kv.key) === want.key &&
+        modelKeyOf(kv.key) === want.key &&
         kv.modRevision === want.version.modRevision &&
         kv.createRevision === want.version.createRevision &&
         kv.version === want.version.version &&
         kv.lease === want.version.lease &&
         equalBytes(kv.value, want.version.value);
-      check(same, "I13", () => `a read of ${from} at ${revision} gives another state of ${keyText(kv.key)}`);
+      check(same, "I13", () => `a read of ${from} at ${revision} gives another state of ${modelKeyOf(kv.key)}`);
     }
   }
 }

@@ -2,7 +2,7 @@ import { equalBytes, type LogIndex, utf8Encode } from "@quorate/base";
 import { decodeKeyValue, type MvccStore } from "@quorate/mvcc";
 import type { GlobalLog } from "./global-log.ts";
 import type { MemberLog } from "../machine/member-log.ts";
-import { type KeyValueModel, keyText } from "./key-value-model.ts";
+import { type KeyValueModel, modelKeyOf } from "./key-value-model.ts";
 import { check, type CheckId } from "./violation.ts";
 
 /** Number of entries between two checks of an earlier revision. */
@@ -110,13 +110,13 @@ export class StateMachineSafety {
       const want = expected[i];
       const same =
         want !== undefined &&
-        keyText(kv.key) === want.key &&
+        modelKeyOf(kv.key) === want.key &&
         kv.modRevision === want.version.modRevision &&
         kv.createRevision === want.version.createRevision &&
         kv.version === want.version.version &&
         kv.lease === want.version.lease &&
         equalBytes(kv.value, want.version.value);
-      check(same, invariant, () => `${name} has another state of key ${keyText(kv.key)} at revision ${revision}`);
+      check(same, invariant, () => `${name} has another state of key ${modelKeyOf(kv.key)} at revision ${revision}`);
     }
   }
 }

@@ -27,10 +27,10 @@ import type { GlobalLog } from "../invariants/global-log.ts";
 import { directoryFor } from "../network/cluster-directory.ts";
 import type { Host } from "../network/host.ts";
 import { type Network, NodeLink } from "../network/network.ts";
-import { lineOf, type Plan } from "../plan.ts";
+import { lineOf, type RunPlan } from "../plan.ts";
 import { type LoopSpeed, MachineTime, ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
-import { type Scheduler, SimProcess } from "../time/scheduler.ts";
+import { type EventScheduler, SimProcess } from "../time/scheduler.ts";
 import { type LogReader, MemberLog } from "./member-log.ts";
 import type { CrashAtSend, DiskImage, DownReason, InitialCluster } from "./node-state.ts";
 import { waitingPortsOf } from "./peers.ts";
@@ -58,8 +58,8 @@ export interface LogReaders {
 
 /** What a node uses of its world. */
 export interface NodeWorld {
-  readonly plan: Plan;
-  readonly scheduler: Scheduler;
+  readonly plan: RunPlan;
+  readonly scheduler: EventScheduler;
   readonly network: Network;
   readonly globalLog: GlobalLog;
   readonly watcher: NodeWatcher;

@@ -1,4 +1,4 @@
-import type { Scheduler } from "../time/scheduler.ts";
+import type { EventScheduler } from "../time/scheduler.ts";
 
 /** The link from one machine to another, with its faults. All of them can change at any time. */
 export class Link {
@@ -19,12 +19,12 @@ export class Link {
   repairedUs = 0;
   /** Number of the connection. Messages of earlier connections are lost. */
   connection = 0;
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: EventScheduler;
   /** Arrival time of the last message in each stream. Appends have their own stream. */
   readonly #lastUs: [number, number] = [0, 0];
   #busyUntilUs = 0;
 
-  constructor(scheduler: Scheduler) {
+  constructor(scheduler: EventScheduler) {
     this.#scheduler = scheduler;
   }
 

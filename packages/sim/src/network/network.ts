@@ -4,7 +4,7 @@ import { decodeMessage, encodeMessage, type Message, MessageType } from "@quorat
 import type { RandomStream } from "../time/random-stream.ts";
 import { DeadProcessError } from "../disk/disk.ts";
 import type { Host, MessageWatcher } from "./host.ts";
-import { EventKind, type Scheduler, type SimProcess } from "../time/scheduler.ts";
+import { EventKind, type EventScheduler, type SimProcess } from "../time/scheduler.ts";
 import { Link } from "./link.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
 
@@ -25,7 +25,7 @@ interface SentMessage {
 }
 
 export class Network {
-  readonly scheduler: Scheduler;
+  readonly scheduler: EventScheduler;
   readonly random: RandomStream;
   readonly hosts: Map<string, Host> = new Map();
   watcher: MessageWatcher | undefined;
@@ -43,7 +43,7 @@ export class Network {
   readonly #jitterUs: number;
   readonly #links: (Link | undefined)[][] = [];
 
-  constructor(scheduler: Scheduler, random: RandomStream, latencyUs: number, jitterUs: number) {
+  constructor(scheduler: EventScheduler, random: RandomStream, latencyUs: number, jitterUs: number) {
     this.scheduler = scheduler;
     this.random = random;
     this.#latencyUs = latencyUs;

@@ -2,12 +2,12 @@ import { type DatabaseSink, emptyBytes, type MemberId } from "@quorate/base";
 import type { OutgoingDatabase } from "@quorate/member";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
 import type { Host } from "./host.ts";
-import { EventKind, type Scheduler, type SimProcess } from "../time/scheduler.ts";
+import { EventKind, type EventScheduler, type SimProcess } from "../time/scheduler.ts";
 import type { Link } from "./link.ts";
 
 /** The part of the network that a transfer uses. */
 interface Carrier {
-  readonly scheduler: Scheduler;
+  readonly scheduler: EventScheduler;
   link(from: Host, to: Host): Link;
   travelUs(link: Link): number;
 }

@@ -6,7 +6,7 @@ import { Violation } from "../invariants/violation.ts";
 import type { World } from "../world.ts";
 
 /** Maintenance of single members: defragments databases, and compares hashes between members. */
-export class Maintenance {
+export class MaintenanceOperator {
   running = true;
   readonly #world: World;
   readonly #random: RandomStream;

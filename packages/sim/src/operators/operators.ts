@@ -4,7 +4,7 @@ import { RandomStream } from "../time/random-stream.ts";
 import { EventKind } from "../time/scheduler.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { OperatorKind } from "../plan.ts";
-import { Maintenance } from "./maintenance.ts";
+import { MaintenanceOperator } from "./maintenance.ts";
 import { Reconfigurations } from "./reconfigurations.ts";
 import type { World } from "../world.ts";
 
@@ -26,7 +26,7 @@ export class Operators {
   readonly #joining: Set<SimNode> = new Set();
   /** Members whose disk is lost. Operators remove them. */
   readonly #lost: Map<SimNode, MemberId> = new Map();
-  readonly #maintenance: Maintenance;
+  readonly #maintenance: MaintenanceOperator;
   readonly #reconfigurations: Reconfigurations;
   #removingUntilUs = 0;
   #asked = 0;
@@ -34,7 +34,7 @@ export class Operators {
   constructor(world: World) {
     this.world = world;
     this.#random = new RandomStream(world.plan.seed, "operators");
-    this.#maintenance = new Maintenance(world);
+    this.#maintenance = new MaintenanceOperator(world);
     this.#reconfigurations = new Reconfigurations(world, this);
   }
 

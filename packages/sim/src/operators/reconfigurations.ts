@@ -26,10 +26,10 @@ const membersMax = 7;
 const waitTimeoutMs = 8000;
 
 /** The phases of an operation, as the state of a member shows them. */
-export type Phase = "stored" | "learners" | "joint" | "left" | "ending";
-export const phases: readonly Phase[] = ["stored", "learners", "joint", "left", "ending"];
+export type OperationPhase = "stored" | "learners" | "joint" | "left" | "ending";
+export const operationPhases: readonly OperationPhase[] = ["stored", "learners", "joint", "left", "ending"];
 
-export function phaseAt({ operations, machine: { membership } }: Member): Phase | undefined {
+export function phaseAt({ operations, machine: { membership } }: Member): OperationPhase | undefined {
   const { running } = operations;
   const edits = running?.plan?.edits ?? [];
   if (running === undefined) return undefined;
@@ -57,7 +57,7 @@ export class Reconfigurations {
   readonly #random: RandomStream;
   readonly #outcomes: OperationOutcomes = new OperationOutcomes();
   readonly #checked: WeakMap<Member, { readonly changes: number; readonly joint: unknown }> = new WeakMap();
-  #crashIn: Phase | undefined;
+  #crashIn: OperationPhase | undefined;
   #count = 0;
 
   constructor(world: World, host: ReconfigurationHost) {
@@ -99,7 +99,7 @@ export class Reconfigurations {
     if (edits.length === 0) return;
     this.#count += 1;
     const request = { ...newApplyRequest(), id: `op${this.#count}`, edits, allowLowerTolerance: true, waitTimeoutMs };
-    if (this.#world.plan.faults.length > 0 && random.chance(600)) this.#crashIn = random.pick(phases);
+    if (this.#world.plan.faults.length > 0 && random.chance(600)) this.#crashIn = random.pick(operationPhases);
     this.#apply(member, request);
     if (random.chance(400)) this.#atAnyMember(3_000_000, (other) => this.#apply(other, request));
     if (random.chance(300)) {

@@ -35,7 +35,7 @@ const slowElectionsUs = 65_000_000;
  *
  * The operator never touches a member that only has an older copy. It must catch up by itself.
  */
-export class Recovery {
+export class RecoveryOperator {
   readonly #world: World;
   readonly #operators: Operators;
   readonly #onDone: () => void;

@@ -5,7 +5,7 @@ import type { CheckId } from "../invariants/violation.ts";
 import type { ScenarioCluster } from "./scenario-cluster.ts";
 
 /** Returns "done", or the error message of a change of members. */
-export async function outcomeOf(change: Promise<unknown>): Promise<string> {
+export async function changeOutcomeText(change: Promise<unknown>): Promise<string> {
   return await change.then(
     () => "done",
     (error: unknown) => errorText(error),

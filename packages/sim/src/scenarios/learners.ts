@@ -1,5 +1,5 @@
 /** Learners: M16, M18, M19, M21, M22. Replacement of all members: M43. */
-import { expectSameMembers, outcomeOf } from "./expectations.ts";
+import { expectSameMembers, changeOutcomeText } from "./expectations.ts";
 import { join } from "./join.ts";
 import type { Scenario } from "./scenario-cluster.ts";
 
@@ -60,7 +60,7 @@ const wipedLearner: Scenario = {
     await cluster.converged();
     const id = cluster.id("m4");
     cluster.wipe("m4");
-    await outcomeOf(cluster.member(leader).changes.promote(id));
+    await changeOutcomeText(cluster.member(leader).changes.promote(id));
     const node = cluster.node("m4");
     node.boot();
     await cluster.until("m4 to be refused", () => node.downReason === "refused");
@@ -82,9 +82,9 @@ const promoteRace: Scenario = {
     const [a, b] = cluster.others(leader, "m4") as [string, string];
     const id = cluster.id("m4");
     const outcomes = await Promise.all([
-      outcomeOf(cluster.member(a).changes.promote(id)),
-      outcomeOf(cluster.member(b).changes.promote(id)),
-      outcomeOf(cluster.member(leader).changes.remove(id)),
+      changeOutcomeText(cluster.member(a).changes.promote(id)),
+      changeOutcomeText(cluster.member(b).changes.promote(id)),
+      changeOutcomeText(cluster.member(leader).changes.remove(id)),
     ]);
     await cluster.wait(3_000);
     await expectSameMembers(cluster);

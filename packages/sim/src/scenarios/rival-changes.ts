@@ -1,6 +1,6 @@
 /** Concurrent changes of members: M01 to M03, M07 to M09. */
 import type { Member } from "@quorate/member";
-import { expectSameMembers, withoutStrictChecks, outcomeOf, peerUrlsOf } from "./expectations.ts";
+import { expectSameMembers, withoutStrictChecks, changeOutcomeText, peerUrlsOf } from "./expectations.ts";
 import type { Scenario, ScenarioCluster } from "./scenario-cluster.ts";
 
 /**
@@ -15,10 +15,10 @@ async function rivalLeaders(
   const [one] = await cluster.readyForChanges();
   await cluster.mustPut("a", "1");
   cluster.isolate(one);
-  const lonely = outcomeOf(first(cluster.member(one)));
+  const lonely = changeOutcomeText(first(cluster.member(one)));
   const two = await cluster.anotherLeader(one);
   await cluster.mustPut("b", "2");
-  await outcomeOf(second(cluster.member(two)));
+  await changeOutcomeText(second(cluster.member(two)));
   await cluster.mustPut("c", "3");
   // The first leader cannot replace what the others have committed.
   cluster.heal();
@@ -93,9 +93,9 @@ const twoAtOnce: Scenario = {
   options: withoutStrictChecks,
   run: async (cluster) => {
     const [leader, a, b] = await cluster.ready();
-    const first = outcomeOf(cluster.member(a).changes.add(peerUrlsOf("m4"), true));
+    const first = changeOutcomeText(cluster.member(a).changes.add(peerUrlsOf("m4"), true));
     await cluster.wait(1);
-    const second = outcomeOf(cluster.member(b).changes.add(peerUrlsOf("m5"), true));
+    const second = changeOutcomeText(cluster.member(b).changes.add(peerUrlsOf("m5"), true));
     const outcomes = [await first, await second];
     await expectSameMembers(cluster);
     const added = cluster.member(leader).machine.membership.list().length - 3;
@@ -113,9 +113,9 @@ const sameAdditionTwice: Scenario = {
   run: async (cluster) => {
     const [leader] = await cluster.ready();
     cluster.isolate(leader);
-    const lost = outcomeOf(cluster.member(leader).changes.add(peerUrlsOf("m4"), true));
+    const lost = changeOutcomeText(cluster.member(leader).changes.add(peerUrlsOf("m4"), true));
     const second = await cluster.anotherLeader(leader);
-    const again = outcomeOf(cluster.member(second).changes.add(peerUrlsOf("m4"), true));
+    const again = changeOutcomeText(cluster.member(second).changes.add(peerUrlsOf("m4"), true));
     cluster.heal();
     await again;
     await lost;
@@ -134,8 +134,8 @@ const judgedAtApply: Scenario = {
   run: async (cluster) => {
     const [, a, b] = await cluster.ready();
     const outcomes = await Promise.all([
-      outcomeOf(cluster.member(a).changes.add(peerUrlsOf("m4"), true)),
-      outcomeOf(cluster.member(b).changes.add(peerUrlsOf("m4"), true)),
+      changeOutcomeText(cluster.member(a).changes.add(peerUrlsOf("m4"), true)),
+      changeOutcomeText(cluster.member(b).changes.add(peerUrlsOf("m4"), true)),
     ]);
     await expectSameMembers(cluster);
     cluster.expect(outcomes.filter((outcome) => outcome === "done").length === 1, "M09", outcomes.join(" | "));

@@ -9,7 +9,7 @@ import type { Link } from "../network/link.ts";
 import { withOperationNumber } from "../clients/operation-number.ts";
 import type { SimNode } from "../machine/node.ts";
 import { Operators } from "../operators/operators.ts";
-import { drawPlan, type Plan } from "../plan.ts";
+import { drawPlan, type RunPlan } from "../plan.ts";
 import { proposalOf } from "../clients/requests.ts";
 import type { Steppable } from "../seed-run.ts";
 import { check, type CheckId, Violation } from "../invariants/violation.ts";
@@ -27,7 +27,7 @@ export interface Scenario {
   readonly title: string;
   readonly members: number;
   /** Values that override those of the plan. */
-  readonly plan?: Partial<Plan>;
+  readonly plan?: Partial<RunPlan>;
   readonly options?: WorldOptions;
   /** ID of a check that must fail, for scenarios that show the consequences of rules that Quorate does not follow. */
   readonly finding?: string;
@@ -60,7 +60,7 @@ export class ScenarioCluster implements Steppable {
   /** @param onLogLine receives the log lines of the members. */
   constructor(scenario: Scenario, seed: number, onLogLine?: (line: string) => void) {
     const drawn = drawPlan({ seed, members: scenario.members, kinds: [] });
-    const quietPlan: Partial<Plan> = {
+    const quietPlan: Partial<RunPlan> = {
       operators: [],
       memberAddPolicy: "learner-first",
       rejoin: false,

@@ -1,4 +1,4 @@
-import { EventKind, type Scheduler } from "../time/scheduler.ts";
+import { EventKind, type EventScheduler } from "../time/scheduler.ts";
 import { Violation } from "../invariants/violation.ts";
 
 /** A condition that a scenario waits for. */
@@ -12,10 +12,10 @@ interface Wait {
 
 /** Waits in virtual time. */
 export class Waits {
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: EventScheduler;
   #waits: Wait[] = [];
 
-  constructor(scheduler: Scheduler) {
+  constructor(scheduler: EventScheduler) {
     this.#scheduler = scheduler;
   }
 

@@ -15,7 +15,7 @@ import { ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { SimProcess } from "../time/scheduler.ts";
 import type { Judge } from "./judge.ts";
-import type { Machine } from "./machine.ts";
+import type { StoryMachine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
 const timeoutMs = 4000;
@@ -23,13 +23,13 @@ const timeoutMs = 4000;
 const patienceMs = 12_000;
 
 export interface CommandRun {
-  readonly seedPeers: readonly Machine[];
+  readonly seedPeers: readonly StoryMachine[];
   /** Where the command runs. Default: the workstation. */
-  readonly on?: Machine;
+  readonly on?: StoryMachine;
   /** Runs while the operator reads the first plan. */
   readonly meanwhile?: (() => Promise<unknown>) | undefined;
   /** For `--without`. */
-  readonly without?: readonly Machine[];
+  readonly without?: readonly StoryMachine[];
   /** The command is killed when it has sent this number of requests that change a machine. */
   readonly cut?: number | undefined;
 }
@@ -72,7 +72,7 @@ async function run(
   return hasSucceeded;
 }
 
-export function init(site: Site, how: CommandRun, bytes?: Buffer): Promise<boolean> {
+export function simulateInit(site: Site, how: CommandRun, bytes?: Buffer): Promise<boolean> {
   const backup: InitBackup | undefined = bytes && {
     file: { size: () => bytes.length, readAt: (target, position) => bytes.copy(target, 0, position) },
     // As with the clock, a later restore begins at a higher revision.
@@ -83,7 +83,7 @@ export function init(site: Site, how: CommandRun, bytes?: Buffer): Promise<boole
 }
 
 /** @param onPlan called when the operator confirms the plan. */
-export function recover(site: Site, how: CommandRun, onPlan: () => void = () => undefined): Promise<boolean> {
+export function simulateRecover(site: Site, how: CommandRun, onPlan: () => void = () => undefined): Promise<boolean> {
   return run(site, how, async (ports) => {
     const plan = await planRecovery(ports, timeoutMs);
     site.note(`  recover: ${plan.kind} from ${plan.from.handshake.name}`);
@@ -94,7 +94,7 @@ export function recover(site: Site, how: CommandRun, onPlan: () => void = () => 
 }
 
 /** @param member as `--keep` takes it. */
-export function keep(site: Site, judge: Judge, how: CommandRun, member: string): Promise<boolean> {
+export function simulateKeep(site: Site, judge: Judge, how: CommandRun, member: string): Promise<boolean> {
   const agree = async ({ kept, leaving, recovery }: Choice, isRepeated: boolean): Promise<void> => {
     const keys = leaving.flatMap(({ divergentWrites }) => divergentWrites?.keys ?? []);
     site.note(

@@ -3,7 +3,7 @@ import type { RestorePorts } from "@quorate/member";
 import { decodeEntry } from "@quorate/raft";
 import { readRecords, RecordType, type WalRecord } from "@quorate/wal";
 import type { Judge } from "./judge.ts";
-import { type Machine, newPast } from "./machine.ts";
+import { type StoryMachine, newPast } from "./machine.ts";
 import type { Site } from "./site.ts";
 import type { DamageKind } from "./story.ts";
 import { paths, readFile, toolOn, writeFile } from "./tools.ts";
@@ -15,7 +15,7 @@ function entriesOf({ disk }: RestorePorts): WalRecord[] {
 }
 
 /** A member that got a snapshot, or was restored, needs its database. */
-function hasWholeLog(tool: RestorePorts, machine: Machine): boolean {
+function hasWholeLog(tool: RestorePorts, machine: StoryMachine): boolean {
   const indexes = new Set(entriesOf(tool).map(({ data }) => decodeEntry(data).index));
   const origin = machine.member?.machine.own.lineage.spans[0]?.mark;
   return origin === 0 && indexes.size === machine.member?.raftStatus().lastIndex;
@@ -40,7 +40,7 @@ export async function damage(
   kind: DamageKind,
   site: Site,
   judge: Judge,
-  machines: readonly Machine[],
+  machines: readonly StoryMachine[],
 ): Promise<boolean> {
   await site.settle();
   await judge.write();

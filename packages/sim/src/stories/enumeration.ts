@@ -1,5 +1,5 @@
 /** Lists all stories of a length. Of stories that differ only in the names of equal machines, it lists one. */
-import { type Beginning, beginnings, damageKinds, type Step, type StepKind, type Story } from "./story.ts";
+import { type Beginning, beginnings, damageKinds, type StoryStep, type StepKind, type Story } from "./story.ts";
 
 /** What an operator knows about the machines without looking at them. */
 interface Inventory {
@@ -48,7 +48,7 @@ function waysOf(copy: number, isNewest: boolean): StepKind[] {
   return [isNewest ? "overwrite" : "put-back"];
 }
 
-function stepsAt(machine: string, { copies }: Inventory): Step[] {
+function stepsAt(machine: string, { copies }: Inventory): StoryStep[] {
   const machines = [machine];
   const own = copies.get(machine) ?? [];
   return [
@@ -61,8 +61,8 @@ function stepsAt(machine: string, { copies }: Inventory): Step[] {
 const flagKinds: readonly StepKind[] = ["restore", "restore-alone", "force", "lengthen"];
 
 /** Each command also runs twice, and is interrupted just before and just after the request that decides. */
-function commandSteps(members: readonly string[]): Step[] {
-  const inAllWays = (step: Step, before: number): Step[] => [
+function commandSteps(members: readonly string[]): StoryStep[] {
+  const inAllWays = (step: StoryStep, before: number): StoryStep[] => [
     step,
     { ...step, isDoubled: true },
     { ...step, cut: before },
@@ -74,7 +74,7 @@ function commandSteps(members: readonly string[]): Step[] {
     ...(members.length > 1 ? [{ kind: "wipe", machines: members } as const] : []),
     ...inAllWays({ kind: "init", machines: members }, members.length),
     ...inAllWays({ kind: "init-from", machines: members }, 2 * members.length),
-    ...allButOne.map((machines): Step => ({ kind: "init-from", machines })),
+    ...allButOne.map((machines): StoryStep => ({ kind: "init-from", machines })),
     ...[...singles, ...allButOne].flatMap((machines) => inAllWays({ kind: "recover", machines }, machines.length)),
   ];
 }
@@ -82,19 +82,21 @@ function commandSteps(members: readonly string[]): Step[] {
 const drillKinds = ["idle-drill", "drill", "split", "split-removed"] as const;
 
 /** Faults of the network and of the surroundings, and the choice that may follow. */
-function surroundingSteps({ members, abandoned, hasSides }: Inventory): Step[] {
-  const atEach = (kinds: readonly StepKind[], names: readonly string[]): Step[] =>
+function surroundingSteps({ members, abandoned, hasSides }: Inventory): StoryStep[] {
+  const atEach = (kinds: readonly StepKind[], names: readonly string[]): StoryStep[] =>
     kinds.flatMap((kind) => names.map((name) => ({ kind, machines: [name] })));
   const choices = atEach(["keep"], hasSides ? [...members, ...abandoned] : []);
   const allButOne = members.length > 2 ? members.map((name) => without(members, name)) : [];
   return [
     ...atEach(["mount-late", "clone", "neighbour"], members),
     ...atEach([...drillKinds, "isolate", "slow", "misaddress", "namesake"], members.length > 1 ? members : []),
-    ...(members.length > 1 ? [members, ...allButOne] : []).map((machines): Step => ({ kind: "mount-late", machines })),
+    ...(members.length > 1 ? [members, ...allButOne] : []).map(
+      (machines): StoryStep => ({ kind: "mount-late", machines }),
+    ),
     { kind: "rename", machines: members },
-    ...allButOne.map((machines): Step => ({ kind: "reimage", machines })),
+    ...allButOne.map((machines): StoryStep => ({ kind: "reimage", machines })),
     ...(members.length === 3 ? [{ kind: "autoscale", machines: [] } as const] : []),
-    ...choices.flatMap((step): Step[] => [
+    ...choices.flatMap((step): StoryStep[] => [
       step,
       { ...step, isDoubled: true },
       ...[1, 2, 3, 4, 5, 6, 7].map((cut) => ({ ...step, cut })),
@@ -104,9 +106,9 @@ function surroundingSteps({ members, abandoned, hasSides }: Inventory): Step[] {
 }
 
 /** Returns the steps that can be taken with the `present` machines. */
-function stepsWith(present: readonly string[], inventory: Inventory): Step[] {
+function stepsWith(present: readonly string[], inventory: Inventory): StoryStep[] {
   const { members, abandoned, hasFullLists } = inventory;
-  const each = (kind: StepKind, groups: readonly (readonly string[])[]): Step[] =>
+  const each = (kind: StepKind, groups: readonly (readonly string[])[]): StoryStep[] =>
     groups.map((machines) => ({ kind, machines }));
   const singles = (names: readonly string[]): string[][] => names.map((name) => [name]);
   const isAnyAway = present.length < members.length;
@@ -133,13 +135,13 @@ function stepsWith(present: readonly string[], inventory: Inventory): Step[] {
 }
 
 /** Tells whether a step names equal machines in their order. Each other order tells the same story. */
-function isFirstOfItsKind({ machines, away }: Step, { equal }: Inventory): boolean {
+function isFirstOfItsKind({ machines, away }: StoryStep, { equal }: Inventory): boolean {
   return [...machines, away]
     .filter((name) => name !== undefined && equal.includes(name))
     .every((name, at) => name === equal[at]);
 }
 
-function stepsOf(inventory: Inventory): Step[] {
+function stepsOf(inventory: Inventory): StoryStep[] {
   const { members } = inventory;
   const withAway = members.flatMap((away) =>
     stepsWith(without(members, away), inventory).map((step) => ({ ...step, away })),
@@ -147,7 +149,7 @@ function stepsOf(inventory: Inventory): Step[] {
   return [...stepsWith(members, inventory), ...withAway].filter((step) => isFirstOfItsKind(step, inventory));
 }
 
-function membersAfter({ kind, machines }: Step, { members, copies }: Inventory): readonly string[] {
+function membersAfter({ kind, machines }: StoryStep, { members, copies }: Inventory): readonly string[] {
   const next = `m${copies.size + 1}`;
   const afterNext = `m${copies.size + 2}`;
   if (kind === "autoscale") return [next, afterNext, `m${copies.size + 3}`];
@@ -157,7 +159,7 @@ function membersAfter({ kind, machines }: Step, { members, copies }: Inventory):
   return kind === "force" || kind === "restore-alone" ? machines : members;
 }
 
-function inventoryAfter(step: Step, before: Inventory): Inventory {
+function inventoryAfter(step: StoryStep, before: Inventory): Inventory {
   const { kind, machines, away } = step;
   const members = membersAfter(step, before);
   const copies = new Map(before.copies);
@@ -181,7 +183,7 @@ function inventoryAfter(step: Step, before: Inventory): Inventory {
 }
 
 /** The only member, all members, or those that have the last write while one is away. */
-function damageSteps({ members }: Inventory): Step[] {
+function damageSteps({ members }: Inventory): StoryStep[] {
   const away = members.at(-1) ?? "";
   return damageKinds.flatMap((kind) => [
     { kind, machines: members },
@@ -190,7 +192,7 @@ function damageSteps({ members }: Inventory): Step[] {
 }
 
 /** Damage ends a story. It follows only the steps that change how a log begins, or which members it has. */
-function* damageSequences(inventory: Inventory, length: number): Generator<Step[]> {
+function* damageSequences(inventory: Inventory, length: number): Generator<StoryStep[]> {
   if (length === 1) {
     const ofOne =
       inventory.members.length > 1
@@ -211,7 +213,7 @@ function* damageSequences(inventory: Inventory, length: number): Generator<Step[
   }
 }
 
-function* sequences(inventory: Inventory, length: number): Generator<Step[]> {
+function* sequences(inventory: Inventory, length: number): Generator<StoryStep[]> {
   for (const step of stepsOf(inventory)) {
     const rests = length === 1 ? [[]] : sequences(inventoryAfter(step, inventory), length - 1);
     for (const rest of rests) yield [step, ...rest];
@@ -224,7 +226,7 @@ const emptyingKinds: readonly StepKind[] = ["wipe", "lengthen"];
 export function* allStories(length: number): Generator<Story> {
   // A standby differs from a spare only if the first step is about it.
   for (const steps of sequences(inventoryOf("standby", true), length)) {
-    const [{ kind, machines, cut, isDoubled }] = steps as [Step];
+    const [{ kind, machines, cut, isDoubled }] = steps as [StoryStep];
     if ([...drillKinds, "isolate", "recover"].includes(kind) && machines.join() === "m4" && !cut && !isDoubled)
       yield { beginning: "standby", line: "start", steps };
   }

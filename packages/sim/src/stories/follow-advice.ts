@@ -9,21 +9,21 @@ import {
 } from "@quorate/member";
 import { restoredFiles } from "../faults/backups.ts";
 import { check } from "../invariants/violation.ts";
-import { init, recover } from "./commands.ts";
+import { simulateInit, simulateRecover } from "./commands.ts";
 import type { Judge } from "./judge.ts";
-import { holds, type Machine, newPast } from "./machine.ts";
+import { holds, type StoryMachine, newPast } from "./machine.ts";
 import { addMember, idAt, listOf, removeMember } from "./operator.ts";
 import type { Site } from "./site.ts";
 import { empty, goneSeedPeers } from "./start-steps.ts";
 import { recordMove } from "./steps.ts";
 import { paths, readFile, toolOn, writeFile } from "./tools.ts";
 
-type Held = DirectoryHolder<DirectoryInspection & { readonly machine: Machine }>;
+type Held = DirectoryHolder<DirectoryInspection & { readonly machine: StoryMachine }>;
 
 /** Members refuse a replacement for five seconds after they have connected. */
 const rejoinMs = 15_000;
 
-const machinesOf = (holders: readonly Held[]): Machine[] => holders.map(({ directory }) => directory.machine);
+const machinesOf = (holders: readonly Held[]): StoryMachine[] => holders.map(({ directory }) => directory.machine);
 const writesOf = (holders: readonly Held[]): string[] => machinesOf(holders).flatMap(({ past }) => past.writes);
 
 async function examine(site: Site): Promise<Held[]> {
@@ -40,7 +40,7 @@ async function examine(site: Site): Promise<Held[]> {
   return holders;
 }
 
-function start(holders: readonly Held[], flags: Machine["nextStart"] = {}): void {
+function start(holders: readonly Held[], flags: StoryMachine["nextStart"] = {}): void {
   for (const machine of machinesOf(holders)) {
     machine.nextStart = { ...flags };
     machine.turnOn();
@@ -51,12 +51,12 @@ async function startAndRecover(site: Site, holders: readonly Held[]): Promise<vo
   const seedPeers = machinesOf(holders);
   start(holders);
   await site.until(() => seedPeers.every(({ isUp, isAlive }) => isUp || !isAlive));
-  await recover(site, { seedPeers });
+  await simulateRecover(site, { seedPeers });
 }
 
 async function force(site: Site, from: Held): Promise<void> {
   const { machine } = from.directory;
-  const attempt = async (flags: Machine["nextStart"]): Promise<void> => {
+  const attempt = async (flags: StoryMachine["nextStart"]): Promise<void> => {
     machine.turnOff();
     start([from], flags);
     await site.until(() => machine.isUp || !machine.isAlive);
@@ -146,8 +146,8 @@ async function executeByCommands(
   await site.settle();
   if (backup !== undefined) judge.onInit(seedPeers);
   await (backup === undefined
-    ? recover(site, { seedPeers })
-    : init(site, { seedPeers, without: goneSeedPeers(site, seedPeers) }, backup));
+    ? simulateRecover(site, { seedPeers })
+    : simulateInit(site, { seedPeers, without: goneSeedPeers(site, seedPeers) }, backup));
   await site.settle();
   for (const one of seedPeers) if (one.waiting?.reason.includes("add a member to --peers")) one.setSeedPeers(seedPeers);
   await site.until(() => seedPeers.every(({ isReady }) => isReady), rejoinMs);

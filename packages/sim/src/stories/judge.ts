@@ -2,7 +2,7 @@
 import type { MemberId } from "@quorate/base";
 import { check } from "../invariants/violation.ts";
 import { Ledger } from "./ledger.ts";
-import { holds, type Machine } from "./machine.ts";
+import { holds, type StoryMachine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
 interface Write {
@@ -13,17 +13,17 @@ interface Write {
   excuse: string | undefined;
 }
 
-const namesOf = (machines: readonly Machine[]): string => machines.map(({ name }) => name).join(", ");
+const namesOf = (machines: readonly StoryMachine[]): string => machines.map(({ name }) => name).join(", ");
 const union = <T>(a: readonly T[], b: readonly T[]): T[] => [...new Set([...a, ...b])];
 
-const endOfLog = ({ member }: Machine): number => member?.lastIndex ?? 0;
+const endOfLog = ({ member }: StoryMachine): number => member?.lastIndex ?? 0;
 
 /** The database of a follower has a write after this time. */
 const spreadMs = 20;
 
 const bootstrappedEmpty = "empty directories have bootstrapped a cluster, and met nobody before";
 
-const isLearnerForAll = ({ member: own }: Machine, members: readonly Machine[]): boolean =>
+const isLearnerForAll = ({ member: own }: StoryMachine, members: readonly StoryMachine[]): boolean =>
   members.every(({ member }) => member?.machine.membership.list().find(({ id }) => id === own?.id)?.isLearner === true);
 
 export class Judge {
@@ -32,7 +32,7 @@ export class Judge {
   readonly #site: Site;
   readonly #ledger: Ledger;
   /** The machines of other clusters, each with the ID of its member. */
-  readonly #neighbours: Map<Machine, MemberId | undefined> = new Map();
+  readonly #neighbours: Map<StoryMachine, MemberId | undefined> = new Map();
   readonly #writes: Write[] = [];
   #count = 0;
   /** The end of the longest log since a cluster has served. */
@@ -61,7 +61,7 @@ export class Judge {
   }
 
   /** From now on, this machine must stay the only member of its own cluster, with its data. @throws Violation */
-  async onNeighbour(machine: Machine): Promise<void> {
+  async onNeighbour(machine: StoryMachine): Promise<void> {
     await this.#site.put(machine, machine.name);
     this.#neighbours.set(machine, machine.member?.id);
     await this.#checkOutsiders();
@@ -83,12 +83,12 @@ export class Judge {
   }
 
   /** Tells whether empty directories have bootstrapped a cluster while this machine was away with the data. */
-  wasPassedOver({ past }: Machine): boolean {
+  wasPassedOver({ past }: StoryMachine): boolean {
     return this.#writes.some(({ key, excuse }) => excuse === bootstrappedEmpty && past.writes.includes(key));
   }
 
   /** The operator drops the writes that none of these machines has. */
-  onForced(survivors: readonly Machine[]): void {
+  onForced(survivors: readonly StoryMachine[]): void {
     this.hasForked = true;
     this.excuse(
       this.promised.filter((key) => !survivors.some(({ past }) => past.writes.includes(key))),
@@ -97,7 +97,7 @@ export class Judge {
   }
 
   /** `quorate init` may bootstrap one cluster, however often it runs at once, and only if no seed peer runs a member. */
-  onInit(seedPeers: readonly Machine[]): void {
+  onInit(seedPeers: readonly StoryMachine[]): void {
     if (seedPeers.some(({ isUp }) => isUp)) return;
     this.#bootstrapsMax = this.#site.clusterIds.size + 1;
     this.hasForked ||= this.#site.machines.some(({ past }) => past.writes.length > 0);
@@ -111,11 +111,11 @@ export class Judge {
    * @returns the machines that serve.
    * @throws Violation
    */
-  async write(spared?: Machine): Promise<Machine[]> {
+  async write(spared?: StoryMachine): Promise<StoryMachine[]> {
     const site = this.#site;
     const isIntended = site.line !== "start" || site.clusterIds.size <= this.#bootstrapsMax;
     check(isIntended, "bootstrap", () => "there is one more cluster than the operator has asked for");
-    const clusters: Machine[][] = [];
+    const clusters: StoryMachine[][] = [];
     for (const leader of site.leaders.filter((one) => one !== spared)) {
       const key = `w${++this.#count}`;
       const { member } = leader;
@@ -140,7 +140,7 @@ export class Judge {
     return clusters.flat();
   }
 
-  #onLoss(write: Write, cluster: readonly Machine[]): void {
+  #onLoss(write: Write, cluster: readonly StoryMachine[]): void {
     if (write.excuse !== undefined) return;
     write.excuse = this.#excuseFor(write.key, cluster);
     check(write.excuse !== undefined, "loss", () => `${namesOf(cluster)} serve without the write ${write.key}`);
@@ -149,13 +149,13 @@ export class Judge {
   }
 
   /** Each answer is an intended loss, or a row of "Lost and older disks" in docs/reference/known-issues.md. */
-  #excuseFor(key: string, cluster: readonly Machine[]): string | undefined {
+  #excuseFor(key: string, cluster: readonly StoryMachine[]): string | undefined {
     const { machines, members } = this.#site;
     const kinds = cluster.map(({ past }) => past.kind);
     if (kinds.includes("restored")) return "a restored backup";
     if (!members.some(({ past }) => past.writes.includes(key))) return "each member that had it has lost it";
     const holders = machines.filter(({ past }) => past.writes.includes(key));
-    const touches = (holder: Machine): boolean => cluster.some((one) => one.calls(holder) || holder.calls(one));
+    const touches = (holder: StoryMachine): boolean => cluster.some((one) => one.calls(holder) || holder.calls(one));
     if (holders.some((holder) => holder.isUp && touches(holder))) return undefined;
     // With `quorate start`, empty machines join a cluster by themselves.
     const holding = cluster.filter(({ past }) => this.#site.line !== "start" || past.kind !== "emptied");
@@ -163,7 +163,7 @@ export class Judge {
     if (kinds.every((kind) => kind === "emptied")) return bootstrappedEmpty;
     if (kinds.includes("rolled-back")) return "a rollback has left no trace";
     if (holding.length === 1) return "the directory of a single member, which nobody calls";
-    const isUnknown = (one: Machine): boolean => cluster.every(({ past }) => !past.servedWith.includes(one));
+    const isUnknown = (one: StoryMachine): boolean => cluster.every(({ past }) => !past.servedWith.includes(one));
     if (cluster.some(({ successor }) => successor !== undefined && isUnknown(successor)))
       return "nobody has met the successor";
     return this.hasForked && !holders.some((holder) => cluster.includes(holder))
@@ -172,7 +172,7 @@ export class Judge {
   }
 
   /** Notes what each directory holds, and what it can know. */
-  #look(clusters: readonly Machine[][]): void {
+  #look(clusters: readonly StoryMachine[][]): void {
     const { machines } = this.#site;
     const keys = this.#writes.map(({ key }) => key);
     for (const machine of machines) {
@@ -191,7 +191,7 @@ export class Judge {
       machine.past = { ...machine.past, heardOf };
     }
     this.#longest = clusters.length > 0 ? 0 : Math.max(this.#longest, ...machines.map(endOfLog));
-    const isNew = ({ past }: Machine): boolean => past.kind === "restored" || past.kind === "emptied";
+    const isNew = ({ past }: StoryMachine): boolean => past.kind === "restored" || past.kind === "emptied";
     for (const machine of clusters.filter((cluster) => cluster.every(isNew)).flat()) machine.outdateCopies();
     for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
   }

@@ -4,7 +4,7 @@
  */
 import type { Member, RestorePorts } from "@quorate/member";
 import { check } from "../invariants/violation.ts";
-import { holds, type Machine, valueFor } from "./machine.ts";
+import { holds, type StoryMachine, valueFor } from "./machine.ts";
 import type { Site } from "./site.ts";
 import { paths, readFile, toolOn } from "./tools.ts";
 
@@ -26,12 +26,12 @@ export class Ledger {
     for (const key of shownKeys) this.#agreed.add(key);
   }
 
-  #owedBy({ past }: Machine): string[] {
+  #owedBy({ past }: StoryMachine): string[] {
     return past.held.filter((key) => !this.#agreed.has(key));
   }
 
   /** A machine that has held a write never serves without it. @throws Violation */
-  checkCluster(leader: Member, cluster: readonly Machine[]): void {
+  checkCluster(leader: Member, cluster: readonly StoryMachine[]): void {
     for (const machine of cluster) {
       const left = this.#owedBy(machine).find((key) => !holds(leader, key));
       check(left === undefined, "left-behind", () => `${machine.name} has held ${left}, and serves without it`);

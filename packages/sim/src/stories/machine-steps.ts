@@ -1,9 +1,9 @@
 /** Steps in which the surroundings of a machine are wrong, or in which other machines with the same key appear. */
 import { check } from "../invariants/violation.ts";
-import { init } from "./commands.ts";
+import { simulateInit } from "./commands.ts";
 import { moveDirectory } from "./operator.ts";
 import { empty } from "./start-steps.ts";
-import { type Action, startMembers } from "./step-context.ts";
+import { type StepRunner, startMembers } from "./step-context.ts";
 import type { MachineKind } from "./story.ts";
 
 /** Members refuse a replacement for five seconds after they have connected, so a wrong one needs this time to show. */
@@ -14,7 +14,7 @@ const autoscaleRounds = 3;
 
 /** An outsider with the name of a member runs while that member reboots. */
 const impostor =
-  (isClone: boolean): Action =>
+  (isClone: boolean): StepRunner =>
   async (context) => {
     const { site, machine, judge } = context;
     startMembers(context);
@@ -33,7 +33,7 @@ const impostor =
     return startMembers(context);
   };
 
-export const machineActions: Readonly<Record<MachineKind, Action>> = {
+export const machineActions: Readonly<Record<MachineKind, StepRunner>> = {
   // The volumes arrive under the processes, and a playbook runs `init` just after that.
   "mount-late": async (context) => {
     const { site, machines } = context;
@@ -49,7 +49,7 @@ export const machineActions: Readonly<Record<MachineKind, Action>> = {
       machine.past = past;
       machine.turnOn();
     }
-    if (volumes.some(({ past }) => past.writes.length > 0)) await init(site, { seedPeers: machines });
+    if (volumes.some(({ past }) => past.writes.length > 0)) await simulateInit(site, { seedPeers: machines });
     return true;
   },
   // One start advertises an address that no other machine reaches.
@@ -98,9 +98,9 @@ export const machineActions: Readonly<Record<MachineKind, Action>> = {
     neighbour.setSeedPeers([machine]);
     neighbour.turnOn();
     await site.sleep(2 * site.plan.electionMs);
-    if (!(await init(site, { seedPeers: [machine] }))) {
+    if (!(await simulateInit(site, { seedPeers: [machine] }))) {
       await site.sleep(seedPeerRoundMs);
-      await init(site, { seedPeers: [machine] });
+      await simulateInit(site, { seedPeers: [machine] });
     }
     await judge.onNeighbour(neighbour);
     return true;

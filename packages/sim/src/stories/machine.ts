@@ -17,7 +17,7 @@ export interface Past {
   /** The writes of the members that ran while a process on this directory could call them. */
   readonly heardOf: readonly string[];
   /** The machines that have served together with it. */
-  readonly servedWith: readonly Machine[];
+  readonly servedWith: readonly StoryMachine[];
 }
 
 export const newPast = (kind: Past["kind"], writes: readonly string[] = []): Past => ({
@@ -39,7 +39,7 @@ export function holds(member: Member, key: string): boolean {
 }
 
 /** A machine in a story. */
-export class Machine extends SimNode {
+export class StoryMachine extends SimNode {
   /** While it is on, a supervisor restarts its member. */
   isOn = false;
   /** The operator no longer counts it as a member. */
@@ -49,7 +49,7 @@ export class Machine extends SimNode {
   /** The member whose removal the operator has asked for, whatever the answer was. */
   askedRemoval: MemberId | undefined;
   /** The machine to which its directory was copied. */
-  successor: Machine | undefined;
+  successor: StoryMachine | undefined;
   /** It has no connection to other machines. */
   isCutOff = false;
   /** The advice in its log, and the messages with which its processes have ended, since the operator last acted here. */
@@ -76,7 +76,7 @@ export class Machine extends SimNode {
   }
 
   /** Tells whether its process calls the other machine. One without a log knows only its command line. */
-  calls(other: Machine): boolean {
+  calls(other: StoryMachine): boolean {
     const urls = this.member?.machine.membership.list().map(({ peerUrls }) => peerUrls) ?? [
       ...this.initialCluster.cluster.values(),
     ];
@@ -84,7 +84,7 @@ export class Machine extends SimNode {
   }
 
   /** Gives it the line of `quorate start`. */
-  setSeedPeers(machines: readonly Machine[]): void {
+  setSeedPeers(machines: readonly StoryMachine[]): void {
     this.seedPeers = machines.map(({ url }) => url);
     this.initialCluster = { state: "existing", cluster: new Map() };
   }

@@ -2,16 +2,16 @@
 import type { MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { InitialCluster } from "../machine/node-state.ts";
-import { copyOf, type Machine } from "./machine.ts";
+import { copyOf, type StoryMachine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
 /** Members refuse some changes for five seconds after they have connected. */
 const attempts = 7;
 
-export const listOf = (machines: readonly Machine[]): InitialCluster["cluster"] =>
+export const listOf = (machines: readonly StoryMachine[]): InitialCluster["cluster"] =>
   new Map(machines.map(({ memberName, url }) => [memberName, [url]]));
 
-export const idAt = ({ machine }: Member, { url }: Machine): MemberId | undefined =>
+export const idAt = ({ machine }: Member, { url }: StoryMachine): MemberId | undefined =>
   machine.membership.list().find(({ peerUrls }) => peerUrls.includes(url))?.id;
 
 /** Repeats a command at the leader each second. Returns whether it has succeeded. */
@@ -32,7 +32,7 @@ export async function command(site: Site, run: (leader: Member) => Promise<unkno
  *
  * @returns whether the addition has succeeded.
  */
-export async function addMember(site: Site, machine: Machine): Promise<boolean> {
+export async function addMember(site: Site, machine: StoryMachine): Promise<boolean> {
   const isAdded =
     site.line === "start" ||
     (await command(site, async (leader) => {
@@ -46,7 +46,7 @@ export async function addMember(site: Site, machine: Machine): Promise<boolean> 
   return true;
 }
 
-export async function removeMember(site: Site, machine: Machine): Promise<boolean> {
+export async function removeMember(site: Site, machine: StoryMachine): Promise<boolean> {
   return await command(site, async (leader) => {
     // The address of a member that has just moved may not be recorded yet.
     const id = idAt(leader, machine) ?? (machine.member && leader.machine.membership.get(machine.member.id)?.id);
@@ -58,7 +58,7 @@ export async function removeMember(site: Site, machine: Machine): Promise<boolea
 }
 
 /** Stops a machine, and copies its directory to a new one, which stays off. */
-export async function moveDirectory(site: Site, machine: Machine): Promise<Machine> {
+export async function moveDirectory(site: Site, machine: StoryMachine): Promise<StoryMachine> {
   await machine.shutDown();
   const successor = site.addMachine();
   const { state, cluster } = machine.initialCluster;

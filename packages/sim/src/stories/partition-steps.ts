@@ -1,10 +1,10 @@
 /** Steps with faults of the network, and the recoveries that an operator runs behind them. */
 import { check } from "../invariants/violation.ts";
-import { keep, recover } from "./commands.ts";
-import { holds, type Machine } from "./machine.ts";
+import { simulateKeep, simulateRecover } from "./commands.ts";
+import { holds, type StoryMachine } from "./machine.ts";
 import { removeMember } from "./operator.ts";
 import { asTold, laterMsOf } from "./start-steps.ts";
-import { type Action, meetingMs, startMembers } from "./step-context.ts";
+import { type StepRunner, meetingMs, startMembers } from "./step-context.ts";
 import type { PartitionKind } from "./story.ts";
 
 /** In each direction. So an answer misses the first deadline. */
@@ -20,7 +20,7 @@ interface Drill {
 
 /** Cuts a machine off, runs `quorate recover` there, and connects it again. */
 const drill =
-  ({ written, isRemoved }: Drill): Action =>
+  ({ written, isRemoved }: Drill): StepRunner =>
   async (context) => {
     const { site, judge, machine } = context;
     startMembers(context);
@@ -29,7 +29,9 @@ const drill =
     await site.sleep(noticeMs);
     machine.isAbandoned = isRemoved === true && (await removeMember(site, machine));
     if (written !== "none") await judge.write(machine);
-    const isRecovered = await recover(site, { seedPeers: [machine], on: machine }, () => judge.onForced([machine]));
+    const isRecovered = await simulateRecover(site, { seedPeers: [machine], on: machine }, () =>
+      judge.onForced([machine]),
+    );
     const serving = written === "none" ? [] : await judge.write(written === "old" ? machine : undefined);
     site.setCutOff(machine, false);
     await site.until(() => site.leaders.length < 2, meetingMs);
@@ -40,7 +42,7 @@ const drill =
     return true;
   };
 
-export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
+export const partitionActions: Readonly<Record<PartitionKind, StepRunner>> = {
   isolate: async (context) => {
     const { site, machine } = context;
     startMembers(context);
@@ -67,7 +69,7 @@ export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
   fence: async ({ site, judge, machine }) => {
     site.setCutOff(machine, true);
     await site.sleep(noticeMs);
-    await recover(site, { seedPeers: [machine], on: machine }, () => judge.onForced([machine]));
+    await simulateRecover(site, { seedPeers: [machine], on: machine }, () => judge.onForced([machine]));
     await judge.write(site.leaders.find((one) => one !== machine));
     site.network.hosts.delete(machine.url);
     site.repairs.push(() => site.network.hosts.set(machine.url, machine));
@@ -87,10 +89,10 @@ export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
     // An operator who keeps a removed machine counts it again.
     machine.isAbandoned = false;
     const meanwhile = context.step.isSlow && (() => judge.write());
-    const choose = (kept: Machine): Promise<true> =>
+    const choose = (kept: StoryMachine): Promise<true> =>
       asTold(context, async (cut) => {
         const { writes } = kept.past;
-        const hasSucceeded = await keep(site, judge, { seedPeers: site.members, cut, meanwhile }, kept.url);
+        const hasSucceeded = await simulateKeep(site, judge, { seedPeers: site.members, cut, meanwhile }, kept.url);
         if (context.machines.length > 1) await site.settle();
         const lacking = hasSucceeded
           ? writes.find((key) => kept.isReady && kept.member && !holds(kept.member, key))

@@ -1,9 +1,9 @@
 /** An operator of `quorate start` does what the running machines print, until all members serve in one cluster. */
 import { hexId } from "@quorate/base";
 import { check } from "../invariants/violation.ts";
-import { keep } from "./commands.ts";
+import { simulateKeep } from "./commands.ts";
 import type { Judge } from "./judge.ts";
-import { holds, type Machine } from "./machine.ts";
+import { holds, type StoryMachine } from "./machine.ts";
 import { command } from "./operator.ts";
 import type { Site } from "./site.ts";
 import { empty } from "./start-steps.ts";
@@ -13,7 +13,7 @@ const roundMs = 16_000;
 const retryMs = 2000;
 const roundsMax = 6;
 
-export const choiceOf = ({ member }: Machine): string | undefined => member?.identity.branches.choice;
+export const choiceOf = ({ member }: StoryMachine): string | undefined => member?.identity.branches.choice;
 
 /** Runs a command that a member prints. The seed chooses the branch. @returns false if no choice waits. */
 export async function makeChoice(site: Site, judge: Judge): Promise<boolean> {
@@ -24,18 +24,18 @@ export async function makeChoice(site: Site, judge: Judge): Promise<boolean> {
     site.members.some((one) => one.isUp && [one.memberName, one.url].includes(word)),
   );
   const member = wanted[(site.plan.seed >>> 0) % wanted.length] ?? "";
-  if (!(await keep(site, judge, { seedPeers: [printer] }, member))) await site.sleep(retryMs);
+  if (!(await simulateKeep(site, judge, { seedPeers: [printer] }, member))) await site.sleep(retryMs);
   await site.settle();
   return true;
 }
 
 /** Returns the members that the largest cluster lacks. */
-function stragglers(site: Site): Machine[] {
+function stragglers(site: Site): StoryMachine[] {
   const [largest = []] = site.leaders.map((leader) => site.clusterOf(leader)).sort((a, b) => b.length - a.length);
   return site.members.filter((one) => !largest.includes(one));
 }
 
-async function help(site: Site, judge: Judge, machine: Machine): Promise<void> {
+async function help(site: Site, judge: Judge, machine: StoryMachine): Promise<void> {
   const advice = machine.waiting?.reason ?? [...machine.advice].join("\n");
   const [leader] = site.leaders;
   const removed = /member remove (\w+)/.exec(machine.waiting?.reason ?? "")?.[1];

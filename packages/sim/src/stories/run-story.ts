@@ -3,18 +3,18 @@ import { DeadProcessError } from "../disk/disk.ts";
 import { backupOf } from "../faults/backups.ts";
 import { check, Violation } from "../invariants/violation.ts";
 import { drive } from "../time/drive.ts";
-import { init } from "./commands.ts";
+import { simulateInit } from "./commands.ts";
 import { followAdvice } from "./follow-advice.ts";
 import { Judge } from "./judge.ts";
-import type { Machine } from "./machine.ts";
+import type { StoryMachine } from "./machine.ts";
 import { addMember, listOf } from "./operator.ts";
 import { choiceOf, followPrintedAdvice, makeChoice } from "./printed-advice.ts";
 import { Site } from "./site.ts";
 import type { Backup } from "./step-context.ts";
 import { actions } from "./steps.ts";
-import { type Step, stepText, type Story, storyText } from "./story.ts";
+import { type StoryStep, stepText, type Story, storyText } from "./story.ts";
 
-export type Ending =
+export type StoryOutcome =
   /** `advised`: the cluster or a member was stuck, and serves since the operator has followed the advice. */
   | { readonly kind: "served" | "advised" }
   | { readonly kind: "failed"; readonly rule: string; readonly message: string };
@@ -28,7 +28,7 @@ class StoryRun {
   readonly #story: Story;
   readonly #judge: Judge;
   /** The machines that have served the last write. */
-  #serving: readonly Machine[] = [];
+  #serving: readonly StoryMachine[] = [];
 
   constructor(story: Story, print: ((line: string) => void) | undefined) {
     this.#story = story;
@@ -36,7 +36,7 @@ class StoryRun {
     this.#judge = new Judge(this.site);
   }
 
-  async run(): Promise<Ending> {
+  async run(): Promise<StoryOutcome> {
     const backup = await this.#begin();
     for (const [at, step] of this.#story.steps.entries()) {
       if (!(await this.#take(step, backup, at + 2))) break;
@@ -57,7 +57,7 @@ class StoryRun {
     }
     if (site.line === "start") {
       this.#judge.onInit(initialMembers);
-      await init(site, { seedPeers: initialMembers });
+      await simulateInit(site, { seedPeers: initialMembers });
     }
     await this.#settleAndWrite();
     await site.sleep(2 * site.plan.backendBatchMs);
@@ -89,7 +89,7 @@ class StoryRun {
     this.#serving = await this.#judge.write();
   }
 
-  async #take(step: Step, backup: Backup, copy?: number): Promise<boolean> {
+  async #take(step: StoryStep, backup: Backup, copy?: number): Promise<boolean> {
     const { site } = this;
     site.note(`step: ${stepText(step)}`);
     const machines = step.machines.map((name) => site.machine(name));
@@ -123,24 +123,24 @@ class StoryRun {
   async #checkHealing(): Promise<void> {
     const { site } = this;
     // A machine must not join a cluster that has none of its seed peers, and does not expect it.
-    const hasSeedPeer = (one: Machine): boolean =>
+    const hasSeedPeer = (one: StoryMachine): boolean =>
       site.members.some((other) => other.isReady && (one.seedPeers?.includes(other.url) || other.calls(one)));
     // It waits for `replace-after` if its name is a member at another address.
-    const isNamesake = (one: Machine): boolean =>
+    const isNamesake = (one: StoryMachine): boolean =>
       site.leaders.some(({ member }) =>
         member?.machine.membership
           .list()
           .some(({ name, peerUrls }) => name === one.memberName && !peerUrls.includes(one.url)),
       );
     // After a rollback that nobody could notice, it may have the last copy of writes. So only an operator gives it up.
-    const hasForked = ({ member }: Machine): boolean =>
+    const hasForked = ({ member }: StoryMachine): boolean =>
       site.leaders.some(
         ({ member: leader }) =>
           leader && member?.identity.peer(leader.id).hasConflict && !leader.machine.membership.isRemoved(member.id),
       );
-    const wasRemoved = ({ wasRemoved, askedRemoval: id }: Machine): boolean =>
+    const wasRemoved = ({ wasRemoved, askedRemoval: id }: StoryMachine): boolean =>
       wasRemoved || (id !== undefined && site.leaders.some(({ member }) => member?.machine.membership.isRemoved(id)));
-    const isIdle = (one: Machine): boolean =>
+    const isIdle = (one: StoryMachine): boolean =>
       !one.isReady &&
       !wasRemoved(one) &&
       choiceOf(one) === undefined &&
@@ -158,7 +158,7 @@ class StoryRun {
     await this.#settleAndWrite();
   }
 
-  async #end(backup: Backup): Promise<Ending> {
+  async #end(backup: Backup): Promise<StoryOutcome> {
     const { site } = this;
     await this.#repair(site.repairs.length);
     site.note("end: all members are on");
@@ -186,7 +186,7 @@ class StoryRun {
 }
 
 /** These steps start a directory that does not belong to the running cluster. */
-const strayKinds: ReadonlySet<Step["kind"]> = new Set([
+const strayKinds: ReadonlySet<StoryStep["kind"]> = new Set([
   "wipe",
   "put-back",
   "overwrite",
@@ -196,7 +196,7 @@ const strayKinds: ReadonlySet<Step["kind"]> = new Set([
   "restore",
 ] as const);
 
-const failureOf = (error: unknown): Ending => ({
+const failureOf = (error: unknown): StoryOutcome => ({
   kind: "failed",
   rule: error instanceof Violation ? error.invariant : "error",
   message: errorText(error),
@@ -206,11 +206,11 @@ const failureOf = (error: unknown): Ending => ({
 const storyUsMax = 300e6;
 
 /** The text of a story is its seed, so it always gives the same run. @param print receives the timeline. */
-export async function runStory(story: Story, print?: (line: string) => void): Promise<Ending> {
+export async function runStory(story: Story, print?: (line: string) => void): Promise<StoryOutcome> {
   const run = new StoryRun(story, print);
   const { site } = run;
-  let ending: Ending | undefined;
-  const end = (result: Ending): void => {
+  let ending: StoryOutcome | undefined;
+  const end = (result: StoryOutcome): void => {
     ending ??= result;
   };
   run.run().then(end, (error: unknown) => end(failureOf(error)));

@@ -7,10 +7,10 @@ import type { InitialCluster } from "../machine/node-state.ts";
 import type { NodeWatcher, NodeWorld } from "../machine/node.ts";
 import type { Link } from "../network/link.ts";
 import { Network } from "../network/network.ts";
-import { drawPlan, type Plan } from "../plan.ts";
+import { drawPlan, type RunPlan } from "../plan.ts";
 import { RandomStream } from "../time/random-stream.ts";
-import { EventKind, Scheduler } from "../time/scheduler.ts";
-import { Machine, valueFor } from "./machine.ts";
+import { EventKind, EventScheduler } from "../time/scheduler.ts";
+import { StoryMachine, valueFor } from "./machine.ts";
 import type { Line } from "./story.ts";
 
 const electionMs = 500;
@@ -23,7 +23,7 @@ const pollMs = 50;
 const workstationNumber = 30;
 
 /** The machines have no faults. The seed still decides the timeouts of elections, and the order of messages. */
-const planOf = (seed: number, rejoin: boolean): Plan => ({
+const planOf = (seed: number, rejoin: boolean): RunPlan => ({
   ...drawPlan({ seed }),
   ...{ rejoin, electionMs, preVote: true, learnersMax: 1, memberAddPolicy: "learner-first", leaseCheckpointMs: 0 },
   ...{ walSegmentBytes: 64_000, backendBatchMs: 100, backendBatchLimit: 10_000, syncUs: 300, syncJitterUs: 500 },
@@ -31,7 +31,7 @@ const planOf = (seed: number, rejoin: boolean): Plan => ({
 });
 
 /** Spares serve a moment before the policy gives them votes, if they are enough for the next odd number. */
-function awaitsVotes(cluster: readonly Machine[]): boolean {
+function awaitsVotes(cluster: readonly StoryMachine[]): boolean {
   const spares = cluster.filter(({ member }) => member?.isSpare).length;
   return cluster.some(({ member }) => {
     const running = member?.operations.running;
@@ -45,21 +45,21 @@ const ignore = (): void => undefined;
 
 /** The machines of a story, with their supervisors. Unlike `World`, it has no checks that assume one timeline. */
 export class Site implements NodeWorld {
-  readonly plan: Plan;
-  readonly scheduler: Scheduler = new Scheduler();
+  readonly plan: RunPlan;
+  readonly scheduler: EventScheduler = new EventScheduler();
   readonly network: Network;
   readonly globalLog: GlobalLog = new GlobalLog();
   readonly overrides: Partial<MemberOptions> = {};
   readonly logLines: NodeWorld["logLines"];
   readonly watcher: NodeWatcher;
-  readonly machines: Machine[] = [];
+  readonly machines: StoryMachine[] = [];
   /** Machines with the same key that the operator never counts as members. */
-  readonly outsiders: Machine[] = [];
+  readonly outsiders: StoryMachine[] = [];
   /** Faults that last until the end of the next step. Each function ends one. */
   readonly repairs: (() => void)[] = [];
   readonly line: Line;
   /** Where the operator runs `quorate init` and `quorate recover`. */
-  readonly workstation: Machine;
+  readonly workstation: StoryMachine;
   /** Of all members that have ever run. */
   readonly clusterIds: Set<bigint> = new Set();
   /** An error of a member that no step explains. */
@@ -102,7 +102,7 @@ export class Site implements NodeWorld {
         this.failure ??= new Error(`${name} broke: ${errorText(error)}`, { cause: error });
       },
     };
-    this.workstation = new Machine(this, "workstation", workstationNumber, { state: "new", cluster: new Map() });
+    this.workstation = new StoryMachine(this, "workstation", workstationNumber, { state: "new", cluster: new Map() });
   }
 
   note(text: string): void {
@@ -110,8 +110,8 @@ export class Site implements NodeWorld {
   }
 
   /** Returns a new machine, which is off. */
-  addMachine(line: InitialCluster = { state: "new", cluster: new Map() }): Machine {
-    const machine = new Machine(this, `m${this.machines.length + 1}`, this.machines.length, line);
+  addMachine(line: InitialCluster = { state: "new", cluster: new Map() }): StoryMachine {
+    const machine = new StoryMachine(this, `m${this.machines.length + 1}`, this.machines.length, line);
     machine.disk.watcher = undefined;
     this.machines.push(machine);
     if (this.line === "start") machine.setSeedPeers(this.members);
@@ -120,9 +120,9 @@ export class Site implements NodeWorld {
   }
 
   /** Returns a new outsider, which is off. */
-  addOutsider(): Machine {
+  addOutsider(): StoryMachine {
     const count = this.outsiders.length + 1;
-    const machine = new Machine(this, `x${count}`, workstationNumber + count, this.workstation.initialCluster);
+    const machine = new StoryMachine(this, `x${count}`, workstationNumber + count, this.workstation.initialCluster);
     machine.disk.watcher = undefined;
     this.outsiders.push(machine);
     this.#cutLinks();
@@ -130,12 +130,12 @@ export class Site implements NodeWorld {
   }
 
   /** Returns the links of a machine, in both directions. */
-  linksOf(machine: Machine): Link[] {
+  linksOf(machine: StoryMachine): Link[] {
     const others = [...this.machines, ...this.outsiders, this.workstation].filter((one) => one !== machine);
     return others.flatMap((other) => [this.network.link(machine, other), this.network.link(other, machine)]);
   }
 
-  setCutOff(machine: Machine, isCutOff: boolean): void {
+  setCutOff(machine: StoryMachine, isCutOff: boolean): void {
     this.note(`${machine.name} is ${isCutOff ? "cut off" : "connected again"}`);
     machine.isCutOff = isCutOff;
     if (!isCutOff) for (const link of this.linksOf(machine)) link.setCut(false);
@@ -146,24 +146,24 @@ export class Site implements NodeWorld {
     for (const one of this.machines) if (one.isCutOff) for (const link of this.linksOf(one)) link.setCut(true);
   }
 
-  machine(name: string): Machine {
+  machine(name: string): StoryMachine {
     const machine = [...this.machines, ...this.outsiders].find((one) => one.name === name);
     if (machine === undefined) throw new Error(`no machine is called ${name}`);
     return machine;
   }
 
   /** The machines that the operator counts as members. */
-  get members(): Machine[] {
+  get members(): StoryMachine[] {
     return this.machines.filter(({ isAbandoned }) => !isAbandoned);
   }
 
-  get leaders(): Machine[] {
+  get leaders(): StoryMachine[] {
     return this.machines.filter(({ member, isReady }) => isReady && member?.isLeader === true);
   }
 
   /** Returns the leader and the machines that follow it. */
-  clusterOf(leader: Machine): Machine[] {
-    const follows = ({ member }: Machine): boolean =>
+  clusterOf(leader: StoryMachine): StoryMachine[] {
+    const follows = ({ member }: StoryMachine): boolean =>
       member !== undefined &&
       member.lead === leader.member?.id &&
       member.identity.peer(member.lead).handshake?.runId === leader.member.identity.runId &&
@@ -171,7 +171,7 @@ export class Site implements NodeWorld {
     return this.machines.filter((one) => one === leader || (one.isReady && follows(one)));
   }
 
-  #supervise(machine: Machine): void {
+  #supervise(machine: StoryMachine): void {
     this.network.closePorts(machine, () => !machine.isAlive);
     if (!machine.isOn) return;
     // The server starts again by itself for `--rejoin`.
@@ -209,7 +209,7 @@ export class Site implements NodeWorld {
   /** Waits until one leader has all members that have not exited, or until nothing happens any more. */
   async settle(ms: number = patienceMs): Promise<void> {
     const sinceUs = this.scheduler.nowUs;
-    const isOut = ({ isOn, isAlive, exitedUs, downReason, waiting, isCutOff }: Machine): boolean =>
+    const isOut = ({ isOn, isAlive, exitedUs, downReason, waiting, isCutOff }: StoryMachine): boolean =>
       !isOn ||
       isCutOff ||
       waiting?.reason.includes("stays out") === true ||
@@ -224,7 +224,7 @@ export class Site implements NodeWorld {
   }
 
   /** Returns whether the write was acknowledged. */
-  async put({ member }: Machine, key: string): Promise<boolean> {
+  async put({ member }: StoryMachine, key: string): Promise<boolean> {
     const body = encodePutRequest({ ...newPutRequest(), key: utf8Encode(key), value: valueFor(key) });
     return (
       member !== undefined && (await this.succeeds(member.whenProposed(RequestKind.put, body, anonymous), electionMs))

@@ -1,10 +1,10 @@
 /** The steps with `quorate init` and `quorate recover`. Machines that a step does not name are off while it runs. */
 import { backupOf } from "../faults/backups.ts";
 import { check } from "../invariants/violation.ts";
-import { init, recover } from "./commands.ts";
-import { copyOf, type Machine, newPast } from "./machine.ts";
+import { simulateInit, simulateRecover } from "./commands.ts";
+import { copyOf, type StoryMachine, newPast } from "./machine.ts";
 import type { Site } from "./site.ts";
-import { type Action, meetingMs, startMembers, type StepContext } from "./step-context.ts";
+import { type StepRunner, meetingMs, startMembers, type StepContext } from "./step-context.ts";
 
 /** A second operator is this much later at most, so that the two commands meet in each of their phases. */
 const laterMsMax = 12;
@@ -18,13 +18,13 @@ export async function asTold({ site, step }: StepContext, command: (cut?: number
   return true;
 }
 
-async function keepOn(site: Site, machines: readonly Machine[]): Promise<void> {
+async function keepOn(site: Site, machines: readonly StoryMachine[]): Promise<void> {
   for (const machine of site.members) if (!machines.includes(machine)) machine.turnOff();
   for (const machine of machines) machine.turnOn();
   await site.sleep(site.plan.electionMs);
 }
 
-export function empty(machines: readonly Machine[]): void {
+export function empty(machines: readonly StoryMachine[]): void {
   for (const machine of machines) {
     machine.turnOff();
     machine.wipe();
@@ -33,11 +33,11 @@ export function empty(machines: readonly Machine[]): void {
 }
 
 /** Returns the machines that an operator names in `--without`. */
-export const goneSeedPeers = (site: Site, machines: readonly Machine[]): Machine[] =>
+export const goneSeedPeers = (site: Site, machines: readonly StoryMachine[]): StoryMachine[] =>
   site.machines.filter(({ isOn, url }) => !isOn && machines.some(({ seedPeers }) => seedPeers?.includes(url)));
 
 const initialize =
-  (isRestore: boolean): Action =>
+  (isRestore: boolean): StepRunner =>
   async (context) => {
     const { site, machines, backup, judge } = context;
     if (isRestore) empty(machines);
@@ -45,12 +45,12 @@ const initialize =
     judge.onInit(machines);
     const without = goneSeedPeers(site, machines);
     return await asTold(context, (cut) =>
-      init(site, { seedPeers: machines, cut, without }, isRestore ? backup.bytes : undefined),
+      simulateInit(site, { seedPeers: machines, cut, without }, isRestore ? backup.bytes : undefined),
     );
   };
 
 export const startActions: Readonly<
-  Record<"init" | "init-from" | "init-from-latest" | "init-elsewhere" | "reimage" | "recover", Action>
+  Record<"init" | "init-from" | "init-from-latest" | "init-elsewhere" | "reimage" | "recover", StepRunner>
 > = {
   init: initialize(false),
   "init-from": initialize(true),
@@ -77,9 +77,9 @@ export const startActions: Readonly<
   reimage: async ({ site, machines, judge }) => {
     empty(machines);
     await keepOn(site, machines);
-    const isListed = ({ url }: Machine): boolean => machines.some(({ seedPeers }) => seedPeers?.includes(url));
+    const isListed = ({ url }: StoryMachine): boolean => machines.some(({ seedPeers }) => seedPeers?.includes(url));
     if (!site.members.some((one) => !one.isOn && isListed(one))) judge.onInit(machines);
-    await init(site, { seedPeers: machines });
+    await simulateInit(site, { seedPeers: machines });
     return true;
   },
   recover: async (context) => {
@@ -105,7 +105,7 @@ export const startActions: Readonly<
     const meanwhile = context.step.isSlow && comeBack;
     const running = machines.filter(({ isUp }) => isUp);
     return await asTold(context, (cut) =>
-      recover(site, { seedPeers: site.members, cut, meanwhile }, () => judge.onForced(running)),
+      simulateRecover(site, { seedPeers: site.members, cut, meanwhile }, () => judge.onForced(running)),
     );
   },
 };

@@ -1,7 +1,7 @@
 import type { Judge } from "./judge.ts";
-import type { Machine } from "./machine.ts";
+import type { StoryMachine } from "./machine.ts";
 import type { Site } from "./site.ts";
-import type { Step } from "./story.ts";
+import type { StoryStep } from "./story.ts";
 
 /** The backup from the beginning of a story. */
 export interface Backup {
@@ -13,14 +13,14 @@ export interface StepContext {
   readonly site: Site;
   readonly judge: Judge;
   readonly backup: Backup;
-  readonly step: Step;
-  readonly machines: readonly Machine[];
+  readonly step: StoryStep;
+  readonly machines: readonly StoryMachine[];
   /** The first of `machines`. */
-  readonly machine: Machine;
+  readonly machine: StoryMachine;
 }
 
 /** Returns false if the cluster has refused the step. The story then ends. */
-export type Action = (context: StepContext) => Promise<boolean>;
+export type StepRunner = (context: StepContext) => Promise<boolean>;
 
 /** Starts the members, also the one that was away. So that one learns nothing from those that the step has stopped. */
 export function startMembers({ site, step }: StepContext): true {

@@ -3,12 +3,12 @@ import type { CopyKind } from "../disk/disk.ts";
 import { restoredFiles } from "../faults/backups.ts";
 import { damage } from "./damage.ts";
 import { machineActions } from "./machine-steps.ts";
-import { copyOf, type Machine, newPast } from "./machine.ts";
+import { copyOf, type StoryMachine, newPast } from "./machine.ts";
 import { addMember, command, idAt, listOf, moveDirectory, removeMember } from "./operator.ts";
 import { partitionActions } from "./partition-steps.ts";
 import type { Site } from "./site.ts";
 import { empty, startActions } from "./start-steps.ts";
-import { type Action, startMembers, type StepContext } from "./step-context.ts";
+import { type StepRunner, startMembers, type StepContext } from "./step-context.ts";
 import type { DamageKind, StepKind } from "./story.ts";
 
 /** Time between two machines that boot one after the other. It is enough for an election. */
@@ -51,7 +51,7 @@ async function move(context: StepContext): Promise<boolean> {
 }
 
 /** Runs `member update` for a machine whose directory has moved. */
-export async function recordMove(site: Site, from: Machine): Promise<boolean> {
+export async function recordMove(site: Site, from: StoryMachine): Promise<boolean> {
   return await command(site, async (leader) => {
     const id = idAt(leader, from);
     if (id !== undefined && from.successor !== undefined) await leader.changes.update(id, [from.successor.url]);
@@ -59,7 +59,7 @@ export async function recordMove(site: Site, from: Machine): Promise<boolean> {
 }
 
 const returnCopy =
-  (kind: CopyKind, flags: { readonly restored?: true } = {}): Action =>
+  (kind: CopyKind, flags: { readonly restored?: true } = {}): StepRunner =>
   async (context) => {
     const { machine, step } = context;
     const copy = machine.copies.get(step.copy ?? 0);
@@ -86,13 +86,13 @@ async function restore(context: StepContext): Promise<boolean> {
 }
 
 const damaging =
-  (kind: DamageKind): Action =>
+  (kind: DamageKind): StepRunner =>
   async (context) =>
     startMembers(context) &&
     (await damage(kind, context.site, context.judge, context.machines)) &&
     startMembers(context);
 
-export const actions: Readonly<Record<StepKind, Action>> = {
+export const actions: Readonly<Record<StepKind, StepRunner>> = {
   ...startActions,
   ...partitionActions,
   ...machineActions,

@@ -52,7 +52,7 @@ const ordinaryKinds = [
 export type StepKind = (typeof ordinaryKinds)[number] | DamageKind | PartitionKind | MachineKind;
 const stepKinds: readonly StepKind[] = [...ordinaryKinds, ...damageKinds, ...partitionKinds, ...machineKinds];
 
-export interface Step {
+export interface StoryStep {
   readonly kind: StepKind;
   readonly machines: readonly string[];
   /** Copy 0 is made while the first member is alone, copy 1 before the first write, and one more after each step. */
@@ -74,10 +74,10 @@ export type Line = (typeof lines)[number];
 export interface Story {
   readonly beginning: Beginning;
   readonly line: Line;
-  readonly steps: readonly Step[];
+  readonly steps: readonly StoryStep[];
 }
 
-export function stepText({ kind, machines, copy, cut, isDoubled, isSlow, away }: Step): string {
+export function stepText({ kind, machines, copy, cut, isDoubled, isSlow, away }: StoryStep): string {
   const more = [
     copy !== undefined && `copy-${copy}`,
     cut && `cut-${cut}`,
@@ -91,7 +91,7 @@ export function stepText({ kind, machines, copy, cut, isDoubled, isSlow, away }:
 export const storyText = ({ beginning, line, steps }: Story): string =>
   [`${beginning} ${line}`.trim(), ...steps.map(stepText)].join("; ");
 
-function parseStep(text: string): Step {
+function parseStep(text: string): StoryStep {
   const [, name, names = "", copy, cut, twice, slowly, away] =
     /^(\S+)((?: m\d+)*)(?: copy-(\d+))?(?: cut-(\d+))?( twice)?( slowly)?(?: without (m\d+))?$/.exec(text) ?? [];
   const kind = stepKinds.find((one) => one === name);

@@ -5,13 +5,13 @@ import { DiskPort } from "../disk/disk-port.ts";
 import { ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { SimProcess } from "../time/scheduler.ts";
-import type { Machine } from "./machine.ts";
+import type { StoryMachine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
 export const paths = { data: "/data", wal: "/data/member/wal", database: "/data/member/snap/db" } as const;
 
 /** Returns the ports of a tool that runs on a machine, such as `quorateutl`. */
-export function toolOn({ scheduler, plan }: Site, machine: Machine): RestorePorts {
+export function toolOn({ scheduler, plan }: Site, machine: StoryMachine): RestorePorts {
   const process = new SimProcess(machine.number);
   const random = new RandomStream(plan.seed, `tool ${machine.name} ${scheduler.count}`);
   return {

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "@quorate/base";
 import type { RandomStream } from "./random-stream.ts";
-import { EventKind, type Scheduler, type SimProcess } from "./scheduler.ts";
+import { EventKind, type EventScheduler, type SimProcess } from "./scheduler.ts";
 
 /** Initial time of all wall clocks: 2023-11-14. */
 export const startWallMs = 1_700_000_000_000;
@@ -9,7 +9,7 @@ export const startWallMs = 1_700_000_000_000;
  * The clocks of a machine. The monotonic clock can drift, the wall clock can be set, and both outlive the processes.
  */
 export class MachineTime {
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: EventScheduler;
   #baseUs = 0;
   #baseLocalUs = 0;
   /** Microseconds of the local clock per real microsecond. */
@@ -17,7 +17,7 @@ export class MachineTime {
   #wallOffsetMs = 0;
   #asleepUntilUs = 0;
 
-  constructor(scheduler: Scheduler, ratePpm: number) {
+  constructor(scheduler: EventScheduler, ratePpm: number) {
     this.#scheduler = scheduler;
     this.#rate = 1 + ratePpm / 1_000_000;
     this.#baseLocalUs = 1_000_000;
@@ -65,14 +65,20 @@ export interface LoopSpeed {
 
 /** The clock of one process. */
 export class ProcessClock implements Clock {
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: EventScheduler;
   readonly #process: SimProcess;
   readonly #time: MachineTime;
   readonly #random: RandomStream;
   readonly #speed: LoopSpeed;
   #lastMs = 0;
 
-  constructor(scheduler: Scheduler, process: SimProcess, time: MachineTime, random: RandomStream, speed: LoopSpeed) {
+  constructor(
+    scheduler: EventScheduler,
+    process: SimProcess,
+    time: MachineTime,
+    random: RandomStream,
+    speed: LoopSpeed,
+  ) {
     this.#scheduler = scheduler;
     this.#process = process;
     this.#time = time;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { EventKind, Scheduler, SimProcess } from "./scheduler.ts";
+import { EventKind, EventScheduler, SimProcess } from "./scheduler.ts";
 
 test("a process counts the time of its pauses, except for a grace time at each one", () => {
   const process = new SimProcess(0);
@@ -14,7 +14,7 @@ test("a process counts the time of its pauses, except for a grace time at each o
 });
 
 test("a resumed process runs an event with priority before older ones", () => {
-  const scheduler = new Scheduler();
+  const scheduler = new EventScheduler();
   const process = new SimProcess(0);
   const done: string[] = [];
   scheduler.after(10, EventKind.message, process, () => done.push("message"));

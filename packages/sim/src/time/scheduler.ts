@@ -77,7 +77,7 @@ const isBefore = (a: Event, b: Event): boolean => a.atUs < b.atUs || (a.atUs ===
  *
  * The trace is a hash of everything that happens. Two runs with the same trace did the same.
  */
-export class Scheduler {
+export class EventScheduler {
   nowUs = 0;
   /** Number of events that have run. */
   count = 0;

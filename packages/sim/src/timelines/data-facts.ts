@@ -1,14 +1,14 @@
 import { type ClusterId, hexId, type MemberId } from "@quorate/base";
-import type { Step } from "./timeline-tree.ts";
+import type { TimelineNode } from "./timeline-tree.ts";
 
 /** What the simulator knows about a data directory. A copy of the directory has a copy of these facts. */
 export interface DataFacts {
   /** Undefined until a member has run on the directory. */
   owner: Owner | undefined;
   /** The last entry of the log. Undefined for an empty log. */
-  last: Step | undefined;
+  last: TimelineNode | undefined;
   /** The last entry that was applied. */
-  applied: Step | undefined;
+  applied: TimelineNode | undefined;
   /** The directory was replaced by an earlier state. `copy`: its member can know this. `silent`: it cannot. */
   rollback: "copy" | "silent" | undefined;
   /** It is a copy of a directory that has run, its member can know this, and no start has succeeded since. */
@@ -42,7 +42,7 @@ export interface Owner {
 export const ownerKey = (clusterId: ClusterId, id: MemberId): string => `${hexId(clusterId)} ${hexId(id)}`;
 
 /** @param start the last entry of a restored log. */
-export const newData = (start?: Step): DataFacts => ({
+export const newData = (start?: TimelineNode): DataFacts => ({
   owner: undefined,
   last: start,
   applied: start,

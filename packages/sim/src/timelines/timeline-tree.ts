@@ -1,29 +1,23 @@
+import type { LogEnd } from "@quorate/api";
 import type { LogIndex, Term } from "@quorate/base";
 
-/** The end of a log. */
-export interface Position {
-  readonly term: Term;
-  readonly index: LogIndex;
-}
-
-export const isBehind = (a: Position, b: Position): boolean =>
-  a.term < b.term || (a.term === b.term && a.index < b.index);
+export const isBehind = (a: LogEnd, b: LogEnd): boolean => a.term < b.term || (a.term === b.term && a.index < b.index);
 
 /** The start of timelines: the flags of a new cluster, or a backup with the flags of its restore. */
 export class Origin {
   readonly name: string;
-  readonly root: Step;
+  readonly root: TimelineNode;
   /** The highest entry that any member has applied. */
-  applied: Step;
+  applied: TimelineNode;
   /** Why committed entries of this origin may be lost. Undefined: all must be kept. */
   lossReason: string | undefined;
   /** A member has begun a start with `--force-new-cluster`. */
   wasForced = false;
 
   /** @param start the last entry of a restored log. */
-  constructor(name: string, start: Position = { term: 0, index: 0 }) {
+  constructor(name: string, start: LogEnd = { term: 0, index: 0 }) {
     this.name = name;
-    this.root = new Step(this, undefined, start, 0);
+    this.root = new TimelineNode(this, undefined, start, 0);
     this.applied = this.root;
   }
 }
@@ -37,21 +31,21 @@ export class Origin {
  *                    └ 4 ─ 5           m2 and m3, after both were wiped
  * ```
  */
-export class Step implements Position {
+export class TimelineNode implements LogEnd {
   readonly origin: Origin;
-  readonly parent: Step | undefined;
+  readonly parent: TimelineNode | undefined;
   readonly term: Term;
   readonly index: LogIndex;
   readonly hash: number;
   /** The first child that a member has applied. */
-  appliedChild: Step | undefined;
+  appliedChild: TimelineNode | undefined;
   /** Whether any member has applied it. */
   isApplied: boolean;
   /** The revision of the store after it, once a member has shown it. */
   revision: number | undefined;
-  readonly #children: Step[] = [];
+  readonly #children: TimelineNode[] = [];
 
-  constructor(origin: Origin, parent: Step | undefined, { term, index }: Position, hash: number) {
+  constructor(origin: Origin, parent: TimelineNode | undefined, { term, index }: LogEnd, hash: number) {
     this.origin = origin;
     this.parent = parent;
     this.term = term;
@@ -61,30 +55,30 @@ export class Step implements Position {
   }
 
   /** Returns the step for the next entry. */
-  next(term: Term, hash: number): Step {
+  next(term: Term, hash: number): TimelineNode {
     for (const child of this.#children) if (child.term === term && child.hash === hash) return child;
-    const child = new Step(this.origin, this, { term, index: this.index + 1 }, hash);
+    const child = new TimelineNode(this.origin, this, { term, index: this.index + 1 }, hash);
     this.#children.push(child);
     return child;
   }
 
   /** Returns the last step of this path that is not above `index`, or else the root. */
-  at(index: LogIndex): Step {
+  at(index: LogIndex): TimelineNode {
     return ancestorAt(this, index);
   }
 
   /** Whether `other` is on the path to this step. */
-  contains(other: Step): boolean {
+  contains(other: TimelineNode): boolean {
     return this.at(other.index) === other;
   }
 }
 
-function ancestorAt(from: Step, index: LogIndex): Step {
+function ancestorAt(from: TimelineNode, index: LogIndex): TimelineNode {
   let step = from;
   while (step.index > index && step.parent !== undefined) step = step.parent;
   return step;
 }
 
 /** Whether one path continues the other. An empty log fits every timeline. */
-export const areOneTimeline = (a: Step | undefined, b: Step | undefined): boolean =>
+export const areOneTimeline = (a: TimelineNode | undefined, b: TimelineNode | undefined): boolean =>
   a === undefined || b === undefined || a.contains(b) || b.contains(a);

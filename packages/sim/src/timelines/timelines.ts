@@ -1,3 +1,4 @@
+import type { LogEnd } from "@quorate/api";
 import { type LogIndex, type MemberId, type Term } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { ConfChangeType, decodeConfChange, EntryType, type Message, MessageType } from "@quorate/raft";
@@ -8,7 +9,7 @@ import type { Network } from "../network/network.ts";
 import { Reachability } from "./reachability.ts";
 import { type Owner, ownerKey } from "./data-facts.ts";
 import { checkFence, checkStart } from "./stops.ts";
-import { areOneTimeline, Origin, type Position, type Step } from "./timeline-tree.ts";
+import { areOneTimeline, Origin, type TimelineNode } from "./timeline-tree.ts";
 import { type LossWorld, UnknowableLosses } from "./unknowable-losses.ts";
 
 /** What a running member has received. */
@@ -16,7 +17,7 @@ interface Received {
   /** By ID and term of a leader: the name of its machine as long as all its messages were of another timeline. */
   readonly leaders: Map<string, string | undefined>;
   /** By index and term. */
-  readonly snapshots: Map<string, Step>;
+  readonly snapshots: Map<string, TimelineNode>;
 }
 
 const emptyHash = entryHash(0, new Uint8Array(0));
@@ -52,9 +53,9 @@ export class Timelines implements LossWorld {
   /** The member of each directory that has run, with the origin of a restored one. */
   readonly #owners: { readonly id: MemberId; readonly key: string; readonly origin: Origin | undefined }[] = [];
   /** Entries with data by their hash. No two leaders create the same one. */
-  readonly #written: Map<number, Step> = new Map();
+  readonly #written: Map<number, TimelineNode> = new Map();
   /** Steps that a start has found or written. Two forced starts can write the same entry after different ones. */
-  readonly #atStart: Set<Step> = new Set();
+  readonly #atStart: Set<TimelineNode> = new Set();
 
   constructor(network: Network, nodes: readonly SimNode[], turnUs: number, note: (text: string) => void) {
     this.nodes = nodes;
@@ -67,7 +68,7 @@ export class Timelines implements LossWorld {
     return this.#network.scheduler.nowUs;
   }
 
-  origin(name: string, start?: Position): Origin {
+  origin(name: string, start?: LogEnd): Origin {
     const origin = this.origins.get(name) ?? new Origin(name, start);
     this.origins.set(name, origin);
     return origin;
@@ -138,7 +139,7 @@ export class Timelines implements LossWorld {
   }
 
   /** A member writes an entry. What a start writes is read when the start is complete. */
-  onEntry(node: SimNode, { index, term }: Position, hash: number): void {
+  onEntry(node: SimNode, { index, term }: LogEnd, hash: number): void {
     if (!this.#received.has(node)) return;
     this.#losses.noticeLeader(node);
     const { data, name } = node;
@@ -156,7 +157,7 @@ export class Timelines implements LossWorld {
     if (step !== undefined) this.#moveLog(node, step);
   }
 
-  #moveLog({ data, name }: SimNode, last: Step): void {
+  #moveLog({ data, name }: SimNode, last: TimelineNode): void {
     const { applied } = data;
     data.last = last;
     if (applied === undefined) return;

@@ -1,15 +1,16 @@
+import type { LogEnd } from "@quorate/api";
 import { type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { type Message, MessageType } from "@quorate/raft";
 import type { SimNode } from "../machine/node.ts";
 import { type Reachability, meetingUs } from "./reachability.ts";
 import { type DataFacts, isLaterDisk, knowsAnotherDisk } from "./data-facts.ts";
-import { isBehind, type Origin, type Position } from "./timeline-tree.ts";
+import { isBehind, type Origin } from "./timeline-tree.ts";
 
 /** The highest term in which a member has voted or followed, and the highest entry that it has acknowledged. */
 interface Promised {
   readonly term: Term;
-  readonly entry: Position;
+  readonly entry: LogEnd;
 }
 
 /** A process whose directory may lack what its member has promised before. */
@@ -24,12 +25,12 @@ interface Forgetful {
 /** A request for votes. */
 interface Campaign {
   readonly node: SimNode;
-  readonly last: Position;
+  readonly last: LogEnd;
   /** The votes that no rule could have prevented, each with the reason if it breaks a promise. */
   readonly votes: Map<MemberId, string | undefined>;
 }
 
-const emptyLog: Position = { term: 0, index: 0 };
+const emptyLog: LogEnd = { term: 0, index: 0 };
 
 /** What the judgement needs of the world. */
 export interface LossWorld {
@@ -102,7 +103,7 @@ export class UnknowableLosses {
   }
 
   /** Others rely on a term of the member, or on an entry. */
-  #promise(node: SimNode, term: Term, entry: Position = emptyLog): void {
+  #promise(node: SimNode, term: Term, entry: LogEnd = emptyLog): void {
     const key = this.#keyOf(node);
     const old = this.#promised.get(key) ?? { term: 0, entry: emptyLog };
     if (term <= old.term && !isBehind(old.entry, entry)) return;
@@ -130,7 +131,7 @@ export class UnknowableLosses {
     return member === undefined ? undefined : this.#forgetful.get(member);
   }
 
-  #breaksPromise(node: SimNode, term: Term, candidate: Position): boolean {
+  #breaksPromise(node: SimNode, term: Term, candidate: LogEnd): boolean {
     const promised = this.#forgetfulOf(node)?.promised;
     return promised !== undefined && (term <= promised.term || isBehind(candidate, promised.entry));
   }

@@ -16,7 +16,7 @@ import type { LeaseTime } from "../../invariants/lease-time.ts";
 import type { World } from "../../world.ts";
 import { LockClient } from "./lock-client.ts";
 import type { LockHistory } from "./lock-history.ts";
-import { propose } from "./propose.ts";
+import { proposeAndWait } from "./propose.ts";
 
 const checkIntervalUs = 300_000;
 /** A client waits this long for a response before it sends another request. */
@@ -160,7 +160,7 @@ export class LeaseClient {
     const id = toLeaseId(BigInt(1 + this.random.below(2 ** 31)));
     this.clients.requestedTtl.set(id, ttl);
     return async (member) => {
-      const outcome = await propose(member, RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }));
+      const outcome = await proposeAndWait(member, RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }));
       return () => {
         if (outcome.kind === "leaseGrant") take(id);
       };
@@ -200,7 +200,7 @@ export class LeaseClient {
     const body = withOperationNumber(encodeLeaseRevokeRequest({ id: this.lease }), byClient);
     this.#forget();
     this.#do(async (member) => {
-      await propose(member, RequestKind.leaseRevoke, body);
+      await proposeAndWait(member, RequestKind.leaseRevoke, body);
       return () => undefined;
     });
   }
@@ -221,7 +221,7 @@ export class LeaseClient {
     const kind = isDeletion ? RequestKind.deleteRange : RequestKind.put;
     const body = isDeletion ? encodeDeleteRangeRequest({ ...newDeleteRangeRequest(), key }) : encodePutRequest(put);
     this.#do(async (member) => {
-      await propose(member, kind, body);
+      await proposeAndWait(member, kind, body);
       return () => undefined;
     });
   }

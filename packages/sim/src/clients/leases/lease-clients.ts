@@ -3,7 +3,7 @@ import { hexId, type LeaseId } from "@quorate/base";
 import { parseRaftRequest, RequestKind } from "@quorate/state";
 import { LeaseTime } from "../../invariants/lease-time.ts";
 import { operationNumberOf } from "../operation-number.ts";
-import { keyText } from "../../invariants/key-value-model.ts";
+import { modelKeyOf } from "../../invariants/key-value-model.ts";
 import { check } from "../../invariants/violation.ts";
 import type { World } from "../../world.ts";
 import { LeaseClient } from "./lease-client.ts";
@@ -77,7 +77,7 @@ export class LeaseClients {
     for (const { name, member } of nodes) {
       if (member === undefined || member.applied !== model.index) continue;
       const { leases } = member.machine;
-      const found = describe(leases.list().map(({ id }) => [id, leases.keysOf(id).map(keyText)]));
+      const found = describe(leases.list().map(({ id }) => [id, leases.keysOf(id).map(modelKeyOf)]));
       check(found === expected, "I16", () => `the leases of ${name} are ${found}, and ${expected} are right`);
     }
     this.locks.verify();

@@ -7,7 +7,7 @@ import type { RandomStream } from "../../time/random-stream.ts";
 import { EventKind } from "../../time/scheduler.ts";
 import type { World } from "../../world.ts";
 import { type LockHistory, lockName } from "./lock-history.ts";
-import { propose } from "./propose.ts";
+import { proposeAndWait } from "./propose.ts";
 
 /** A client waits at most this long for the lock. */
 const patienceUs = 6_000_000;
@@ -106,7 +106,7 @@ export class LockClient {
     const body = encodeDeleteRangeRequest({ ...newDeleteRangeRequest(), key: this.#key });
     this.#fence = 0;
     this.#client.ask(async (member) => {
-      await propose(member, RequestKind.deleteRange, body);
+      await proposeAndWait(member, RequestKind.deleteRange, body);
       return () => undefined;
     });
   }

@@ -3,6 +3,6 @@ import type { ApplyResult } from "@quorate/state";
 import { anonymous } from "@quorate/member";
 
 /** Proposes a request. Rejects when its outcome is unknown. */
-export function propose(member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> {
+export function proposeAndWait(member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> {
   return new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous));
 }
