@@ -15,7 +15,7 @@ export const badArgs = (message: string, advice?: string): CommandError =>
   new CommandError(Exit.badArgs, message, advice);
 
 /** It has no separators of thousands, because scripts read these numbers. */
-export const keysText = (count: number): string => `${count} ${plural(count, "key")}`;
+export const keyCountText = (count: number): string => `${count} ${plural(count, "key")}`;
 
 export function throwWithAdvice(error: unknown): never {
   throw error instanceof KeysError ? new CommandError(Exit.error, escapeControls(error.message), error.advice) : error;

@@ -1,7 +1,7 @@
 /** One key: its value as text, JSON or hex, and its versions. */
 import type { JSX } from "preact";
 import { useContext, useMemo, useState } from "preact/hooks";
-import type { KeyVersion } from "../src/messages.ts";
+import type { ValueVersion } from "../src/messages.ts";
 import { encodeText, fromBase64, hexOf, parseHex, shown, textOf, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded } from "./parts.tsx";
@@ -36,14 +36,14 @@ function Editor({
   onDeleted,
 }: {
   name: string;
-  latest: KeyVersion | null;
+  latest: ValueVersion | null;
   isOld: boolean;
   onSaved: () => void;
   onDeleted: () => void;
 }): JSX.Element {
   const propose = useContext(Propose);
   // A draft keeps the version that it began with, so that saving it cannot overwrite a newer one.
-  const [draft, setDraft] = useState<{ readonly text: string; readonly base: KeyVersion | null }>();
+  const [draft, setDraft] = useState<{ readonly text: string; readonly base: ValueVersion | null }>();
   const found = draft === undefined ? latest : draft.base;
   const edited = draft?.text;
   const forms = useMemo((): Record<Form, (() => string) | undefined> => {

@@ -3,7 +3,7 @@ import type { RangeRequest, RangeResponse } from "@quorate/api";
 import { type Client, CompactedError, decodeKeyValue } from "@quorate/client";
 import { hexId, utf8Decode } from "@quorate/base";
 import { childrenOf, rangeOfPrefix } from "@quorate/keys";
-import type { KeyPage, KeyVersion, LiveChanges } from "./messages.ts";
+import type { KeyPage, ValueVersion, LiveChanges } from "./messages.ts";
 import { encodeBase64Field } from "./rows.ts";
 
 const childrenMax = 100;
@@ -50,7 +50,7 @@ export async function modRevisionOf(read: ReadRange, key: Uint8Array): Promise<n
   return row === undefined ? 0 : decodeKeyValue(row).modRevision;
 }
 
-export async function versionOf(read: ReadRange, key: Uint8Array, revision: number): Promise<KeyVersion | null> {
+export async function versionOf(read: ReadRange, key: Uint8Array, revision: number): Promise<ValueVersion | null> {
   const [row] = (await read({ key, revision })).kvs;
   if (row === undefined) return null;
   const { value, modRevision, createRevision, version, lease } = decodeKeyValue(row);

@@ -118,7 +118,7 @@ export interface KeyPage {
   readonly survivor: { readonly label: string; readonly revision: number } | undefined;
 }
 
-export interface KeyVersion {
+export interface ValueVersion {
   readonly value: string;
   readonly modRevision: number;
   readonly createRevision: number;
@@ -238,7 +238,7 @@ export interface Api {
     readonly filter?: string;
   }): Promise<KeyPage>;
   /** Null if the key did not exist at that revision. 0 means now. */
-  key(request: { readonly key: string; readonly revision: number }): Promise<KeyVersion | null>;
+  key(request: { readonly key: string; readonly revision: number }): Promise<ValueVersion | null>;
   /** The revision of the last write, or 0 if the key does not exist. It does not read the value. */
   modRevision(request: { readonly key: string }): Promise<number>;
   /** Searches the history of the store, and asks all members for the authors. */

@@ -27,7 +27,7 @@ import {
   givenText,
   stepOf,
   withWork,
-  keysText,
+  keyCountText,
 } from "../invocation.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
@@ -54,7 +54,7 @@ function rangesOf({ options, args }: Context): RequestRange[] {
 async function withoutRevision(c: Context, client: Client, message: string): Promise<CommandError> {
   const { bursts, first, isComplete } = await lastDeletions(client, rangesOf(c), c.timeoutMs);
   const lines = bursts.map(
-    ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${keysText(keys)}`,
+    ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${keyCountText(keys)}`,
   );
   if (lines.length > 0) {
     lines.unshift("The largest recent deletions there:");
@@ -152,5 +152,9 @@ export async function undo(c: Context): Promise<number> {
     );
   }
   if (left === 0) return Exit.success;
-  throw new CommandError(Exit.incomplete, `skipped ${keysText(left)}`, "The lines with `skip` name them, and say why.");
+  throw new CommandError(
+    Exit.incomplete,
+    `skipped ${keyCountText(left)}`,
+    "The lines with `skip` name them, and say why.",
+  );
 }

@@ -1,7 +1,7 @@
 import { exportKeys, isCompactedError, rangeOfPrefix, readHead } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
-import { expectArguments, givenRevision, keysText } from "../invocation.ts";
+import { expectArguments, givenRevision, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { slashWarning, wantsJson, withProgress } from "./output.ts";
 
@@ -36,7 +36,7 @@ export async function exportPrefix(c: Context): Promise<number> {
   });
   if (warning !== undefined) io.err(warning);
   if (!isImportable) io.err("Warning: this file is above the size limit of import. Export narrower prefixes.\n");
-  const leftOut = leased === 0 ? "" : ` Left out ${keysText(leased)} with a lease.`;
-  io.err(`Exported ${keysText(keys)} at revision ${revision}.${leftOut}\n`);
+  const leftOut = leased === 0 ? "" : ` Left out ${keyCountText(leased)} with a lease.`;
+  io.err(`Exported ${keyCountText(keys)} at revision ${revision}.${leftOut}\n`);
   return Exit.success;
 }

@@ -20,7 +20,7 @@ import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
 import { connectionFlags } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";
-import { badArgs, expectArguments, stepOf, withWork, keysText } from "../invocation.ts";
+import { badArgs, expectArguments, stepOf, withWork, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { base64Of, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
 
@@ -78,7 +78,7 @@ function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
   const { clusterId, transactions, basis, kept } = plan;
   yield `Cluster ${clusterId} at ${escapeControls(c.endpoints.join())}`;
   yield* importLines(plan);
-  if (kept > 0) yield `Keeps ${keysText(kept)} that the file lacks. Only --prune deletes.`;
+  if (kept > 0) yield `Keeps ${keyCountText(kept)} that the file lacks. Only --prune deletes.`;
   if (transactions.length > 1 || (transactions[0]?.length ?? 0) > shortPlanKeys) yield planSummary(plan);
   // A process that is killed between two transactions cannot print the way back.
   if (transactions.length > 1) yield `The state before this import is revision ${basis}.`;
@@ -176,7 +176,11 @@ export async function importFile(c: Context): Promise<number> {
   const skipped = plan.skipped.length + (applied?.skipped.length ?? 0);
   const differing = plan.transactions.flat().length + skipped;
   if (options.bool("check") && differing > 0)
-    throw new CommandError(Exit.error, `the cluster differs from the file in ${keysText(differing)}`);
+    throw new CommandError(Exit.error, `the cluster differs from the file in ${keyCountText(differing)}`);
   if (skipped === 0 || options.bool("dry-run")) return Exit.success;
-  throw new CommandError(Exit.incomplete, `skipped ${keysText(skipped)}`, "The output names each one, and says why.");
+  throw new CommandError(
+    Exit.incomplete,
+    `skipped ${keyCountText(skipped)}`,
+    "The output names each one, and says why.",
+  );
 }
