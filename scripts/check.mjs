@@ -1,4 +1,4 @@
-// npm run check: checks format, lint rules, types, layers, generated code, dead code and documents. It changes no file.
+// npm run check: checks format, lint rules, types, layers, names, generated code, dead code and documents. It changes no file.
 // Two steps run at a time. Each prints its duration, and its output if it fails.
 //
 //   npm run check -- --only lint,layers
@@ -18,6 +18,7 @@ const steps = [
   { name: "types-page", args: [tools.tsc, "-p", "packages/console/page"] },
   { name: "lint", args: [tools.oxlint, "--deny-warnings"] },
   { name: "layers", args: [script("layers.mjs")] },
+  { name: "names", args: [script("names.mjs")] },
   { name: "dead-code", args: [tools.knip, "--no-config-hints"] },
   { name: "format", args: [tools.biome, "check", "."] },
   { name: "reference", args: [script("reference.mjs"), "--check"] },
