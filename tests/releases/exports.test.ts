@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { repositoryRoot } from "../support/index.ts";
 
 /** `WatchStream` has public methods that only its own watchers call. */
-const internal = new Set(["Watcher", "WatchOwner"]);
+const internal = new Set(["ClientWatcher", "WatchOwner"]);
 
 const isPrivate = (node: ts.Node): boolean =>
   ts.isClassElement(node) &&
