@@ -37,7 +37,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
   }, timeout);
   afterAll(() => scope.close(), timeout);
 
-  test("the member's unit runs the settings of 7aa57b88, and those after the move to the one start line", async () => {
+  test("the member's unit runs the settings of 7aa57b88, and those after the move to quorate start", async () => {
     const ctl = "quoratectl --endpoints=10.0.0.1:2379 --command-timeout=1m";
     await run(member(earlier("member-7aa57b88.env")), restart("quorate", serves), `${ctl} put k v`);
     await run(": > /var/quorate.log", blocksOf("etcd-flags.md", "Move to `quorate start`")[0]);

@@ -32,7 +32,7 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
     await machines.healthy(["m1", "m2", "m4"]);
   });
 
-  test("with one start line, the runbooks replace, recover, restore and move the members", {
+  test("with quorate start, the runbooks replace, recover, restore and move the members", {
     timeout: 240_000,
   }, async () => {
     const machines = await Machines.found(scope);

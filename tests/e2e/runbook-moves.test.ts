@@ -39,7 +39,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     expect(await machines.run("quoratectl get a --rev=2")).toBe("a\nkept\n");
   });
 
-  test("a cluster moves to the one start line, and then to a cluster key from OpenSSL", async () => {
+  test("a cluster moves to quorate start, and then to a cluster key from OpenSSL", async () => {
     const machines = await Machines.start(scope);
     await machines.run("quoratectl put a kept");
     const [line = "", key = ""] = blocksOf("etcd-flags.md", "Move to `quorate start`");
