@@ -10,6 +10,7 @@ import { CopyWait } from "./copy-wait.ts";
 import type { Handshakes } from "../handshake/handshakes.ts";
 import { hasPublished, type OwnHandshake } from "../handshake/own-handshake.ts";
 import type { OwnFence } from "./own-fence.ts";
+import { floorTermMax } from "./vote-floor.ts";
 import type { PeerState } from "../handshake/peer-state.ts";
 
 /** Answers the request of a new disk. Call this after a linearizable read. Undefined if the member has published. */
@@ -67,6 +68,7 @@ export class Adoption {
   }
 
   #adopt(floor: Floor, reason: string): void {
+    if (floor.term > floorTermMax) return;
     const { disk } = this.#context.storage.identity.record;
     const known = this.#handshakes.all().map(({ handshake }) => handshake?.about?.disk?.generation ?? 0);
     // Members that are down may know a later generation than the reachable ones, but not one after this index.

@@ -19,7 +19,7 @@ import { endsBefore } from "../handshake/divergence.ts";
 import { isFromLeader } from "../handshake/gate.ts";
 import type { Handshakes } from "../handshake/handshakes.ts";
 import { hasPublished, laterMembers, type OwnHandshake } from "../handshake/own-handshake.ts";
-import { higherFloor, noFloor, VoteFloor } from "./vote-floor.ts";
+import { floorTermMax, higherFloor, noFloor, VoteFloor } from "./vote-floor.ts";
 
 /** The end of a reported log counts for this number of election timeouts. */
 const reportElections = 5;
@@ -158,6 +158,7 @@ export class OwnFence {
    * @param wasBlank this member's log had no entry of a leader at its start.
    */
   onReport(handshake: Handshake, isFirst: boolean, wasBlank: boolean): void {
+    if (handshake.term > floorTermMax) return;
     const { clock, node, options } = this.#context;
     const acknowledged = handshake.about?.acknowledged ?? 0;
     const hasForgotten = acknowledged > Math.max(node.lastIndex, this.#record.floor?.log.index ?? 0);

@@ -9,6 +9,9 @@ export const higherFloor = (a: Floor, b: Floor): Floor => ({
   log: endsBefore(a.log, b.log) ? b.log : a.log,
 });
 
+/** No cluster reaches this term. A floor above it is refused, because the next elections could overflow the term. */
+export const floorTermMax: Term = 2 ** 52;
+
 export const noFloor: Floor = { term: 0, log: { term: 0, index: 0 } };
 
 /**

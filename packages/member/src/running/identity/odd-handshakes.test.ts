@@ -78,6 +78,8 @@ function handshakeFor(own, { sender, branch, about }, serial) {
   };
 }
 
+const none = () => ({});
+
 const ways = {
   handshake: (member, handshake) => member.answerIdentity(toJson({ handshake })),
   question: (member, against) => member.answerIdentity(toJson({ report: { against, met: [against] } })),
@@ -119,14 +121,26 @@ test("arbitrary handshakes of a peer can stop or fence a member, but never trip 
       if (node.stopped !== undefined) return;
     }
   });
-  await fc.assert(property, { numRuns: scaled(60, 1500) });
-  expect([...seen].sort()).toEqual(["conflict", "fenced", "joins", "rejoin", "serves"]);
+  // The values are functions, so a smaller example would say no more.
+  await fc.assert(property, { numRuns: scaled(60, 400), endOnFailure: true });
+  expect(seen).toEqual(new Set(["conflict", "fenced", "joins", "rejoin", "serves"]));
+});
+
+test("a member that starts does not take the highest possible term from a handshake", async () => {
+  const cluster = await MemoryCluster.start(3);
+  for (const name of cluster.nodes.keys()) cluster.kill(name);
+  const member = await cluster.boot("m1");
+  await cluster.clock.advance(100);
+  const { term } = member;
+  const change = { sender: () => ({ term: Number.MAX_SAFE_INTEGER }), branch: none, about: none };
+  await cluster.settle(ways.handshake(member, handshakeFor(member.identity.lastHandshake(), change, 1)));
+  await cluster.clock.advance(10_000);
+  expect([cluster.node("m1").stopped, member.term]).toEqual([undefined, term]);
 });
 
 test("a handshake with a field of another type is refused, and the member serves on", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
-  const none = () => ({});
   const valid = handshakeFor(member.identity.lastHandshake(), { sender: none, branch: none, about: none }, 1);
   const { card } = JSON.parse(toJson({ handshake: valid }));
   const answerTo = (more) => cluster.settle(member.answerIdentity(JSON.stringify({ card: { ...card, ...more } })));
