@@ -55,7 +55,8 @@ async function measure(server: string, keys: number, rounds: number): Promise<ob
       gets.push((await timed(output, etcdctl, ...flags, "get", "--prefix", "bench/")).seconds);
       if (statSync(output).size < keys * valueBytes) throw new Error("etcdctl has not printed all values");
     }
-    const [exportSeconds, getSeconds] = [median(exports), median(gets)];
+    const exportSeconds = median(exports);
+    const getSeconds = median(gets);
     console.log(
       `${server}, ${keys} keys: import ${imported.seconds.toFixed(1)} s, ${imported.megabytes} MB; ` +
         `export ${exportSeconds.toFixed(2)} s, etcdctl ${getSeconds.toFixed(2)} s, ratio ${(exportSeconds / getSeconds).toFixed(2)}`,

@@ -43,10 +43,12 @@ async function writeLongLines(client, count: number): Promise<void> {
 
 test("the audit log has each change of keys, users, roles and members, and no secret", long, async () => {
   const { scope, file, member, endpoints, client, dropped } = await start(inFolder, cheapHashes);
-  const [key, value] = [bytes("app/\u009b\n"), bytes("secret value")];
+  const key = bytes("app/\u009b\n");
+  const value = bytes("secret value");
   await client.put({ key: Uint8Array.of(0xff), value });
   await addUsers(client);
-  const [asApp, asRoot] = [clientAs(scope, endpoints, app), clientAs(scope, endpoints, root)];
+  const asApp = clientAs(scope, endpoints, app);
+  const asRoot = clientAs(scope, endpoints, root);
   await expect(asApp.put({ key: bytes("other"), value })).rejects.toThrow("permission denied");
   await expect(asRoot.auth.userDelete("nobody")).rejects.toThrow("not found");
   const put = { ...newRequestOp(), requestPut: { ...newPutRequest(), key, value } };

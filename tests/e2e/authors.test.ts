@@ -30,7 +30,8 @@ test("writes through the JSON gateway and the proxy name their users, also on a 
   const { token } = await post("auth/authenticate", app);
   await post("kv/put", { key: key.toString("base64") }, { authorization: token });
   const { address } = await startFront(scope, { program: "grpc-proxy", endpoints });
-  const [asRoot, asApp] = [clientAs(scope, [address], root), clientAs(scope, [address], app)];
+  const asRoot = clientAs(scope, [address], root);
+  const asApp = clientAs(scope, [address], app);
   const revisions = [2, await put(asRoot), await put(asApp), await put(asRoot)];
   const expected = ["äpp", "root", "äpp", "root"].map((name) => `${name} (127.0.0.1) at m1`);
   expect(await authorsAt(endpoints[0], revisions, root)).toEqual(expected);
@@ -47,7 +48,8 @@ test("a token outranks the name in the certificate, which counts only with authe
     readFileSync(join(cluster.folder, "web", `${name}.pem`), "utf8"),
   );
   const options = { endpoints: cluster.servers.endpoints.map(secured), tls: { ca, cert, key: tlsKey } };
-  const [web, asApp] = [new Client(options), new Client({ ...options, user: app })];
+  const web = new Client(options);
+  const asApp = new Client({ ...options, user: app });
   scope.defer(async () => void (await Promise.all([web.close(), asApp.close()])));
   const before = await put(web);
   await web.auth.userAdd("web", undefined);

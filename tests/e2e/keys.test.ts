@@ -18,7 +18,8 @@ afterAll(() => scope.close());
 
 /** Returns a user's shell in a new folder, with quoratectl in its path. */
 function shellWith(variables: Record<string, string>) {
-  const [cwd, bin] = [scope.dir(), scope.dir("bin")];
+  const cwd = scope.dir();
+  const bin = scope.dir("bin");
   symlinkSync(ownBinary("quoratectl"), join(bin, "quoratectl"));
   const env = { PATH: `${bin}:${process.env["PATH"]}`, ...variables };
   const sh = async (script: string, code = 0, input = "") => {
@@ -53,7 +54,8 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
     const guide = readFileSync(join(repositoryRoot, "docs/keys.md"), "utf8");
     const blocks = (kind: string) =>
       [...guide.matchAll(new RegExp(`\`\`\`${kind}\n(.*?)\`\`\``, "gs"))].map(([, text]) => text);
-    const [[list, save, copy, script, history, undo, ...others], [listed, preview]] = [blocks("sh"), blocks("text")];
+    const [list, save, copy, script, history, undo, ...others] = blocks("sh");
+    const [listed, preview] = blocks("text");
     expect(others).toEqual([]);
     await sh(`git init -q; quoratectl put prod/shop/db pool=10; quoratectl put prod/shop/old x; quoratectl compaction 3
       quoratectl put staging/shop/owner me --lease $(quoratectl lease grant 600 | cut -d' ' -f2)`);

@@ -49,7 +49,8 @@ test(
   withMember(async ({ net }) => {
     const client = net.client();
     await importAll(client, "a/", { "": "v", ...numbered(600, "big/"), big0: "v", "/x": "v" });
-    const [names, rows] = [[], []];
+    const names = [];
+    const rows = [];
     const read = (request) => client.range(request).then((page) => (rows.push(page.kvs.length), page));
     for await (const { children } of childrenOf(read, bytes("a/")))
       names.push(...children.map(({ key, isFolder }) => `${text(key)} ${isFolder}`));
@@ -102,7 +103,8 @@ test(
 test(
   "an export names a key that is not UTF-8, and does not close its JSON",
   withMember(async ({ net }) => {
-    const [client, parts] = [net.client(), []];
+    const client = net.client();
+    const parts = [];
     await expect(exported(client, "a/", await put(client, "a/\xff"), parts)).rejects.toThrow('"a/\\xff" is not UTF-8');
     expect(parts.join("")).toBe("{");
   }),
@@ -132,7 +134,8 @@ test(
 test(
   "an interrupted import names the revision before it, and the next plan has the rest",
   withMember(async ({ net }) => {
-    const [client, stop] = [net.client(), new AbortController()];
+    const client = net.client();
+    const stop = new AbortController();
     const plan = await planOf(client, "a/", numbered(300));
     const applying = applyPlan(client, plan, "import", { signal: stop.signal, onProgress: () => stop.abort() });
     await expect(applying).rejects.toMatchObject({

@@ -29,7 +29,8 @@ const valueJson = (value: Buffer): string =>
 
 const quote = 0x22;
 const backslash = 0x5c;
-const [plain, special] = [0, 1];
+const plain = 0;
+const special = 1;
 /** For each byte: `plain`, `special`, or the character that follows the backslash in its escape. */
 const escapes = Uint8Array.from({ length: 256 }, (_, byte) => {
   const json = byte < 0x7f ? JSON.stringify(String.fromCharCode(byte)).slice(1, -1) : "";
@@ -92,7 +93,9 @@ export async function exportKeys(
   options: ExportOptions,
 ): Promise<Exported> {
   const chunk = new Chunk();
-  let [keys, leased, bytes] = [0, 0, 0];
+  let keys = 0;
+  let leased = 0;
+  let bytes = 0;
   const flush = (): Promise<void> => {
     bytes += chunk.length;
     return options.write(chunk.take());

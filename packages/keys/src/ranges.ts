@@ -93,7 +93,8 @@ export async function* readKeys(
   revision: number,
   { signal, onProgress }: ReadOptions = {},
 ): AsyncGenerator<KeyValue, void> {
-  let [limit, done] = [32, 0];
+  let limit = 32;
+  let done = 0;
   const ask = (key: Uint8Array): Promise<RangeResponse> => client.range({ ...range, key, revision, limit }, { signal });
   for (let next: Promise<RangeResponse> | undefined = ask(range.key); next !== undefined; ) {
     const { kvs, more, count }: RangeResponse = await next;

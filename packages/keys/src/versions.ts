@@ -117,7 +117,10 @@ export function comparedValuesOf(versions: readonly KeyVersion[]): (Uint8Array |
     if (type === "delete") continue;
     const name = textOfBytes(kv.key);
     const next = newer.get(name);
-    if (next !== undefined) [neighbours[next], neighbours[at]] = [kv.value, versions[next]?.kv.value];
+    if (next !== undefined) {
+      neighbours[next] = kv.value;
+      neighbours[at] = versions[next]?.kv.value;
+    }
     newer.set(name, at);
   }
   return neighbours;

@@ -9,7 +9,8 @@ export async function listChildren(c: Context): Promise<number> {
   const [prefix = ""] = c.args.length === 0 ? [] : expectArguments(c.args, "one prefix");
   const isJson = wantsJson(c);
   const client = await c.client();
-  let [start, comma] = ['{"children":[', ""];
+  let start = '{"children":[';
+  let comma = "";
   for await (const { children } of childrenOf((request) => client.range(request), textToBytes(prefix))) {
     if (!isJson)
       await printAll(
@@ -20,7 +21,8 @@ export async function listChildren(c: Context): Promise<number> {
     else if (children.length > 0) {
       const items = children.map(({ key, isFolder }) => JSON.stringify({ key: base64Of(key), isFolder }));
       await printAll(c.io, [start, comma, items.join()]);
-      [start, comma] = ["", ","];
+      start = "";
+      comma = ",";
     }
   }
   if (isJson) await printAll(c.io, [start, "]}\n"]);

@@ -53,7 +53,8 @@ export async function withProgress<Result>(
   step: string,
   read: (options: ReadOptions) => Promise<Result>,
 ): Promise<Result> {
-  const [progress, startMs] = [new ProgressBar(io, step, String), io.nowMs()];
+  const progress = new ProgressBar(io, step, String);
+  const startMs = io.nowMs();
   try {
     return await read({ onProgress: (done, all) => io.nowMs() - startMs >= longWorkMs && progress.show(done, all) });
   } finally {
@@ -67,7 +68,8 @@ const isInWord = (byte: number | undefined): boolean =>
 
 /** Returns a warning if a key suggests that the prefix lacks a slash, or has one too many. */
 export function slashWarning(prefix: Uint8Array, key: Uint8Array): string | undefined {
-  const [last, next] = [prefix.at(-1), key[prefix.length]];
+  const last = prefix.at(-1);
+  const next = key[prefix.length];
   if (last === slash && next === slash) return `Warning: the key ${keyText(key)} has two slashes after the folder.\n`;
   if (last === slash || !isInWord(last) || next === undefined || next === slash) return undefined;
   return `Warning: the prefix does not end with a slash, so this includes the key ${keyText(key)}.\n`;

@@ -40,7 +40,8 @@ export function authorshipOf({ endpoints, members }: AuthorsAnswers, revision: n
       const record = typeof response === "string" ? undefined : response.authors[at];
       return record?.revision === revision ? { ...record, member: name } : [];
     });
-  const [ofEndpoints, ofMembers] = [recordsOf(endpoints), recordsOf(members)];
+  const ofEndpoints = recordsOf(endpoints);
+  const ofMembers = recordsOf(members);
   const timelines = new Set([...ofEndpoints, ...ofMembers].flatMap(({ timeline }) => timeline || []));
   if (timelines.size > 1)
     return unknownAuthor("the members are on different timelines, as after a recovery or a restore");

@@ -98,7 +98,8 @@ test(
   "a revocation names its client, and an expiry does not name root",
   withMember(async (members) => {
     await enableAuth(members);
-    const [alice, root] = [members.net.client(as("alice")), members.net.client(as("root"))];
+    const alice = members.net.client(as("alice"));
+    const root = members.net.client(as("root"));
     const { id } = await alice.leaseGrant(60);
     const revoked = (await put(alice, { lease: id })) + 1;
     await root.leaseRevoke(id);
@@ -115,7 +116,8 @@ test(
   "locks and elections name their clients, and the cleanup after a cancelled call does not name root",
   withMember(async (members) => {
     await enableAuth(members);
-    const [alice, bob] = [members.net.caller(as("alice")), members.net.caller(as("bob"))];
+    const alice = members.net.caller(as("alice"));
+    const bob = members.net.caller(as("bob"));
     const lock = encodeLockRequest({ name: key });
     const held = decodeLockResponse(await alice.call(LockMethods.lock, lock, "write"));
     await expect(bob.call(LockMethods.lock, lock, "write", { timeoutMs: 1000 })).rejects.toThrow("deadline");
@@ -185,7 +187,8 @@ test(
   "a member that installs a snapshot keeps its records, and claims no write of the snapshot",
   withOverrides({ snapshotCount: 20, snapshotCatchUpEntries: 5 }, async (members) => {
     const { net, cluster } = members;
-    const [name, leader] = [followerOf(members), cluster.nameOf(cluster.leader())];
+    const name = followerOf(members);
+    const leader = cluster.nameOf(cluster.leader());
     const { running } = cluster.node(name);
     const before = await put(net.client(at(name)));
     cluster.isolate(name);

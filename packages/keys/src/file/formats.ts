@@ -50,7 +50,8 @@ function plainEntry({ name: text, line, value }: FileField): FileEntry {
 
 /** Both tools write an object for each key, with the value in base64. */
 function listedEntry(item: FileNode, nameOf: (key: FileNode & { readonly kind: "text" }) => Uint8Array): FileEntry {
-  const [key, value] = [fieldOf(item, "key"), fieldOf(item, "value")];
+  const key = fieldOf(item, "key");
+  const value = fieldOf(item, "value");
   if (key?.kind !== "text") throw new KeyFileError(item.line, 'an item of the list has no "key"');
   const isEmpty = value === undefined || value.kind === "null";
   return { name: nameOf(key), line: key.line, value: isEmpty ? new Uint8Array(0) : fromBase64(value) };

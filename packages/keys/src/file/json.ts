@@ -22,7 +22,8 @@ export async function parseJsonTree(text: string): Promise<FileNode[]> {
   const { printParseErrorCode, visitJson } = await import("./key-file-libraries.ts");
   const roots: FileNode[] = [];
   const open: FileNode[] = [];
-  let [name, nameLine] = ["", 0];
+  let name = "";
+  let nameLine = 0;
   const add = (value: FileNode): void => {
     const parent = open.at(-1);
     if (parent?.kind === "object") checkCount(parent.fields.push({ name, line: nameLine, value }), nameLine);
@@ -39,7 +40,8 @@ export async function parseJsonTree(text: string): Promise<FileNode[]> {
     onObjectEnd: () => void open.pop(),
     onArrayEnd: () => void open.pop(),
     onObjectProperty: (property, _offset, _length, row) => {
-      [name, nameLine] = [property, row + 1];
+      name = property;
+      nameLine = row + 1;
     },
     onLiteralValue: (value: unknown, offset, length, row) => {
       // Read digit by digit, 007 would be the number 0 and a missing comma.

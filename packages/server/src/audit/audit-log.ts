@@ -122,7 +122,8 @@ export class AuditLog implements ApplyListener {
 
   /** Reads the keys from the store. A request does not tell which branch has run, or which keys a range had. */
   #changedKeys(revision: number): Fields {
-    const [put, deleted]: [unknown[], unknown[]] = [[], []];
+    const put: unknown[] = [];
+    const deleted: unknown[] = [];
     let isCut = false;
     this.#member.storage.changes.historyFrom(revision).step(keysMax + 1, (row, _revision, isTombstone) => {
       isCut = put.length + deleted.length === keysMax;

@@ -38,7 +38,8 @@ export interface AuthorRecord {
 
 /** Binary search. Returns the last position below `count` whose value is at most `limit`, or -1. */
 function lastAtMost(count: number, limit: number, valueAt: (at: number) => number): number {
-  let [lo, hi] = [0, count];
+  let lo = 0;
+  let hi = count;
   while (lo < hi) {
     const middle = (lo + hi) >>> 1;
     if (valueAt(middle) <= limit) lo = middle + 1;

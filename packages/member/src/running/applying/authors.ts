@@ -31,7 +31,8 @@ export const authorWithoutClient = ({ kind, own }: RaftRequest): Author =>
  */
 export function timelineOf(spans: readonly Span[], revision: number): string {
   const at = spans.findLastIndex((one) => one.revision > 0 && one.revision < revision);
-  const [span, next] = [spans[at], spans[at + 1]];
+  const span = spans[at];
+  const next = spans[at + 1];
   if (span === undefined || span.markIndex === 0) return "";
   // The lineage drops old spans, and the revision may belong to one of them.
   const endsLater = next === undefined || (next.from === span.to + 1 && next.revision >= revision);
