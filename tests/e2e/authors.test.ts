@@ -17,7 +17,8 @@ const put = async (client: Client): Promise<number> => (await client.put({ key }
 async function authorsAt(endpoint: string, revisions: number[], user?: typeof root): Promise<string[]> {
   const options = { endpoints: [endpoint], user, timeoutMs: 5000, followMembers: false };
   const client = new Client(options);
-  const authors = await findAuthors(client, options, revisions).finally(() => client.close());
+  const authors = await findAuthors(client, options, revisions);
+  await client.close();
   return [...authors.values()].map((one) => (one.isKnown ? `${one.by} at ${one.member}` : one.reason));
 }
 

@@ -1,5 +1,5 @@
 import type { LogEnd } from "@quorate/api";
-import { type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
+import { type MemberId, noMember, type Term } from "@quorate/base";
 
 /** What a member has told others. A crash must not undo it. */
 export interface Guarantees {

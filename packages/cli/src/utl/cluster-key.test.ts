@@ -45,7 +45,7 @@ test.each([
   ["name either", ["revoke", path]],
   ["name either", ["revoke", path, "--user="]],
   ["name either", ["revoke", path, "--user=app", "--cert=cert.pem"]],
-  ["only authorities", ["revoke", path, "--cert", path]],
+  ["only CAs", ["revoke", path, "--cert", path]],
   ["--step trust", ["rotate", path]],
   ["drop is not the next step", ["rotate", path, "--step=drop"]],
 ])("a mistake changes nothing: %s", async (message, args) => {
