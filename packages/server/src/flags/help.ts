@@ -1,12 +1,13 @@
 import type { FlagDefinition, FlagGroup } from "./definition.ts";
 import { serverFlags } from "./table.ts";
 import { hasNoEffect } from "./unsupported.ts";
+import { quorateVersion } from "./version.ts";
 
 /** Opens `--help`, and follows the error of an invalid command line. */
 export const usageText = `Usage:
 
   quorate start --peers a,b,c --cluster-key FILE     Run a member. The same command on each machine.
-  quorate init --peers a,b,c --cluster-key FILE      Found one cluster of the waiting machines, or restore a backup.
+  quorate init --peers a,b,c --cluster-key FILE      Bootstrap a cluster on the waiting machines, or restore a backup.
   quorate recover --peers a,b,c --cluster-key FILE   Continue a cluster that has lost its quorum for good.
   quorate console --peers a,b,c --cluster-key FILE   Show a cluster in the browser.
   quorate dev                                        Start a test cluster of three members on this machine.
@@ -55,5 +56,5 @@ export function helpText(): string {
     const flags = serverFlags.filter((flag) => flag.group === group);
     return `${group}:\n${flags.map(entry).join("\n")}\n`;
   });
-  return [usageText, ...parts, closingText].join("\n");
+  return [`Quorate ${quorateVersion}\n`, usageText, ...parts, closingText].join("\n");
 }

@@ -113,6 +113,11 @@ describe("Go's flag syntax", () => {
     expect(help).not.toMatch(/--data-dir ''\n.* Accepted without effect\.\n/);
   });
 
+  test("--help begins with the version of Quorate", () => {
+    const command = load(["--help"]);
+    expect(command.kind === "help" && command.stdout).toMatch(/^Quorate \d+\.\d+\.\d+\n/);
+  });
+
   test("--help lists every flag except those of older etcd versions", () => {
     const command = load(["--help"]);
     for (const flag of serverFlags) {

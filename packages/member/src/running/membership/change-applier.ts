@@ -51,7 +51,7 @@ export class ChangeApplier {
       const { key, value } = pinRow(change.nodeId, "voter");
       machine.own.put(key, value, entry.index);
     }
-    // The entries of term 1 found the cluster.
+    // The entries of term 1 bootstrap the cluster.
     if (entry.term > 1 && marks.isStep !== true) recordChange(machine, entry.index, { effect, marks, before });
     return [effect];
   }
