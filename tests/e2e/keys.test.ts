@@ -79,7 +79,16 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
     );
     expect(changes.stderr).toMatch(program === "quorate" ? /^$/ : /^Unknown for 3 revisions from 2 to 9: .*runs etcd/);
     await sh(undo.replace("98", "8"), 0, "y\n");
-    expect((await sh("quoratectl get prod/shop/db --print-value-only")).stdout).toBe("pool=50\n");
+    const value = "quoratectl get prod/shop/db --print-value-only";
+    expect((await sh(value)).stdout).toBe("pool=50\n");
+
+    const revisionOf = (text: string, change: string) =>
+      Number(new RegExp(`^(\\d+) .* ${change}`, "m").exec(text)?.[1]);
+    expect(undo).toContain(`--to-revision ${revisionOf(blocks("text")[2], "delete") - 1}\n`);
+    const later = (await sh(`quoratectl put other v; quoratectl compaction 11; ${history}`)).stdout;
+    expect((await sh(undo.replace("98", `${revisionOf(later, "put")}`), 1)).stderr).toContain("has compacted");
+    await sh(undo.replace("98", `${revisionOf(later, "delete") - 1}`), 0, "y\n");
+    expect((await sh(value)).stdout).toBe("pool=50\n");
   });
 
   it("an import takes a value near the request limit, and names a larger one before any write", async () => {
@@ -140,6 +149,11 @@ describe("in a shell", () => {
     ["quoratectl import no/ one.json --dry-run --yes", 0, "Nothing was changed"],
     ["quoratectl import no one.json --dry-run", 0, "does not end with a slash, so this includes the key noa"],
     ["echo {} | quoratectl import no/ - --prune --yes", 3, "standard input: line 1: the file is empty"],
+    ["true | quoratectl import no/ - --yes", 3, "An export of no keys is `{}`"],
+    ["quoratectl import no/ <(echo ' ') --yes", 3, "the input is empty"],
+    [": > empty.json; quoratectl import no/ empty.json --check", 3, "empty.json: the input is empty"],
+    [": > empty.json; quoratectl import no/ empty.json --yes", 0, "Warning: empty.json: the file has no keys"],
+    ["quoratectl export no/ | quoratectl import no/ - --check", 0, "Nothing to import"],
     ["quoratectl import no/ missing.json --yes", 3, "no such file"],
     ['quoratectl import "" one.json --prune --yes', 128, "add --all-keys"],
     ["quoratectl import no/ many.json --yes --max-txn-ops 200", 1, "a lower --max-txn-ops"],
@@ -171,6 +185,29 @@ describe("in a shell", () => {
     },
   );
 
+  test("undo names the cluster as import does, before it asks and if nothing differs", async () => {
+    const { stdout } = await sh("quoratectl import named/ one.json --yes");
+    const [cluster] = stdout.split("\n");
+    const asked = await sh(wayBack(stdout), 0, "y\n");
+    expect(asked.stderr).toBe(`${cluster}\n\nApply this plan? [y/N] `);
+    expect(await sh(wayBack(stdout))).toMatchObject({
+      stdout: "Nothing to undo: no key there differs from that state.\n",
+      stderr: `${cluster}\n`,
+    });
+  });
+
+  test.each(["shop", "-shop"])(
+    "--prune below %s without its slash is refused, and the advised line works",
+    async (name) => {
+      await sh(`quoratectl put -- ${name}/db v; quoratectl put -- ${name}ping/cart v`);
+      const keys = async () => (await sh(`quoratectl get --prefix --keys-only -- ${name}`)).stdout.trim().split(/\n+/);
+      const { stderr } = await sh(`quoratectl import --prune -y -- ${name} one.json`, 128);
+      expect(await keys()).toEqual([`${name}/db`, `${name}ping/cart`]);
+      await sh(/that folder: (.*)/.exec(stderr)?.[1] ?? "false", 0, "y\n");
+      expect(await keys()).toEqual([`${name}/a`, `${name}ping/cart`]);
+    },
+  );
+
   test("after an interruption, the same line finishes the import, and the first way back removes all of it", async () => {
     const line = "quoratectl import cut/ many.json --yes --max-txn-ops 2";
     const { stderr } = await sh(
@@ -178,6 +215,7 @@ describe("in a shell", () => {
       5,
     );
     expect(stderr).toMatch(/stopped after \d+ of 1500 transactions: it was interrupted/);
+    expect(stderr).toMatch(/To go back: .*\n.*keep this line: it is the way back for the whole import/);
     await sh(`${line}; ${line} --check; ${wayBack(stderr)} --yes --max-txn-ops 128`);
     expect((await sh("quoratectl ls cut/")).stdout).toBe("");
   });

@@ -5,7 +5,7 @@ import { withMember } from "../../client/src/testing/test-members.ts";
 import { applyPlan } from "./apply.ts";
 import { childrenOf } from "./children.ts";
 import { exportKeys } from "./export.ts";
-import { planImport } from "./import.ts";
+import { lacksSlash, planImport } from "./import.ts";
 import { importLines } from "./preview.ts";
 import { rangeOfPrefix } from "./ranges.ts";
 import { historyOf } from "./versions.ts";
@@ -129,6 +129,24 @@ test(
     expect(JSON.parse(await exported(client, "a/", 0))).toEqual({ new: "1", raced: "theirs" });
     expect((await client.leaseTimeToLive(lease, true)).keys).toHaveLength(3);
   }),
+);
+
+test.for([
+  ["p/shop", "db", true, true],
+  ["p/shop", "db", false, false],
+  ["p/shop", "/other", true, false],
+  ["p/shop/", "other", true, false],
+  ["p/sho", "db", true, false],
+  ["p/", "other", true, false],
+  ["", "other", true, false],
+])("an import below %j of the name %j with prunes=%s lacks a slash: %s", ([prefix, name, prunes, expected]) =>
+  withMember(async ({ net }) => {
+    const client = net.client();
+    for (const key of ["/a", "p//a", "p/shop/db", "p/shopping/cart"]) await put(client, key);
+    const file = { entries: [{ name: bytes(name), value: bytes("v") }] };
+    const request = { prefix: bytes(prefix), file, prunes, txnOpsMax: 128 };
+    expect(lacksSlash(request, await planImport(client, request))).toBe(expected);
+  })(),
 );
 
 test(

@@ -49,6 +49,15 @@ export function checkImport({ prefix, file, prunes }: ImportRequest): void {
     throw new KeyFileError(first.line, "the name and the prefix are both empty, but a key cannot be empty");
 }
 
+const slash = 0x2f;
+
+/** Tells whether the plan deletes keys of the folder `prefix/`, although the request can write no key there. */
+export function lacksSlash({ prefix, file }: ImportRequest, { transactions }: KeyPlan): boolean {
+  if (prefix.length === 0 || prefix.at(-1) === slash) return false;
+  if (file.entries.some(({ name }) => name[0] === slash)) return false;
+  return transactions.flat().some(({ key, wanted }) => wanted === undefined && key[prefix.length] === slash);
+}
+
 function decide({ wanted, now }: KeyDifference, prunes: boolean): "write" | "keep" | "leave" | "hasLease" {
   if (now !== undefined && now.lease !== 0n)
     return wanted === undefined || equalBytes(wanted.value, now.value) ? "leave" : "hasLease";

@@ -13,6 +13,7 @@ import {
   planSummary,
   planUndo,
   rangesOfPrefixes,
+  readHead,
   skipLine,
 } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
@@ -29,6 +30,7 @@ import {
   withWork,
   keyCountText,
 } from "../invocation.ts";
+import { clusterLine } from "../keys/output.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
 const unconfirmedText = ({ timeoutMs }: Context): string =>
@@ -129,7 +131,10 @@ export async function undo(c: Context): Promise<number> {
   writeOutOf(c);
   const client = await c.client();
   const plan = await planOf(c, client);
+  const { clusterId } = await readHead(client, undefined, rangesOf(c)[0]?.key);
   for (const line of planLines(plan)) c.io.out(`${line}\n`);
+  // After the keys, so that a long plan does not push it off the screen.
+  c.io.err(`${clusterLine(c, clusterId)}\n`);
   // With --deleted-only, the user has asked to leave the keys that exist.
   let left = plan.skipped.filter(({ why }) => why !== "createdAgain" || c.options.given("lost-after")).length;
   if (plan.transactions.length === 0 && left > 0) {

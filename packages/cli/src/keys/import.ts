@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { errorText, escapeControls } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import {
@@ -10,22 +11,27 @@ import {
   type ImportRequest,
   KeyFileError,
   keyWord,
+  lacksSlash,
   planImport,
   planSummary,
   readKeyFile,
   skipLine,
   StoppedError,
 } from "@quorate/keys";
+import { decodeText } from "@quorate/platform";
 import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
 import { connectionFlags } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";
 import { badArgs, expectArguments, stepOf, withWork, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
-import { base64Of, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
+import { base64Of, clusterLine, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
 
 /** A longer preview ends with its counts. */
 const shortPlanKeys = 10;
+const keepLineAdvice =
+  "If this is the first run, keep this line: it is the way back for the whole import. " +
+  "The line of a later run leads only to the half-imported state.";
 
 function checkFlags({ options }: Context, prefix: string): void {
   if (options.number("max-txn-ops") === 0) throw badArgs("--max-txn-ops must be at least 1");
@@ -37,6 +43,14 @@ function checkFlags({ options }: Context, prefix: string): void {
       "If you want that, add --all-keys.",
     );
   if (!prunesAll && options.bool("all-keys")) throw badArgs("--all-keys needs --prune and the empty prefix");
+}
+
+/** A failed export leaves no bytes in its pipe or file. A script must not take that for a success. */
+function checkNotBlank({ options }: Context, path: string, bytes: Uint8Array): void {
+  if (decodeText(bytes).trim() !== "") return;
+  if (path !== "-" && !options.bool("check") && statSync(path).isFile()) return;
+  const advice = "The command that wrote it may have failed. An export of no keys is `{}`.";
+  throw new KeyFileError(undefined, "the input is empty", advice);
 }
 
 /** Reads the arguments and the file. It asks no member. */
@@ -53,6 +67,7 @@ async function requestOf(c: Context): Promise<ImportRequest> {
   }
   try {
     const file = await readKeyFile(bytes, path);
+    if (file.entries.length === 0) checkNotBlank(c, path, bytes);
     const request = {
       prefix: textToBytes(prefix),
       file,
@@ -76,7 +91,7 @@ async function requestOf(c: Context): Promise<ImportRequest> {
 
 function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
   const { clusterId, transactions, basis, kept } = plan;
-  yield `Cluster ${clusterId} at ${escapeControls(c.endpoints.join())}`;
+  yield clusterLine(c, clusterId);
   yield* importLines(plan);
   if (kept > 0) yield `Keeps ${keyCountText(kept)} that the file lacks. Only --prune deletes.`;
   if (transactions.length > 1 || (transactions[0]?.length ?? 0) > shortPlanKeys) yield planSummary(plan);
@@ -84,14 +99,33 @@ function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
   if (transactions.length > 1) yield `The state before this import is revision ${basis}.`;
 }
 
-/** Returns the command that takes the import back, for the same cluster and user. */
-function undoCommand({ options, io }: Context, prefix: Uint8Array, revision: number): string {
+/** Returns the flags that a printed command needs for the same cluster and user. */
+const clusterFlags = ({ options, io }: Context): string[] => [
+  ...(options.given("max-txn-ops") ? [`--max-txn-ops ${options.number("max-txn-ops")}`] : []),
+  ...connectionFlags(options, io.variables),
+];
+
+/** The advised command lacks --yes, so the user sees its cluster and its plan first. */
+function missingSlashError(c: Context): CommandError {
+  const [prefix = "", path = ""] = c.args;
+  const folder = keyWord(textToBytes(`${prefix}/`));
+  const words = [folder, keyWord(textToBytes(path))];
+  const modes = ["prune", "check", "dry-run"].filter((name) => c.options.bool(name)).map((name) => `--${name}`);
+  const flags = [...modes, ...clusterFlags(c)];
+  const line = prefix.startsWith("-") || /^-./.test(path) ? [...flags, "--", ...words] : [...words, ...flags];
+  return badArgs(
+    `the prefix does not end with a slash, so --prune would delete the keys below ${folder}`,
+    `Nothing was changed. To import into that folder: quoratectl import ${line.join(" ")}`,
+  );
+}
+
+/** Returns the command that takes the import back. */
+function undoCommand(c: Context, prefix: Uint8Array, revision: number): string {
   return [
     "quoratectl undo",
     prefix.length === 0 ? "--all-keys" : `--prefix ${keyWord(prefix)}`,
     `--to-revision ${revision}`,
-    ...(options.given("max-txn-ops") ? [`--max-txn-ops ${options.number("max-txn-ops")}`] : []),
-    ...connectionFlags(options, io.variables),
+    ...clusterFlags(c),
   ].join(" ");
 }
 
@@ -108,7 +142,9 @@ async function askAndApply(c: Context, client: Client, prefix: Uint8Array, plan:
       if (!(error instanceof StoppedError)) throw error;
       const { revisionBefore, message, advice } = error;
       const state =
-        revisionBefore === undefined ? "Nothing was changed." : `To go back: ${undoCommand(c, prefix, revisionBefore)}`;
+        revisionBefore === undefined
+          ? "Nothing was changed."
+          : `To go back: ${undoCommand(c, prefix, revisionBefore)}\n${keepLineAdvice}`;
       const failed = revisionBefore === undefined ? Exit.error : Exit.incomplete;
       throw new CommandError(
         work.signal.aborted ? Exit.interrupted : failed,
@@ -162,6 +198,7 @@ export async function importFile(c: Context): Promise<number> {
   const request = await requestOf(c);
   const client = await c.client();
   const plan = await withProgress(io, "Comparing keys:", (progress) => planImport(client, request, progress));
+  if (lacksSlash(request, plan)) throw missingSlashError(c);
   const writes = plan.transactions.length > 0 && !options.bool("check") && !options.bool("dry-run");
   if (!isJson) await printAll(io, previewLines(c, plan), "\n");
   else if (writes && !options.bool("yes")) for (const line of previewLines(c, plan)) io.err(`${line}\n`);

@@ -1,4 +1,5 @@
 /** How the commands for keys print. */
+import { escapeControls } from "@quorate/base";
 import { jsonText, keyText, type ReadOptions, toBuffer } from "@quorate/keys";
 import type { Context } from "../ctl/context.ts";
 import { badArgs, writeOutOf } from "../invocation.ts";
@@ -14,6 +15,10 @@ export function wantsJson(c: Context): boolean {
   if (c.options.bool("hex")) throw badArgs("--hex has no effect on this command");
   return writeOutOf(c, "json") === "json";
 }
+
+/** Names the cluster that a command is about to change. */
+export const clusterLine = ({ endpoints }: Context, clusterId: string): string =>
+  `Cluster ${clusterId} at ${escapeControls(endpoints.join())}`;
 
 export const base64Of = (bytes: Uint8Array): string => toBuffer(bytes).toString("base64");
 
