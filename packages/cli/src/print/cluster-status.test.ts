@@ -1,12 +1,17 @@
+import { rootCertificates } from "node:tls";
 import {
   type ClusterStatusResponse,
   countVoters,
+  encodeClusterStatusResponse,
   type MemberHealth,
   newClusterStatusResponse,
   newMemberHealth,
 } from "@quorate/api";
 import { toClusterId, toMemberId } from "@quorate/base";
+import { fakeConnect } from "@quorate/client/testing";
 import { expect, test } from "vitest";
+import { runCtl } from "../ctl/main.ts";
+import { FakeIo } from "../testing/fake-io.ts";
 import { clusterStatusJson, statusText } from "./cluster-status.ts";
 
 function statusOf(hasQuorum: boolean, ...changes: Partial<MemberHealth>[]): ClusterStatusResponse {
@@ -23,7 +28,7 @@ function statusOf(hasQuorum: boolean, ...changes: Partial<MemberHealth>[]): Clus
   return { ...newClusterStatusResponse(), header, leader, members, ...countVoters(members, hasQuorum) };
 }
 
-const invocation = { isBoxed: false, endpoints: ["h:1"], options: ["--cacert", "my ca.pem"] };
+const invocation = { isBoxed: false, endpoints: ["h:1"] };
 
 test("member status -w json has the documented fields, with IDs in hexadecimal", () => {
   expect(JSON.parse(clusterStatusJson(statusOf(true, { zone: "a" }, {}, {})))).toMatchObject({
@@ -37,11 +42,27 @@ test("member status -w json has the documented fields, with IDs in hexadecimal",
   });
 });
 
-test("member status quotes the words of a command, and escapes control characters in names", () => {
+test("member status escapes control characters in names", () => {
   const text = statusText(statusOf(true, {}, {}, { name: "m\u001b3", state: "unreachable" }), invocation);
   expect(text).toContain("Missing: m\\x1b3.");
-  expect(text).toContain("`quoratectl --endpoints h:1 --cacert 'my ca.pem' member remove a3`");
 });
+
+test.each([
+  [["--endpoints=h:1"], {}, "quoratectl --endpoints h:1"],
+  [[], { ETCDCTL_ENDPOINTS: "h:1" }, "ETCDCTL_ENDPOINTS=h:1 quoratectl"],
+  [["--endpoints=h:1", "--cacert=my ca.pem"], {}, "quoratectl --endpoints h:1 --cacert 'my ca.pem'"],
+  [["--endpoints=h:1"], { ETCDCTL_CACERT: "my ca.pem" }, "quoratectl --endpoints h:1"],
+])(
+  "member status %j with the variables %j advises a command that works in that shell",
+  async (args, variables, start) => {
+    const message = encodeClusterStatusResponse(statusOf(true, {}, {}, { state: "unreachable" }));
+    const connect = fakeConnect({ unary: () => ({ ok: true, message }) });
+    const io = new FakeIo({ connect, variables });
+    io.readFile = () => Buffer.from(rootCertificates[0]);
+    expect(await runCtl(["member", "status", ...args], io), io.errors).toBe(0);
+    expect(String(io.output)).toContain(`\`${start} member remove a3\``);
+  },
+);
 
 test("without a quorum, member status advises no removal, and no forced cluster for members that never started", () => {
   const textFor = (state: string): string => statusText(statusOf(false, {}, { state }, { state }), invocation);

@@ -9,7 +9,7 @@ import {
   roleText,
 } from "@quorate/api";
 import { escapeControls, hexId, noMember, plural } from "@quorate/base";
-import { adviceOn, type ConnectionArguments, printableName } from "./status-advice.ts";
+import { adviceOn, printableName } from "./status-advice.ts";
 import { asciiTable, columns } from "./table.ts";
 
 export function clusterStatusJson(status: ClusterStatusResponse): string {
@@ -96,10 +96,10 @@ function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: Cluste
   ];
 }
 
-/** Returns the table, the verdict, and what to do next. */
+/** Returns the table, the verdict, and what to do next. Its commands have no credentials; `adaptAdvice` adds them. */
 export function statusText(
   status: ClusterStatusResponse,
-  invocation: ConnectionArguments & { readonly isBoxed: boolean },
+  invocation: { readonly endpoints: readonly string[]; readonly isBoxed: boolean },
 ): string {
   const sorted = [...status.members].sort((a, b) =>
     printableName(a).localeCompare(printableName(b), "en", { numeric: true }),
@@ -125,7 +125,7 @@ export function statusText(
           ],
         ]),
     // The steps for missing and fenced members would drop the writes of one branch unseen.
-    ...(choice === "" ? adviceOn({ ...status, members: sorted }, invocation) : [[escapeControls(choice)]]),
+    ...(choice === "" ? adviceOn({ ...status, members: sorted }, invocation.endpoints) : [[escapeControls(choice)]]),
     ...(missingGuarantees.length === 0
       ? []
       : [["Missing guarantees:", ...missingGuarantees.map((text) => `  ${escapeControls(text)}`)]]),

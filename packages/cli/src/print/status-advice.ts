@@ -20,22 +20,16 @@ import {
 } from "@quorate/api";
 import { escapeControls, hexId, plural } from "@quorate/base";
 
-/** How the tool was called. Advised commands connect in the same way. */
-export interface ConnectionArguments {
-  readonly endpoints: readonly string[];
-  readonly options: readonly string[];
-}
-
 export const printableName = ({ name, id }: MemberHealth): string => escapeControls(name) || hexId(id);
 
 const isWorkingVoter = ({ role, state }: MemberHealth): boolean => role === "voter" && state === "healthy";
 
 /** Returns the start of a command that reaches a voter. The member that has answered may serve nothing else. */
-function commandStart({ header, members }: ClusterStatusResponse, { endpoints, options }: ConnectionArguments): string {
+function commandStart({ header, members }: ClusterStatusResponse, endpoints: readonly string[]): string {
   const voters = members.filter(isWorkingVoter);
   const isVoter = voters.some(({ id }) => id === header?.memberId);
   const urls = isVoter || voters.length === 0 ? endpoints : voters.flatMap(({ clientUrls }) => clientUrls);
-  return shellCommand("quoratectl", "--endpoints", urls.join(","), ...options);
+  return shellCommand("quoratectl", "--endpoints", urls.join(","));
 }
 
 function stepsFor(member: MemberHealth, { members, hasQuorum }: ClusterStatusResponse, start: string): string[] {
@@ -70,12 +64,12 @@ function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
 }
 
 /** Returns one paragraph, as a list of lines, for each thing that needs attention. */
-export function adviceOn(status: ClusterStatusResponse, invocation: ConnectionArguments): string[][] {
+export function adviceOn(status: ClusterStatusResponse, endpoints: readonly string[]): string[][] {
   const ofMembers = status.members.flatMap((member) => {
     const error = connectionErrorOf(member);
     const steps = [
       ...(error === undefined ? [] : [`It may be running. ${connectionAdvice(error)} Otherwise:`]),
-      ...stepsFor(member, status, commandStart(status, invocation)).map(escapeControls),
+      ...stepsFor(member, status, commandStart(status, endpoints)).map(escapeControls),
     ];
     const what = member.state === "healthy" ? `a ${member.role}` : error === undefined ? member.state : "unreachable";
     const reason = member.reason === "" ? "" : `: ${escapeControls(member.reason).replace(/\.$/, "")}`;
