@@ -257,7 +257,9 @@ describe.skipIf(serverCommand(etcd) === undefined)("with etcd", () => {
       const next = (await waitingMachines(2)).members;
       writeFileSync(`${backup}.damaged`, readFileSync(backup).fill(7, 20_000, 20_010));
       await expectRefusal(/incomplete or damaged/, "init", next, "--from", `${backup}.damaged`);
-      expect(await succeed("init", next, "--from", backup)).toMatch(/ends at 4, the cluster continues at \d{10}/);
+      expect(await succeed("init", next, "--from", backup)).toMatch(
+        /revision is 4, and the cluster continues at \d{10}/,
+      );
       for (const member of next)
         expect([await valueAt(member), readdirSync(member.dataDir)]).toEqual(["of etcd", ["member"]]);
       await expectRefusal(/NOT restored/, "init", next, "--from", backup);

@@ -114,7 +114,7 @@ class Agent {
       throw new WrongTargetError(
         `${target.store.name} has the backup of cluster ${start.owner}, but the endpoints belong to cluster ${clusterId}`,
         `Use another target. If this cluster has replaced that one, as after a restore, add --accept-cluster ${clusterId}. ` +
-          `A restore then takes this cluster, which is at revision ${facts.head.revision}, and the old timeline up to revision ${facts.newest?.segments.at(-1)?.last} expires.`,
+          `A restore then takes this cluster, which is at revision ${facts.head.revision}. The old backups, up to revision ${facts.newest?.segments.at(-1)?.last}, stay until the period of --keep ends.`,
       );
     }
     if (start.kind === "needsEncryption")

@@ -89,7 +89,7 @@ describe("a plan", () => {
     expect(out).toMatch(
       /^backup.db is complete.*Copy the backup to each machine.*Nothing was written.*one restore only/s,
     );
-    expect(out).toContain(`The backup ends at 4, the cluster continues at ${revisionNow}.`);
+    expect(out).toContain(`The restored revision is 4, and the cluster continues at ${revisionNow}.`);
     expect(commands.map((words) => words.at(-1))).toEqual(["a", "b", "c"]);
     for (const command of commands) {
       const name = command.at(-1);
@@ -219,7 +219,7 @@ describe("typed commands", () => {
 
   test.each([
     [member, 1_000_000_004, "the cluster continues at 1000000004. Older revisions count as compacted"],
-    [`${member} --bump-revision 7`, 11, "The backup ends at 4, the cluster continues at 11."],
+    [`${member} --bump-revision 7`, 11, "The restored revision is 4, and the cluster continues at 11."],
     [`${member} --bump-revision 0`, 4, "The cluster continues at 4. Clients that have seen newer revisions"],
     [`${member} --bump-revision ${9e15 - 4}`, 9e15, "continues at 9000000000000000."],
     ["--bump-revision 7 --mark-compacted", 11, ""],

@@ -45,7 +45,7 @@ export function contentLines(content: BackupContent, bump: number): string[] {
   return [
     bump === 0
       ? `Revisions  The cluster continues at ${revision}. Clients that have seen newer revisions will see them go backwards.`
-      : `Revisions  The backup ends at ${revision}, the cluster continues at ${next}. Older revisions count as compacted, so ` +
+      : `Revisions  The restored revision is ${revision}, and the cluster continues at ${next}. Older revisions count as compacted, so ` +
         "watchers learn that they must read again.",
     leases === 0
       ? "Leases     The backup has none."

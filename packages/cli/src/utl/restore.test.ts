@@ -32,7 +32,7 @@ describe("snapshot restore", () => {
     setClock("2030-01-01T00:00Z");
     const plan = await quorateutl("snapshot", "restore", file, "--cluster", threeMembers);
     expect([plan.code, plan.err]).toEqual([0, ""]);
-    expect(plan.out).toContain("The backup ends at 382, the cluster continues at 7888320000000.");
+    expect(plan.out).toContain("The restored revision is 382, and the cluster continues at 7888320000000.");
     expect(identities(plan.out)).toHaveLength(4);
     const commands = [...plan.out.matchAll(/^ {2}quorateutl (.*)$/gm)].map(([, words = ""]) => words.split(" "));
     expect(commands).toHaveLength(3);
