@@ -83,6 +83,9 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
     expect(await machines.run(`echo yes | ${blocksOf("split-brain.md", "Choose a branch")[0]}`)).toContain(quoted);
     await machines.healthy();
     await machines.expectValue("only-new", "y");
+    const [salvage = ""] = blocksOf("split-brain.md", "Get the dropped writes back");
+    await machines.run(salvage.replaceAll("ASIDE", "/var/lib/quorate/m2/member.aside-*"), "m2");
+    expect(await machines.run("grep -aoE 'only-(old|new)' dropped.db | sort -u")).toBe("only-old\n");
 
     await machines.process("m3").kill();
     await machines.add("m4");

@@ -77,6 +77,13 @@ test.each([
   expect(await quorateutl("doctor", ...args)).toMatchObject({ code, out: "", err: expect.stringMatching(text) });
 });
 
+test("quorateutl doctor names the salvage command for a quarantined folder", async () => {
+  const path = scratch.path("old/member.aside-a1");
+  mkdirSync(path, { recursive: true });
+  const err = expect.stringContaining(`salvage dropped.db --database ${path}/snap/db --wal-dir ${path}/wal\``);
+  expect(await quorateutl("doctor", `${path}/`)).toMatchObject({ code: 128, out: "", err });
+});
+
 async function restored(name, snapshot, dir = scratch.path(name)) {
   const cluster = "m1=http://m1:2380,m2=http://m2:2380";
   const url = `http://${name}:2380`;

@@ -1,5 +1,6 @@
 /** Runs `doctor`. */
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
+import { shellCommand } from "@quorate/api";
 import { freeSpaceOf, silentLogger, strayCharacters } from "@quorate/base";
 import { type ExaminedDirectory, directoryReport, type Hashes, isIntact } from "@quorate/doctor";
 import { quarantinedIn, hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
@@ -27,6 +28,19 @@ function dataDirOf({ disk }: UtlContext, given: string): string {
   throw new CommandError(Exit.badArgs, `${given} is not a directory`, advice);
 }
 
+/** The findings about a data directory would advise to repair a cluster that may be healthy. */
+function refuseQuarantined({ disk }: UtlContext, path: string, walDir: string): void {
+  if (
+    !quarantinedIn(disk, dirname(path))
+      .map((one) => resolve(one))
+      .includes(path)
+  )
+    return;
+  const sources = ["--database", `${path}/snap/db`, "--wal-dir", walDir || `${path}/wal`];
+  const advice = `To save its keys as a snapshot, run \`${shellCommand("quorateutl", "salvage", "dropped.db", ...sources)}\`.`;
+  throw new CommandError(Exit.badArgs, `${path} holds quarantined files, and is not a data directory`, advice);
+}
+
 async function hashesOf(directories: readonly ExaminedDirectory[], ports: OfflinePorts): Promise<Hashes> {
   const whole = directories.filter(isIntact).filter(({ database }) => database.revision > 0);
   const hashes = new Map<ExaminedDirectory, { hash: number; compactRevision: number }>();
@@ -52,6 +66,7 @@ export async function runDoctor(c: UtlContext): Promise<number> {
   const ports = { disk: c.disk, clock: new NodeClock(), logger: silentLogger, lockWaitMs: 1 };
   const directories: ExaminedDirectory[] = [];
   for (const path of new Set(c.args.map((given) => dataDirOf(c, given)))) {
+    refuseQuarantined(c, path, walDir);
     const freeSpace = freeSpaceOf(c.disk, [path, walDir || path]);
     directories.push({
       path,
