@@ -15,7 +15,7 @@ const page = "backup.md";
 function startUnit(machines: Machines, flags = ""): Program {
   const unit = readFileSync(join(repositoryRoot, "deploy/quorate-backup.service"), "utf8");
   const line = /^ExecStart=\S+quoratectl (.*)$/m.exec(unit)?.[1];
-  const script = machines.translate(`set -a\n${blocksOf(page, "Run the agent")[0]}exec "$0" ${line} ${flags}`);
+  const script = machines.translate(`set -a\n${blocksOf(page, "Run the agent")[1]}exec "$0" ${line} ${flags}`);
   return scope.spawn({ name: "agent", command: "sh", args: ["-c", script, ownBinary("quoratectl")] });
 }
 
@@ -31,7 +31,7 @@ test.skipIf(!canPlayMachines)(
     const expectKeys = async (): Promise<void> =>
       expect(await machines.run("quoratectl --command-timeout=20s get --prefix app/")).toBe("app/a\n1\napp/b\n2\n");
     await machines.run("quoratectl user add root --no-password; quoratectl auth enable; quoratectl put app/a 1");
-    await machines.run(blocksOf(page, "Run the agent")[1]);
+    await machines.run(blocksOf(page, "Run the agent")[2]);
     const agent = startUnit(machines);
     await agent.waitForOutput(/following the cluster/, patient.timeoutMs);
     await machines.run("quoratectl put app/b 2; quoratectl del --prefix app/");

@@ -47,7 +47,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
   });
 
   test("both units run the manual's set-up, also with earlier settings of the agent and with the strict drop-in", async () => {
-    const [settings, issue, start] = blocksOf("backup.md", "Run the agent");
+    const [, settings, issue, start] = blocksOf("backup.md", "Run the agent");
     await run(
       "cd /etc/quorate; quorateutl cluster-key new cluster.pem; chown quorate cluster.pem",
       member(documentedSettings("systemd.md")),
