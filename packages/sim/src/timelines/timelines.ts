@@ -1,7 +1,7 @@
 import type { LogEnd } from "@quorate/api";
-import { type LogIndex, type MemberId, type Term } from "@quorate/base";
+import { hexId, type LogIndex, type MemberId, type Term, utf8Encode } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { ConfChangeType, decodeConfChange, EntryType, type Message, MessageType } from "@quorate/raft";
+import { ConfChangeType, decodeConfChange, type Entry, EntryType, type Message, MessageType } from "@quorate/raft";
 import { entryHash } from "../invariants/global-log.ts";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
@@ -56,6 +56,8 @@ export class Timelines implements LossWorld {
   readonly #written: Map<number, TimelineNode> = new Map();
   /** Steps that a start has found or written. Two forced starts can write the same entry after different ones. */
   readonly #atStart: Set<TimelineNode> = new Set();
+  /** The hashes of a cluster's first entries, and what `#hashAtStart` makes of them. */
+  readonly #initialHashes: Map<number, number> = new Map();
 
   constructor(network: Network, nodes: readonly SimNode[], turnUs: number, note: (text: string) => void) {
     this.nodes = nodes;
@@ -110,8 +112,8 @@ export class Timelines implements LossWorld {
     }
     const { snapshotIndex, entries } = member.storage.initial;
     let last = snapshotIndex > 0 ? data.last?.at(snapshotIndex) : undefined;
-    for (const { type, term, data: bytes } of entries) {
-      last = (last ?? this.originOf(node).root).next(term, entryHash(type, bytes));
+    for (const entry of entries) {
+      last = (last ?? this.originOf(node).root).next(entry.term, this.#hashAtStart(entry));
       this.#atStart.add(last);
       if (!this.#written.has(last.hash)) this.#written.set(last.hash, last);
     }
@@ -121,6 +123,19 @@ export class Timelines implements LossWorld {
     this.#losses.onBoot(node, member);
     checkStart(node, member);
     this.afterEvent(node);
+  }
+
+  /**
+   * Each initial member writes the first entries from its own flags, and no quorum agrees on them. The IDs follow from the
+   * URLs, so two lists may have different names for one member. Such entries count as the same.
+   */
+  #hashAtStart({ type, term, data }: Entry): number {
+    const hash = entryHash(type, data);
+    const change = term === 1 && type === EntryType.confChange && data.length > 0 ? decodeConfChange(data) : undefined;
+    if (change?.type !== ConfChangeType.addNode) return hash;
+    const withoutName = entryHash(type, utf8Encode(hexId(change.nodeId)));
+    this.#initialHashes.set(hash, withoutName);
+    return withoutName;
   }
 
   #newOwner({ data }: SimNode, { id, clusterId }: Member): Owner {
@@ -143,7 +158,9 @@ export class Timelines implements LossWorld {
     if (!this.#received.has(node)) return;
     this.#losses.noticeLeader(node);
     const { data, name } = node;
-    const step = (data.last ?? this.originOf(node).root).at(index - 1).next(term, hash);
+    const step = (data.last ?? this.originOf(node).root)
+      .at(index - 1)
+      .next(term, this.#initialHashes.get(hash) ?? hash);
     this.#moveLog(node, step);
     if (hash === emptyHash || term === 1 || this.#atStart.has(step)) return;
     const first = this.#written.get(hash);
