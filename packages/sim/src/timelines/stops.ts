@@ -38,6 +38,13 @@ function isClaimedByName({ clusterId, machine, options }: Member, { member: riva
   );
 }
 
+/** Whether the timeline was forced, or restored and written to. The log of a restored one begins after its root. */
+function ranksHigh({ last, applied }: DataFacts): boolean {
+  if (last === undefined) return false;
+  const { wasForced, root } = last.origin;
+  return wasForced || (root.index > 0 && (applied?.revision ?? 0) > (root.revision ?? Number.POSITIVE_INFINITY));
+}
+
 /** Whether faults have given the member a reason to stay out of its cluster. */
 function mayStayOut(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): boolean {
   const { data } = node;
@@ -49,10 +56,8 @@ function mayStayOut(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
   if (rivals.some((rival) => isClaimedByName(member, rival))) return true;
   const voters = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
-  // A forced timeline that has one of its voters ranks higher.
-  const isForcedVoter = ({ data: { owner, last } }: SimNode): boolean =>
-    last?.origin.wasForced === true && voters.some(({ id }) => id === owner?.id);
-  if (rivals.some(isForcedVoter)) return true;
+  const isVoter = (rival: SimNode): boolean => voters.some(({ id }) => id === rival.data.owner?.id);
+  if (rivals.some((rival) => isVoter(rival) && ranksHigh(rival.data))) return true;
   const lost = voters.filter(({ id, peerUrls }) =>
     rivals.some((rival) => rival.data.owner?.id === id || network.hostAt(peerUrls) === rival),
   );
