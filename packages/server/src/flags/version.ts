@@ -7,7 +7,7 @@ export const etcdVersion = "3.6.14";
 export const etcdVersionLine = "3.6";
 
 /** The version of Quorate. */
-export const quorateVersion = "0.3.0";
+export const quorateVersion = "0.4.0";
 
 /** Returns the text of `--version`: etcd's lines first, because tools parse them, then Quorate's. */
 export function versionText(runtime: {
