@@ -1,6 +1,6 @@
 import { newKeyValue } from "@quorate/api";
 import { expect, test } from "vitest";
-import { differencesOf, toTransactions } from "./plan.ts";
+import { batchBytesMax, differencesOf, toTransactions } from "./plan.ts";
 import { planLines } from "./preview.ts";
 import { select } from "./undo/selection.ts";
 
@@ -34,13 +34,18 @@ test.each([
     [600_000, 600_000, 1, 1_400_000, 1],
     [1, 2, 1, 1],
   ],
-])("an undo of values with %j bytes has transactions of %j keys", (sizes, counts) => {
+])("an import of values with %j bytes has transactions of %j keys", (sizes, counts) => {
   const differences = sizes.map((size) => ({
     key: Buffer.from("k"),
     wanted: kv("k", "v".repeat(size)),
     now: undefined,
   }));
   expect(toTransactions(differences, 3).map(({ length }) => length)).toEqual(counts);
+});
+
+test("two values that fit one request need two transactions with the limit of an undo", () => {
+  const difference = { key: Buffer.from("k"), wanted: kv("k", "v".repeat(700_000)), now: undefined };
+  expect(toTransactions([difference, difference], 3, batchBytesMax)).toHaveLength(2);
 });
 
 const state = (createRevision?: number, modRevision?: number) =>

@@ -81,11 +81,17 @@ export async function differencesOf(
 /**
  * The keys return in the order of their creation, and deletions come last. So an owner exists before its dependents,
  * which a garbage collector such as that of Kubernetes would otherwise delete again.
+ *
+ * @param singleBytesMax up to this size, all differences may share one transaction.
  */
-export function toTransactions(differences: readonly KeyDifference[], opsMax: number): KeyDifference[][] {
+export function toTransactions(
+  differences: readonly KeyDifference[],
+  opsMax: number,
+  singleBytesMax: number = requestBytesMax,
+): KeyDifference[][] {
   const transactions: KeyDifference[][] = [];
   const allBytes = differences.reduce((sum, one) => sum + txnBytesOf(one), 0);
-  const bytesMax = allBytes <= requestBytesMax ? requestBytesMax : batchBytesMax;
+  const bytesMax = allBytes <= singleBytesMax ? singleBytesMax : batchBytesMax;
   let bytes = 0;
   const rank = ({ wanted }: KeyDifference): number => wanted?.createRevision ?? Number.MAX_SAFE_INTEGER;
   for (const difference of differences.toSorted((a, b) => rank(a) - rank(b))) {

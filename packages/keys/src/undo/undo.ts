@@ -4,6 +4,7 @@ import type { Client } from "@quorate/client";
 import { withLiveLeases } from "../apply.ts";
 import { KeysError } from "../errors.ts";
 import {
+  batchBytesMax,
   type KeyDifference,
   differencesOf,
   type KeyPlan,
@@ -41,5 +42,7 @@ export async function planUndo(client: Client, request: UndoRequest): Promise<Ke
     if (why === "undo") selected.push(difference);
     else if (why !== "leave") skipped.push({ ...difference, why });
   }
-  return { basis, transactions: toTransactions(await withLiveLeases(client, selected, skipped), txnOpsMax), skipped };
+  const writes = await withLiveLeases(client, selected, skipped);
+  // The members may have a lower request limit than the default.
+  return { basis, transactions: toTransactions(writes, txnOpsMax, batchBytesMax), skipped };
 }
