@@ -67,7 +67,7 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
     await sh(`quoratectl put prod/shop/flags/beta on; ${copy.trim()} --check`, 1);
     const { stdout } = await sh(`exec 2>&1; ${copy}`, 0, "y\n");
     expect(stdout.replace(/^Cluster [\da-f]+ /, "Cluster 5482f0e6e66695ee ")).toBe(
-      preview.replace("a:2379", endpoint).replace("y\n", "").replace("97", "7"),
+      preview.replaceAll("a:2379", endpoint).replace("y\n", "").replace("97", "7"),
     );
     expect((await sh(script)).stdout.match(/Nothing to import/g)).toHaveLength(2);
     const changes = await sh(history);
@@ -121,7 +121,7 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
       quoratectl role grant-permission own readwrite own/ --prefix; quoratectl user grant-role ada own; quoratectl auth enable`);
     const ada = "quoratectl --user ada:secret";
     const back = wayBack((await sh(`${ada} import own/ own.json --prune --yes`)).stdout);
-    expect(back).toMatch(/^quoratectl undo --prefix own\/ --to-revision \d+ --user ada$/);
+    expect(back).toMatch(/^ETCDCTL_ENDPOINTS=\S+ quoratectl undo --prefix own\/ --to-revision \d+ --user ada$/);
     const { stdout, stderr } = await sh(`${ada} ls own/; ${ada} export own/; ${ada} history own/ --prefix`);
     expect(stdout).toMatch(/^own\/a\n\{\n {2}"a": "1"\n\}\nREVISION.*\n\d+ +unknown +unknown +put +own\/a +"1"\n/);
     expect(stderr).toContain(program === "quorate" ? "only a user with the role root" : "Unknown for revision");
@@ -184,6 +184,15 @@ describe("in a shell", () => {
       expect((await sh('quoratectl get "" --prefix')).stdout).toBe(before);
     },
   );
+
+  test("the way back reaches the cluster that a variable has named for the import only", async () => {
+    const other = await ServerCluster.start(scope, { program: "quorate", members: 1 });
+    const there = `ETCDCTL_ENDPOINTS=${other.endpoints[0]} quoratectl`;
+    await sh("quoratectl put once/a here");
+    await sh(`${wayBack((await sh(`${there} import once/ one.json --yes`)).stdout)} --yes`);
+    expect((await sh(`${there} ls once/`)).stdout).toBe("");
+    expect((await sh("quoratectl get once/a --print-value-only")).stdout).toBe("here\n");
+  });
 
   test("undo names the cluster as import does, before it asks and if nothing differs", async () => {
     const { stdout } = await sh("quoratectl import named/ one.json --yes");

@@ -2,7 +2,9 @@ import { Status } from "@quorate/api";
 import { failed, fakeConnect } from "@quorate/client/testing";
 import { expect, test } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
-import { runCtl } from "./main.ts";
+import { Options, parseOptions, takeVariables } from "../pflag.ts";
+import { sameClusterCommand } from "./advice.ts";
+import { globalOptions, runCtl } from "./main.ts";
 
 /** Runs quoratectl against a server that refuses everything. Returns what it has printed. */
 async function refused(args: string, explanation: string, variables: Record<string, string> = {}): Promise<FakeIo> {
@@ -55,4 +57,22 @@ test("an advised command sets the variable instead of the flag if the user has s
 test("an advised command gets the TLS flags of the refused command", async () => {
   const io = await refused("put k v --insecure-skip-tls-verify", advice);
   expect(io.errors).toContain("--command-timeout 10m --insecure-skip-tls-verify=true defrag`");
+});
+
+test.each([
+  ["", {}, "quoratectl undo"],
+  ["--endpoints a:1,b:1 --user ada:secret", {}, "quoratectl undo --endpoints a:1,b:1 --user ada"],
+  ["", { ETCDCTL_ENDPOINTS: "a:1", ETCDCTL_USER: "ada:secret" }, "ETCDCTL_ENDPOINTS=a:1 quoratectl undo"],
+  [
+    "--endpoints a:1",
+    { ETCDCTL_CREDENTIALS: "my keys" },
+    "ETCDCTL_CREDENTIALS='my keys' quoratectl undo --endpoints a:1",
+  ],
+  ["", { QUORATE_PEERS: "a,b" }, "QUORATE_PEERS=a,b quoratectl undo"],
+  ["--endpoints c:1", { QUORATE_PEERS: "a,b" }, "quoratectl undo --endpoints c:1"],
+])("after the flags '%s' and the variables %j, the command for the same cluster is: %s", (flags, variables, line) => {
+  const options = new Options(globalOptions);
+  parseOptions(flags.split(" ").filter(Boolean), options);
+  takeVariables("ETCDCTL_", options, variables, () => undefined);
+  expect(sameClusterCommand(options, variables, (given) => ["undo", ...given])).toBe(line);
 });

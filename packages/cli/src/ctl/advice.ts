@@ -1,6 +1,6 @@
 /** Adapts the commands in an explanation to this invocation, so that they work when they are pasted. */
 import { type AdvisedCommand, shellWord, splitAtCommands } from "@quorate/api";
-import { callFailureOf, lastErrorIn } from "@quorate/base";
+import { callFailureOf, cleanSetting, lastErrorIn, typedVariableName } from "@quorate/base";
 import type { Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { tlsFileFlags, userName } from "./credentials.ts";
@@ -12,30 +12,62 @@ const keyAdvice =
 
 const hasVariable = (flag: string, variables: Io["variables"]): boolean => (variables[variableOf(flag)] ?? "") !== "";
 
-/** Returns the typed flags for TLS and the user, without the password. */
-function credentialFlags(options: Options, variables: Io["variables"]): string[] {
-  const isTyped = (flag: string): boolean => options.given(flag) && !hasVariable(flag, variables);
-  return [
-    ...(isTyped("user") ? [`--user ${shellWord(userName(options))}`] : []),
-    ...tlsFileFlags.filter(isTyped).map((flag) => `--${flag} ${shellWord(options.string(flag))}`),
-    ...["insecure-skip-tls-verify", "insecure-transport"]
-      .filter(isTyped)
-      .map((flag) => `--${flag}=${options.bool(flag)}`),
-  ];
+/** Returns a variable of `quorate start`, or "". */
+export const memberVariable = (variables: Io["variables"], name: string): string =>
+  cleanSetting(variables[typedVariableName(variables, name)] ?? "");
+
+interface Setting {
+  readonly name: string;
+  /** As a word for the shell. */
+  readonly value: string;
 }
 
-/** Returns the typed flags with which another command reaches the same cluster as the same user. It has no secret. */
-export function connectionFlags(options: Options, variables: Io["variables"]): string[] {
-  const isTyped = (flag: string): boolean => options.given(flag) && !hasVariable(flag, variables);
-  return [
-    ...["endpoints", "peers"].filter(isTyped).map((flag) => `--${flag} ${shellWord(options.strings(flag).join())}`),
-    ...["discovery-srv", "discovery-srv-name"]
-      .filter(isTyped)
-      .map((flag) => `--${flag} ${shellWord(options.string(flag))}`),
-    ...(isTyped("insecure-discovery") ? [`--insecure-discovery=${options.bool("insecure-discovery")}`] : []),
-    ...(isTyped("max-request-bytes") ? [`--max-request-bytes ${options.number("max-request-bytes")}`] : []),
-    ...credentialFlags(options, variables),
-  ];
+const credentialFlags = ["user", ...tlsFileFlags, "insecure-skip-tls-verify", "insecure-transport"];
+const connectionFlags = [
+  "endpoints",
+  "peers",
+  "discovery-srv",
+  "discovery-srv-name",
+  "insecure-discovery",
+  "max-request-bytes",
+  ...credentialFlags,
+];
+
+/** Returns the given options among `names`. The user has no password. */
+function settingsOf(options: Options, names: readonly string[]): Setting[] {
+  const textOf = (name: string): string => {
+    if (name === "user") return userName(options);
+    const kind = options.find(name)?.kind;
+    if (kind === "list") return options.strings(name).join();
+    if (kind === "bool") return String(options.bool(name));
+    return kind === "int" ? String(options.number(name)) : options.string(name);
+  };
+  return names.filter((name) => options.given(name)).map((name) => ({ name, value: shellWord(textOf(name)) }));
+}
+
+const flagText = ({ name, value }: Setting): string =>
+  name.startsWith("insecure-") ? `--${name}=${value}` : `--${name} ${value}`;
+const variableText = ({ name, value }: Setting): string => `${variableOf(name)}=${value}`;
+
+/**
+ * Returns a command that reaches the same cluster as the same user. It has no secret.
+ * It repeats the variables too, because they may have been set for this invocation only.
+ *
+ * @param wordsWith returns the words after `quoratectl`, with the given flags among them.
+ */
+export function sameClusterCommand(
+  options: Options,
+  variables: Io["variables"],
+  wordsWith: (flags: readonly string[]) => readonly string[],
+): string {
+  const settings = settingsOf(options, connectionFlags);
+  // Without its password, ETCDCTL_USER would replace a complete one that the shell has exported.
+  const set = settings.filter(({ name }) => name !== "user" && hasVariable(name, variables)).map(variableText);
+  const peers = memberVariable(variables, "QUORATE_PEERS");
+  if (peers !== "" && !["endpoints", "peers", "discovery-srv"].some((name) => options.given(name)))
+    set.unshift(`QUORATE_PEERS=${shellWord(peers)}`);
+  const flags = settings.filter(({ name }) => !hasVariable(name, variables)).map(flagText);
+  return [...set, "quoratectl", ...wordsWith(flags)].join(" ");
 }
 
 /**
@@ -44,9 +76,11 @@ export function connectionFlags(options: Options, variables: Io["variables"]): s
  */
 export function adaptAdvice(explanation: string, options: Options, variables: Io["variables"]): string {
   const isSet = (flag: string): boolean => hasVariable(flag, variables);
-  const tls = credentialFlags(options, variables);
+  const tls = settingsOf(options, credentialFlags)
+    .filter(({ name }) => !isSet(name))
+    .map(flagText);
   const commandText = ({ flags }: AdvisedCommand): string => {
-    const before = flags.filter(({ name }) => isSet(name)).map(({ name, value }) => `${variableOf(name)}=${value}`);
+    const before = flags.filter(({ name }) => isSet(name)).map(variableText);
     const after = flags.filter(({ name }) => !isSet(name)).map(({ name, value }) => `--${name} ${value}`);
     // The variables may name another cluster.
     if (options.given("peers") && !options.given("endpoints") && !flags.some(({ name }) => name === "endpoints"))

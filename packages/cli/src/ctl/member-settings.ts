@@ -5,10 +5,11 @@
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { cleanSetting, errorText, typedVariableName } from "@quorate/base";
+import { errorText } from "@quorate/base";
 import { parseEndpoint } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Option, Options } from "../pflag.ts";
+import { memberVariable } from "./advice.ts";
 import { Context } from "./context.ts";
 import { tlsFileFlags } from "./credentials.ts";
 import { localEndpoints } from "./local-member.ts";
@@ -56,7 +57,7 @@ async function fitsKey(path: string, endpoints: readonly string[], timeoutMs: nu
 
 /** Finds the endpoints, and sets `--cluster-key` if its variable applies. @throws CommandError */
 export async function contextWithMemberSettings(io: Io, options: Options, words: readonly string[]): Promise<Context> {
-  const variable = (name: string): string => cleanSetting(io.variables[typedVariableName(io.variables, name)] ?? "");
+  const variable = (name: string): string => memberVariable(io.variables, name);
   const timeoutMs = options.number("dial-timeout") || 2000;
   const hasOwnTls = [...tlsFileFlags, "insecure-skip-tls-verify"].some((name) => options.given(name));
   const key = hasOwnTls ? "" : variable("QUORATE_CLUSTER_KEY");

@@ -21,7 +21,7 @@ import {
 import { decodeText } from "@quorate/platform";
 import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
-import { connectionFlags } from "../ctl/advice.ts";
+import { sameClusterCommand } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";
 import { badArgs, expectArguments, stepOf, withWork, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
@@ -99,11 +99,11 @@ function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
   if (transactions.length > 1) yield `The state before this import is revision ${basis}.`;
 }
 
-/** Returns the flags that a printed command needs for the same cluster and user. */
-const clusterFlags = ({ options, io }: Context): string[] => [
-  ...(options.given("max-txn-ops") ? [`--max-txn-ops ${options.number("max-txn-ops")}`] : []),
-  ...connectionFlags(options, io.variables),
-];
+/** Returns a command for the same cluster, user and size of transactions. */
+function printedCommand({ options, io }: Context, wordsWith: (flags: readonly string[]) => string[]): string {
+  const size = options.given("max-txn-ops") ? [`--max-txn-ops ${options.number("max-txn-ops")}`] : [];
+  return sameClusterCommand(options, io.variables, (flags) => wordsWith([...size, ...flags]));
+}
 
 /** The advised command lacks --yes, so the user sees its cluster and its plan first. */
 function missingSlashError(c: Context): CommandError {
@@ -111,22 +111,20 @@ function missingSlashError(c: Context): CommandError {
   const folder = keyWord(textToBytes(`${prefix}/`));
   const words = [folder, keyWord(textToBytes(path))];
   const modes = ["prune", "check", "dry-run"].filter((name) => c.options.bool(name)).map((name) => `--${name}`);
-  const flags = [...modes, ...clusterFlags(c)];
-  const line = prefix.startsWith("-") || /^-./.test(path) ? [...flags, "--", ...words] : [...words, ...flags];
+  const needsDashes = prefix.startsWith("-") || /^-./.test(path);
+  const line = printedCommand(c, (flags) =>
+    needsDashes ? ["import", ...modes, ...flags, "--", ...words] : ["import", ...words, ...modes, ...flags],
+  );
   return badArgs(
     `the prefix does not end with a slash, so --prune would delete the keys below ${folder}`,
-    `Nothing was changed. To import into that folder: quoratectl import ${line.join(" ")}`,
+    `Nothing was changed. To import into that folder: ${line}`,
   );
 }
 
 /** Returns the command that takes the import back. */
 function undoCommand(c: Context, prefix: Uint8Array, revision: number): string {
-  return [
-    "quoratectl undo",
-    prefix.length === 0 ? "--all-keys" : `--prefix ${keyWord(prefix)}`,
-    `--to-revision ${revision}`,
-    ...clusterFlags(c),
-  ].join(" ");
+  const keys = prefix.length === 0 ? "--all-keys" : `--prefix ${keyWord(prefix)}`;
+  return printedCommand(c, (flags) => ["undo", keys, `--to-revision ${revision}`, ...flags]);
 }
 
 async function askAndApply(c: Context, client: Client, prefix: Uint8Array, plan: ImportPlan): Promise<Applied> {
