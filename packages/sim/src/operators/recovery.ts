@@ -233,7 +233,10 @@ export class RecoveryOperator {
       const hasPeer = [...node.initialCluster.cluster.values()].some(
         (urls) => network.hostAt(urls)?.member !== undefined,
       );
-      if (!hasPeer) node.initialCluster = { state: "existing", cluster: this.#world.clusterAsSeenBy(member) };
+      // Or the operator has corrected one of its URLs since. Then the member refuses the list, as etcd does.
+      const isOutdated = node.startError.startsWith("error validating peerURLs");
+      if (!hasPeer || isOutdated)
+        node.initialCluster = { state: "existing", cluster: this.#world.clusterAsSeenBy(member) };
       return;
     }
     if (node === undefined || node.isRetired || this.#random.chance(250)) this.#unwanted.add(id);
