@@ -114,6 +114,21 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
     },
   );
 
+  test("a revocation that only one member has does not keep the others from restarting", async () => {
+    await key("revoke", "--user leaver");
+    await cluster.distribute([m1]);
+    for (const member of [m2, m3]) {
+      await member.stop();
+      await member.start().waitForOutput(/ready to serve client requests/, patient.timeoutMs);
+    }
+    expect((await findings("revocation-missing")).map(({ subject }) => subject)).toEqual(["m2", "m3"]);
+    await cluster.distribute();
+  });
+
+  test("a typed --cluster-key outranks the credentials that the shell has exported", async () => {
+    expect(await cluster.run(`ETCDCTL_CREDENTIALS=job ${root} put outside 1`)).toBe("OK\n");
+  });
+
   test("doctor's advice merges the revocations of two files", async () => {
     await cluster.run("quorateutl cluster-key revoke m1.pem --user one");
     await key("revoke", "--user two");

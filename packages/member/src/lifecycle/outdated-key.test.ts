@@ -27,17 +27,35 @@ test.each([
   expect(outdated === undefined ? "nothing" : (outdated.revocation ?? "the drop")).toBe(expected);
 });
 
-test("a member with data waits for the newer key, also after the member that has it falls silent", async () => {
-  const clock = new VirtualClock();
-  const handshake = oldHandshake(1);
-  const body = toJson({ ...reportOf(handshake), members: [], trust: trustOf("1a") });
-  const identity = async () => (clock.nowMs() < 2000 ? answered({ status: 200, body }) : { kind: "closed" });
-  const options = { clusterKey: { trust: () => trustOf(clock.nowMs() < 9000 ? "1" : "1a") } };
-  const storage = {
-    memberId: 2n,
-    clusterId: handshake.clusterId,
-    machine: { membership: { list: () => [handshake] } },
-  };
-  await clock.finish(awaitCurrentKey(options, { clock, logger: silentLogger, directory: { identity } }, storage));
-  expect(clock.nowMs()).toBe(9000);
-});
+test.each([
+  ["both other voters have it", 3, [2, 3], 9000],
+  ["one of the two other voters has it", 3, [2], 0],
+  ["the only other voter has it", 2, [2], 0],
+  ["three of five voters have it", 5, [2, 3, 4], 9000],
+  ["two of five voters have it", 5, [2, 3], 0],
+  ["one of three voters and two spares have it", 3, [2, 4, 5], 0],
+])(
+  "a member with data waits for a newer key only for a majority, also a silent one: %s",
+  async (_, count, newer, ms) => {
+    const clock = new VirtualClock();
+    const members = [1, 2, 3, 4, 5].map((at) => oldHandshake(at));
+    const identity = async ([url]) => {
+      const at = members.findIndex(({ peerUrls }) => peerUrls.includes(url));
+      const body = toJson({
+        ...reportOf(members[at]),
+        members: [],
+        trust: trustOf(newer.includes(at + 1) ? "1a" : "1"),
+      });
+      return clock.nowMs() < 2000 ? answered({ status: 200, body }) : { kind: "closed" };
+    };
+    const options = { clusterKey: { trust: () => trustOf(clock.nowMs() < 9000 ? "1" : "1a") } };
+    const voters = members.slice(0, count).map(({ id }) => id);
+    const storage = {
+      memberId: members[0].id,
+      clusterId: members[0].clusterId,
+      machine: { membership: { list: () => members, confState: () => ({ voters }) } },
+    };
+    await clock.finish(awaitCurrentKey(options, { clock, logger: silentLogger, directory: { identity } }, storage));
+    expect(clock.nowMs()).toBe(ms);
+  },
+);

@@ -1,5 +1,5 @@
-/** Keeps a machine from serving while its copy of the cluster key accepts credentials that another member refuses. */
-import { sleepOn } from "@quorate/base";
+/** Keeps a machine from serving while its copy of the cluster key accepts credentials that the cluster refuses. */
+import { type MemberId, sleepOn } from "@quorate/base";
 import { type At, ofKind } from "../asking/reports.ts";
 import type { Storage } from "../data-dir/storage.ts";
 import type { KeyTrust, MemberOptions, MemberPorts } from "../options.ts";
@@ -35,7 +35,7 @@ export function outdatedKeyText({ clusterKey }: MemberOptions, { member, revocat
   return `The cluster key of this machine is outdated: it ${fault}. Copy the file in --cluster-key of the member ${member} to ${clusterKey?.file} on this machine.`;
 }
 
-/** For a member that has its data. It starts if no other member answers, because they may need its vote. */
+/** For a member that has its data. It waits only if a majority of the voters has a newer file, or its vote may be needed. */
 export async function awaitCurrentKey(
   options: MemberOptions,
   ports: MemberPorts,
@@ -44,6 +44,7 @@ export async function awaitCurrentKey(
   if (options.clusterKey === undefined) return;
   const { clock, logger, machines } = startPortsOf(options, ports);
   const urls = membership.list().flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
+  const { voters } = membership.confState();
   // The last report of a member counts also after it has fallen silent.
   const reports = new Map<string, At>();
   const ask = async (url: string): Promise<void> => {
@@ -53,8 +54,12 @@ export async function awaitCurrentKey(
   };
   for (let round = 0; ; round++) {
     await Promise.all(urls.map(ask));
-    const outdated = findOutdatedKey(options.clusterKey.trust(), [...reports.values()]);
-    if (outdated === undefined) return;
+    const own = options.clusterKey.trust();
+    const members = ofKind([...reports.values()], "member");
+    const reportsOf = (id: MemberId): At[] => members.filter(({ handshake }) => handshake.id === id);
+    const newer = voters.flatMap((id) => findOutdatedKey(own, reportsOf(id)) ?? []);
+    const [outdated] = newer;
+    if (outdated === undefined || 2 * newer.length <= voters.length) return;
     if (round % roundsPerWarning === 0)
       logger.log("warn", "this member waits for a newer cluster key", { reason: outdatedKeyText(options, outdated) });
     await sleepOn(clock, pauseMs);
