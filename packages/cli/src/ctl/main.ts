@@ -168,7 +168,8 @@ export async function prepareContext(
   command?: CommandShape,
 ): Promise<Context> {
   const isOutranked = (name: string): boolean =>
-    options.given("peers") && /^ETCDCTL_(ENDPOINTS|DISCOVERY_SRV)$/i.test(name.trim());
+    (options.given("peers") && /^ETCDCTL_(ENDPOINTS|DISCOVERY_SRV)$/i.test(name.trim())) ||
+    (options.given("cluster-key") && /^ETCDCTL_(CREDENTIALS|CACERT|CERT|KEY)$/i.test(name.trim()));
   const variables = Object.fromEntries(Object.entries(io.variables).filter(([name]) => !isOutranked(name)));
   takeVariables("ETCDCTL_", new GlobalOptions(options), variables, (text) => io.err(text));
   if (options.bool("debug")) printOptions(io, options);
