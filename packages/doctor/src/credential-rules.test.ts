@@ -4,7 +4,7 @@ import { expectFindings } from "./testing/findings.ts";
 
 const keyed = (more) => ({
   ...quorate,
-  clusterKey: { revocations: [], uses: [], watchedMs: 1, isAuthEnabled: true, ...more },
+  clusterKey: { revocations: [], generations: [], uses: [], watchedMs: 1, isAuthEnabled: true, ...more },
 });
 const revoking = (...revocations) => keyed({ revocations });
 const usedBy = (user, isRoot, isAuthEnabled = false) => keyed({ isAuthEnabled, uses: [{ user, isRoot }] });
@@ -37,6 +37,15 @@ test("doctor leaves the revocations of a silent member open", async () => {
   const { report } = await examined({ all: revoking("a"), m3: down });
   expect(report.unchecked).toEqual(["the revocations of m3: no status arrived"]);
   expect(report.findings.map(({ code }) => code)).not.toContain("revocation-missing");
+});
+
+test("doctor does not miss the revocations of a generation at the members that have dropped it", async () => {
+  const having = (numbers, revocations) => keyed({ revocations, generations: numbers.map((number) => ({ number })) });
+  const { report } = await examined({ all: having([2], ["new"]), m3: having([1, 2], ["old"]) });
+  const missing = report.findings.filter(({ code }) => code === "revocation-missing");
+  expect(missing.map(({ subject, evidence }) => [subject, ...evidence])).toEqual([
+    ["m3", "it lacks the revocation of new"],
+  ]);
 });
 
 test.each([true, false])("doctor notes unlimited credentials only without authentication (on: %s)", async (isOn) => {

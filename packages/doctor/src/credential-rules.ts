@@ -12,16 +12,20 @@ function revocationsAt({ view, isForeign }: ObservedMember): readonly string[] |
   return isForeign && view?.metrics?.samples("quorate_cluster_key_signs").length === 0 ? [] : undefined;
 }
 
-const allRevocations = ({ members }: Observation, own: readonly string[]): string[] => [
+/** A member that has dropped a generation has dropped its revocations too. */
+const oldestGeneration = ({ view }: ObservedMember): number => view?.health?.clusterKey?.generations[0]?.number ?? 0;
+
+const allRevocations = (members: readonly ObservedMember[], own: readonly string[]): string[] => [
   ...new Set([...own, ...members.flatMap((member) => revocationsAt(member) ?? [])]),
 ];
 
 /** @param own those in the cluster key that doctor was given. */
 export function revocationFindings({ observation }: RuleContext, own: readonly string[]): Finding[] {
-  const all = allRevocations(observation, own);
-  const hasWholeFile = [own, ...observation.members.map(revocationsAt)].some((some) => some?.length === all.length);
   return observation.members.flatMap((member) => {
     const { label, view } = member;
+    const sources = observation.members.filter((one) => oldestGeneration(one) >= oldestGeneration(member));
+    const all = allRevocations(sources, own);
+    const hasWholeFile = [own, ...sources.map(revocationsAt)].some((some) => some?.length === all.length);
     const missing = all.filter((one) => revocationsAt(member)?.includes(one) === false);
     if (missing.length === 0) return [];
     const copy = { text: "Copy the newest file of the cluster key to it. Then run doctor again.", on: label };
@@ -49,7 +53,7 @@ export function revocationFindings({ observation }: RuleContext, own: readonly s
 
 /** Returns the members that may lack a revocation. */
 export const withUnknownRevocations = (observation: Observation, own: readonly string[]): ObservedMember[] =>
-  allRevocations(observation, own).length === 0
+  allRevocations(observation.members, own).length === 0
     ? []
     : observation.members.filter((one) => revocationsAt(one) === undefined);
 
