@@ -22,7 +22,7 @@ function Curve({
   unit: string;
   tickUnit: string;
   points: readonly Point[];
-  field: "requestsPerSecond" | "fsyncMs";
+  field: "requestsPerSecond" | "syncMs";
 }): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
@@ -144,7 +144,7 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
           unit="ms per fsync"
           tickUnit=" ms"
           points={points}
-          field="fsyncMs"
+          field="syncMs"
         />
       </div>
     </>

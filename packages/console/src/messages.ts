@@ -96,7 +96,7 @@ export interface Point {
   readonly seconds: number;
   readonly requestsPerSecond: number | null;
   /** The mean time of an fsync at the slowest member. */
-  readonly fsyncMs: number | null;
+  readonly syncMs: number | null;
 }
 
 export interface Health {

@@ -31,7 +31,7 @@ function growth(name: string, now: ObservedMember, before: Observation): number 
 function pointOf(observation: Observation, before: Observation | undefined): Point {
   const seconds = observation.wallMs / 1000;
   if (before === undefined || observation.wallMs - before.wallMs > gapMs)
-    return { seconds, requestsPerSecond: null, fsyncMs: null };
+    return { seconds, requestsPerSecond: null, syncMs: null };
   const requests = observation.members.flatMap((member) => growth("grpc_server_started_total", member, before) ?? []);
   const means = observation.members.flatMap((member) => {
     const [sum, count] = ["sum", "count"].map((part) =>
@@ -43,7 +43,7 @@ function pointOf(observation: Observation, before: Observation | undefined): Poi
     seconds,
     requestsPerSecond:
       requests.length === 0 ? null : (1000 * requests.reduce((a, b) => a + b)) / (observation.wallMs - before.wallMs),
-    fsyncMs: means.length === 0 ? null : Math.max(...means),
+    syncMs: means.length === 0 ? null : Math.max(...means),
   };
 }
 
