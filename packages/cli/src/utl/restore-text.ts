@@ -49,7 +49,7 @@ export function contentLines(content: BackupContent, bump: number): string[] {
         "watchers learn that they must read again.",
     leases === 0
       ? "Leases     The backup has none."
-      : `Leases     ${leases} ${plural(leases, "lease")} start again with their full time to live. Those that no client renews expire with ` +
+      : `Leases     ${leases} ${plural(leases, "lease starts", "leases start")} again with the full time to live. Those that no client renews expire with ` +
         "their keys.",
     ...alarmLines(alarms),
     ...(content.usesAuthentication
