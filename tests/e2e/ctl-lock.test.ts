@@ -1,4 +1,5 @@
 /** Compares `quoratectl lock` and `elect` with the real etcdctl. Both tools use the same locks. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ctlOk, realBinary, Scope, ServerCluster, waitFor } from "../support/index.ts";
@@ -122,6 +123,21 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))(
       await real("lease", "revoke", lease);
       await one.closed();
       expect([one.exitCode, one.stderr]).toEqual([1, expect.stringMatching(/^Error: session expired\n/)]);
+    });
+
+    test.skipIf(!existsSync("/proc")).each([
+      ["needs a second to stop", "trap 'sleep 1; exit' TERM"],
+      ["ignores SIGTERM", "trap '' TERM"],
+    ])("after SIGTERM, the next holder waits for a child of the script that %s", async (_, trap) => {
+      const log = join(scope.dir("lock"), "log");
+      const job = `${trap}; echo started; for i in $(seq 300); do echo first >> ${log}; sleep 0.1; done`;
+      const first = start("quoratectl", "lock", "job", "--", "sh", "-c", 'sh -c "$0"; echo done', job);
+      await first.wrote(/started/);
+      const after = `echo second >> ${log}; sleep 0.5; tail -n 1 ${log}`;
+      const second = start("etcdctl-3.6", "lock", "job", "--", "sh", "-c", after);
+      await first.stop("SIGTERM");
+      await second.closed();
+      expect([first.exitCode, second.stdout]).toEqual([255, "second\n"]);
     });
 
     test("an interrupted quoratectl lock leaves the queue, like etcdctl", async () => {

@@ -2,10 +2,9 @@
 import { spawn } from "node:child_process";
 import { hasOtherBytes } from "./byte-text.ts";
 import type { Io, ProgramEnd } from "./io.ts";
+import { stopProcessTree } from "./process-tree.ts";
 import { systemWords } from "./system-words.ts";
 
-/** Time between SIGTERM and SIGKILL. */
-const graceMs = 5000;
 /** Exit status of Go's `os.Exit(-1)`. etcdctl uses it if a signal ended the program. */
 const signalled = 255;
 
@@ -50,15 +49,13 @@ export function runProgram(
       env: { ...process.env, ...variables },
       stdio: ["ignore", "inherit", "inherit"],
     });
-    let killer: NodeJS.Timeout | undefined;
+    let stopped = Promise.resolve();
     const stop = (): void => {
-      child.kill("SIGTERM");
-      killer ??= setTimeout(() => child.kill("SIGKILL"), graceMs);
+      stopped = stopProcessTree(child);
     };
     const finish = (end: ProgramEnd): void => {
-      clearTimeout(killer);
       signal?.removeEventListener("abort", stop);
-      resolve(end);
+      resolve(stopped.then(() => end));
     };
     child.once("error", (error) => finish({ exitCode: 1, failure: startFailure(program, error) }));
     child.once("exit", (code, name) => finish(toEnd(code, name)));
