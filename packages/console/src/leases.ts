@@ -2,7 +2,7 @@
 import { KvError } from "@quorate/api";
 import { compareIds, hexId, type LeaseId } from "@quorate/base";
 import { type Client, decodeKeyValue, SortOrder, SortTarget } from "@quorate/client";
-import { lockModeOf, holderCount } from "@quorate/client/queue-rules";
+import { holderCount, isQueueKey } from "@quorate/client/queue-rules";
 import { rangeOfPrefix } from "@quorate/keys";
 import type { LockSearch } from "./lock-search.ts";
 import { type LeasePage, type LeaseRow, type LockRow, rowsPerPage } from "./messages.ts";
@@ -19,10 +19,8 @@ export async function readLease(
 ): Promise<{ row: LeaseRow; lockNames: string[] } | undefined> {
   const { ttl, grantedTtl, keys } = await client.leaseTimeToLive(id, true);
   if (ttl < 0) return undefined;
-  // A lock or an election has the key NAME/LEASE for each of its candidates. Shared locks add to this.
-  const suffix = Buffer.from(`/${id.toString(16)}`);
   const names = keys
-    .filter((key) => suffix.equals(key.subarray(-suffix.length)) || lockModeOf({ key, lease: id }).mode !== "write")
+    .filter((key) => isQueueKey({ key, lease: id }))
     .map((key) => encodeBase64Field(key.subarray(0, Buffer.from(key).lastIndexOf("/"))));
   const row = {
     id: hexId(id),

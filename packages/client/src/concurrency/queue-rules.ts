@@ -33,6 +33,10 @@ export function lockModeOf({ key, lease }: Queued): LockMode {
   return permits === undefined ? { mode: "read" } : { mode: "permit", permits: Number(permits) };
 }
 
+/** Tells whether a key is a request for a lock or a leadership, of any name. */
+export const isQueueKey = (kv: Queued): boolean =>
+  kv.lease !== 0n && (utf8Decode(kv.key).endsWith(`/${kv.lease.toString(16)}`) || lockModeOf(kv).mode !== "write");
+
 /** Returns how many holders a lock mode accepts, including itself. */
 export function holdersMaxOf(lockMode: LockMode): number {
   if (lockMode.mode === "permit") return lockMode.permits;

@@ -1,5 +1,6 @@
 import type { KeyValue } from "@quorate/api";
 import { textOfBytes } from "@quorate/base";
+import { isQueueKey } from "@quorate/client/queue-rules";
 import type { KeyDifference, Skipped } from "../plan.ts";
 
 /** Limits an undo to a part of the differences. */
@@ -18,6 +19,8 @@ export function select(
   { wanted: past, now }: KeyDifference,
   { isDeletedOnly, lostAfter, deletedSince, isInBackup }: Selection,
 ): "undo" | "leave" | Skipped["why"] {
+  // Without its key, a lock would get a second holder.
+  if (now !== undefined && isQueueKey(now)) return "leave";
   if (isDeletedOnly === true && now !== undefined)
     return past === undefined || past.createRevision === now.createRevision ? "leave" : "createdAgain";
   // The cluster has not touched this key since, so the difference comes from a lost write.
