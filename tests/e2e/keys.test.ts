@@ -217,6 +217,25 @@ describe("in a shell", () => {
     },
   );
 
+  test("--prune with the file of an export without its slash is refused, and the advised export works", async () => {
+    await sh("quoratectl put staging/db new; quoratectl put prod/db old");
+    const copy = (from: string) => `quoratectl export ${from} | quoratectl import prod/ - --prune --yes`;
+    const keys = async () => (await sh("quoratectl get prod/ --prefix")).stdout;
+    expect((await sh(copy("staging"), 128)).stderr).toContain("with a slash at the end of its prefix");
+    expect(await keys()).toBe("prod/db\nold\n");
+    await sh(copy("staging/"));
+    expect(await keys()).toBe("prod/db\nnew\n");
+  });
+
+  test("the way back leaves a lock to its holder, and deletes other new keys with a lease", async () => {
+    const back = wayBack((await sh("quoratectl import busy/ one.json --yes")).stdout);
+    await sh(`quoratectl put busy/new v --lease $(quoratectl lease grant 600 | cut -d' ' -f2)`);
+    const { stdout } = await sh(
+      `quoratectl lock busy/job -- sh -c '${back} --yes >&2; quoratectl get busy/ --prefix --keys-only'`,
+    );
+    expect(stdout).toMatch(/^busy\/job\/[\da-f]+\n+$/);
+  });
+
   test("after an interruption, the same line finishes the import, and the first way back removes all of it", async () => {
     const line = "quoratectl import cut/ many.json --yes --max-txn-ops 2";
     const { stderr } = await sh(

@@ -5,7 +5,7 @@ import { withMember } from "../../client/src/testing/test-members.ts";
 import { applyPlan } from "./apply.ts";
 import { childrenOf } from "./children.ts";
 import { exportKeys } from "./export.ts";
-import { lacksSlash, planImport } from "./import.ts";
+import { doublesSlash, lacksSlash, planImport } from "./import.ts";
 import { importLines } from "./preview.ts";
 import { rangeOfPrefix } from "./ranges.ts";
 import { historyOf } from "./versions.ts";
@@ -146,6 +146,22 @@ test.for([
     const file = { entries: [{ name: bytes(name), value: bytes("v") }] };
     const request = { prefix: bytes(prefix), file, prunes, txnOpsMax: 128 };
     expect(lacksSlash(request, await planImport(client, request))).toBe(expected);
+  })(),
+);
+
+test.for([
+  ["p/shop/", "/db", true, true],
+  ["p/shop/", "/db", false, false],
+  ["p/shop/", "/other", true, false],
+  ["p/shop", "/db", true, false],
+  ["q/", "/a", true, false],
+])("an import below %j of the name %j with prunes=%s doubles a slash: %s", ([prefix, name, prunes, expected]) =>
+  withMember(async ({ net }) => {
+    const client = net.client();
+    for (const key of ["p/shop/db", "q//a", "q/a"]) await put(client, key, "old");
+    const file = { entries: [{ name: bytes(name), value: bytes("v") }] };
+    const request = { prefix: bytes(prefix), file, prunes, txnOpsMax: 128 };
+    expect(doublesSlash(request, await planImport(client, request))).toBe(expected);
   })(),
 );
 

@@ -1,6 +1,6 @@
 /** Plans the writes that make the keys below a prefix equal to a file. */
 import { type KeyValue, newKeyValue } from "@quorate/api";
-import { concatBytes, equalBytes } from "@quorate/base";
+import { concatBytes, equalBytes, textOfBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import type { KeyFile } from "./file/formats.ts";
 import { KeyFileError } from "./file/tree.ts";
@@ -56,6 +56,15 @@ export function lacksSlash({ prefix, file }: ImportRequest, { transactions }: Ke
   if (prefix.length === 0 || prefix.at(-1) === slash) return false;
   if (file.entries.some(({ name }) => name[0] === slash)) return false;
   return transactions.flat().some(({ key, wanted }) => wanted === undefined && key[prefix.length] === slash);
+}
+
+/** Tells whether the plan replaces a key `prefix/name` by `prefix//name`, as after an export without the slash. */
+export function doublesSlash({ prefix }: ImportRequest, { transactions }: KeyPlan): boolean {
+  if (prefix.at(-1) !== slash) return false;
+  const changes = transactions.flat();
+  const created = changes.filter(({ key, now }) => now === undefined && key[prefix.length] === slash);
+  const names = new Set(created.map(({ key }) => textOfBytes(key.subarray(prefix.length + 1))));
+  return changes.some(({ key, wanted }) => wanted === undefined && names.has(textOfBytes(key.subarray(prefix.length))));
 }
 
 function decide({ wanted, now }: KeyDifference, prunes: boolean): "write" | "keep" | "leave" | "hasLease" {

@@ -4,7 +4,7 @@ export { KeysError } from "./errors.ts";
 export { exportKeys } from "./export.ts";
 export { readKeyFile } from "./file/read.ts";
 export { KeyFileError } from "./file/tree.ts";
-export { checkImport, type ImportPlan, type ImportRequest, lacksSlash, planImport } from "./import.ts";
+export { checkImport, doublesSlash, type ImportPlan, type ImportRequest, lacksSlash, planImport } from "./import.ts";
 export type { KeyPlan, Skipped } from "./plan.ts";
 export {
   changesOf,

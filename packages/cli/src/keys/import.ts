@@ -6,6 +6,7 @@ import {
   applyPlan,
   changesOf,
   checkImport,
+  doublesSlash,
   importLines,
   type ImportPlan,
   type ImportRequest,
@@ -197,6 +198,11 @@ export async function importFile(c: Context): Promise<number> {
   const client = await c.client();
   const plan = await withProgress(io, "Comparing keys:", (progress) => planImport(client, request, progress));
   if (lacksSlash(request, plan)) throw missingSlashError(c);
+  if (doublesSlash(request, plan))
+    throw badArgs(
+      "names in the file begin with a slash, so --prune would replace keys by keys with two slashes",
+      "Nothing was changed. Export the file again, with a slash at the end of its prefix.",
+    );
   const writes = plan.transactions.length > 0 && !options.bool("check") && !options.bool("dry-run");
   if (!isJson) await printAll(io, previewLines(c, plan), "\n");
   else if (writes && !options.bool("yes")) for (const line of previewLines(c, plan)) io.err(`${line}\n`);
