@@ -79,3 +79,12 @@ test("member status names the missing answers, and advises no recovery, while th
   expect(statusText(status, invocation)).not.toMatch(/NO QUORUM|recover|force-new-cluster/);
   expect(JSON.parse(clusterStatusJson(status))).toMatchObject({ hasQuorum: false, quorumDoubt });
 });
+
+test.each([
+  ["healthy", false],
+  ["unreachable", true],
+])("without a leader and with a %s spare, member status says that votes may have moved: %s", (state, isSaid) => {
+  const text = statusText(statusOf(false, {}, {}, {}, { role: "learner", isSpare: true, state }), invocation);
+  expect(text.includes("First start the missing members, also spares")).toBe(isSaid);
+  expect(text).toContain("Check the network");
+});

@@ -52,7 +52,12 @@ function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
     return [`Next: start ${lacking} of the missing voters. If they run already, check their peer URLs and their logs.`];
   }
   if (lacking <= 0) {
-    return ["Enough voters run, but they elect no leader. Check the network between their peer URLs, and their logs."];
+    const network =
+      "Enough voters run, but they elect no leader. Check the network between their peer URLs, and their logs.";
+    // Without a leader, nobody tells this member of the changes that it has missed.
+    const moved =
+      "Votes may have moved since this member last had a leader. First start the missing members, also spares.";
+    return members.every(({ state }) => state === "healthy") ? [network] : [moved, `Otherwise: ${network}`];
   }
   if (remedyFor(statusHolders(members)).kind === "start")
     return ["Enough voters run. The fenced ones vote again when they have heard from the others."];
