@@ -1,22 +1,21 @@
-/** Follows docs/upgrade.md from 0.2.0, with a key, users, a spare, a backup agent and a client that writes. */
+/** Follows docs/upgrade.md from 0.2.0 and 0.3.0, with a key, users, a spare, a backup agent and a client that writes. */
 import { dirname, join } from "node:path";
 import { connect } from "@quorate/client";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { canPlayMachines, Machines, names } from "../e2e/support/machines.ts";
 import { ownBinary, pause, scaled, Scope, waitFor } from "../support/index.ts";
 import { buildRelease, hasRelease } from "./program.ts";
 
-const scope = new Scope();
-afterAll(() => scope.close());
-
-const release = "b8a1d962";
+const releases = ["b8a1d962", "911ef1ac"];
 const all = [...names, "m4"];
 const patient = { timeoutMs: 120_000, intervalMs: 200 };
 
-test.skipIf(!canPlayMachines || !hasRelease(release))(
-  `a secured cluster of ${release} is upgraded under load, and the backups of both releases restore its writes and users`,
+test.skipIf(!canPlayMachines || !releases.every(hasRelease)).for(releases)(
+  "a secured cluster of %s is upgraded under load, and the backups of both releases restore its writes and users",
   { timeout: 600_000 },
-  async () => {
+  async (release, { onTestFinished }) => {
+    const scope = new Scope();
+    onTestFinished(() => scope.close());
     const old = await buildRelease(scope, release);
     const [oldCtl, oldUtl] = ["quoratectl.mjs", "quorateutl.mjs"].map((name) => join(dirname(old), name));
     const machines = await Machines.found(scope, 1000, old);
