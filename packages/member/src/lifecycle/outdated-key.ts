@@ -35,7 +35,7 @@ export function outdatedKeyText({ clusterKey }: MemberOptions, { member, revocat
   return `The cluster key of this machine is outdated: it ${fault}. Copy the file in --cluster-key of the member ${member} to ${clusterKey?.file} on this machine.`;
 }
 
-/** For a member that has its data. It waits only if a majority of the voters has a newer file, or its vote may be needed. */
+/** For a member that has its data. It waits only if a majority of the voters has a newer file: they do not need its vote. */
 export async function awaitCurrentKey(
   options: MemberOptions,
   ports: MemberPorts,
