@@ -1,13 +1,7 @@
-import { runAtOnce } from "@quorate/base";
+import { DiskError, runAtOnce } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { ApplyResult } from "@quorate/state";
-import {
-  type HistoryRequest,
-  HistoryRecorder,
-  type RangeRequest,
-  type TxnRequest,
-  type TxnStep,
-} from "@quorate/history";
+import { type HistoryRequest, HistoryRecorder, type TxnRequest, type TxnStep } from "@quorate/history";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
 import { withOperationNumber } from "./operation-number.ts";
@@ -95,13 +89,14 @@ export class Clients {
   #send(member: Member, call: Call): void {
     const { request } = call;
     if (request.kind === "range") {
-      if (request.serializable === true) this.#read(member, call, request);
-      else this.#whenFresh(member, call, () => this.#read(member, call, request));
+      const read = (): void => this.#read(call, () => member.machine.kv.range(wireRange(request)));
+      if (request.serializable === true) read();
+      else this.#whenFresh(member, call, read);
       return;
     }
     if (request.kind === "txn" && isReadOnly(request)) {
       this.#whenFresh(member, call, () =>
-        this.#answer(call, runAtOnce(member.machine.kv.readOnlyTxn(wireTxn(request)))),
+        this.#read(call, () => runAtOnce(member.machine.kv.readOnlyTxn(wireTxn(request)))),
       );
       return;
     }
@@ -122,8 +117,14 @@ export class Clients {
     member.linearizable({ ready: read, fail: (error) => this.#giveUp(call, error.message) });
   }
 
-  #read(member: Member, call: Call, request: RangeRequest): void {
-    this.#answer(call, member.machine.kv.range(wireRange(request)));
+  /** As in the server, a failed read of the disk fails only its call. */
+  #read(call: Call, read: () => ApplyResult): void {
+    try {
+      this.#answer(call, read());
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#giveUp(call, error.message);
+    }
   }
 
   #answer(call: Call, outcome: ApplyResult): void {
