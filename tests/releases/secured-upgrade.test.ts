@@ -83,7 +83,12 @@ test.skipIf(!canPlayMachines || !releases.every(hasRelease)).for(releases)(
         machines.programs.delete(name);
         await machines.run("systemctl restart quorate", name);
         await machines.process(name).waitForOutput(/ready to serve/, patient.timeoutMs);
-        await machines.healthy(names, ["m4"]);
+        // Since 0.3.0, a voter that stops hands its vote to the spare.
+        const spare = release === "b8a1d962" ? "m4" : name;
+        await machines.healthy(
+          all.filter((one) => one !== spare),
+          [spare],
+        );
       }
       inOldBackup = [...written];
       await verify();
