@@ -62,7 +62,9 @@ export class MaintenanceOperator {
     const { name } = member.options;
     const revision = Math.max(1, member.machine.store.revision - this.#random.below(20));
     member.storage.hashKv(revision).then(
-      ({ hash, compactRevision }) => {
+      ({ hash, compactRevision, hasNoKeys }) => {
+        // As in etcd, a compaction can change the hash of a revision without keys. See `KvHash`.
+        if (hasNoKeys) return;
         const key = `${revision} ${compactRevision}`;
         const known = this.#hashes.get(key);
         if (known === undefined) this.#hashes.set(key, { hash, name });
