@@ -31,8 +31,8 @@ function runningTree(roots: readonly number[]): number[] {
 }
 
 /**
- * Sends SIGTERM to the program, and after its exit to the processes that it has left, as a shell script does.
- * Returns when all have ended. A process group of their own would cut them off from the terminal.
+ * Sends SIGTERM to the program. After its exit, its remaining children get SIGTERM too, because a shell script does not
+ * stop them. Returns when all have exited. The program has no process group of its own, so that it keeps the terminal.
  */
 export async function stopProcessTree(child: ChildProcess): Promise<void> {
   if (child.pid === undefined) return;

@@ -39,7 +39,7 @@ test("doctor leaves the revocations of a silent member open", async () => {
   expect(report.findings.map(({ code }) => code)).not.toContain("revocation-missing");
 });
 
-test("doctor does not miss the revocations of a generation at the members that have dropped it", async () => {
+test("doctor expects no revocations of a generation at members that have dropped it", async () => {
   const having = (numbers, revocations) => keyed({ revocations, generations: numbers.map((number) => ({ number })) });
   const { report } = await examined({ all: having([2], ["new"]), m3: having([1, 2], ["old"]) });
   const missing = report.findings.filter(({ code }) => code === "revocation-missing");

@@ -1,6 +1,15 @@
 import { toLeaseId, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
-import { blockersOf, type LockMode, lockModeOf, holderCount, kindOf, queueKeyOf, holdersMaxOf } from "./queue-rules.ts";
+import {
+  blockersOf,
+  type LockMode,
+  lockModeOf,
+  holderCount,
+  isQueueKey,
+  kindOf,
+  queueKeyOf,
+  holdersMaxOf,
+} from "./queue-rules.ts";
 import { ReleasedKeys } from "./released-keys.ts";
 
 const lease = toLeaseId(26n);
@@ -71,4 +80,16 @@ test("a session remembers its last 10,000 released keys, and distrusts all other
   expect([keys.mayHave("1"), keys.mayHave("other")]).toEqual([true, false]);
   for (const key of ["0", "a", "b"]) keys.add(key);
   expect([keys.has("0"), keys.has("1"), keys.has("2"), keys.mayHave("1")]).toEqual([true, false, true, true]);
+});
+
+test.each([
+  ["jobs/a/ff", 255n, true],
+  ["jobs/a/255", 255n, true],
+  ["jobs/a/ff.read.1", 255n, true],
+  ["jobs/a/ff.of3.1", 255n, true],
+  ["jobs/a/ff", 254n, false],
+  ["jobs/a/0", 0n, false],
+  ["jobs/aff", 255n, false],
+])("the key %s with the lease %i belongs to a lock or an election: %s", (key, lease, expected) => {
+  expect(isQueueKey({ key: Buffer.from(key), lease })).toBe(expected);
 });

@@ -34,8 +34,12 @@ export function lockModeOf({ key, lease }: Queued): LockMode {
 }
 
 /** Tells whether a key is a request for a lock or a leadership, of any name. */
-export const isQueueKey = (kv: Queued): boolean =>
-  kv.lease !== 0n && (utf8Decode(kv.key).endsWith(`/${kv.lease.toString(16)}`) || lockModeOf(kv).mode !== "write");
+export function isQueueKey(kv: Queued): boolean {
+  if (kv.lease === 0n) return false;
+  const key = utf8Decode(kv.key);
+  // The elections of npm `etcd3` write the lease in decimal.
+  return [16, 10].some((radix) => key.endsWith(`/${kv.lease.toString(radix)}`)) || lockModeOf(kv).mode !== "write";
+}
 
 /** Returns how many holders a lock mode accepts, including itself. */
 export function holdersMaxOf(lockMode: LockMode): number {
@@ -80,8 +84,6 @@ export type KeyKind = "request" | "data" | "registration" | "unknown";
 export function kindOf(name: string, kv: Pick<KeyValue, "key" | "lease" | "value">): KeyKind {
   if (kv.lease === 0n) return "data";
   const rest = utf8Decode(kv.key).slice(name.length + 1);
-  // The elections of npm `etcd3` write the lease in decimal.
-  if (rest === kv.lease.toString(16) || rest === kv.lease.toString()) return "request";
-  if (!rest.includes("/") && lockModeOf(kv).mode !== "write") return "request";
+  if (!rest.includes("/") && isQueueKey(kv)) return "request";
   return /^\{"Op":\d,"Addr":/.test(utf8Decode(kv.value.subarray(0, 16))) ? "registration" : "unknown";
 }

@@ -34,28 +34,25 @@ test.each([
   ["three of five voters have it", 5, [2, 3, 4], 9000],
   ["two of five voters have it", 5, [2, 3], 0],
   ["one of three voters and two spares have it", 3, [2, 4, 5], 0],
-])(
-  "a member with data waits for a newer key only for a majority, also a silent one: %s",
-  async (_, count, newer, ms) => {
-    const clock = new VirtualClock();
-    const members = [1, 2, 3, 4, 5].map((at) => oldHandshake(at));
-    const identity = async ([url]) => {
-      const at = members.findIndex(({ peerUrls }) => peerUrls.includes(url));
-      const body = toJson({
-        ...reportOf(members[at]),
-        members: [],
-        trust: trustOf(newer.includes(at + 1) ? "1a" : "1"),
-      });
-      return clock.nowMs() < 2000 ? answered({ status: 200, body }) : { kind: "closed" };
-    };
-    const options = { clusterKey: { trust: () => trustOf(clock.nowMs() < 9000 ? "1" : "1a") } };
-    const voters = members.slice(0, count).map(({ id }) => id);
-    const storage = {
-      memberId: members[0].id,
-      clusterId: members[0].clusterId,
-      machine: { membership: { list: () => members, confState: () => ({ voters }) } },
-    };
-    await clock.finish(awaitCurrentKey(options, { clock, logger: silentLogger, directory: { identity } }, storage));
-    expect(clock.nowMs()).toBe(ms);
-  },
-);
+])("a member with data waits only if a majority has shown a newer key: %s", async (_, count, newer, ms) => {
+  const clock = new VirtualClock();
+  const members = [1, 2, 3, 4, 5].map((at) => oldHandshake(at));
+  const identity = async ([url]) => {
+    const at = members.findIndex(({ peerUrls }) => peerUrls.includes(url));
+    const body = toJson({
+      ...reportOf(members[at]),
+      members: [],
+      trust: trustOf(newer.includes(at + 1) ? "1a" : "1"),
+    });
+    return clock.nowMs() < 2000 ? answered({ status: 200, body }) : { kind: "closed" };
+  };
+  const options = { clusterKey: { trust: () => trustOf(clock.nowMs() < 9000 ? "1" : "1a") } };
+  const voters = members.slice(0, count).map(({ id }) => id);
+  const storage = {
+    memberId: members[0].id,
+    clusterId: members[0].clusterId,
+    machine: { membership: { list: () => members, confState: () => ({ voters }) } },
+  };
+  await clock.finish(awaitCurrentKey(options, { clock, logger: silentLogger, directory: { identity } }, storage));
+  expect(clock.nowMs()).toBe(ms);
+});
