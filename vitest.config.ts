@@ -23,9 +23,12 @@ export function project(test: ViteUserConfig["test"]): ViteUserConfig {
   };
 }
 
-/** Tells whether a file replaces a module or the timers of one, or sets a flag of V8 to measure the heap. */
+/**
+ * Tells whether a file replaces a module or timers, or sets a flag of V8 to measure the heap. In a shared process, fake
+ * timers would also get the timers of earlier files, such as the poll of a key file, which lasts as long as its thread.
+ */
 function needsOwnProcess(file: string): boolean {
-  const changes = /vi\.(mock|doMock|resetModules)\(|syncBuiltinESMExports|assign\(realTimers|setFlagsFromString/;
+  const changes = /vi\.(mock|doMock|resetModules|useFakeTimers)\(|syncBuiltinESMExports|setFlagsFromString/;
   return changes.test(readFileSync(join(root, file), "utf8"));
 }
 
