@@ -4,6 +4,7 @@ import { anonymous, type MemberRecord, RequestKind } from "@quorate/state";
 import type { SpaceReport } from "../../asking/questions.ts";
 import type { MemberPorts } from "../../options.ts";
 import { runningOperation } from "../../records/operation-store.ts";
+import { compactsNearQuota } from "../../records/settings.ts";
 import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
 import { QuotaCompactor } from "./quota-compactor.ts";
@@ -58,7 +59,13 @@ export class SpaceKeeper {
   get #facts(): SpaceFacts {
     const { options, storage } = this.#context;
     const { quotaBytes, requestBytesMax } = options;
-    return { sizeBytes: storage.backend.size(), inUseBytes: storage.backend.sizeInUse(), quotaBytes, requestBytesMax };
+    return {
+      sizeBytes: storage.backend.size(),
+      inUseBytes: storage.backend.sizeInUse(),
+      quotaBytes,
+      requestBytesMax,
+      compactsNearQuota: compactsNearQuota(storage.machine.own),
+    };
   }
 
   /** Answers another member, also without `--auto-defrag`. @throws KvError if this member is not healthy. */

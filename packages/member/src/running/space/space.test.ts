@@ -13,6 +13,14 @@ import { allHaveHeadroom, hasHeadroom, isWorthDefragmenting, type OtherMember, w
 
 const mebibyte = 2 ** 20;
 
+const factsOf = (size: number, inUse: number, quota: number) => ({
+  sizeBytes: size * mebibyte,
+  inUseBytes: inUse * mebibyte,
+  quotaBytes: quota * mebibyte,
+  requestBytesMax: 1.5 * mebibyte,
+  compactsNearQuota: false,
+});
+
 test.each([
   [99, 1, 2048, false, true],
   [100, 55, 2048, true, true],
@@ -28,15 +36,19 @@ test.each([
 ])(
   "a file of %d MiB with %d in use and a quota of %d is worth defragmenting: %s, and has headroom: %s",
   (size, inUse, quota, ...expected) => {
-    const facts = {
-      sizeBytes: size * mebibyte,
-      inUseBytes: inUse * mebibyte,
-      quotaBytes: quota * mebibyte,
-      requestBytesMax: 1.5 * mebibyte,
-    };
+    const facts = factsOf(size, inUse, quota);
     expect([isWorthDefragmenting(facts), hasHeadroom(facts)]).toEqual(expected);
   },
 );
+
+test.each([
+  [1700, 1400, false],
+  [1700, 900, true],
+  [1750, 1550, true],
+  [1750, 1600, false],
+])("with compact-near-quota, a file of %d MiB with %d in use is worth defragmenting: %s", (size, inUse, expected) => {
+  expect(isWorthDefragmenting({ ...factsOf(size, inUse, 2048), compactsNearQuota: true })).toBe(expected);
+});
 
 test.each<[string, OtherMember["report"], boolean, boolean]>([
   ["voter", { isBusy: false, hasRoom: true }, true, true],
@@ -144,6 +156,26 @@ test("near its quota, a cluster from quorate init compacts its oldest revisions 
   }
   expect(store.compactRevision).toBeGreaterThan(80);
 });
+
+test.each([
+  ["on", 0, [bootstrapRow]],
+  ["off", 1, []],
+])(
+  "with compact-near-quota=%s, a member starts %d defragmentations for a file at 80 percent of its quota",
+  async (_setting, expected, bootstrapRows) => {
+    const overrides = { autoDefrag: true, requestBytesMax: 30_000, bootstrapRows };
+    const { cluster, write, store, leader } = await compactingCluster(overrides);
+    const { backend } = leader.storage;
+    const defragment = vi.spyOn(backend, "defragment");
+    for (let key = 0; backend.size() < 0.8 * mebibyte; key++) await write(1, () => `live/${key}`);
+    const some = encodeDeleteRangeRequest({ key: Buffer.from("live/1"), rangeEnd: Buffer.from("live/2") });
+    await cluster.settle(leader.whenProposed(RequestKind.deleteRange, some, anonymous));
+    const compaction = encodeCompactionRequest({ revision: store.revision });
+    await cluster.settle(leader.whenProposed(RequestKind.compaction, compaction, anonymous));
+    await cluster.clock.advance(5000);
+    expect(defragment).toHaveBeenCalledTimes(expected);
+  },
+);
 
 test.each([
   ["the setting is off", { bootstrapRows: [] }, () => "k"],

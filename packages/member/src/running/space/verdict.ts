@@ -7,12 +7,18 @@ export interface SpaceFacts {
   /** 0 or less: no quota. */
   readonly quotaBytes: number;
   readonly requestBytesMax: number;
+  readonly compactsNearQuota: boolean;
 }
 
 const sizeBytesMin = 100 * 2 ** 20;
 /** The unused share of a file from which a defragmentation pays: for a large file, near the quota, and without headroom. */
 const wasteMin = { large: 0.45, near: 0.1, full: 0.05 } as const;
 const nearQuota = 0.8;
+/**
+ * `compact-near-quota` holds a busy file just above `nearQuota`, and the next writes fill the pages that it frees. The file
+ * grows to this share only if they do not fit there, or if they outrun the compaction.
+ */
+const nearQuotaCompacting = 0.85;
 
 /** Tells whether the database is so far below its quota that the next writes would not raise the alarm again. */
 export function hasHeadroom({ sizeBytes, quotaBytes, requestBytesMax }: SpaceFacts): boolean {
@@ -22,10 +28,11 @@ export function hasHeadroom({ sizeBytes, quotaBytes, requestBytesMax }: SpaceFac
 }
 
 export function isWorthDefragmenting(facts: SpaceFacts): boolean {
-  const { sizeBytes, inUseBytes, quotaBytes } = facts;
+  const { sizeBytes, inUseBytes, quotaBytes, compactsNearQuota } = facts;
   const wastes = (share: number): boolean => sizeBytes - inUseBytes >= share * sizeBytes;
   if (!hasHeadroom(facts)) return wastes(wasteMin.full);
-  if (quotaBytes > 0 && sizeBytes >= nearQuota * quotaBytes) return wastes(wasteMin.near);
+  const nearShare = compactsNearQuota ? nearQuotaCompacting : nearQuota;
+  if (quotaBytes > 0 && sizeBytes >= nearShare * quotaBytes) return wastes(wasteMin.near);
   return sizeBytes >= sizeBytesMin && wastes(wasteMin.large);
 }
 
