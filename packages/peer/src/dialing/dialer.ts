@@ -88,6 +88,7 @@ export class Dialer {
   readonly #secure: SecureAgent;
   /** The last dial of these URLs has timed out. */
   readonly #slowUrls: Set<string> = new Set();
+  readonly #usedSockets: WeakSet<Socket> = new WeakSet();
 
   constructor(options: DialSettings & DialerOptions) {
     this.#tls = options.tls;
@@ -147,6 +148,9 @@ export class Dialer {
       request.emit("error", new Error("the response changes to another protocol"));
     });
     request.once("socket", (socket) => {
+      // Node does not set this for a request that has waited in the queue of a full pool.
+      request.reusedSocket ||= this.#usedSockets.has(socket);
+      this.#usedSockets.add(socket);
       const connected = (): void => {
         request.off("timeout", tooLate);
         if (!request.reusedSocket) this.#slowUrls.delete(url);

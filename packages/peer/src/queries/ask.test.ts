@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { Dialer } from "../dialing/dialer.ts";
 import { askAt, keptConnections } from "./ask.ts";
 
 /** Its answer is the port of the caller, which names the connection. */
@@ -35,4 +36,12 @@ test("a kept connection hides neither silence nor a closed port, and its end cos
   expect((await ask()).kind).toBe("answer");
   close();
   expect(await ask()).toEqual({ kind: "closed" });
+});
+
+test("a question that has waited for a kept connection knows that the port is open if the answer is broken", async () => {
+  const { server, ask } = await serve();
+  server.on("request", ({ url, socket }) => url === "/broken" && socket.end("no HTTP"));
+  const kept = new Dialer({ dialTimeoutMs: 0, connectionsMax: 1 });
+  const [, broken] = await Promise.all([ask({ kept }), ask({ kept }, "/broken")]);
+  expect(broken).toMatchObject({ kind: "unknown", isOpen: true });
 });
