@@ -223,7 +223,9 @@ describe.skipIf(realVersions.length === 0)("the Watch service answers like etcd 
     test("a history of 2,500 revisions comes in responses of 1,000 revisions", async () => {
       const answers = await versions.agreed(async (server) => {
         const from = (await server.put("many/")) + 1;
-        await Promise.all(Array.from({ length: 2_500 }, () => server.put("many/", "v")));
+        // In rounds, so that no put spends its deadline waiting for the others on a busy machine.
+        for (let round = 0; round < 25; round++)
+          await Promise.all(Array.from({ length: 100 }, () => server.put("many/", "v")));
         const stream = server.open();
         await stream.created({ key: "many/", startRevision: from });
         const history = await stream.take(3);
