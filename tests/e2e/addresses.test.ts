@@ -128,6 +128,8 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("addresses of members",
 
     // The flag and its list stay in the service files, while one member moves in the ordinary way.
     const [later] = (await newUrls(1)) as [string];
+    // For an election timeout after the first move, the members would record the listed URL again if m3 answered there.
+    await m3.stop();
     await accepted(m1, `member update m3 --peer-urls=${later}`);
     setFlags(m3, at(later));
     await expectWorksAfterRestart(cluster);
