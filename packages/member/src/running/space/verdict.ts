@@ -16,7 +16,7 @@ const wasteMin = { large: 0.45, near: 0.1, full: 0.05 } as const;
 const nearQuota = 0.8;
 /**
  * `compact-near-quota` holds a busy file just above `nearQuota`, and the next writes fill the pages that it frees. The file
- * grows to this share only if they do not fit there, or if they outrun the compaction.
+ * grows to this share if they do not fit there, if they outrun the compaction, or if a snapshot still reads those pages.
  */
 const nearQuotaCompacting = 0.85;
 
