@@ -39,8 +39,11 @@ export class KeyIndex implements KeyMoveListener {
   #dropping = 0;
   /** Records whose link `skip` leads beyond the last search. */
   readonly #passed: number[] = [];
+
   /** The highest main revision in the index. Reads at or above it need only the newest records. */
-  newestMain = 0;
+  get newestMain(): number {
+    return this.tree.changedRevision;
+  }
 
   /** The memory of the index in bytes. */
   get byteSize(): number {
@@ -75,7 +78,7 @@ export class KeyIndex implements KeyMoveListener {
     return this.tree.found ? this.tree.entryHere() & slotMask : 0;
   }
 
-  /** Returns the newest record of a slot with a main revision up to `revision`, or 0. */
+  /** Returns the newest record of a slot with a main revision up to `revision`, or 0. It can start at an older record too. */
   at(slot: number, revision: number): number {
     const { records } = this;
     if (slot === 0 || records.main(slot) <= revision) return slot;
@@ -98,10 +101,10 @@ export class KeyIndex implements KeyMoveListener {
    * @returns the slot. `records.older(slot)` is the replaced revision.
    */
   put(key: Uint8Array, main: number, sub: number): number {
-    this.newestMain = main;
     const { tree, records } = this;
     tree.search(key);
     if (!tree.found) return this.#addHere(key, main, sub, main, 1, false);
+    tree.touchHere(main);
     const entry = tree.entryHere();
     const slot = entry & slotMask;
     records.push(slot);
@@ -117,7 +120,6 @@ export class KeyIndex implements KeyMoveListener {
 
   /** Adds a tombstone as the newest revision of an existing key. Returns the slot. */
   remove(key: Uint8Array, main: number, sub: number): number {
-    this.newestMain = main;
     this.tree.search(key);
     invariant(this.tree.found, "a key to delete is not in the index");
     const entry = this.tree.entryHere();
@@ -126,6 +128,7 @@ export class KeyIndex implements KeyMoveListener {
     this.records.setTombstone(entry, main, sub);
     this.#list(entry);
     this.tree.markHere(true);
+    this.tree.touchHere(main);
     return entry;
   }
 
@@ -138,10 +141,10 @@ export class KeyIndex implements KeyMoveListener {
     version: number,
     tombstone: boolean,
   ): number {
-    this.newestMain = main;
     const { tree, records } = this;
     tree.search(key);
     if (!tree.found) return this.#addHere(key, main, sub, createRevision, version, tombstone);
+    tree.touchHere(main);
     const entry = tree.entryHere();
     const slot = entry & slotMask;
     records.push(slot);
@@ -167,6 +170,7 @@ export class KeyIndex implements KeyMoveListener {
       this.#list(slot);
     }
     this.tree.insertHere(tombstone ? (slot | tombstoneBit) >>> 0 : slot);
+    this.tree.touchHere(main);
     return slot;
   }
 
@@ -183,36 +187,35 @@ export class KeyIndex implements KeyMoveListener {
   }
 
   /**
-   * Counts the keys that a read of `[from, to)` visits, up to the end of a leaf: also deleted ones that are still in the
-   * index. If there are any, this visits all these leaves.
+   * Counts the keys that a read of `[from, to)` at `revision` visits, up to the end of a leaf. Deleted keys count if
+   * `KeyWalk` cannot skip their leaf.
    *
    * @param limit the read ends after this number of existing keys. 0 means all.
    */
-  countVisited(from: Uint8Array, to: KeyEnd, limit: number): number {
+  countVisited(from: Uint8Array, to: KeyEnd, limit: number, revision: number): number {
     const { tree } = this;
     if (tree.size === tree.live) {
       const live = this.countLive(from, to);
       return limit > 0 ? Math.min(live, limit) : live;
     }
     if (to !== undefined && compareBytes(from, to) >= 0) return 0;
-    let lastLeaf = 0;
-    let end = 0;
-    if (to !== undefined) {
-      tree.search(to);
-      lastLeaf = tree.leaf;
-      end = tree.position;
-    }
+    if (to === undefined) tree.searchEnd();
+    else tree.search(to);
+    const last = tree.leafNumberHere();
+    const end = tree.position;
     tree.search(from);
+    const filter = { changedAfter: revision, orLive: true };
     let count = -tree.position;
     let live = limit > 0 ? -tree.liveIn(tree.leaf, tree.position) : 0;
-    for (let { leaf } = tree; leaf !== lastLeaf; leaf = tree.nextOf(leaf)) {
-      const inLeaf = tree.countOf(leaf);
+    let number = tree.leafNumberHere();
+    for (; number < last; number = tree.skipLeaves(number, 1, filter)) {
+      const inLeaf = tree.countOf(tree.leaf);
       count += inLeaf;
       if (limit === 0) continue;
-      live += tree.liveIn(leaf, inLeaf);
+      live += tree.liveIn(tree.leaf, inLeaf);
       if (live >= limit) return count;
     }
-    return count + end;
+    return number === last ? count + end : count;
   }
 
   /** Counts the existing keys before `key` at the newest revision. */

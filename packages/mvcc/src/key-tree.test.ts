@@ -38,7 +38,7 @@ class IndexAndModel {
     expect(index.tree.size).toBe(sorted.length);
     expect(index.tree.live).toBe(live.length);
     for (const backward of [false, true]) {
-      const walk = new KeyWalk(index, new Uint8Array(0), undefined, this.#main, backward);
+      const walk = new KeyWalk(index, new Uint8Array(0), undefined, this.#main, backward ? "descending" : "ascending");
       const seen: string[] = [];
       while (walk.next()) seen.push(text(index.keyOf(walk.record)));
       expect(seen).toEqual(backward ? live.toReversed() : live);
@@ -50,18 +50,21 @@ class IndexAndModel {
       for (const end of probes) {
         const between = from.filter((key) => compareBytes(bytes(key), bytes(end)) < 0);
         expect(index.countLive(bytes(probe), bytes(end))).toBe(between.length);
+        // A read of revision 0 can skip nothing.
         const all = sorted.filter((key) => compareBytes(bytes(key), bytes(probe)) >= 0);
-        expect(index.countVisited(bytes(probe), undefined, 0)).toBe(all.length);
+        expect(index.countVisited(bytes(probe), undefined, 0, 0)).toBe(all.length);
         const allBetween = all.filter((key) => compareBytes(bytes(key), bytes(end)) < 0);
-        expect(index.countVisited(bytes(probe), bytes(end), 0)).toBe(allBetween.length);
-        const visited = index.countVisited(bytes(probe), bytes(end), 1);
+        expect(index.countVisited(bytes(probe), bytes(end), 0, 0)).toBe(allBetween.length);
+        const visited = index.countVisited(bytes(probe), bytes(end), 1, 0);
         expect(visited).toBeGreaterThanOrEqual(allBetween.findIndex((key) => model.get(key)) + 1);
         expect(visited).toBeLessThanOrEqual(allBetween.length);
         const walk = new KeyWalk(index, bytes(probe), bytes(end), this.#main);
         if (compareBytes(bytes(probe), bytes(end)) > 0) continue;
         let count = 0;
+        walk.left = 1e9;
         while (walk.next()) count += 1;
         expect(count).toBe(between.length);
+        expect(index.countVisited(bytes(probe), bytes(end), 0, this.#main)).toBe(1e9 - walk.left);
       }
     }
   }

@@ -1,6 +1,7 @@
 import { invariant } from "@quorate/base";
 import {
   capacity,
+  childColumns,
   childrenAt,
   closeGap,
   countsAt,
@@ -20,7 +21,8 @@ const joinedMax: number = (capacity * 3) / 4;
 
 /**
  * A B+tree with the slots of all keys, in key order. Its nodes are in typed arrays (`tree-node.ts`, `tree-nodes.ts`).
- * Inner nodes count the existing keys below each child, so that the rank of a key needs only one search.
+ * Inner nodes count the existing keys below each child, so that the rank of a key needs only one search. They also
+ * know when a key below each child has last changed, so that walks can skip subtrees.
  *
  * `TreePath` searches. The methods with `Here` in their name use the position of the last search, which is valid until
  * the tree changes. `changes` counts the changes of the structure, which make stored positions invalid.
@@ -29,6 +31,8 @@ export class KeyTree extends TreePath {
   #live = 0;
   #size = 0;
   changes = 0;
+  /** The revision of the last change of any key. */
+  changedRevision = 0;
 
   /** The number of keys without tombstone. */
   get live(): number {
@@ -38,6 +42,14 @@ export class KeyTree extends TreePath {
   /** The number of all keys. */
   get size(): number {
     return this.#size;
+  }
+
+  /** Records that the found or inserted entry has changed at `revision`, which is the newest one. */
+  touchHere(revision: number): void {
+    this.changedRevision = revision;
+    for (let level = this.height; level > 0; level--) {
+      this.nodes.setChanged(this.pathNode[level] as number, this.pathChild[level] as number, revision);
+    }
   }
 
   /** Marks the found entry as deleted or existing. */
@@ -149,11 +161,12 @@ export class KeyTree extends TreePath {
     const words = this.nodes.inner(node);
     const base = this.nodes.innerBase(node);
     const count = words[base + wordCount] as number;
-    for (const column of [headsAt, entriesAt, childrenAt, countsAt]) openGap(words, base + column, child + 1, count);
+    for (const column of childColumns) openGap(words, base + column, child + 1, count);
     words[base + entriesAt + child + 1] = separator;
     words[base + childrenAt + child + 1] = right;
     words[base + countsAt + child + 1] = moved;
     words[base + countsAt + child] = (words[base + countsAt + child] as number) - moved;
+    this.nodes.setChanged(node, child + 1, this.nodes.changedOf(node, child));
     words[base + wordCount] = count + 1;
     this.keys.refresh(words, base, child + 1);
   }
@@ -173,6 +186,8 @@ export class KeyTree extends TreePath {
     words[base + childrenAt + 1] = right;
     words[base + countsAt] = this.#live - moved;
     words[base + countsAt + 1] = moved;
+    nodes.setChanged(root, 0, this.changedRevision);
+    nodes.setChanged(root, 1, this.changedRevision);
     this.keys.rebuild(words, base);
     this.root = root;
     this.height = level;
@@ -205,7 +220,7 @@ export class KeyTree extends TreePath {
     const words = this.nodes.inner(node);
     const base = this.nodes.innerBase(node);
     const count = words[base + wordCount] as number;
-    for (const column of [headsAt, entriesAt, childrenAt, countsAt]) closeGap(words, base + column, child, count);
+    for (const column of childColumns) closeGap(words, base + column, child, count);
     words[base + wordCount] = count - 1;
     if (count === 1) {
       this.nodes.releaseInner(node);
@@ -275,6 +290,8 @@ export class KeyTree extends TreePath {
     const words = this.nodes.inner(node);
     const at = this.nodes.innerBase(node) + countsAt + pair;
     words[at] = (words[at] as number) + (words[at + 1] as number);
+    const changed = Math.max(this.nodes.changedOf(node, pair), this.nodes.changedOf(node, pair + 1));
+    this.nodes.setChanged(node, pair, changed);
     this.#removeChild(level, pair + 1);
   }
 

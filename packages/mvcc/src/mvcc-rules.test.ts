@@ -322,31 +322,34 @@ describe("ranges", () => {
     expect(store.stateWalk(bytes("a"), bytes("a")).next()).toBeUndefined();
   });
 
-  test("walks over states and deletions pause after many keys that are already deleted", () => {
+  test("walks over states and deletions pause after many deleted keys that they cannot skip", () => {
     const store = fresh();
-    const count = 1000;
-    put(store, ...Array.from({ length: count }, (_, i) => [`k${String(i).padStart(4, "0")}`, "v"] as const));
+    const keys = Array.from({ length: 1000 }, (_, i) => [`k${String(i).padStart(4, "0")}`, "v"] as const);
+    put(store, ...keys);
     remove(store, "\0", "k0999");
-    const walk = store.stateWalk(bytes("\0"), bytes("\0"));
+    // Each leaf gets an existing key again.
+    put(store, ...keys.filter((_, i) => i % 50 === 0));
+    const walk = store.stateWalk(bytes("\0"), bytes("\0"), 3);
     const found: (number | undefined)[] = [];
     let visited = 0;
     while (found.push(walk.next()?.modSub) > 0 && !walk.ended) {
       visited += walk.visited;
       walk.pause();
     }
-    expect([found, visited]).toEqual([[undefined, undefined, undefined, count - 1, undefined], count]);
+    expect([found, visited]).toEqual([[...Array.from({ length: 15 }), 999, undefined], 4000]);
     const txn = store.begin();
     const deleteSome = txn.deleteRangeInSteps(bytes("\0"), bytes("\0"));
-    expect([deleteSome(600), txn.changes.length]).toEqual([{ isDone: false, work: 600 }, 0]);
-    expect([deleteSome(600), txn.changes.length]).toEqual([{ isDone: true, work: 400 }, 1]);
+    expect([deleteSome(600), txn.changes.length]).toEqual([{ isDone: false, work: 600 }, 12]);
+    expect([deleteSome(600), txn.changes.length]).toEqual([{ isDone: true, work: 400 }, 21]);
     txn.end();
   });
 
-  test("a step of a range visits no more keys than allowed, and deleted keys count too", () => {
+  test("a step of a range visits no more keys than allowed, and keys that were written after its revision count too", () => {
     const store = fresh();
     for (let i = 0; i < 500; i++) put(store, [`k${String(i).padStart(4, "0")}`, "v"]);
     remove(store, "k0001", "k0499");
     const cursor = cursorOf(store, all, false);
+    for (let i = 1; i < 499; i++) put(store, [`k${String(i).padStart(4, "0")}`, "v"]);
     let slices = 0;
     const rows: string[] = [];
     for (let done = false; !done; slices++) {

@@ -254,6 +254,11 @@ export class MvccStore implements TxnHost, CursorHost {
     return this.index.tree.size - this.index.tree.live;
   }
 
+  /** About how many rows a revision of the history has. It is too high if many keys are older than the last compaction. */
+  get rowsPerRevision(): number {
+    return Math.max(1, this.index.records.size / (this.#revision - Math.max(0, this.#compactRevision) + 1));
+  }
+
   /** Counts the keys of a range at the newest revision. */
   countOf(key: Uint8Array, rangeEnd: Uint8Array): number {
     const span = keySpan(key, rangeEnd);
@@ -261,10 +266,12 @@ export class MvccStore implements TxnHost, CursorHost {
     return this.index.countLive(span.from, span.to);
   }
 
-  /** Counts the keys that a read of a range with a limit visits. Deleted keys can be among them until a compaction. */
-  countVisited(key: Uint8Array, rangeEnd: Uint8Array, limit: number): number {
+  /** Counts the keys that a read of a range with a limit visits. A `revision` up to 0 means the newest one. */
+  countVisited(key: Uint8Array, rangeEnd: Uint8Array, limit: number, revision: number): number {
     const span = keySpan(key, rangeEnd);
-    return span.single ? 1 : this.index.countVisited(span.from, span.to, limit);
+    return span.single
+      ? 1
+      : this.index.countVisited(span.from, span.to, limit, revision > 0 ? revision : this.#revision);
   }
 
   /** Iterates over the keys of a range that exist at a revision, in key order. Transactions compare them. */

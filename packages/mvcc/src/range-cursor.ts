@@ -112,7 +112,8 @@ export class RangeCursor {
     this.#limit = Math.max(0, query.limit ?? 0);
     this.#keysOnly = query.keysOnly ?? false;
     const byKey = this.#target === SortTarget.key;
-    this.#walk = new KeyWalk(host.index, span.from, to, at, byKey && order === SortOrder.descend);
+    const direction = byKey && order === SortOrder.descend ? "descending" : "ascending";
+    this.#walk = new KeyWalk(host.index, span.from, to, at, direction);
     this.#walked = newest ? -1 : 0;
     if (newest) this.#count = host.index.countLive(span.from, to);
     const cutEarly = order === SortOrder.none && this.#filter === undefined && this.#limit > 0;

@@ -5,8 +5,8 @@ import type { RevisionTable } from "./revision-table.ts";
  * The layout of a node of the key tree, and the search in one node:
  *
  * ```
- *  word   0      1       2     3     4 …      68 …     132 …      196 …
- *       count  prefix  next  prev  heads    entries  children   counts
+ *  word   0      1       2     3     4 …      68 …     132 …      196 …    260 … and 324 …
+ *       count  prefix  next  prev  heads    entries  children   counts   changed, low and high
  *                                  leaf and inner    inner nodes only
  * ```
  *
@@ -17,6 +17,8 @@ import type { RevisionTable } from "./revision-table.ts";
  *   node, an entry is the smallest slot below the child.
  * - `next` and `prev` link the leaves.
  * - `counts` has the number of existing keys below each child.
+ * - `changed` has a revision for each child, after which no key below it has changed. Both halves of a split keep it, so it
+ *   can be higher than needed.
  *
  * Source: prefix truncation and poor man's normalized keys, Graefe, "Modern B-tree techniques", §3.
  */
@@ -31,9 +33,13 @@ export const headsAt = 4;
 export const entriesAt: number = headsAt + capacity;
 export const childrenAt: number = entriesAt + capacity;
 export const countsAt: number = childrenAt + capacity;
-/** Size of a leaf in words. It has no children and counts. */
+export const changedLowAt: number = countsAt + capacity;
+export const changedHighAt: number = changedLowAt + capacity;
+/** The columns of an inner node that move together with a child. */
+export const childColumns: readonly number[] = [headsAt, entriesAt, childrenAt, countsAt, changedLowAt, changedHighAt];
+/** Size of a leaf in words. */
 export const leafWords: number = entriesAt + capacity;
-export const innerWords: number = countsAt + capacity;
+export const innerWords: number = changedHighAt + capacity;
 
 /** Set in the entry of a key whose newest revision is a tombstone. */
 export const tombstoneBit = 0x80000000;

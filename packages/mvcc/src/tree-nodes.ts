@@ -1,6 +1,8 @@
 import {
   capacity,
-  childrenAt,
+  changedHighAt,
+  changedLowAt,
+  childColumns,
   countsAt,
   tombstoneBit,
   entriesAt,
@@ -16,9 +18,10 @@ import {
 } from "./tree-node.ts";
 import { WordTable } from "./word-table.ts";
 
-/** Base-2 logarithms of the nodes in a chunk. A chunk of leaves has 136 KB, one of inner nodes 67 KB. */
+/** Base-2 logarithms of the nodes in a chunk. A chunk of leaves has 136 KB, one of inner nodes 99 KB. */
 const leafShift = 8;
 const innerShift = 6;
+const wordScale = 0x100000000;
 
 /** The nodes of a key tree: allocates, splits and merges them. */
 export class TreeNodes {
@@ -66,6 +69,20 @@ export class TreeNodes {
   /** Returns the slot of the smallest key below an inner node. */
   innerMinimum(id: number): number {
     return this.inner(id)[this.innerBase(id) + entriesAt] as number;
+  }
+
+  /** Returns a revision after which no key below a child of an inner node has changed. */
+  changedOf(id: number, child: number): number {
+    const words = this.inner(id);
+    const at = this.innerBase(id) + child;
+    return (words[at + changedHighAt] as number) * wordScale + (words[at + changedLowAt] as number);
+  }
+
+  setChanged(id: number, child: number, revision: number): void {
+    const words = this.inner(id);
+    const at = this.innerBase(id) + child;
+    words[at + changedLowAt] = revision;
+    words[at + changedHighAt] = Math.floor(revision / wordScale);
   }
 
   addLeaf(): number {
@@ -122,7 +139,7 @@ export class TreeNodes {
     const base = this.innerBase(left);
     const target = this.inner(right);
     const targetBase = this.innerBase(right);
-    for (const column of [entriesAt, childrenAt, countsAt]) {
+    for (const column of childColumns) {
       moveTail(words, base + column, target, targetBase + column, cut);
     }
     words[base + wordCount] = cut;
@@ -151,7 +168,7 @@ export class TreeNodes {
     const base = this.innerBase(left);
     const count = this.innerCount(left);
     const added = this.innerCount(right);
-    for (const column of [entriesAt, childrenAt, countsAt]) {
+    for (const column of childColumns) {
       const from = this.innerBase(right) + column;
       words.set(this.inner(right).subarray(from, from + added), base + column + count);
     }

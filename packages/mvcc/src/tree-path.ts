@@ -1,7 +1,28 @@
-import { childrenAt, entriesAt, type NodeKeys, wordCount, wordNext, wordPrev } from "./tree-node.ts";
+import {
+  capacity,
+  childrenAt,
+  countsAt,
+  entriesAt,
+  type NodeKeys,
+  wordCount,
+  wordNext,
+  wordPrev,
+} from "./tree-node.ts";
 import { TreeNodes } from "./tree-nodes.ts";
 
-export const depthMax: number = 16;
+/** The number of a leaf has six bits for each level, and must be a safe integer. */
+export const depthMax: number = 9;
+
+/** How many leaf numbers a child of a node at each level has. */
+const childWidths: readonly number[] = Array.from({ length: depthMax }, (_, level) => capacity ** (level - 1));
+
+/** Selects the leaves that a walk visits. */
+export interface LeafFilter {
+  /** Leaves with a change after this revision pass. */
+  readonly changedAfter: number;
+  /** Whether leaves with an existing key pass too. */
+  readonly orLive: boolean;
+}
 
 /**
  * Searches in a key tree. After a search, `leaf`, `position` and `found` are its result. `pathNode` and `pathChild` are the
@@ -112,6 +133,49 @@ export class TreePath {
 
   // `KeyWalk` iterates with the following methods.
 
+  /**
+   * The path of the last search as a number, with one digit for each level. Leaf numbers rise with the keys, have gaps,
+   * and are valid until the structure changes.
+   */
+  leafNumberHere(): number {
+    let number = 0;
+    for (let level = this.height; level > 0; level--) number = number * capacity + (this.pathChild[level] as number);
+    return number;
+  }
+
+  /**
+   * Sets `leaf` to the nearest leaf after or before the leaf number `from` that passes the filter. The path of the last
+   * search becomes invalid.
+   *
+   * @returns its number. If there is none, infinity with the sign of `direction`.
+   */
+  skipLeaves(from: number, direction: 1 | -1, filter: LeafFilter): number {
+    const found = this.height === 0 ? -1 : this.#findLeaf(this.root, this.height, from + direction, direction, filter);
+    return found < 0 ? direction * Number.POSITIVE_INFINITY : found;
+  }
+
+  /** Both `first` and the result count from the first leaf number below `node`. Returns -1 if no leaf passes. */
+  #findLeaf(node: number, level: number, first: number, direction: 1 | -1, filter: LeafFilter): number {
+    const words = this.nodes.inner(node);
+    const base = this.nodes.innerBase(node);
+    const count = words[base + wordCount] as number;
+    const width = childWidths[level] as number;
+    const nearest = Math.floor(first / width);
+    let child = direction > 0 ? Math.max(nearest, 0) : Math.min(nearest, count - 1);
+    for (; child >= 0 && child < count; child += direction) {
+      const isLive = filter.orLive && words[base + countsAt + child] !== 0;
+      if (!isLive && this.nodes.changedOf(node, child) <= filter.changedAfter) continue;
+      const below = words[base + childrenAt + child] as number;
+      if (level === 1) {
+        this.leaf = below;
+        return child;
+      }
+      const found = this.#findLeaf(below, level - 1, first - child * width, direction, filter);
+      if (found >= 0) return child * width + found;
+    }
+    return -1;
+  }
+
   countOf(leaf: number): number {
     return this.nodes.leafCount(leaf);
   }
@@ -128,10 +192,5 @@ export class TreePath {
   /** Returns the next leaf, or 0 at the end. */
   nextOf(leaf: number): number {
     return this.nodes.leaf(leaf)[this.nodes.leafBase(leaf) + wordNext] as number;
-  }
-
-  /** Returns the previous leaf, or 0 at the start. */
-  prevOf(leaf: number): number {
-    return this.nodes.leaf(leaf)[this.nodes.leafBase(leaf) + wordPrev] as number;
   }
 }

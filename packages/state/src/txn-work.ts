@@ -35,9 +35,9 @@ class WorkCounter {
     this.#left = countsMax;
   }
 
-  #visited(key: Uint8Array, rangeEnd: Uint8Array, limit = 0): number {
+  #visited(key: Uint8Array, rangeEnd: Uint8Array, limit = 0, revision = 0): number {
     if (this.#left < 0) return Number.POSITIVE_INFINITY;
-    const keys = this.#store.countVisited(key, rangeEnd, limit);
+    const keys = this.#store.countVisited(key, rangeEnd, limit, revision);
     this.#left -= keys;
     this.#meter.count(keys / keysPerRange + longKeyCost * (keyWork(key) + keyWork(rangeEnd) - 2));
     return keys;
@@ -73,6 +73,6 @@ class WorkCounter {
     const isNewest = revision === 0 && !isFiltered && sortTarget === 0;
     if (isNewest && countOnly) return 1;
     // The index knows the count of the rest only for the newest revision.
-    return this.#visited(key, rangeEnd, isNewest ? limit : 0);
+    return this.#visited(key, rangeEnd, isNewest ? limit : 0, revision);
   }
 }

@@ -16,8 +16,6 @@ import { encodeRows, pushVarint } from "./response-parts.ts";
 /** The time is checked after this number of keys or bytes. */
 const keysPerLook = 512;
 const bytesPerLook = 256 * 1024;
-/** A search for the first key visits the deleted ones before it. More of them would take too long for one turn. */
-const deletedAtOnceMax = 10_000;
 
 /** What all sliced responses share. */
 export interface SlicesContext {
@@ -52,7 +50,7 @@ export function sliceRange(
     request.maxCreateRevision !== 0;
   const newest = request.revision <= 0 || request.revision >= machine.store.revision;
   // The index knows the newest number of keys, and a single pair does not take long.
-  const isQuick = request.countOnly || (request.limit === 1 && machine.store.deletedKeys <= deletedAtOnceMax);
+  const isQuick = request.countOnly || request.limit === 1;
   const isSmall = isQuick && !machine.store.isChanging;
   if (newest && request.sortTarget === 0 && !filtered && isSmall) return false;
   machine.kv.counts.add("range");
