@@ -1,6 +1,8 @@
 import { invariant } from "@quorate/base";
-import { HistoryReader } from "./history-reader.ts";
+import { type HistoryReader, HistoryScan } from "./history-reader.ts";
 import type { MvccStore } from "./mvcc-store.ts";
+import { RangeHistory } from "./range-history.ts";
+import type { WantedChanges } from "./row-list.ts";
 import type { KeyChange } from "./write-txn.ts";
 
 /** Receives every change of the key-value state. */
@@ -42,9 +44,12 @@ export class ChangeFeed {
   /**
    * Reads all changes from `revision` on in steps. The store may be replaced between two steps. Before each step, the
    * caller must check that the next revision is not compacted (`store.compactRevision`).
+   *
+   * @param wanted the reader may then leave out all other changes.
    */
-  historyFrom(revision: number): HistoryReader {
-    return new HistoryReader(() => this.#store.rows, revision);
+  historyFrom(revision: number, wanted?: WantedChanges): HistoryReader {
+    if (wanted !== undefined) return new RangeHistory(() => this.#store, revision, wanted);
+    return new HistoryScan(() => this.#store.rows, revision);
   }
 
   /** Announces a transaction that `store` has committed. Changes of a replaced store are ignored. */

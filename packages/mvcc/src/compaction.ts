@@ -1,39 +1,7 @@
-import { NumberColumn, WordColumn } from "./columns.ts";
 import type { HashJob, KvHash } from "./hash-kv.ts";
 import type { DroppedRevisions, KeyIndex } from "./key-index.ts";
 import type { RowStore } from "./ports.ts";
-import { revisionKey } from "./revision.ts";
-import { SortedRuns } from "./sorted-runs.ts";
-
-const tombstoneBit = 0x80000000;
-
-/** The revisions that a compaction deletes. They are sorted, because neighbouring rows share database pages. */
-class Dropped implements DroppedRevisions {
-  readonly #main: NumberColumn = new NumberColumn();
-  readonly #sub: WordColumn = new WordColumn();
-  readonly #runs: SortedRuns = new SortedRuns(
-    (a, b) =>
-      this.#main.at(a) - this.#main.at(b) || (this.#sub.at(a) & ~tombstoneBit) - (this.#sub.at(b) & ~tombstoneBit),
-  );
-
-  drop(main: number, sub: number, tombstone: boolean): void {
-    this.#main.push(main);
-    this.#sub.push(tombstone ? (sub | tombstoneBit) >>> 0 : sub);
-    this.#runs.add();
-  }
-
-  get count(): number {
-    return this.#main.length;
-  }
-
-  /** Returns the row key of the next revision, or undefined at the end. */
-  next(): Uint8Array | undefined {
-    const id = this.#runs.next();
-    if (id < 0) return undefined;
-    const sub = this.#sub.at(id);
-    return revisionKey(this.#main.at(id), (sub & ~tombstoneBit) >>> 0, sub >= tombstoneBit);
-  }
-}
+import { SortedRowKeys } from "./sorted-row-keys.ts";
 
 /**
  * One compaction to `revision`, in steps: [hash →] index → rows → done.
@@ -47,7 +15,8 @@ export class CompactionJob {
   readonly revision: number;
   readonly #index: KeyIndex;
   readonly #rows: RowStore;
-  readonly #dropped: Dropped = new Dropped();
+  readonly #dropped: SortedRowKeys = new SortedRowKeys();
+  readonly #onDropped: DroppedRevisions = { drop: (main, sub, tombstone) => this.#dropped.add(main, sub, tombstone) };
   #hashing: HashJob | undefined;
   /** Row keys to delete next. */
   #keys: Uint8Array[] = [];
@@ -88,7 +57,7 @@ export class CompactionJob {
         this.#phase = "index";
         return this.step(rowsMax);
       case "index":
-        if (!this.#index.compactSome(this.revision, rowsMax, this.#dropped)) return false;
+        if (!this.#index.compactSome(this.revision, rowsMax, this.#onDropped)) return false;
         this.#phase = "rows";
         return this.#dropped.count === 0;
       case "rows":

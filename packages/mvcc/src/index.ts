@@ -1,5 +1,6 @@
 export { bumpRevision } from "./bump-revision.ts";
 export { ChangeFeed, type ChangeListener } from "./change-feed.ts";
+export { copyCompacted } from "./compacted-copy.ts";
 export { type ExportMark, exportMarkOf, putExportMark } from "./export-mark.ts";
 export type { CompactionProgress, CompactOutcome, MvccOptions } from "./mvcc-store.ts";
 export { MvccStore } from "./mvcc-store.ts";
@@ -30,6 +31,7 @@ export {
   SortTarget,
 } from "./range-query.ts";
 export { IndexBuilder, type RestoreJob } from "./restore.ts";
+export type { WantedChanges } from "./row-list.ts";
 export type { LeasedSlot } from "./slot-leases.ts";
 export { isTombstoneKey, mainOf, revisionBound, revisionKey, subOf } from "./revision.ts";
 export { SortedRuns } from "./sorted-runs.ts";

@@ -96,13 +96,13 @@ export class IndexBuilder {
 /** Reads the rows that a builder lacks, in steps. */
 export class RestoreJob {
   readonly #builder: IndexBuilder;
-  readonly #rows: RowStore;
+  readonly #rows: Pick<RowStore, "range">;
   readonly #onRestored: (lastRevision: number) => void;
   /** Set when the store is ready. */
   #leases: SlotLeases | undefined;
 
   /** @param onRestored receives the highest revision of all rows, or 1 if there are no rows. */
-  constructor(builder: IndexBuilder, rows: RowStore, onRestored: (lastRevision: number) => void) {
+  constructor(builder: IndexBuilder, rows: Pick<RowStore, "range">, onRestored: (lastRevision: number) => void) {
     this.#builder = builder;
     this.#rows = rows;
     this.#onRestored = onRestored;

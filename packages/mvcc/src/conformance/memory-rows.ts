@@ -9,6 +9,8 @@ interface Row {
 /** A row store in a sorted array: a fake for tests, and the reference for other row stores. */
 export class MemoryRows implements RowStore {
   #rows: Row[] = [];
+  /** The number of rows that `get` and `range` have read. */
+  visited = 0;
 
   /** All rows in order. */
   get all(): readonly Row[] {
@@ -35,6 +37,7 @@ export class MemoryRows implements RowStore {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    this.visited += 1;
     const at = this.#lowerBound(key);
     return this.#is(at, key) ? this.#rows[at]?.value : undefined;
   }
@@ -45,6 +48,7 @@ export class MemoryRows implements RowStore {
       const row = this.#rows[at];
       if (row === undefined || compareBytes(row.key, to) >= 0) break;
       visited += 1;
+      this.visited += 1;
       if (!visit(row.key, row.value)) break;
     }
     return visited;
