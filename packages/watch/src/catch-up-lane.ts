@@ -1,5 +1,5 @@
 import type { ChangeFeed } from "@quorate/mvcc";
-import { WatchGroup } from "./watch-group.ts";
+import { type GroupOptions, WatchGroup } from "./watch-group.ts";
 import type { HubWatcher } from "./watcher.ts";
 
 const watchersPerStep = 64;
@@ -59,30 +59,33 @@ class Sweep {
   }
 }
 
-/**
- * Brings lagging watchers up to date. One sweep serves all watchers that can join it. Watchers that need earlier
- * changes wait for the next sweep.
- */
-export class CatchUpLane {
+/** Brings lagging watchers up to date. */
+export interface WatcherLane {
+  /** The approximate memory of the events that are not delivered yet. */
+  readonly gatheredBytes: number;
+  readonly isIdle: boolean;
+  add(watcher: HubWatcher): void;
+  /** Does a small part of the work. */
+  step(): void;
+}
+
+export interface LaneOptions extends Pick<GroupOptions, "isPinned" | "gatheredBytesMax" | "wanted"> {
+  /** Called with each watcher that has left a sweep. It must place the watcher again. */
+  readonly leave: (watcher: HubWatcher) => void;
+}
+
+/** One sweep serves all watchers that can join it. Watchers that need earlier changes wait for the next sweep. */
+export class CatchUpLane implements WatcherLane {
   readonly #feed: ChangeFeed;
-  readonly #leave: (watcher: HubWatcher) => void;
-  readonly #isPinned: boolean;
-  readonly #gatheredBytesMax: number;
+  readonly #options: LaneOptions;
   #sweep: Sweep | undefined = undefined;
   #next: HubWatcher[] = [];
   /** The first revision that one of them needs. */
   #nextFrom = Number.POSITIVE_INFINITY;
 
-  /**
-   * @param leave called with each watcher that has left a sweep. It must place the watcher again.
-   * @param gatheredBytesMax see `GroupOptions`.
-   * @param isPinned whether compactions wait for the watchers of this lane.
-   */
-  constructor(feed: ChangeFeed, leave: (watcher: HubWatcher) => void, gatheredBytesMax: number, isPinned = false) {
-    this.#gatheredBytesMax = gatheredBytesMax;
+  constructor(feed: ChangeFeed, options: LaneOptions) {
     this.#feed = feed;
-    this.#leave = leave;
-    this.#isPinned = isPinned;
+    this.#options = options;
   }
 
   get gatheredBytes(): number {
@@ -102,13 +105,17 @@ export class CatchUpLane {
     this.#nextFrom = Math.min(this.#nextFrom, watcher.nextRevision);
   }
 
-  /** Does a small part of the work. */
+  /** See `WatchGroup.maybeSuspend`. */
+  maybeSuspend(): boolean {
+    return this.#sweep?.group.maybeSuspend() ?? true;
+  }
+
   step(): void {
     if (this.#sweep === undefined) {
       if (this.#next.length === 0) return;
       const postpone = (watcher: HubWatcher): void => this.add(watcher);
-      const options = { isLive: false, isPinned: this.#isPinned, gatheredBytesMax: this.#gatheredBytesMax, postpone };
-      this.#sweep = new Sweep(new WatchGroup(this.#feed, this.#nextFrom, options), this.#next, this.#leave);
+      const options = { ...this.#options, isLive: false, postpone };
+      this.#sweep = new Sweep(new WatchGroup(this.#feed, this.#nextFrom, options), this.#next, options.leave);
       this.#next = [];
       this.#nextFrom = Number.POSITIVE_INFINITY;
     }

@@ -38,9 +38,9 @@ test("a watcher that needs compacted changes is reported, and one from the compa
   world.settle();
   expect(client.compactedAt).toEqual(new Map([[late.id, 7]]));
   expect(client.events.get(exact.id)).toEqual([{ revision: 7, key: "a", isDeletion: true }]);
-  expect(client.channel.isCurrent).toBe(false);
+  expect(client.asksProgress(world)).toBe(false);
   expect(client.channel.cancel(late.id)).toBe(late);
-  expect(client.channel.isCurrent).toBe(true);
+  expect(client.asksProgress(world)).toBe(true);
 });
 
 test("a compaction waits until all watchers without delay have the changes that it removes", () => {

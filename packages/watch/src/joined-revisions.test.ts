@@ -29,11 +29,12 @@ describe("joined revisions", () => {
     const quiet = createWatcher(world, client, { key: bytes("b") });
     world.apply({ put: "a" });
     expect(watchers.some((watcher) => world.hub.isCurrent(watcher))).toBe(false);
-    expect(client.channel.isCurrent).toBe(false);
+    expect(client.asksProgress(world)).toBe(false);
     expect(world.hub.isCurrent(quiet)).toBe(true);
-    world.hub.flush();
+    world.clock.runTurn();
+    expect(client.progressed).toEqual([2]);
     expect(client.events.size).toBe(40);
-    expect(client.channel.isCurrent).toBe(true);
+    expect(client.asksProgress(world)).toBe(true);
     world.compact(2);
     world.settle();
     expect(world.store.compacting).toBe(false);

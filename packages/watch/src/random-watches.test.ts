@@ -26,6 +26,14 @@ describe("random transactions, compactions, snapshots, slow clients and cancella
       const world = new WatchWorld(seed, seed % 2 === 0 ? 6000 : undefined);
       const clients = Array.from({ length: 4 }, () => new TestClient(world.hub));
       const watched: { client: TestClient; watcher: HubWatcher; spec: WatchSpec; from: number }[] = [];
+      for (const asking of clients) {
+        asking.progress = (revision) => {
+          for (const { watcher, spec, from } of watched.filter(({ client }) => client === asking)) {
+            const due = expected(world, spec, from).filter((event) => event.revision <= revision);
+            expect(asking.events.get(watcher.id) ?? []).toHaveLength(due.length);
+          }
+        };
+      }
       const key = (): string => `k${random.below(30)}`;
       const op = (): Op => {
         const kind = random.below(10);
@@ -69,7 +77,7 @@ describe("random transactions, compactions, snapshots, slow clients and cancella
         () => world.apply(...transaction()),
         () => void world.clock.runTurn(),
         () => void world.clock.runTurn(),
-        () => world.hub.flush(),
+        () => void clients[random.below(clients.length)].asksProgress(world),
         add,
         () => {
           const client = clients[random.below(clients.length)] as TestClient;
@@ -94,6 +102,7 @@ describe("random transactions, compactions, snapshots, slow clients and cancella
       for (const client of clients) client.read();
       world.settle();
       world.hub.verify();
+      expect(world.failures).toEqual([]);
       for (const { client, watcher, spec, from } of watched) {
         const events = client.events.get(watcher.id) ?? [];
         const all = expected(world, spec, from);

@@ -15,6 +15,8 @@ export interface WatchSink {
   deliver(watcher: HubWatcher, batch: EventBatch, revision: number): boolean;
   /** The watcher needs changes that a compaction has removed. It gets no more events, and its client must cancel it. */
   compacted(watcher: HubWatcher, compactRevision: number): void;
+  /** Answers `requestProgress`: all watchers have their events up to `revision`, and none has a later one. */
+  progress?(revision: number): void;
 }
 
 /** Why a watcher was not created. */
@@ -29,8 +31,11 @@ const keyBytesMax = 64 * 1024;
 /** Approximate memory of a watcher without its keys. */
 const watcherBytes = 400;
 
-/** Number of IDs that a search for a free one looks at, and number of watchers that `isCurrent` looks at. */
+/** Number of IDs that a search for a free one looks at, and number of watchers that a progress request looks at. */
 const searchedMax = 1000;
+
+/** Further progress requests are dropped, as with the full queue of a stream in etcd. */
+const progressRequestsMax = 128;
 
 const bytesOf = (key: string, rangeEnd = ""): number => watcherBytes + key.length + rangeEnd.length;
 
@@ -44,6 +49,8 @@ export interface ChannelHub {
   placeAll(watchers: HubWatcher[]): void;
   /** The current revision. Undefined until the live group has delivered all events up to it. */
   readonly currentRevision: number | undefined;
+  /** Calls `answerProgress` after each delivery of the live group, until it returns true. */
+  awaitDelivery(channel: WatchChannel): void;
   /** The memory of all watchers. */
   readonly memory: SharedMemoryBudget;
   /** Called when the number of watchers changes. */
@@ -65,10 +72,14 @@ export class WatchChannel {
   liveCount = 0;
   /** Watchers whose start revision was in the future when they were created. */
   readonly #future: IdMap<number, HubWatcher> = new IdMap();
-  #isBlocked = false;
+  isBlocked = false;
   isClosed = false;
   /** Watchers whose events the client could not receive. Later they read these events from the history. */
   #held: HubWatcher[] = [];
+  /** For each waiting progress request, the revision of the store when it came. */
+  readonly #progressRequests: number[] = [];
+  /** The highest revision that a watcher was told. Clients resume after a reported progress, so it must not be lower. */
+  #toldRevision = 0;
 
   constructor(hub: ChannelHub, sink: WatchSink) {
     this.#hub = hub;
@@ -107,6 +118,7 @@ export class WatchChannel {
     const watcher = new HubWatcher(this, id, key, rangeEnd, start === 0 ? revision + 1 : start, spec);
     this.#watchers.set(id, watcher);
     this.#highestId = Math.max(this.#highestId, id);
+    this.#toldRevision = revision;
     if (start > revision) this.#future.set(id, watcher);
     this.#bytes += bytesOf(key, rangeEnd);
     this.#hub.onWatchers(1);
@@ -150,23 +162,46 @@ export class WatchChannel {
   }
 
   /**
-   * Whether all watchers have received all their events up to the current revision. False if there are no watchers, or
-   * if more than a thousand have reached their start revision since the last call.
+   * Reports the progress to the sink, after the events up to `revision`. As in etcd, the request is dropped if a watcher
+   * of this channel lags.
+   *
+   * @param revision the current revision of the store.
    */
-  get isCurrent(): boolean {
-    const revision = this.#hub.currentRevision;
-    if (revision === undefined || this.#watchers.size === 0 || this.liveCount < this.#watchers.size) return false;
+  requestProgress(revision: number): void {
+    if (!this.#isSynced(revision) || this.#progressRequests.length >= progressRequestsMax) return;
+    this.#progressRequests.push(revision);
+    if (this.#hub.currentRevision === undefined || !this.answerProgress(revision)) this.#hub.awaitDelivery(this);
+  }
+
+  /** Called when the live group has delivered exactly the events up to `revision`. Returns true if no request is left. */
+  answerProgress(revision: number): boolean {
+    if (revision < this.#toldRevision) return false;
+    const requests = this.#progressRequests;
+    while (requests[0] !== undefined && requests[0] <= revision) {
+      requests.shift();
+      if (this.#isSynced(revision)) this.#sink.progress?.(revision);
+    }
+    return requests.length === 0;
+  }
+
+  /**
+   * Whether all watchers are in the live group, and start at or before `revision`. False if there are no watchers, or if
+   * more than a thousand have reached their start revision since the last call.
+   */
+  #isSynced(revision: number): boolean {
+    if (this.#watchers.size === 0 || this.liveCount < this.#watchers.size) return false;
     let searched = 0;
     for (const { id, startRevision } of this.#future.values()) {
       if (revision < startRevision || ++searched > searchedMax) return false;
       this.#future.delete(id);
+      this.#toldRevision = Math.max(this.#toldRevision, startRevision);
     }
     return true;
   }
 
   /** Called by groups. Sends events to the client, or lets the watcher wait. */
   deliver(watcher: HubWatcher, batch: EventBatch, revision: number): void {
-    if (this.#isBlocked) {
+    if (this.isBlocked) {
       watcher.group?.remove(watcher);
       this.#hub.forget(watcher);
       if (!this.isClosed) this.#held.push(watcher);
@@ -174,8 +209,9 @@ export class WatchChannel {
     }
     watcher.batch = undefined;
     watcher.nextRevision = revision + 1;
+    this.#toldRevision = Math.max(this.#toldRevision, revision);
     this.#hub.onEvents(batch.count);
-    if (!this.#sink.deliver(watcher, batch, revision)) this.#isBlocked = true;
+    if (!this.#sink.deliver(watcher, batch, revision)) this.isBlocked = true;
   }
 
   /** Called by the hub if a compaction has removed the next event of the watcher. */
@@ -185,8 +221,8 @@ export class WatchChannel {
 
   /** The client can receive messages again. */
   resume(): void {
-    if (this.isClosed || !this.#isBlocked) return;
-    this.#isBlocked = false;
+    if (this.isClosed || !this.isBlocked) return;
+    this.isBlocked = false;
     const held = this.#held;
     this.#held = [];
     if (held.length > 0) this.#hub.placeAll(held);
@@ -196,7 +232,7 @@ export class WatchChannel {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.#isBlocked = true;
+    this.isBlocked = true;
     this.#held = [];
     this.#hub.onWatchers(-this.#watchers.size);
     this.#hub.memory.add(-this.#bytes, this.#sink.peer);

@@ -1,5 +1,6 @@
 import { hashedTextMax, invariant, textOfBytes } from "@quorate/base";
-import { type KeyChange, type ChangeFeed, type HistoryReader, RowReader } from "@quorate/mvcc";
+import { type KeyChange, type ChangeFeed, type HistoryReader, RowReader, type WantedChanges } from "@quorate/mvcc";
+import { BatchSelection, eventBatchBytes } from "./batch-selection.ts";
 import { type EventBatch, EncodedEvent } from "./watch-event.ts";
 import { WatchedKeys } from "./watched-keys.ts";
 import type { HubWatcher } from "./watcher.ts";
@@ -12,8 +13,6 @@ const eventsPerBatchMax = 1000;
 const joiningWatchersMin = 32;
 /** It stops joining when a batch has this size. Larger ones save no more work, and fill the buffers of the streams. */
 const joiningBytesMax = 32 * 1024;
-/** The approximate memory of a batch without its events. */
-const batchBytes = 100;
 const changesPerStep = 256;
 /** Bytes of rows and events. One step may exceed this by one event. */
 const bytesPerStep = 256 * 1024;
@@ -34,6 +33,10 @@ export interface GroupOptions {
   readonly gatheredBytesMax: number;
   /** Receives watchers that must read the same revisions again later. They have left the group. */
   readonly postpone: (watcher: HubWatcher) => void;
+  /** Set if all watchers of the group need only these changes. */
+  readonly wanted?: WantedChanges | undefined;
+  /** Called when the group has delivered all events up to `revision`, and no later one. */
+  readonly onDelivered?: (revision: number) => void;
 }
 
 /**
@@ -48,6 +51,8 @@ export class WatchGroup {
   readonly #feed: ChangeFeed;
   #isLive: boolean;
   readonly #isPinned: boolean;
+  readonly #wanted: WantedChanges | undefined;
+  readonly #onDelivered: GroupOptions["onDelivered"];
   /** All changes below this revision are processed. */
   position: number;
   /** All changes below this revision are delivered too. */
@@ -60,6 +65,8 @@ export class WatchGroup {
   #delivered = 0;
   /** Whether the batches have whole revisions, so that the next steps deliver them. */
   #isDelivering = false;
+  /** Whether the last step has completed a delivery. */
+  #hasJustDelivered = false;
   #hasFullBatch = false;
   #gatheredChanges = 0;
   #gatheredBytes = 0;
@@ -83,7 +90,10 @@ export class WatchGroup {
   readonly #lastRows: Map<string, Uint8Array | undefined> = new Map();
   readonly #row: RowReader = new RowReader();
 
-  constructor(feed: ChangeFeed, position: number, { isLive, isPinned, gatheredBytesMax, postpone }: GroupOptions) {
+  constructor(feed: ChangeFeed, position: number, options: GroupOptions) {
+    const { isLive, isPinned, gatheredBytesMax, postpone } = options;
+    this.#wanted = options.wanted;
+    this.#onDelivered = options.onDelivered;
     this.#gatheredBytesMax = gatheredBytesMax;
     this.#selectAboveBytes = gatheredBytesMax;
     this.#postpone = postpone;
@@ -178,7 +188,16 @@ export class WatchGroup {
     return true;
   }
 
+  /** Frees the memory for reading the history, and returns true. Declines unless a delivery has just ended. */
+  maybeSuspend(): boolean {
+    if (!this.#hasJustDelivered) return false;
+    this.#reader = undefined;
+    this.#lastRows.clear();
+    return true;
+  }
+
   #beginStep(): void {
+    this.#hasJustDelivered = false;
     this.#watchersLeft = watchersPerStep;
     this.#bytesLeft = bytesPerStep;
   }
@@ -239,7 +258,7 @@ export class WatchGroup {
       if (batch === lastBatch) continue;
       // Most watchers share their batch with the previous one.
       lastBatch = batch;
-      this.#gatheredBytes += batch.encoded.length + batchBytes;
+      this.#gatheredBytes += batch.encoded.length + eventBatchBytes;
       this.#bytesLeft -= batch.encoded.length;
       this.#hasFullBatch ||= batch.count >= eventsPerBatchMax || (this.#isLive && batch.byteLength >= joiningBytesMax);
     }
@@ -285,6 +304,8 @@ export class WatchGroup {
     this.#delivered = 0;
     this.#gatheredBytes = 0;
     this.#isDelivering = false;
+    this.#hasJustDelivered = true;
+    this.#onDelivered?.(this.position - 1);
   }
 
   /** Keeps the batches that have room, and postpones the other watchers. */
@@ -309,7 +330,7 @@ export class WatchGroup {
       this.#toEnd();
       return;
     }
-    this.#reader ??= this.#feed.historyFrom(this.position);
+    this.#reader ??= this.#feed.historyFrom(this.position, this.#wanted);
     const last = this.#feed.store.revision;
     let isFull = false;
     let isOver = false;
@@ -338,7 +359,8 @@ export class WatchGroup {
   }
 
   #remember(key: string, row: Uint8Array | undefined): void {
-    if (key.length > hashedTextMax) return;
+    // If the reader skips puts, the last row that it has shown need not be the previous one.
+    if (key.length > hashedTextMax || this.#wanted?.onlyDeletions === true) return;
     this.#lastRows.delete(key);
     if (row !== undefined && row.length > lastRowBytesMax) return;
     this.#lastRows.set(key, row);
@@ -356,30 +378,9 @@ export class WatchGroup {
 
   get #wantsDelivery(): boolean {
     if (this.#isLive && this.#waiting.length < joiningWatchersMin) return this.#waiting.length > 0;
+    // A client that does not read gets nothing. Each of its ranges would otherwise read a whole batch in vain.
+    if (this.#wanted !== undefined && this.#waiting[0]?.channel.isBlocked === true) return true;
     const bytesMax = Math.min(bytesPerDelivery, this.#gatheredBytesMax / 2);
     return this.#hasFullBatch || this.#gatheredChanges >= changesPerDelivery || this.#gatheredBytes >= bytesMax;
-  }
-}
-
-/** Selects watchers whose batches together need at most `bytesMax`, or one larger batch. */
-class BatchSelection {
-  readonly watchers: HubWatcher[] = [];
-  readonly #batches: Set<EventBatch> = new Set();
-  readonly #bytesMax: number;
-  bytes = 0;
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
-  takes(watcher: HubWatcher, batch: EventBatch): boolean {
-    if (!this.#batches.has(batch)) {
-      const bytes = batch.byteLength + batch.count * batchBytes;
-      if (this.#batches.size > 0 && this.bytes + bytes > this.#bytesMax) return false;
-      this.#batches.add(batch);
-      this.bytes += bytes;
-    }
-    this.watchers.push(watcher);
-    return true;
   }
 }

@@ -128,23 +128,24 @@ test("all changes of one transaction are in one message, also if there are very 
 
 test("a channel is up to date when all its watchers are, also those with a future start revision", () => {
   const world = new WatchWorld();
-  const { channel } = new TestClient(world.hub);
-  expect(channel.isCurrent).toBe(false);
+  const client = new TestClient(world.hub);
+  const { channel } = client;
+  expect(client.asksProgress(world)).toBe(false);
   channel.create({ key: bytes("a") }, 1);
-  expect(channel.isCurrent).toBe(true);
+  expect(client.asksProgress(world)).toBe(true);
   const later = channel.create({ key: bytes("a"), startRevision: 3 }, 1) as HubWatcher;
-  expect(channel.isCurrent).toBe(false);
+  expect(client.asksProgress(world)).toBe(false);
   channel.cancel(later.id);
-  expect(channel.isCurrent).toBe(true);
+  expect(client.asksProgress(world)).toBe(true);
   channel.create({ key: bytes("a"), startRevision: 3 }, 1);
   world.apply({ put: "b" });
-  expect(channel.isCurrent).toBe(false);
+  expect(client.asksProgress(world)).toBe(false);
   world.apply({ put: "b" });
-  expect(channel.isCurrent).toBe(true);
+  expect(client.asksProgress(world)).toBe(true);
   channel.create({ key: bytes("b"), startRevision: 1 }, 3);
-  expect(channel.isCurrent).toBe(false);
+  expect(client.asksProgress(world)).toBe(false);
   world.settle();
-  expect(channel.isCurrent).toBe(true);
+  expect(client.asksProgress(world)).toBe(true);
   world.hub.verify();
 });
 

@@ -8,19 +8,20 @@ import {
   TurnBudget,
 } from "@quorate/base";
 import type { KeyChange, ChangeFeed, ChangeListener } from "@quorate/mvcc";
-import { CatchUpLane } from "./catch-up-lane.ts";
+import { CatchUpLane, type WatcherLane } from "./catch-up-lane.ts";
+import { RangeLanes } from "./range-lanes.ts";
 import { type ChannelHub, WatchChannel, type WatchSink } from "./watch-channel.ts";
 import { WatchGroup } from "./watch-group.ts";
 import type { HubWatcher } from "./watcher.ts";
 
 const watchersPerStep = 64;
 /**
- * Watchers that lag by at most this number of revisions share a lane. So a watcher does not wait for a sweep that is
- * much longer than it needs.
+ * Watchers that lag by at most about this number of rows share a lane. So a watcher does not wait for a sweep that is
+ * much longer than it needs. The first lane scans its few rows once for all ranges.
  */
-const laneRevisions: readonly number[] = [1000, 30_000, 1_000_000, Number.POSITIVE_INFINITY];
+const laneRows: readonly number[] = [1000, 30_000, 1_000_000, Number.POSITIVE_INFINITY];
 /** The lanes, the lane of the postponed watchers and the live group have equal parts of the memory for events. */
-const groupsMax = laneRevisions.length + 2;
+const groupsMax = laneRows.length + 2;
 
 /** Does the same for many watchers, some in each step. */
 class WatcherTask {
@@ -66,8 +67,10 @@ export class WatchHub implements ChangeListener, ChannelHub {
   readonly memory: SharedMemoryBudget;
   readonly #groupBytesMax: number;
   readonly #channels: Set<WatchChannel> = new Set();
+  /** Channels with progress requests that wait for a delivery of the live group. */
+  readonly #awaiting: Set<WatchChannel> = new Set();
   #live: WatchGroup;
-  readonly #lanes: readonly CatchUpLane[];
+  readonly #lanes: readonly WatcherLane[];
   #nextLane = 0;
   /** Watchers that did not lag, but must read a very large revision again. Compactions wait for them. */
   readonly #postponed: Set<HubWatcher> = new Set();
@@ -98,9 +101,11 @@ export class WatchHub implements ChangeListener, ChannelHub {
     this.#clock = clock;
     this.#onFailure = onFailure;
     this.#live = this.#newLive();
-    const place = (watcher: HubWatcher): void => this.place(watcher);
-    this.#postponedLane = new CatchUpLane(feed, place, this.#groupBytesMax, true);
-    this.#lanes = [...laneRevisions.map(() => new CatchUpLane(feed, place, this.#groupBytesMax)), this.#postponedLane];
+    const leave = (watcher: HubWatcher): void => this.place(watcher);
+    const options = { leave, gatheredBytesMax: this.#groupBytesMax, isPinned: false };
+    this.#postponedLane = new CatchUpLane(feed, { ...options, isPinned: true });
+    const far = laneRows.slice(1).map(() => new RangeLanes(feed, options));
+    this.#lanes = [new CatchUpLane(feed, options), ...far, this.#postponedLane];
     feed.subscribe(this);
   }
 
@@ -110,6 +115,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
       isPinned: true,
       gatheredBytesMax: this.#groupBytesMax,
       postpone: (watcher) => this.#postpone(watcher),
+      onDelivered: (revision) => this.#answerProgress(revision),
     });
   }
 
@@ -146,13 +152,6 @@ export class WatchHub implements ChangeListener, ChannelHub {
     const channel = new WatchChannel(this, sink);
     this.#channels.add(channel);
     return channel;
-  }
-
-  /** Starts the delivery of joined revisions now, so that they do not stand in the way of a progress notification. */
-  flush(): void {
-    if (!this.#live.isJoining) return;
-    this.#live.step();
-    this.#continueLive();
   }
 
   // Called by the store
@@ -218,7 +217,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
   // Called by the channels
 
   place(watcher: HubWatcher): void {
-    const { revision, compactRevision, completeFrom } = this.#feed.store;
+    const { revision, compactRevision, completeFrom, rowsPerRevision } = this.#feed.store;
     const { nextRevision } = watcher;
     const isCurrent = nextRevision > revision;
     if (this.#postponed.has(watcher) && !isCurrent && nextRevision >= completeFrom && !watcher.isClosed) {
@@ -235,7 +234,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
     if (nextRevision < compactRevision) {
       this.#compacted.push(watcher);
     } else {
-      const lane = laneRevisions.findIndex((most) => revision - nextRevision < most);
+      const lane = laneRows.findIndex((most) => (revision + 1 - nextRevision) * rowsPerRevision <= most);
       this.#lanes[lane]?.add(watcher);
     }
     this.#schedule();
@@ -250,11 +249,25 @@ export class WatchHub implements ChangeListener, ChannelHub {
     return this.#live.isCurrent ? this.#feed.store.revision : undefined;
   }
 
+  awaitDelivery(channel: WatchChannel): void {
+    this.#awaiting.add(channel);
+  }
+
+  #answerProgress(revision: number): void {
+    if (this.#awaiting.size === 0) return;
+    for (const channel of this.#awaiting) if (channel.answerProgress(revision)) this.#awaiting.delete(channel);
+  }
+
+  /** Returns the revision up to which a live watcher has all its events. Undefined if it lags, or has not started yet. */
+  progressOf(watcher: HubWatcher): number | undefined {
+    if (watcher.group !== this.#live || watcher.batch !== undefined) return undefined;
+    const { position } = this.#live;
+    return position >= watcher.nextRevision && position > watcher.startRevision ? position - 1 : undefined;
+  }
+
   /** Whether the watcher has received all its events up to the current revision. */
   isCurrent(watcher: HubWatcher): boolean {
-    if (watcher.group !== this.#live || watcher.batch !== undefined) return false;
-    const { revision } = this.#feed.store;
-    return this.#live.position > revision && revision >= watcher.startRevision;
+    return this.progressOf(watcher) === this.#feed.store.revision;
   }
 
   onWatchers(change: number): void {
@@ -267,6 +280,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
 
   onChannelClosed(channel: WatchChannel): void {
     this.#channels.delete(channel);
+    this.#awaiting.delete(channel);
     this.#tasks.push(
       new WatcherTask(channel.watchers, (watcher) => {
         watcher.group?.remove(watcher);
@@ -330,7 +344,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
   /** Each call serves the next lane with work. */
   #stepLane(): boolean {
     for (let i = 0; i < this.#lanes.length; i++) {
-      const lane = this.#lanes[this.#nextLane] as CatchUpLane;
+      const lane = this.#lanes[this.#nextLane] as WatcherLane;
       this.#nextLane = (this.#nextLane + 1) % this.#lanes.length;
       if (lane.isIdle) continue;
       lane.step();

@@ -62,10 +62,11 @@ test("a stream with thousands of IDs in a row that its client has chosen continu
 
 test("a stream looks at a thousand watchers at a time to find out whether all have reached their start revision", () => {
   const world = new WatchWorld();
-  const { channel } = new TestClient(world.hub);
+  const client = new TestClient(world.hub);
+  const { channel } = client;
   for (let i = 0; i < 2500; i++) channel.create({ key: bytes("a"), startRevision: 2 }, 1);
   world.apply({ put: "b" });
-  expect([1, 2, 3].map(() => channel.isCurrent)).toEqual([false, false, true]);
+  expect([1, 2, 3].map(() => client.asksProgress(world))).toEqual([false, false, true]);
 });
 
 test("watchers are refused when their keys reach the limit for memory, until others end", () => {

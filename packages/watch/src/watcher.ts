@@ -5,6 +5,8 @@ export interface WatcherChannel {
   /** The number of watchers in the live group. */
   liveCount: number;
   readonly isClosed: boolean;
+  /** Whether the client cannot receive events now. */
+  readonly isBlocked: boolean;
   readonly watchers: Iterable<HubWatcher>;
   deliver(watcher: HubWatcher, batch: EventBatch, revision: number): void;
   reportCompacted(watcher: HubWatcher, compactRevision: number): void;

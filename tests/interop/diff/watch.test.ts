@@ -2,8 +2,9 @@
  * Compares watches with etcd 3.5, 3.6 and 3.7, on clusters of one member. All servers get the same requests, and each
  * field of their responses must be the same. DIFF_OURS=etcd-3.6 tests real etcd instead of Quorate.
  */
+import { SeededRandom } from "@quorate/base";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { Scope } from "../../support/index.ts";
+import { Scope, seeds } from "../../support/index.ts";
 import { realVersions, Versions } from "./versions.ts";
 import { refused, eventTexts } from "./watch-responses.ts";
 
@@ -218,6 +219,40 @@ describe.skipIf(realVersions.length === 0)("the Watch service answers like etcd 
         return [created, ...(await stream.take(2))];
       });
       expect(eventTexts(answers)).toEqual([[], ["put a=3"], ["put a=4"]]);
+    });
+
+    test.each(seeds(1, 5))("narrow watches get the same events from a long random history, seed %i", async (seed) => {
+      const replays = await versions.agreed(async (server) => {
+        const random = new SeededRandom(seed);
+        const key = () => `old${seed}/${"ab"[random.below(2)]}/${random.below(4)}`;
+        const others = Array.from({ length: 100 }, (_, i) => ({ requestPut: { key: `noise/${i}` } }));
+        const found = [];
+        let from = await server.put(key());
+        for (let round = 0; round < 2; round++) {
+          for (let i = 0; i < 40; i++) {
+            const own =
+              random.below(3) > 0
+                ? { requestPut: { key: key(), value: `${i}` } }
+                : { requestDeleteRange: { key: key() } };
+            await server.write("Txn", { success: others.toSpliced(random.below(100), 0, own) });
+          }
+          const last = `old${seed}/a/0`;
+          await server.put(last);
+          const end = await server.remove(last);
+          from += 1 + random.below(10);
+          await server.compact(from);
+          const folder = { key: `old${seed}/a/`, rangeEnd: `old${seed}/a0` };
+          for (const range of [{ key: last }, folder, { ...folder, filters: [0] }]) {
+            const stream = server.open();
+            await stream.created({ ...range, startRevision: from, prevKv: true });
+            const events = [];
+            while (events.at(-1)?.kv.modRevision !== end) events.push(...(await stream.next()).events);
+            found.push(events);
+          }
+        }
+        return found;
+      });
+      expect(replays.flat().length).toBeGreaterThan(40);
     });
 
     test("a history of 2,500 revisions comes in responses of 1,000 revisions", async () => {

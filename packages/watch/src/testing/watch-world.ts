@@ -33,6 +33,8 @@ export class TestClient implements WatchSink {
   readonly events: Map<number, ReceivedEvent[]> = new Map();
   readonly batches: Map<number, { readonly batch: EventBatch; readonly revision: number }[]> = new Map();
   readonly compactedAt: Map<number, number> = new Map();
+  /** The answers to progress requests. */
+  readonly progressed: number[] = [];
   reads = true;
 
   constructor(hub: WatchHub) {
@@ -52,6 +54,17 @@ export class TestClient implements WatchSink {
 
   compacted(watcher: HubWatcher, compactRevision: number): void {
     this.compactedAt.set(watcher.id, compactRevision);
+  }
+
+  progress(revision: number): void {
+    this.progressed.push(revision);
+  }
+
+  /** Requests the progress. Returns whether the answer has come at once. */
+  asksProgress(world: WatchWorld): boolean {
+    const before = this.progressed.length;
+    this.channel.requestProgress(world.store.revision);
+    return this.progressed.length > before;
   }
 
   read(): void {

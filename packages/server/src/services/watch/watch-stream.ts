@@ -117,7 +117,7 @@ export class ServerWatchStream implements WatchSink {
   #handle(request: WatchRequest): void {
     if (request.createRequest !== undefined) this.#create(request.createRequest);
     else if (request.cancelRequest !== undefined) this.#cancel(request.cancelRequest.watchId);
-    else if (request.progressRequest !== undefined) this.#tellProgress();
+    else if (request.progressRequest !== undefined) this.#requestProgress();
   }
 
   #create(request: WatchCreateRequest): void {
@@ -178,9 +178,8 @@ export class ServerWatchStream implements WatchSink {
     this.#answer({ watchId, canceled: true });
   }
 
-  #tellProgress(): void {
-    this.#parts.context.member.watches.flush();
-    if (this.#channel.isCurrent) this.#answer({ watchId: noWatcher });
+  #requestProgress(): void {
+    this.#channel.requestProgress(this.#parts.context.member.machine.store.revision);
   }
 
   // Answers
@@ -250,6 +249,10 @@ export class ServerWatchStream implements WatchSink {
 
   // Progress notifications
 
+  progress(revision: number, watchId: number = noWatcher): void {
+    this.#send(encodeWatchResponse({ header: this.#parts.headers.at(revision), watchId }));
+  }
+
   #notifyProgress(watcher: HubWatcher): void {
     this.#notified.set(watcher.id, { watcher, isQuiet: true });
     if (this.#isNotifying) return;
@@ -277,7 +280,8 @@ export class ServerWatchStream implements WatchSink {
       const next = watchers.next();
       if (next.done === true) break;
       const { watcher, isQuiet } = next.value;
-      if (isQuiet && member.watches.isCurrent(watcher)) this.#answer({ watchId: watcher.id });
+      const revision = isQuiet ? member.watches.progressOf(watcher) : undefined;
+      if (revision !== undefined) this.progress(revision, watcher.id);
       next.value.isQuiet = true;
       if (!budget.isOver) continue;
       clock.nextTurn(() => this.#notifySome(watchers));
