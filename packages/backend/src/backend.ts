@@ -238,26 +238,15 @@ export class Backend {
   async #defragment(signal: Signal | undefined): Promise<void> {
     checkSpace(this.#disk, this.path, this.sizeInUse(), this.#growBytes);
     const temporary = `${this.path}.tmp.defragment`;
-    // Both happen in one turn, so each later change that the view does not show is in the journal.
-    const view = this.#batch.read();
-    const journal = new Journal(this.#options.journalBytesMax);
+    const journal = new Journal(this.#registry.root, this.#options.journalBytesMax);
     this.#batch.journal = journal;
     let store: PageStore | undefined;
     try {
       store = await createStore(this.#disk, temporary, this.#options);
-      let wasFull = false;
-      const builder = new FileBuilder(store, this.#registry, this.#options.clock, () => {
-        if (wasFull && !journal.isFull) this.onWritable?.();
-        wasFull = journal.isFull;
-        if (this.#closed !== undefined || this.#commits.ended || signal?.aborted === true) {
-          throw new AbortError("the defragmentation was aborted");
-        }
-        if (journal.length > journalEntriesMax) {
-          throw new Error(`${this.path}: defragmentation aborted after too many writes; try again later`);
-        }
-      });
-      await builder.copy(view);
-      view.close();
+      const target = store;
+      const onTurn = (): void => this.#onCopyTurn(target, journal, signal);
+      const builder = new FileBuilder(store, this.#registry, this.#options.clock, onTurn);
+      await builder.copy(this.#batch, journal);
       await builder.replay(journal);
       // Commits wait during the last fsync. This fsync makes it short.
       await builder.sync();
@@ -271,7 +260,7 @@ export class Backend {
       await this.#commits.whenFree();
       journal.phase = "last";
       this.onWritable?.();
-      if (this.#commits.ended) throw new AbortError("the defragmentation was aborted");
+      this.#onCopyTurn(target, journal, signal);
       this.onBeforeCommit?.(this.#batch);
       await builder.finish(journal);
       this.#disk.rename(temporary, this.path);
@@ -281,7 +270,6 @@ export class Backend {
       this.#disk.remove(temporary);
       throw error;
     } finally {
-      view.close();
       if (this.#batch.journal === undefined) {
         this.#commits.resume();
         this.onWritable?.();
@@ -297,6 +285,24 @@ export class Backend {
       this.#commits.resume();
       this.onWritable?.();
     }
+  }
+
+  /** Lets waiting writers continue. Throws if the defragmentation must end. */
+  #onCopyTurn(target: PageStore, journal: Journal, signal: Signal | undefined): void {
+    // After a failed fsync, the copy may have read other pages than were written.
+    if (this.#commits.failure !== undefined) throw this.#commits.failure.error;
+    if (this.#closed !== undefined || this.#commits.ended || signal?.aborted === true) {
+      throw new AbortError("the defragmentation was aborted");
+    }
+    if (journal.length > journalEntriesMax) {
+      throw new Error(`${this.path}: defragmentation aborted after too many writes; try again later`);
+    }
+    // New rows need space in both files.
+    const leftBytes = Math.max(0, this.sizeInUse() - target.highWaterMark * target.pageSize);
+    if (journal.positions.length > 0) checkSpace(this.#disk, this.path, leftBytes, this.#growBytes);
+    if (!journal.wasFull || journal.isFull) return;
+    journal.wasFull = false;
+    this.onWritable?.();
   }
 
   /** Replaces the current file with `store`, which has all changes except those in `journal`. */

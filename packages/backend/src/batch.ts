@@ -30,7 +30,7 @@ const deletedBytesMax = 256 * 1024;
 export class Batch extends TreeView implements BatchTx {
   pending = 0;
   pendingBytes = 0;
-  /** Records all changes during a defragmentation. */
+  /** Is told all changes during a defragmentation. */
   journal: Journal | undefined;
   readonly #host: BatchHost;
   readonly #writer: TreeWriter;

@@ -235,6 +235,8 @@ describe("defragmentation", () => {
     expect(disk.list("/data")).toEqual(["db"]);
     expect(rowsOf(backend.batch)).toEqual(rows);
     const busy = backend.defragment();
+    // The copy passes the key, so its changes need the journal.
+    await settle(2);
     for (let i = 0; i <= 1_000_000; i++) backend.batch.put(key, bytes("k"), bytes("v"));
     await expect(busy).rejects.toThrow("/data/db: defragmentation aborted after too many writes");
     await backend.commit();
@@ -253,6 +255,7 @@ describe("defragmentation", () => {
       calls += 1;
     };
     const done = backend.defragment();
+    await settle(2);
     for (let i = 0; i < 499_999; i++) backend.batch.put(key, bytes("k"), bytes("v"));
     expect(backend.isOverfull).toBe(false);
     backend.batch.put(key, bytes("k"), bytes("last"));

@@ -1,8 +1,8 @@
-import { budgets, type Clock, type Disk, parentDirectory, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, type Disk, emptyBytes, equalBytes, parentDirectory, TurnBudget } from "@quorate/base";
 import { Batch, type BatchHost } from "./batch.ts";
-import type { Bucket, BucketRegistry } from "./bucket.ts";
+import type { BucketRegistry } from "./bucket.ts";
 import { pageSizeOf } from "./format.ts";
-import type { Journal, JournalEntry } from "./journal.ts";
+import type { CopyPosition, Journal, JournalEntry } from "./journal.ts";
 import { openLocked } from "./lock.ts";
 import { findFreePages } from "./free-pages.ts";
 import { createFile, updateBothMetas, readMeta } from "./meta.ts";
@@ -52,7 +52,6 @@ export function checkSpace(disk: Disk, path: string, bytesInUse: number, spareBy
 /** Writes a new database file that has no readers yet. */
 export class FileBuilder {
   readonly store: PageStore;
-  readonly #registry: BucketRegistry;
   readonly #batch: Batch;
   readonly #clock: Clock;
   readonly #check: () => void;
@@ -61,7 +60,7 @@ export class FileBuilder {
   #turnBytes = 0;
   #unsyncedBytes = 0;
 
-  /** @param check called in every turn; throws to abort. */
+  /** @param check called before and after every turn; throws to abort. */
   constructor(store: PageStore, registry: BucketRegistry, clock: Clock, check: () => void) {
     const host: BatchHost = {
       readOnly: false,
@@ -72,39 +71,51 @@ export class FileBuilder {
       onReadClosed: () => undefined,
     };
     this.store = store;
-    this.#registry = registry;
     this.#batch = new Batch(store, registry, host);
     this.#clock = clock;
     this.#turn = new TurnBudget(clock, budgets.defragmentation);
     this.#check = check;
   }
 
-  /** Copies all buckets with their content, in order. */
-  async copy(from: DatabaseReader): Promise<void> {
-    const buckets: Bucket[] = [];
-    from.forEachBucket((_name, bucket) => buckets.push(bucket));
-    for (const bucket of buckets) await this.#copyBucket(from, bucket);
+  /** Copies all buckets with their content, in order. `from` may change between two turns, and records that in `journal`. */
+  async copy(from: DatabaseReader, journal: Journal): Promise<void> {
+    for (let position = journal.positions.at(-1); position !== undefined; position = journal.positions.at(-1)) {
+      if (!this.#copySome(from, position, journal)) continue;
+      await this.#endTurn();
+      await this.#apply(journal.take());
+    }
   }
 
-  async #copyBucket(from: DatabaseReader, bucket: Bucket): Promise<void> {
-    this.#batch.createBucket(bucket.name, bucket.parent);
-    const nested: Bucket[] = [];
+  /** Copies rows until the bucket ends or a nested one begins. Returns true if the turn is over. */
+  #copySome(from: DatabaseReader, position: CopyPosition, journal: Journal): boolean {
+    const { bucket, after } = position;
     const cursor = from.cursor(bucket, "all");
-    for (let found = cursor.first(); found; found = cursor.next()) {
-      if (cursor.isBucket) nested.push(this.#registry.handle(cursor.key, bucket));
-      else this.#batch.put(bucket, cursor.key, cursor.value);
-      if (this.#isTurnOver(cursor.key.length + cursor.value.length)) await this.#endTurn();
+    let found = cursor.seek(after);
+    if (found && equalBytes(cursor.key, after)) found = cursor.next();
+    for (; found; found = cursor.next()) {
+      const { key, value } = cursor;
+      position.after = key;
+      if (cursor.isBucket) {
+        journal.positions.push({ bucket: this.#batch.createBucket(key, bucket), after: emptyBytes });
+        return this.#isTurnOver(key.length);
+      }
+      this.#batch.put(bucket, key, value);
+      journal.onCopied(key, value);
+      if (this.#isTurnOver(key.length + value.length)) return true;
     }
-    for (const inner of nested) await this.#copyBucket(from, inner);
+    journal.positions.pop();
+    return false;
   }
 
   /** Applies the changes that were made to the original meanwhile, until the journal is empty. */
   async replay(journal: Journal): Promise<void> {
-    while (journal.length > 0) {
-      for (const entry of journal.take()) {
-        applyEntry(this.#batch, entry);
-        if (this.#isTurnOver(entry.key.length + entry.value.length)) await this.#endTurn();
-      }
+    while (journal.length > 0) await this.#apply(journal.take());
+  }
+
+  async #apply(entries: readonly JournalEntry[]): Promise<void> {
+    for (const entry of entries) {
+      applyEntry(this.#batch, entry);
+      if (this.#isTurnOver(entry.key.length + entry.value.length)) await this.#endTurn();
     }
   }
 
@@ -141,6 +152,7 @@ export class FileBuilder {
   async #endTurn(): Promise<void> {
     this.#turnRows = 0;
     this.#turnBytes = 0;
+    this.#check();
     if (this.#batch.pending >= rowsPerCommit || this.#batch.pendingBytes >= bytesPerCommit) await this.commit();
     await new Promise<void>((resolve) => this.#clock.nextTurn(resolve));
     this.#turn = new TurnBudget(this.#clock, budgets.defragmentation);

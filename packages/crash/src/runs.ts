@@ -149,7 +149,7 @@ const compaction: CrashRun = {
     await harness.boot();
     await harness.elect(3);
     const openSnapshot = harness.member.storage.backend.snapshot();
-    await harness.replicate({ kind: "compact", revision: 6 }, put("during"));
+    await harness.replicate({ kind: "compact", revision: 20 }, put("during"));
     await harness.clock.advance(4);
     await harness.replicate({ kind: "delete", key: "gone" }, { kind: "compact", revision: 14 });
     await harness.replicate({ kind: "compact", revision: 17 }, put("during"));
@@ -167,6 +167,11 @@ const compaction: CrashRun = {
     await harness.stop();
   },
 };
+
+const manyPuts = (seed: number): LogCommand => ({
+  kind: "txn",
+  puts: Array.from({ length: 100 }, (_, i) => [`k${i}`, fillerText(4, seed + i)] as const),
+});
 
 const defrag: CrashRun = {
   name: "defrag",
@@ -199,6 +204,34 @@ const defrag: CrashRun = {
     await harness.clock.finish(second);
     await harness.replicate(put("end"));
     await harness.clock.advance(5);
+    await harness.stop();
+  },
+};
+
+const busyDefrag: CrashRun = {
+  name: "busy-defrag",
+  scenarios: "D25 D27",
+  about: "rows are appended and compacted while a defragmentation copies the database",
+  setting: { backendBatchMs: 2 },
+  prepare: (harness) => prepared(harness, ...Array.from({ length: 21 }, (_, i) => manyPuts(i))),
+  act: async (harness) => {
+    await harness.boot();
+    await harness.elect(3);
+    const { member, clock, reference, disk } = harness;
+    const { backend } = member.storage;
+    const first = reference.leaderLogs.lastIndex;
+    harness.add({ kind: "compact", revision: 20 }, manyPuts(21), { kind: "delete", key: "k1", end: "k3" });
+    await harness.send(first);
+    await reference.commit(reference.leaderLogs.lastIndex);
+    await clock.advance(5);
+    const before = disk.journal.length;
+    const done = backend.defragment();
+    // No virtual time passes during the copy. So the entries are durable already, and only their commit arrives now.
+    const isCreated = (): boolean => disk.journal.slice(before).some(({ kind }) => kind === "namesSynced");
+    await clock.runUntil(isCreated, "the new file exists");
+    await harness.replicate();
+    await clock.finish(done);
+    await harness.replicate(put("end"));
     await harness.stop();
   },
 };
@@ -238,6 +271,7 @@ export const runs: readonly CrashRun[] = [
   dbCommit,
   compaction,
   defrag,
+  busyDefrag,
   purge,
   snapshotInstall,
   joinRun,
