@@ -214,6 +214,7 @@ test.each([
   ["users", { setup: "other" }],
   ["lacks a segment", { base: undefined }],
   ["many events", { eventBytes: 2 ** 26 }],
+  ["no reason", { eventBytes: 2 ** 26, base: { ...base, receivedBytes: 2 ** 30 } }],
   ["no reason", { eventBytes: 2 ** 26, base: { ...base, bytes: 2 ** 28 } }],
 ])("the decision about a snapshot names %s (row %#)", (reason, needs) => {
   expect(

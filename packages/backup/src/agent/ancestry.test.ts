@@ -6,7 +6,7 @@ import { revisionKey } from "@quorate/mvcc";
 import { expect, test } from "vitest";
 import { keyBucket, markAt, databaseTail } from "../format/database.ts";
 import { encodeChanges } from "../format/events.ts";
-import { type Ancestry, ancestryByMarks, ancestryByRows } from "./ancestry.ts";
+import { type Ancestry, ancestryByMarks, ancestryByRows, ancestryByStates } from "./ancestry.ts";
 import { extendSample, noSample, sampleOf } from "./row-sample.ts";
 
 /** From revision 2 on, `a` puts that key, and `-a` deletes it. `|` compacts, and `^` is the jump of a recovery. */
@@ -104,6 +104,33 @@ test.each([
     const tail = { ...databaseTail(backup), lastMs: 0 };
     const samples = [sampleOf(backup, tail.last), noSample];
     expect(samples.map((sample) => textOf(ancestryByMarks(snapshot, [tail], sample)))).toEqual(expected);
+  },
+);
+
+test.each([
+  ["a a a | a a | a", "a a ^", "parted 3"],
+  ["a a a | a a | a", "a a x x x x x", "parted 3"],
+  ["a a a | a a | a", "a a a a", "parted 5"],
+  ["a b -a l -l |", "a b ^", "parted 3"],
+  ["a a | a", "x y z", "parted 1"],
+  ["a a | b a |", "a a b a c |", "continues"],
+  ["a a | b a |", "a a b a c", "continues"],
+])(
+  "with the compacted snapshots of %s in the backup and %s in the cluster, the states say %s",
+  async (saved, live, said) => {
+    const backupAt = async (revision, use) => {
+      let at = 1;
+      return use(
+        await databaseOf(
+          saved
+            .split(" ")
+            .filter((word) => (word === "|" ? at : ++at) <= revision)
+            .join(" "),
+        ),
+      );
+    };
+    const { last } = databaseTail(await databaseOf(saved));
+    expect(textOf(await ancestryByStates(await databaseOf(live), backupAt, last))).toBe(said);
   },
 );
 

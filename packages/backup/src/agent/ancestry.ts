@@ -109,12 +109,16 @@ function newestKeys({ batch }: Backend, after: number): Map<string, Version> {
   return keys;
 }
 
-/** Tells whether, at the end of the timeline, the snapshot still had an older state of one of these keys. */
-function hasOlderState({ batch }: Backend, keys: ReadonlyMap<string, Version>, last: number): boolean {
+/**
+ * Tells whether, at the end of the timeline, the snapshot still had an older state of one of these keys. A state that the
+ * backup has compacted is older too.
+ */
+function hasOlderState({ batch }: Backend, backup: Backend, keys: ReadonlyMap<string, Version>, last: number): boolean {
   const live = new Set<string>();
   batch.range(keyBucket, emptyBytes, revisionBound(last + 1), (revision, row) => {
     const key = textOfBytes(decodeKeyValue(row).key);
-    if (keys.has(key) && !isTombstoneKey(revision)) live.add(key);
+    const isOlder = keys.has(key) || (row.length > 0 && backup.batch.get(keyBucket, revision) === undefined);
+    if (isOlder && !isTombstoneKey(revision)) live.add(key);
     else live.delete(key);
   });
   return live.size > 0;
@@ -152,7 +156,43 @@ export function ancestryByRows(snapshot: Backend, backup: Backend, last: number)
   return {
     shared,
     isRelated: shared > 1 || versions.has("fits") || !hasLaterPuts,
-    hasDiverged: differs || lacksPuts || versions.has("differs") || hasOlderState(snapshot, later, last),
+    hasDiverged: differs || lacksPuts || versions.has("differs") || hasOlderState(snapshot, backup, later, last),
     jumpedTo,
   };
+}
+
+/** Calls `use` with the timeline at a revision. Returns undefined if the target cannot restore that revision. */
+export type BackupAt = <Result>(revision: number, use: (backup: Backend) => Result) => Promise<Result | undefined>;
+
+function lastRevisionBefore({ batch }: Backend, revision: number): number {
+  const cursor = batch.cursor(keyBucket);
+  const has = cursor.seek(revisionBound(revision)) ? cursor.prev() : cursor.last();
+  return has ? mainOf(cursor.key) : 1;
+}
+
+/**
+ * Like `ancestryByRows`. A rebuilt state has no history before its own snapshot, so this also compares earlier states
+ * while the cluster has rows from their time that may be shared.
+ */
+export async function ancestryByStates(
+  snapshot: Backend,
+  backupAt: BackupAt,
+  last: number,
+): Promise<Ancestry | undefined> {
+  const newest = await backupAt(last, (backup) => ({
+    ancestry: ancestryByRows(snapshot, backup, last),
+    compacted: compactedAt(backup),
+  }));
+  if (newest === undefined) return undefined;
+  let { shared } = newest.ancestry;
+  for (let revision = lastRevisionBefore(snapshot, newest.compacted); revision > shared; ) {
+    const earlier = await backupAt(revision, (backup) => ({
+      ...compareRows(snapshot, backup, revision),
+      compacted: compactedAt(backup),
+    }));
+    if (earlier === undefined) break;
+    shared = earlier.differs ? earlier.shared : Math.max(shared, earlier.shared);
+    revision = lastRevisionBefore(snapshot, earlier.compacted);
+  }
+  return { ...newest.ancestry, shared };
 }

@@ -50,9 +50,14 @@ export function tailBeforeGap(segments: readonly Segment[]): Tail | undefined {
 /** A small database is not saved again for fewer events. */
 const eventBytesMin = 64 * 1024 * 1024;
 
+export interface BaseSnapshot extends SnapshotFacts {
+  /** Its size with the history, which a member must send for each snapshot. Only the agent that has saved it knows this. */
+  readonly receivedBytes?: number;
+}
+
 export interface SnapshotNeeds {
   /** The newest snapshot. Undefined if the newest revision cannot be restored completely from it. */
-  readonly base: SnapshotFacts | undefined;
+  readonly base: BaseSnapshot | undefined;
   readonly setup: string;
   /** Shipped since `base`. */
   readonly eventBytes: number;
@@ -65,7 +70,7 @@ export function snapshotReason({ base, setup, eventBytes, nowMs, intervalMs }: S
   if (base === undefined) return "the target lacks a segment or the TTL of a lease";
   if (setup !== base.setup) return "users, roles or public keys have changed";
   // An export contains all these events, and must fit the quota.
-  if (eventBytes >= Math.max(eventBytesMin, base.bytes / 2)) return "many events were shipped";
+  if (eventBytes >= Math.max(eventBytesMin, (base.receivedBytes ?? base.bytes) / 2)) return "many events were shipped";
   if (base.lastMs > nowMs + skewMsMax) return "the last one has a time in the future";
   return nowMs - base.lastMs >= intervalMs ? "the interval has passed" : undefined;
 }

@@ -8,7 +8,7 @@ import type { Timeline } from "../format/names.ts";
 import { rebuild } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
-import { type Ancestry, ancestryByMarks, ancestryByRows } from "./ancestry.ts";
+import { type Ancestry, ancestryByMarks, ancestryByStates, type BackupAt } from "./ancestry.ts";
 import type { RecordingStart } from "./recording.ts";
 import { readSample } from "./row-sample.ts";
 import { type SnapshotDestination, saveSnapshot } from "./snapshots.ts";
@@ -29,24 +29,22 @@ async function findAncestry(context: AgentContext, outline: Timeline, path: stri
   const { target } = context;
   const revision = outline.segments.at(-1)?.last ?? 1;
   const timeline = outline.isFolded ? await target.timeline(outline) : outline;
-  return await withDatabase(path, "read", async (snapshot) => {
-    // Another agent may have written more since the snapshot.
-    const byMarks = async (): Promise<Ancestry> =>
-      ancestryByMarks(
-        snapshot,
-        timeline.segments.filter(({ last }) => last <= revision),
-        await readSample(target, timeline.name),
-      );
-    if (timeline.segments.some(({ isEncrypted }) => isEncrypted)) return await byMarks();
-    return await withScratchFile(async (copy) => {
+  const backupAt: BackupAt = (at, use) =>
+    withScratchFile(async (copy) => {
       try {
-        await rebuild(target, timeline, { revision }, copy, context);
+        await rebuild(target, timeline, { revision: at }, copy, context);
       } catch (error) {
-        if (error instanceof UnrestorableError || error instanceof DiskError) return await byMarks();
+        if (error instanceof UnrestorableError || error instanceof DiskError) return undefined;
         throw error;
       }
-      return await withDatabase(copy, "read", (backup) => ancestryByRows(snapshot, backup, revision));
+      return await withDatabase(copy, "read", use);
     });
+  const isReadable = !timeline.segments.some(({ isEncrypted }) => isEncrypted);
+  // Another agent may have written more since the snapshot.
+  const tails = timeline.segments.filter(({ last }) => last <= revision);
+  return await withDatabase(path, "read", async (snapshot) => {
+    const byStates = isReadable ? await ancestryByStates(snapshot, backupAt, revision) : undefined;
+    return byStates ?? ancestryByMarks(snapshot, tails, await readSample(target, timeline.name));
   });
 }
 

@@ -1,10 +1,10 @@
 import { readHead } from "@quorate/keys";
-import type { SnapshotFacts, Tail } from "../format/names.ts";
+import type { Tail } from "../format/names.ts";
 import { skewMsMax } from "../times.ts";
 import { isInDoubt } from "./agent-clock.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
-import { snapshotReason } from "./decisions.ts";
+import { type BaseSnapshot, snapshotReason } from "./decisions.ts";
 import { LeaseTimes } from "./lease-times.ts";
 import { revisionsAfter } from "./revisions.ts";
 import { Shipper } from "./shipper.ts";
@@ -16,7 +16,7 @@ export interface RecordingStart {
   readonly timeline: string;
   readonly tail: Tail;
   /** As in `SnapshotNeeds`. */
-  readonly base: SnapshotFacts | undefined;
+  readonly base: BaseSnapshot | undefined;
 }
 
 const pollMs = 50;
@@ -133,7 +133,7 @@ export class Recording {
   }
 
   /** A failure leaves a note, by which `verify` knows it. */
-  async #replaceSnapshot(base: SnapshotFacts | undefined, reason: string): Promise<SnapshotFacts> {
+  async #replaceSnapshot(base: BaseSnapshot | undefined, reason: string): Promise<BaseSnapshot> {
     const { target, metrics, signal } = this.#context;
     const { timeline } = this.position;
     try {

@@ -25,7 +25,7 @@ export const unknownLeaseSeconds = 60;
 
 export const keyBucket: Uint8Array = utf8Encode("key");
 const leaseBucket = utf8Encode("lease");
-const metaBucket = utf8Encode("meta");
+export const metaBucket: Uint8Array = utf8Encode("meta");
 const ownBucket = utf8Encode("quorate");
 
 /** Replaces the content of a file, without an fsync. */
@@ -53,16 +53,23 @@ export async function* readDatabase(path: string, step: string, work: LongTask):
   }
 }
 
+/** Returns the SHA-256 and the size of a file. */
+export async function hashDatabase(path: string, work: LongTask): Promise<{ sha256: Uint8Array; bytes: number }> {
+  const hash = createHash("sha256");
+  let bytes = 0;
+  for await (const chunk of readDatabase(path, "Computing the checksum:", work)) {
+    hash.update(chunk);
+    bytes += chunk.length;
+  }
+  return { sha256: hash.digest(), bytes };
+}
+
 /** Appends the SHA-256 with which a snapshot file ends, and makes the file durable. */
 export async function sealDatabase(path: string, work: LongTask): Promise<void> {
-  const hash = createHash("sha256");
-  const read = async (): Promise<void> => {
-    for await (const chunk of readDatabase(path, "Computing the checksum:", work)) hash.update(chunk);
-  };
   const file = new NodeDisk().open(path, "write");
   try {
-    await Promise.all([read(), file.sync()]);
-    file.writeAt(hash.digest(), file.size());
+    const [{ sha256 }] = await Promise.all([hashDatabase(path, work), file.sync()]);
+    file.writeAt(sha256, file.size());
     await file.sync();
   } finally {
     file.close();

@@ -3,9 +3,10 @@ import { compareBytes, copyBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { type RequestRange, readHead, type Selection } from "@quorate/keys";
 import { BackupError } from "../errors.ts";
-import { liveKeys, rowsAfter, withDatabase } from "../format/database.ts";
+import { compactedAt, liveKeys, rowsAfter, withDatabase } from "../format/database.ts";
 import { isBehindCluster, waitForAgent, type AgentWait } from "../restore/catching-up.ts";
 import { chooseSafely } from "../restore/choice.ts";
+import { recordedRows, revisionsInUse } from "../restore/earlier-rows.ts";
 import { retainedAdvice, retainedTimelines, retainedText } from "../restore/retained.ts";
 import type { RestoreRequest } from "../restore/point.ts";
 import { digestOf, type Timeline } from "../format/names.ts";
@@ -54,10 +55,14 @@ export async function keysInBackup(
         `The cluster is at revision ${head.revision}. The last known state before that time is --to-revision ${rebuilt.revision}. With --deleted-only, it removes no newer key.`,
       );
     }
-    const { rows, later } = await withDatabase(path, "read", (database) => ({
+    const after = request.lostAfter ?? rebuilt.revision;
+    const { rows, later, last } = await withDatabase(path, "read", (database) => ({
       rows: liveKeys(database, request.ranges, copyBytes),
-      later: rowsAfter(database, request.lostAfter ?? rebuilt.revision),
+      later: rowsAfter(database, after),
+      last: compactedAt(database),
     }));
+    const inUse = await revisionsInUse(client, request.ranges, { after, last, revision: head.revision }, work.signal);
+    for (const digest of await recordedRows(target, timeline, inUse, work.signal)) later.add(digest);
     const keys = [...rows.values()].map((row) => decodeKeyValue(row));
     const isInBackup = (state: KeyValue): boolean => later.has(digestOf(encodeKeyValue(state)));
     const jump = timeline.notes.find(({ kind, value }) => kind === "jumped" && value <= head.revision);

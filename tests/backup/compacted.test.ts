@@ -1,0 +1,97 @@
+/** The agent stores its snapshots without their history. */
+import { cpSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { openTarget } from "@quorate/backup";
+import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
+import { afterEach, expect, test } from "vitest";
+import { clientOf, quickElections } from "../e2e/support/operations.ts";
+import { buildRelease, hasRelease } from "../releases/program.ts";
+import { ownBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
+import { Operator, patient, put, restart } from "./support.ts";
+
+const scope = new Scope();
+afterEach(() => scope.close());
+const slow = { timeout: 240_000 };
+const release = "52c47564";
+
+async function setUp(kind) {
+  const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
+  const operator = new Operator(scope, cluster.endpoints);
+  const identity = await generateIdentity();
+  const keyFile = join(scope.dir(), "key");
+  writeFileSync(keyFile, identity);
+  const target = await openTarget(operator.target, {});
+  const snapshotAt = (revision) =>
+    waitFor(
+      `a snapshot of revision ${revision}`,
+      async () =>
+        (await target.timelines())[0].segments.find((one) => one.kind === "snapshot" && one.last === revision),
+      patient,
+    );
+  const flags = kind === "plain" ? [] : ["--encrypt-to", await identityToRecipient(identity)];
+  return { member: cluster.members[0], client: clientOf(scope, cluster.members), operator, keyFile, flags, snapshotAt };
+}
+
+test.runIf(hasRelease(release))(
+  "the agents of 0.4.0 and of today continue and restore each other's target",
+  slow,
+  async () => {
+    const { client, operator, keyFile, flags, snapshotAt } = await setUp("encrypted");
+    const { env, target } = operator;
+    const old = (await buildRelease(scope, release)).replace(/quorate\.mjs$/, "quoratectl.mjs");
+    const today = ownBinary("quoratectl");
+    const sizes = [];
+    let revision = 1;
+    for (const command of [old, today, old, today]) {
+      const args = ["backup", "run", target, "--snapshot-interval=1s", ...flags];
+      const agent = scope.spawn({ name: "agent", command, args, env });
+      await operator.shipped(client);
+      for (let i = 0; i < 30; i++) revision = await put(client, "k", `${revision + 1} `.padEnd(20_000));
+      sizes.push((await snapshotAt(revision)).bytes);
+      await agent.stop();
+    }
+    expect(sizes.map((bytes) => bytes < 100_000)).toEqual([false, true, false, true]);
+    expect(await operator.spans()).toMatchObject([[{ state: "restorable", first: 1, last: revision }]]);
+    const run = async (command, ...args) => {
+      const { code, stdout, stderr } = await runProgram(command, [...args, `--identity=${keyFile}`], {
+        env,
+        ...patient,
+      });
+      expect(code, stdout + stderr).toBe(0);
+    };
+    for (const command of [old, today]) await run(command, "backup", "verify", target);
+    for (const command of [old, today]) {
+      for (const wanted of [60, 61, 62]) {
+        await run(command, "undo", "k", `--from=${target}`, `--to-revision=${wanted}`, "--yes");
+        expect(Number(await operator.ctl("get k --print-value-only"))).toBe(wanted);
+      }
+    }
+  },
+);
+
+test.each(["plain", "encrypted"])(
+  "lost writes come back from a %s target whose last snapshot is after the loss",
+  slow,
+  async (kind) => {
+    const { member, client, operator, keyFile, flags, snapshotAt } = await setUp(kind);
+    const copy = scope.dir();
+    const first = operator.startAgent(...flags);
+    await operator.shipped(client);
+    await first.stop();
+    for (const key of ["deleted", "overwritten"]) await put(client, key, "old");
+    await restart(member, client, () => cpSync(member.dataDir, copy, { recursive: true }));
+    await client.deleteRange({ key: Buffer.from("deleted") });
+    const last = await put(client, "overwritten", "lost");
+    const agent = operator.startAgent("--snapshot-interval=1s", ...flags);
+    await snapshotAt(last);
+    await restart(member, client, () => {
+      rmSync(member.dataDir, { recursive: true });
+      cpSync(copy, member.dataDir, { recursive: true });
+    });
+    const [, undo] = await agent.waitForOutput(/its revisions 4 to 5.*?`quoratectl (.*?)`/, patient.timeoutMs);
+    // In a larger encrypted target, the agent may know only an earlier shared revision.
+    const line = kind === "plain" ? undo : undo.replace("KEY-FILE", keyFile).replace(/\d+$/, "1");
+    await operator.ctl(`${line} --yes`);
+    expect(await operator.ctl("get a z")).toBe("overwritten\nlost\n");
+  },
+);
