@@ -11,10 +11,14 @@ import { type Polled, usePolled } from "./server.ts";
 
 const searchPauseMs = 1000;
 
-/** A search reads the history of the whole store. So a busy key gets one search at a time, with a pause. */
-function useVersions(key: string, modRevision: number): Polled<KeyVersions> {
-  const [asked, setAsked] = useState<{ modRevision: number; previous?: object }>({ modRevision });
-  const versions = usePolled("versions", { key }, undefined, asked.modRevision);
+/**
+ * A busy key gets one search at a time, with a pause.
+ *
+ * @returns also a function that allows one scan of a large etcd. The next change of the key does not repeat it.
+ */
+function useVersions(key: string, modRevision: number): [Polled<KeyVersions>, () => void] {
+  const [asked, setAsked] = useState<{ modRevision: number; previous?: object; mayScan?: boolean }>({ modRevision });
+  const versions = usePolled("versions", { key, mayScan: asked.mayScan === true }, undefined, asked.modRevision);
   const hasEnded = (versions.value ?? versions.error) !== undefined && versions !== asked.previous;
   const isOutdated = hasEnded && modRevision !== asked.modRevision;
   useEffect(() => {
@@ -22,7 +26,7 @@ function useVersions(key: string, modRevision: number): Polled<KeyVersions> {
     const timer = setTimeout(() => setAsked({ modRevision, previous: versions }), searchPauseMs);
     return () => clearTimeout(timer);
   }, [isOutdated]);
-  return versions;
+  return [versions, () => setAsked({ modRevision, mayScan: true })];
 }
 
 function Version({
@@ -82,17 +86,20 @@ export function Versions({
   modRevision: number;
   route: KeysRoute;
 }): JSX.Element {
+  const [versions, scan] = useVersions(name, modRevision);
   return (
     <Card title="Versions">
-      <Loaded from={useVersions(name, modRevision)}>
-        {({ rows, omitted, compactRevision, isComplete }) => (
+      <Loaded from={versions}>
+        {({ rows, omitted, compactRevision, isComplete, scanWarning }) => (
           <>
             {!isComplete && (
               <p class="warn" role="status">
                 The search did not end, so the newest versions may be missing. Reload searches again.
               </p>
             )}
-            {rows.length === 0 && isComplete && <p class="quiet">The cluster has no version of this key.</p>}
+            {rows.length === 0 && isComplete && scanWarning === undefined && (
+              <p class="quiet">The cluster has no version of this key.</p>
+            )}
             {rows.map((row, at) => (
               <Version
                 key={row.revision}
@@ -104,8 +111,18 @@ export function Versions({
             ))}
             {omitted > 0 && (
               <p class="quiet">
-                Not shown: {counted(omitted, "older version")}. Use <code>quoratectl history</code> for all of them.
+                Not shown: at least {counted(omitted, "older version")}. Use <code>quoratectl history</code> for more.
               </p>
+            )}
+            {scanWarning !== undefined && (
+              <>
+                <p class="quiet">Versions before a deletion of this key are left out. {scanWarning}</p>
+                <div class="row">
+                  <button type="button" onClick={scan}>
+                    Scan the history
+                  </button>
+                </div>
+              </>
             )}
             {compactRevision > 0 && <p class="quiet">Changes before revision {compactRevision} are compacted.</p>}
           </>

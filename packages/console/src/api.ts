@@ -154,7 +154,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       keyPage(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from), String(filter)),
     key: ({ key, revision }) => versionOf(read, bytesOf(key), counterOf(revision)),
     modRevision: ({ key }) => modRevisionOf(read, bytesOf(key)),
-    versions: ({ key }) => readKeyVersions(client, options, bytesOf(key), caller.closing),
+    versions: ({ key, mayScan }) => readKeyVersions(client, options, bytesOf(key), mayScan === true, caller.closing),
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),
     leases: ({ offset, lockOffset = 0 }) =>
       leasePage(client, lockSearch, { leases: counterOf(offset), locks: counterOf(lockOffset) }),

@@ -137,12 +137,14 @@ export interface VersionRow {
 export interface KeyVersions {
   /** Newest first. */
   readonly rows: readonly VersionRow[];
-  /** The number of older versions that are not in `rows`. */
+  /** At least this many older versions are not in `rows`. */
   readonly omitted: number;
   /** 0 if nothing is compacted. */
   readonly compactRevision: number;
   /** False if the newest versions may be missing. */
   readonly isComplete: boolean;
+  /** Set if versions before a deletion are left out. It tells what a request with `mayScan` costs. */
+  readonly scanWarning: string | undefined;
 }
 
 export interface LiveChanges {
@@ -241,8 +243,8 @@ export interface Api {
   key(request: { readonly key: string; readonly revision: number }): Promise<ValueVersion | null>;
   /** The revision of the last write, or 0 if the key does not exist. It does not read the value. */
   modRevision(request: { readonly key: string }): Promise<number>;
-  /** Searches the history of the store, and asks all members for the authors. */
-  versions(request: { readonly key: string }): Promise<KeyVersions>;
+  /** Reads the newest versions, and asks all members for the authors. A large etcd is scanned only with `mayScan`. */
+  versions(request: { readonly key: string; readonly mayScan?: boolean }): Promise<KeyVersions>;
   changes(request: { readonly prefix: string }): Promise<LiveChanges>;
   leases(request: { readonly offset: number; readonly lockOffset?: number }): Promise<LeasePage>;
   /** Reads a whole snapshot. Requests at the same time share it. */

@@ -1,7 +1,7 @@
 /** Lists the newest versions of a key for the page, with their authors. */
 import type { CallerOptions, Client } from "@quorate/client";
 import { type Authorship, findAuthors } from "@quorate/doctor";
-import { historyOf } from "@quorate/keys";
+import { historyOf, scanCostOf } from "@quorate/keys";
 import type { KeyVersions, VersionRow } from "./messages.ts";
 import { encodeBase64Field } from "./rows.ts";
 
@@ -11,26 +11,34 @@ const silenceMs = 5000;
 /** A member that is down delays the versions by this time. */
 const authorsTimeoutMs = 3000;
 
+/** @param mayScan the user has agreed to a scan that blocks the writes of etcd. */
 export async function readKeyVersions(
   client: Client,
   options: CallerOptions,
   key: Uint8Array,
+  mayScan: boolean,
   signal: AbortSignal,
 ): Promise<KeyVersions> {
-  const { versions, omitted, compactRevision, isComplete } = await historyOf(
+  const cost = await scanCostOf(client, key, signal);
+  const { versions, omitted, compactRevision, isComplete, unsearchedBefore } = await historyOf(
     client,
     { key },
-    { silenceMs, bytesMax, signal },
+    {
+      silenceMs: Math.max(silenceMs, cost.silenceMs),
+      versionsMax,
+      bytesMax,
+      signal,
+      confirmScan: cost.warning === undefined || mayScan ? undefined : () => false,
+    },
   );
-  const shown = versions.slice(0, versionsMax);
   // The client follows the members, so any of its endpoints may have answered.
   const authors = await findAuthors(
     client,
     { ...options, endpoints: client.endpoints, timeoutMs: authorsTimeoutMs },
-    shown.map(({ kv }) => kv.modRevision),
+    versions.map(({ kv }) => kv.modRevision),
     { signal },
   );
-  const rows = shown.map(
+  const rows = versions.map(
     ({ type, kv }): VersionRow => ({
       revision: kv.modRevision,
       change: type === "delete" ? "deleted" : kv.version === 1 ? "created" : "updated",
@@ -38,5 +46,6 @@ export async function readKeyVersions(
       authorship: authors.get(kv.modRevision) as Authorship,
     }),
   );
-  return { rows, omitted: omitted + versions.length - shown.length, compactRevision, isComplete };
+  const scanWarning = unsearchedBefore === undefined ? undefined : cost.warning;
+  return { rows, omitted, compactRevision, isComplete, scanWarning };
 }

@@ -8,7 +8,7 @@ import { exportKeys } from "./export.ts";
 import { doublesSlash, lacksSlash, planImport } from "./import.ts";
 import { importLines } from "./preview.ts";
 import { rangeOfPrefix } from "./ranges.ts";
-import { historyOf } from "./versions.ts";
+import { historyOf } from "./history/versions.ts";
 
 const bytes = (text) => Buffer.from(text, "latin1");
 const text = (data) => Buffer.from(data).toString("latin1");

@@ -35,4 +35,5 @@ export {
 export { keysDeletedAfter, lastDeletions } from "./undo/last-deletions.ts";
 export type { Selection } from "./undo/selection.ts";
 export { planUndo } from "./undo/undo.ts";
-export { historyOf, type KeyHistory, comparedValuesOf, type KeyVersion } from "./versions.ts";
+export { historyOf, type KeyHistory, comparedValuesOf } from "./history/versions.ts";
+export { type ScanCost, scanCostOf } from "./scan-cost.ts";

@@ -77,6 +77,34 @@ export async function isCompacted(
   }
 }
 
+/** Returns the revision of the last compaction, or 0. It bisects with reads, so it needs no watch. */
+export async function compactRevisionOf(
+  client: Client,
+  key: Uint8Array,
+  newest: number,
+  signal?: AbortSignal,
+): Promise<number> {
+  if (!(await isCompacted(client, 1, signal, key))) return 0;
+  let readable = newest;
+  for (let gone = 1; gone + 1 < readable; ) {
+    const middle = Math.floor((gone + readable) / 2);
+    if (await isCompacted(client, middle, signal, key)) gone = middle;
+    else readable = middle;
+  }
+  return readable;
+}
+
+/** Returns undefined if the key did not exist at that revision. */
+export async function readKey(
+  client: Client,
+  key: Uint8Array,
+  revision: number,
+  signal?: AbortSignal,
+): Promise<KeyValue | undefined> {
+  const [row] = (await client.range({ key, revision }, { signal })).kvs;
+  return row && decodeKeyValue(row);
+}
+
 const pageBytes = 4 * 1024 * 1024;
 const pageKeysMax = 4096;
 

@@ -56,3 +56,20 @@ export async function searchRange(client: Client, request: WatchRequest, options
   if (compactRevision === undefined) return { first, isComplete: false };
   return await searchRange(client, request, { ...options, first: compactRevision });
 }
+
+/** etcd's `watchBatchMaxRevs`. */
+const etcdBatchRevisions = 1000;
+
+/**
+ * Older versions of etcd 3.4 and 3.5 cannot confirm the end of a search. But they send old events in batches of 1,000
+ * revisions, so a shorter batch has all events up to the revision in its header.
+ */
+export function shortBatchRule(client: Client, last: number): (batch: WatchBatch) => Promise<boolean> {
+  let status: ReturnType<Client["status"]> | undefined;
+  return async ({ header, events }) => {
+    if (header.revision < last || new Set(events.map(({ kv }) => kv.modRevision)).size >= etcdBatchRevisions)
+      return false;
+    const member = await (status ??= client.status()).catch(() => undefined);
+    return member?.header?.memberId === header.memberId && /^3\.[45]\./.test(member.version);
+  };
+}

@@ -1,12 +1,22 @@
 import { escapeControls, leaseHex } from "@quorate/base";
 import { type Authorship, findAuthors } from "@quorate/doctor";
-import { historyOf, type KeyHistory, keyText, comparedValuesOf, rangeOfPrefix, valueText } from "@quorate/keys";
+import {
+  historyOf,
+  type KeyHistory,
+  keyText,
+  keyWord,
+  comparedValuesOf,
+  rangeOfPrefix,
+  valueText,
+} from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
+import { sameClusterCommand } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";
 import { badArgs, expectArguments } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columnLines } from "../print/table.ts";
 import { base64Of, jsonWithList, printAll, wantsJson, withProgress } from "./output.ts";
+import { noteScan, scanCostFor } from "./scanning.ts";
 
 type Authors = ReadonlyMap<number, Authorship>;
 
@@ -67,18 +77,32 @@ function historyJson(history: KeyHistory, authors: Authors): Iterable<string> {
   });
 }
 
+/** A prefix is always scanned. */
+function scanCommand({ options, io }: Context, key: Uint8Array): string {
+  const word = keyWord(key);
+  return sameClusterCommand(options, io.variables, (flags) =>
+    key[0] === 0x2d ? ["history", "--prefix", ...flags, "--", word] : ["history", word, "--prefix", ...flags],
+  );
+}
+
 export async function printHistory(c: Context): Promise<number> {
-  const { io, timeoutMs: silenceMs } = c;
+  const { io } = c;
   const isPrefix = c.options.bool("prefix");
   const key = textToBytes(expectArguments(c.args, isPrefix ? "one prefix" : "one key")[0] ?? "");
   if (key.length === 0 && !isPrefix) throw badArgs("the key is empty", "For all keys, add --prefix.");
   const isJson = wantsJson(c);
   const client = await c.client();
   const range = isPrefix ? rangeOfPrefix(key) : { key };
+  const cost = await scanCostFor(c, client, range.key);
+  const { silenceMs, warning } = cost;
+  const confirmScan = (): boolean => {
+    noteScan(c, cost);
+    return true;
+  };
   const history = await withProgress(io, "Searching revisions:", (progress) =>
-    historyOf(client, range, { ...progress, silenceMs }),
+    historyOf(client, range, { ...progress, silenceMs, ...(warning !== undefined && { confirmScan }) }),
   );
-  const { versions, compactRevision, isComplete, omitted } = history;
+  const { versions, compactRevision, isComplete, omitted, unsearchedBefore } = history;
   const revisions = new Set(versions.map(({ kv }) => kv.modRevision));
   const authors: Authors =
     revisions.size === 0 ? new Map() : await findAuthors(client, await c.callerOptions(), revisions);
@@ -91,6 +115,10 @@ export async function printHistory(c: Context): Promise<number> {
     await io.drained();
     for (const line of reasonLines(authors)) io.err(`${line}\n`);
   }
+  if (unsearchedBefore !== undefined) {
+    io.err(`The key was created at revision ${unsearchedBefore}. Versions before an earlier deletion are left out.\n`);
+    io.err(`${warning} To scan for them anyway: ${scanCommand(c, key)}\n`);
+  }
   if (!isComplete) {
     const problem = `the search did not end: the member sent nothing for ${silenceMs / 1000} s`;
     const advice =
@@ -98,10 +126,10 @@ export async function printHistory(c: Context): Promise<number> {
     throw new CommandError(Exit.incomplete, problem, advice);
   }
   if (omitted === 0) return Exit.success;
-  const problem = `left out the older changes (${omitted}), because the history is larger than 256 MiB`;
+  const problem = `left out the older changes (at least ${omitted}), because the history is too large`;
   throw new CommandError(
     Exit.incomplete,
     problem,
-    "Choose a narrower prefix, or stream the changes with `quoratectl watch --rev`.",
+    `${isPrefix ? "Choose a narrower prefix" : "Read an older value with `quoratectl get --rev`"}, or stream the changes with \`quoratectl watch --rev\`.`,
   );
 }

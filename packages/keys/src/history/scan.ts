@@ -1,0 +1,72 @@
+/**
+ * Finds the newest versions of a range with watches, which can only read forwards.
+ *
+ * Usually one watch reads all revisions. If its events come so densely that they will not fit, it stops. The remaining
+ * revisions are then bisected, and the newer half is read first. So the cost follows the size of the result.
+ */
+import type { Client, WatchEvent } from "@quorate/client";
+import type { ReadOptions, RequestRange } from "../ranges.ts";
+import { type SearchEnd, searchRange, shortBatchRule } from "../search.ts";
+import { type KeyVersion, type NewestVersions, versionBytesOf } from "./newest-versions.ts";
+
+/** A watch reads at least this much before its density counts. */
+const sampleBytes = 2 ** 20;
+
+/** Adds the versions up to the revision `newest`. `onProgress` counts revisions. */
+export async function scanVersions(
+  client: Client,
+  range: RequestRange,
+  newest: number,
+  versions: NewestVersions,
+  { silenceMs, signal, onProgress }: ReadOptions & { readonly silenceMs: number },
+): Promise<SearchEnd> {
+  const end = { first: 1, isComplete: true };
+
+  async function scan(first: number, last: number): Promise<void> {
+    if (versions.isFull) return;
+    const found: KeyVersion[] = [];
+    let bytes = 0;
+    let stoppedAt: number | undefined;
+    const onEvents = (events: readonly WatchEvent[]): void => {
+      for (const event of events) {
+        if (event.kv.modRevision > last) return;
+        found.push(event);
+        bytes += versionBytesOf(event);
+      }
+      const from = found[0]?.kv.modRevision ?? first;
+      const reached = found.at(-1)?.kv.modRevision ?? first;
+      onProgress?.(newest - last + reached - first, newest);
+      const factor = (last - from + 1) / (reached - from + 1);
+      if (bytes >= sampleBytes && !versions.hasRoomFor(factor * found.length, factor * bytes)) stoppedAt = reached;
+    };
+    const isShort = shortBatchRule(client, last);
+    const searched = await searchRange(
+      client,
+      { ...range, fragment: false },
+      {
+        first,
+        last,
+        silenceMs,
+        signal,
+        onEvents,
+        isLastBatch: async (batch) => {
+          if (!(await isShort(batch))) return stoppedAt !== undefined;
+          stoppedAt = undefined;
+          return true;
+        },
+      },
+    );
+    if (searched.first > first) end.first = Math.max(end.first, searched.first);
+    end.isComplete &&= searched.isComplete;
+    if (stoppedAt !== undefined) {
+      const middle = Math.floor((stoppedAt + last) / 2);
+      await scan(middle + 1, last);
+      await scan(stoppedAt + 1, middle);
+    }
+    // A compaction may have overtaken the search. The caller reads the values at the compacted revision instead.
+    for (const version of found.reverse()) if (version.kv.modRevision >= end.first) versions.add(version);
+  }
+
+  await scan(1, newest);
+  return end;
+}

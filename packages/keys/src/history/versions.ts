@@ -1,0 +1,132 @@
+/** Lists the versions of keys that a cluster still has, also those of deleted keys. */
+import type { KeyValue } from "@quorate/api";
+import { compareBytes, textOfBytes } from "@quorate/base";
+import type { Client } from "@quorate/client";
+import {
+  againAfterCompaction,
+  compactRevisionOf,
+  type RequestRange,
+  readHead,
+  readKey,
+  readKeys,
+  type ReadOptions,
+} from "../ranges.ts";
+import { type KeyVersion, NewestVersions } from "./newest-versions.ts";
+import { scanVersions } from "./scan.ts";
+
+export interface KeyHistory {
+  /** The newest revision first, and the keys of one revision in order. */
+  readonly versions: readonly KeyVersion[];
+  /** The revision of the cluster when the search began. No version is newer. */
+  readonly revision: number;
+  /** Of earlier changes, only the values that keys had at this revision are left. 0 if nothing is compacted. */
+  readonly compactRevision: number;
+  /** False if the member has not confirmed the end of the search. Then the newest changes may be missing. */
+  readonly isComplete: boolean;
+  /** At least this many older versions were left out because of a limit. 0 if none were. */
+  readonly omitted: number;
+  /** Set if a scan was avoided. The key may have had versions, and a deletion, before this revision. */
+  readonly unsearchedBefore?: number;
+}
+
+/** `onProgress` counts revisions. */
+export interface HistoryOptions extends ReadOptions {
+  /** How long to wait for the next change. */
+  readonly silenceMs: number;
+  /** Limits the memory of the result. Default: 256 MiB. */
+  readonly bytesMax?: number;
+  readonly versionsMax?: number;
+  /**
+   * Set it if a scan harms the cluster. An existing key is then read backwards to its creation. A missing key or a
+   * range is scanned only if this returns true.
+   */
+  readonly confirmScan?: (() => boolean) | undefined;
+}
+
+/** Each version that is read backwards costs one request. */
+const backwardVersionsMax = 10_000;
+const historyBytesMax = 256 * 2 ** 20;
+
+type Found = Omit<KeyHistory, "revision">;
+
+async function readBackwards(
+  client: Client,
+  newest: KeyValue,
+  revision: number,
+  options: HistoryOptions,
+): Promise<Found> {
+  const { signal, onProgress, versionsMax = backwardVersionsMax, bytesMax = historyBytesMax } = options;
+  const { key, createRevision } = newest;
+  const compactRevision = await compactRevisionOf(client, key, revision, signal);
+  const versions = new NewestVersions(versionsMax, bytesMax);
+  for (let kv: KeyValue | undefined = newest; kv !== undefined; ) {
+    versions.add({ type: "put", kv });
+    onProgress?.(versions.kept.length, Math.min(newest.version, versionsMax));
+    if (versions.isFull || kv.modRevision <= Math.max(createRevision, compactRevision)) break;
+    kv = await readKey(client, key, kv.modRevision - 1, signal);
+  }
+  return {
+    versions: versions.kept,
+    compactRevision,
+    isComplete: true,
+    omitted: versions.omitted(compactRevision),
+    ...(!versions.isFull && createRevision > compactRevision && { unsearchedBefore: createRevision }),
+  };
+}
+
+async function readByScan(
+  client: Client,
+  range: RequestRange,
+  last: number,
+  revision: number,
+  options: HistoryOptions,
+): Promise<Found> {
+  const { signal, versionsMax = Infinity, bytesMax = historyBytesMax } = options;
+  const versions = new NewestVersions(versionsMax, bytesMax);
+  const { first, isComplete } = await scanVersions(client, range, last, versions, options);
+  const compactRevision = first > 1 ? first : 0;
+  if (compactRevision > 0) {
+    const oldest = Math.min(first, versions.kept.at(-1)?.kv.modRevision ?? first);
+    for await (const kv of readKeys(client, range, Math.min(first, revision), { signal }))
+      if (kv.modRevision < oldest) versions.add({ type: "put", kv });
+  }
+  return {
+    versions: versions.kept.toSorted((a, b) => b.kv.modRevision - a.kv.modRevision || compareBytes(a.kv.key, b.kv.key)),
+    compactRevision,
+    isComplete,
+    omitted: versions.omitted(compactRevision),
+  };
+}
+
+async function readHistory(client: Client, range: RequestRange, options: HistoryOptions): Promise<KeyHistory> {
+  const { signal, confirmScan, versionsMax = Infinity } = options;
+  const { revision } = await readHead(client, signal, range.key);
+  const newest = range.rangeEnd === undefined ? await readKey(client, range.key, revision, signal) : undefined;
+  if (newest !== undefined && (confirmScan !== undefined || newest.version > versionsMax))
+    return { revision, ...(await readBackwards(client, newest, revision, options)) };
+  if (confirmScan?.() === false)
+    return { revision, versions: [], compactRevision: 0, isComplete: true, omitted: 0, unsearchedBefore: revision + 1 };
+  return { revision, ...(await readByScan(client, range, newest?.modRevision ?? revision, revision, options)) };
+}
+
+/** Returns the versions of one key or of a range. It needs only the permission to read them. */
+export function historyOf(client: Client, range: RequestRange, options: HistoryOptions): Promise<KeyHistory> {
+  return againAfterCompaction(() => readHistory(client, range, options));
+}
+
+/** Returns for each version the value to compare it with: the previous value of its key, or else the next one. */
+export function comparedValuesOf(versions: readonly KeyVersion[]): (Uint8Array | undefined)[] {
+  const neighbours = versions.map((): Uint8Array | undefined => undefined);
+  const newer = new Map<string, number>();
+  for (const [at, { type, kv }] of versions.entries()) {
+    if (type === "delete") continue;
+    const name = textOfBytes(kv.key);
+    const next = newer.get(name);
+    if (next !== undefined) {
+      neighbours[next] = kv.value;
+      neighbours[at] = versions[next]?.kv.value;
+    }
+    newer.set(name, at);
+  }
+  return neighbours;
+}
