@@ -128,6 +128,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} will refuse new connections. Raise its limit of open files"
+      - alert: QuorateAuditLogDropsLines
+        # The second part finds lines that were dropped before the first scrape.
+        expr: increase(quorate_audit_log_dropped_lines_total[15m]) > 0 or (quorate_audit_log_dropped_lines_total > 0 unless quorate_audit_log_dropped_lines_total offset 15m)
+        labels: { severity: warning }
+        annotations:
+          summary: "The audit log of {{ $labels.instance }} lacks changes. Check the space and the permissions at the target of --audit-log"
       - alert: QuorateCertificateEnds
         expr: quorate_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 1h

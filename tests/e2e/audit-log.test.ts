@@ -1,12 +1,12 @@
 /** `--audit-log` of real processes, with targets that work, are full and are stuck. */
 import { execFileSync } from "node:child_process";
-import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync, readSync } from "node:fs";
+import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync, readSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { CompareTarget, newCompare, newDeleteRangeRequest, newPutRequest, newRequestOp } from "@quorate/api";
 import { prefixEnd } from "@quorate/client";
 import { expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
-import { ownBinary, ServerCluster, waitFor } from "../support/index.ts";
+import { ownBinary, repositoryRoot, ServerCluster, waitFor } from "../support/index.ts";
 import { addUsers, app, cheapHashes, clientAs, ctlAs, root } from "./support/users.ts";
 
 const long = { timeout: 120_000 };
@@ -141,6 +141,27 @@ test("the audit log is rotated between lines, and a line lists at most 1,000 key
   expect(lines.map(({ revision }) => revision)).toEqual(Array.from({ length: 1216 }, (_, at) => at + 2));
   expect([lines.at(-1).deleted.length, lines.at(-1)["more-keys"]]).toEqual([1000, true]);
   expect(member.process.output).not.toContain("the flag has no effect");
+});
+
+test("the manual's settings start an audit log that follows its path, and counts lines without one", long, async () => {
+  const scope = scopeOfTest();
+  const folder = scope.dir("audit");
+  const manual = readFileSync(join(repositoryRoot, "docs/monitoring.md"), "utf8").replaceAll(
+    "/var/log/quorate",
+    folder,
+  );
+  const env = Object.fromEntries([...manual.matchAll(/^([A-Z_]+)='?(.*?)'?$/gm)].map((match) => match.slice(1)));
+  const { members, endpoints } = await ServerCluster.start(scope, { program: "quorate", members: 1, env });
+  const client = clientAs(scope, endpoints);
+  for (const key of ["first", "second"]) {
+    await client.put({ key: bytes(key) });
+    await expect.poll(() => readFileSync(inFolder(folder), "utf8"), { timeout: 20_000 }).toContain(key);
+    rmSync(inFolder(folder));
+  }
+  rmSync(folder, { recursive: true });
+  await client.put({ key: bytes("third") });
+  await members[0].process.waitForOutput(/dropped lines of the audit log.*ENOENT.*"dropped-total":1\b/);
+  expect(members[0].process.output).not.toMatch(/has no effect|unrecognized/);
 });
 
 test.runIf(existsSync("/dev/full"))("a full target drops each line, counts it and warns once", long, async () => {

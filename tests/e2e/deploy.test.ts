@@ -174,6 +174,18 @@ test.skipIf(promtool === undefined)(
       ],
       promql_expr_test: [firing(9), firing(19, ...nearlyFull), firing(29), firing(39, ...nearlyFull)],
     };
+    const audit = {
+      interval: "1m",
+      input_series: [
+        { series: 'quorate_audit_log_dropped_lines_total{job="quorate",instance="m1"}', values: "1+0x19 3+0x20" },
+      ],
+      promql_expr_test: [
+        firing(1, "QuorateAuditLogDropsLines"),
+        firing(19),
+        firing(21, "QuorateAuditLogDropsLines"),
+        firing(39),
+      ],
+    };
     // The agent works for ten minutes, once with a wrong clock, and is then gone.
     const backups = {
       interval: "1m",
@@ -195,7 +207,7 @@ test.skipIf(promtool === undefined)(
       join(dir, "story.yaml"),
       JSON.stringify({
         rule_files: [pathOf("alerts.yaml"), "panels.yaml"],
-        tests: [story, outages, machines, keys, disks, space, backups],
+        tests: [story, outages, machines, keys, disks, space, audit, backups],
       }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);

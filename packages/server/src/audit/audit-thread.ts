@@ -1,6 +1,7 @@
 /** The main module of the thread that writes the audit log. Only this thread waits for the target. */
 import { parentPort, workerData } from "node:worker_threads";
-import { type LogOutput, openNonBlocking, type Rotation } from "@quorate/platform/log-output";
+import type { LogOutput, Rotation } from "@quorate/platform/log-output";
+import { openFollowed } from "./followed-file.ts";
 
 /** The bundle has this module in a file of its own. */
 export const auditThreadFile: string = import.meta.filename;
@@ -57,7 +58,7 @@ if ((workerData as Partial<AuditTarget> | null)?.auditLog !== undefined) {
   try {
     const { auditLog, rotation } = workerData as AuditTarget;
     // Node waits for its threads when it exits, so this one must not block on a pipe or a terminal.
-    serve(openNonBlocking(auditLog, rotation));
+    serve(openFollowed(auditLog, rotation));
     parentPort?.postMessage({ dropped: 0 } satisfies AuditReply);
   } catch (error) {
     parentPort?.postMessage({ dropped: 0, error: errorOf(error) } satisfies AuditReply);
