@@ -86,6 +86,7 @@ const entryPoints = `^packages/(${[
   "client/src/typed/(input|tls-settings)\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
+  "keys/src/difference\\.ts",
   "platform/src/(cluster-key/index|code-cache|log-output|names/index|small-files|tls/pem)\\.ts",
   "server/src/(flags/version|join/index|start/index)\\.ts",
 ].join("|")})$`;

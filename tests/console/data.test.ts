@@ -39,7 +39,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
 
     await keys.put("app/config", '{"id":9007199254740993,"on":true}');
     await keys.put(`app/${markup}`, markup);
-    await Promise.all(Array.from({ length: 150 }, (_, at) => keys.put(`app/users/${1000 + at}`, "")));
+    await Promise.all(Array.from({ length: 150 }, (_, at) => keys.put(`app/users/${1000 + at}`, "<img src=x>")));
     await see(card(page, "Live changes"), "152 changes");
     await follow(card(page, "Keys"), "app/");
     await follow(page, markup);
@@ -86,18 +86,21 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
 
     await keys.put(`app/users/0${markup}`, "later");
     await press(page, "Undo…");
-    await see(page, "150 to put, 1 to delete, 0 to skip. This needs 2 transactions");
+    await see(page, "150 to put, 0 to delete, 0 to skip. This needs 2 transactions");
     await see(page.getByRole("dialog"), "<img src=x");
     await inspect(page, `${program}-undo`);
     await keys.put("app/users/1000", "after the preview");
     await press(page, "Apply");
     await see(page, '"app/users/1000": another client has changed it');
-    expect(await keys.count()).toBe(152);
+    expect(await keys.count()).toBe(153);
     await press(page, "Close");
     await press(page, "Undo…");
-    await see(page, 'now "after the preview"');
-    await apply(page);
-    expect(await keys.count()).toBe(152);
+    await see(page, '"app/users/1000": it has changed again since');
+    await press(page, "Close");
+    await keys.put("app/users/1000", "<img src=x>");
+    await press(page, "Undo…");
+    expect(await apply(page)).toContain("--revisions=");
+    expect(await keys.count()).toBe(153);
     expect(await page.getByRole("button", { name: "Undo…" }).count()).toBe(0);
   });
 

@@ -67,7 +67,7 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
     await sh(`quoratectl put prod/shop/flags/beta on; ${copy.trim()} --check`, 1);
     const { stdout } = await sh(`exec 2>&1; ${copy}`, 0, "y\n");
     expect(stdout.replace(/^Cluster [\da-f]+ /, "Cluster 5482f0e6e66695ee ")).toBe(
-      preview.replaceAll("a:2379", endpoint).replace("y\n", "").replace("97", "7"),
+      preview.replace("98", "8").replaceAll("a:2379", endpoint).replace("y\n", ""),
     );
     expect((await sh(script)).stdout.match(/Nothing to import/g)).toHaveLength(2);
     const changes = await sh(history);
@@ -78,16 +78,16 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
       ),
     );
     expect(changes.stderr).toMatch(program === "quorate" ? /^$/ : /^Unknown for 3 revisions from 2 to 9: .*runs etcd/);
-    await sh(undo.replace("98", "8"), 0, "y\n");
+    await sh(undo.replace("99", "9"), 0, "y\n");
     const value = "quoratectl get prod/shop/db --print-value-only";
     expect((await sh(value)).stdout).toBe("pool=50\n");
 
     const revisionOf = (text: string, change: string) =>
       Number(new RegExp(`^(\\d+) .* ${change}`, "m").exec(text)?.[1]);
-    expect(undo).toContain(`--to-revision ${revisionOf(blocks("text")[2], "delete") - 1}\n`);
+    expect(undo).toContain(`--revisions ${revisionOf(blocks("text")[2], "delete")}\n`);
     const later = (await sh(`quoratectl put other v; quoratectl compaction 11; ${history}`)).stdout;
-    expect((await sh(undo.replace("98", `${revisionOf(later, "put")}`), 1)).stderr).toContain("has compacted");
-    await sh(undo.replace("98", `${revisionOf(later, "delete") - 1}`), 0, "y\n");
+    expect((await sh(undo.replace("99", `${revisionOf(later, "put")}`), 1)).stderr).toContain("has compacted");
+    await sh(undo.replace("99", `${revisionOf(later, "delete")}`), 0, "y\n");
     expect((await sh(value)).stdout).toBe("pool=50\n");
   });
 
@@ -115,17 +115,42 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
     await sh(`${isOld ? "ETCDCTL_COMMAND_TIMEOUT=2s" : ""} quoratectl history never`, isOld ? 7 : 0);
   });
 
+  it("a large etcd is scanned only for a prefix or a deleted key, and with a note", async () => {
+    write("ballast.json", Object.fromEntries(Object.keys(numbered(20)).map((name) => [name, "x".repeat(1e6)])));
+    await sh(
+      "quoratectl import ballast/ ballast.json -y; quoratectl put twice 1; quoratectl del twice; quoratectl put twice 2",
+    );
+    const changesIn = ({ stdout }) => stdout.match(/put|delete/g).join();
+    const quiet = await sh("quoratectl history twice");
+    if (program === "quorate") return expect([changesIn(quiet), quiet.stderr]).toEqual(["put,delete,put", ""]);
+    expect(changesIn(quiet)).toBe("put");
+    const scanned = await sh(/anyway: (.*)/.exec(quiet.stderr)[1]);
+    expect(changesIn(scanned)).toBe("put,delete,put");
+    expect((await sh("quoratectl undo twice", 128)).stderr).not.toContain("needs a scan");
+    for (const { stderr } of [scanned, await sh("quoratectl del twice; quoratectl history twice")])
+      expect(stderr).toContain("needs a scan. etcd blocks all writes");
+  });
+
   it("a user whose role covers only the prefix can use all four commands, and go back", async () => {
     write("own.json", { a: "1" });
     await sh(`quoratectl user add root:pw; quoratectl user grant-role root root; quoratectl user add ada:secret; quoratectl role add own
       quoratectl role grant-permission own readwrite own/ --prefix; quoratectl user grant-role ada own; quoratectl auth enable`);
     const ada = "quoratectl --user ada:secret";
     const back = wayBack((await sh(`${ada} import own/ own.json --prune --yes`)).stdout);
-    expect(back).toMatch(/^ETCDCTL_ENDPOINTS=\S+ quoratectl undo --prefix own\/ --to-revision \d+ --user ada$/);
+    expect(back).toMatch(/^ETCDCTL_ENDPOINTS=\S+ quoratectl undo --revisions \d+ --prefix own\/ --user ada$/);
     const { stdout, stderr } = await sh(`${ada} ls own/; ${ada} export own/; ${ada} history own/ --prefix`);
     expect(stdout).toMatch(/^own\/a\n\{\n {2}"a": "1"\n\}\nREVISION.*\n\d+ +unknown +unknown +put +own\/a +"1"\n/);
     expect(stderr).toContain(program === "quorate" ? "only a user with the role root" : "Unknown for revision");
-    await sh(back, 0, "secret\ny\n");
+    const redo = wayBack((await sh(back, 0, "secret\ny\n")).stdout);
+    const redone = await sh(redo.replace("--prefix own/", ""), 0, "secret\ny\n");
+    expect(redone.stdout).toContain('put    "own/a" = "1"');
+    expect(redone.stderr).not.toContain("Warning");
+    write("consul.json", [{ key: "own/a", flags: 0, value: btoa("2") }]);
+    const refusal = (await sh(`${ada} import own/ consul.json --prune --yes`, 128)).stderr;
+    const advised = await sh(/delete nothing: (.*)/.exec(refusal)[1], 0, "secret\ny\n");
+    expect(advised.stdout).toContain('put    own/a  "1" -> "2"');
+    expect((await sh(wayBack(redone.stdout), 7, "secret\n")).stdout).toContain("it has changed again since");
+    await sh(`${wayBack(redone.stdout)} ${/--revisions \d+/.exec(advised.stdout)[0]}`, 0, "secret\ny\n");
     expect((await sh(`${ada} ls own/ -w json`)).stdout).toBe('{"children":[]}\n');
     expect((await sh(`${ada} export ""`, 1)).stderr).toContain("permission denied");
   });
@@ -158,6 +183,11 @@ describe("in a shell", () => {
     ['quoratectl import "" one.json --prune --yes', 128, "add --all-keys"],
     ["quoratectl import no/ many.json --yes --max-txn-ops 200", 1, "a lower --max-txn-ops"],
     ["quoratectl import no/ many.json --yes | true", 141, ""],
+    ["yes | quoratectl import no/ - --yes", 3, "larger than 256 MiB"],
+    ["quoratectl import no/ <(yes) --yes", 3, "larger than 256 MiB"],
+    ["quoratectl undo --revisions ''", 128, "a list such as"],
+    ["quoratectl undo --revisions 1 2", 128, "without spaces"],
+    ["quoratectl undo --revisions 1 --deleted-only", 128, "exclude each other"],
     ["quoratectl export no/ --rev 999999", 1, "in the future"],
     ["quoratectl history no/ -w table", 4, "simple, json"],
   ])("%s exits with %i, and writes nothing", async (line, code, text) => {
@@ -200,7 +230,7 @@ describe("in a shell", () => {
     const asked = await sh(wayBack(stdout), 0, "y\n");
     expect(asked.stderr).toBe(`${cluster}\n\nApply this plan? [y/N] `);
     expect(await sh(wayBack(stdout))).toMatchObject({
-      stdout: "Nothing to undo: no key there differs from that state.\n",
+      stdout: "Nothing to undo: no key there still has a change of these revisions.\n",
       stderr: `${cluster}\n`,
     });
   });
@@ -227,24 +257,41 @@ describe("in a shell", () => {
     expect(await keys()).toBe("prod/db\nnew\n");
   });
 
-  test("the way back leaves a lock to its holder, and deletes other new keys with a lease", async () => {
-    const back = wayBack((await sh("quoratectl import busy/ one.json --yes")).stdout);
-    await sh(`quoratectl put busy/new v --lease $(quoratectl lease grant 600 | cut -d' ' -f2)`);
-    const { stdout } = await sh(
-      `quoratectl lock busy/job -- sh -c '${back} --yes >&2; quoratectl get busy/ --prefix --keys-only'`,
+  test("an undo of a prefix names a lock and other keys with a lease, and leaves them", async () => {
+    const { revision } = JSON.parse((await sh("quoratectl import busy/ one.json --yes -w json")).stdout);
+    const back = `quoratectl undo --prefix busy/ --to-revision ${revision} --yes`;
+    const locked = await sh(
+      `quoratectl lock busy/job -- sh -ec '${back} >&2; quoratectl get busy/ --prefix --keys-only'`,
     );
-    expect(stdout).toMatch(/^busy\/job\/[\da-f]+\n+$/);
+    expect(locked.stdout).toMatch(/^busy\/job\/[\da-f]+\n+$/);
+    expect(locked.stderr).toMatch(/skip +"busy\/job\/.*a lock/);
+    await sh(`quoratectl put busy/new v --lease $(quoratectl lease grant 600 | cut -d' ' -f2)`);
+    expect((await sh(back, 7)).stdout).toBe('skip   "busy/new": it has a lease\nNothing was undone.\n');
   });
 
-  test("after an interruption, the same line finishes the import, and the first way back removes all of it", async () => {
+  test("import, history and undo show each changed line, and the way back leaves other keys", async () => {
+    const config = (level, host) => ({ "lines/a": `level: ${level}\n${"same\n".repeat(20)}host: ${host}\n` });
+    write("old.json", config("info", "db.prod"));
+    write("new.json", config("warn", "db.test"));
+    await sh('quoratectl import "" old.json --yes');
+    const { stdout } = await sh('quoratectl import "" new.json --yes; quoratectl put orders/1 v');
+    for (const text of [stdout, (await sh("quoratectl history lines/a")).stdout])
+      expect(text).toMatch(/- level: info\n +\+ level: warn\n.*- host: db.prod\n +\+ host: db.test\n/s);
+    expect((await sh(`${wayBack(stdout)} --yes`)).stdout).toMatch(
+      /\+ level: info.*\+ host: db.prod.*1 to put, 0 to delete/s,
+    );
+  });
+
+  test("after an interruption, the same line finishes the import, and the two ways back remove all of it", async () => {
     const line = "quoratectl import cut/ many.json --yes --max-txn-ops 2";
     const { stderr } = await sh(
       `${line} & quoratectl watch cut/k0 --rev 1 -- sh -c "kill $!; kill \\$PPID" || true; wait $!`,
       5,
     );
     expect(stderr).toMatch(/stopped after \d+ of 1500 transactions: it was interrupted/);
-    expect(stderr).toMatch(/To go back: .*\n.*keep this line: it is the way back for the whole import/);
-    await sh(`${line}; ${line} --check; ${wayBack(stderr)} --yes --max-txn-ops 128`);
+    expect(stderr).toMatch(/To go back: .*\n.*Keep this line/);
+    const { stdout } = await sh(`${line}; ${line} --check`);
+    for (const said of [stderr, stdout]) await sh(`${wayBack(said)} --yes --max-txn-ops 128`);
     expect((await sh("quoratectl ls cut/")).stdout).toBe("");
   });
 

@@ -30,6 +30,8 @@ export interface Io {
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Throws an error with the operating system's text: `open x: no such file or directory`. */
   readFile(path: string): Uint8Array;
+  /** Reads a file, or standard input for `-`. It stops as soon as it has more than `bytesMax`. Throws like `readFile`. */
+  readBounded(path: string, bytesMax: number): Promise<Uint8Array>;
   readonly connect: Connect;
   /** Returns the files of this machine, for commands that write. */
   openDisk(): Promise<Disk>;

@@ -1,4 +1,5 @@
 import { errorText } from "@quorate/base";
+import { createReadStream } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { NodeDisk, readBytes } from "@quorate/platform";
 import type { Connect } from "@quorate/client";
@@ -23,6 +24,17 @@ export function readFileOrThrow(path: string): Uint8Array {
   }
 }
 
+async function collect(chunks: AsyncIterable<Buffer>, bytesMax: number): Promise<Uint8Array> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    parts.push(chunk);
+    bytes += chunk.length;
+    if (bytes > bytesMax) break;
+  }
+  return Buffer.concat(parts);
+}
+
 /** Reads standard input, line by line or to its end. */
 class Input {
   #buffered: Buffer = Buffer.alloc(0);
@@ -36,12 +48,16 @@ class Input {
     return true;
   }
 
-  async readAll(): Promise<Uint8Array> {
-    const parts = [this.#buffered];
-    for (this.#buffered = Buffer.alloc(0); await this.#more(); this.#buffered = Buffer.alloc(0)) {
-      parts.push(this.#buffered);
-    }
-    return Buffer.concat(parts);
+  async *rest(): AsyncGenerator<Buffer, void> {
+    do {
+      const chunk = this.#buffered;
+      this.#buffered = Buffer.alloc(0);
+      yield chunk;
+    } while (await this.#more());
+  }
+
+  readAll(): Promise<Uint8Array> {
+    return collect(this.rest(), Infinity);
   }
 
   async readLine(): Promise<string | undefined> {
@@ -106,6 +122,10 @@ export function guestIo(connect: Connect): Io {
     },
     variables: process.env,
     readFile: readFileOrThrow,
+    readBounded: (path, bytesMax) =>
+      collect(path === "-" ? input.rest() : createReadStream(path), bytesMax).catch((error: unknown) => {
+        throw new Error(systemText("open", path, error), { cause: error });
+      }),
     connect,
     openDisk: async () => new NodeDisk(),
     isTerminal: process.stderr.isTTY,

@@ -15,10 +15,11 @@ import {
   applyPlan,
   isCompactedError,
   keyWord,
-  type KeyPlan,
   planLines,
   planSummary,
-  planUndo,
+  planRevert,
+  type RevertPlan,
+  scanCostOf,
   rangeOfPrefix,
   shortKeyText as named,
   skipLine,
@@ -27,6 +28,8 @@ import type { Actions } from "./actions.ts";
 import { readLease, readLock } from "./leases.ts";
 import { rowsPerPage } from "./messages.ts";
 import { bytesOf, counterOf, parseIdField, Refusal } from "./rows.ts";
+
+const searchSilenceMs = 5000;
 
 const isPlain = (bytes: Buffer): boolean => isUtf8(bytes) && !/\p{Cc}/u.test(bytes.toString());
 
@@ -118,22 +121,37 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
       // A shell would cut the key at a zero byte, and the command would change other keys.
       key.includes(0)
         ? "# No command line can contain the zero byte of this key."
-        : `${ctl("undo", `--to-revision=${past}`, ...flags, change.isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
-    const planAt = (basis?: number): Promise<KeyPlan> =>
-      planUndo(client, { ranges: [range], past, basis }).catch((error: unknown) => {
+        : `${ctl("undo", ...flags, change.isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
+    const deletion = past + 1;
+    const planAt = async (basis?: number): Promise<RevertPlan> => {
+      const cost = await scanCostOf(client, key);
+      try {
+        return await planRevert(client, {
+          ranges: [range],
+          spans: [{ first: deletion, last: deletion }],
+          basis,
+          cost: { ...cost, silenceMs: Math.max(cost.silenceMs, searchSilenceMs) },
+        });
+      } catch (error) {
         if (!isCompactedError(error)) throw error;
-        throw new Refusal(`Revision ${past} is compacted. With a continuous backup, run:\n${command("--from=TARGET")}`);
-      });
+        const fromBackup = command(`--to-revision=${past}`, "--deleted-only", "--from=TARGET");
+        throw new Refusal(`Revision ${past} is compacted. With a continuous backup, run:\n${fromBackup}`);
+      }
+    };
     return {
       preview: async () => {
         const plan = await planAt();
         const lines = [...planLines(plan)];
         const more = lines.length > rowsPerPage ? [`and ${counted(lines.length - rowsPerPage, "more key")}`] : [];
         return {
-          title: `Bring ${named(key)} back to revision ${past}`,
-          effects: [planSummary(plan), "A key that changes after this preview is not overwritten."],
+          title: `Undo the deletion of ${named(key)}`,
+          effects: [
+            planSummary(plan),
+            "A key that changes after this preview is not overwritten.",
+            plan.doubt ?? [],
+          ].flat(),
           difference: [...lines.slice(0, rowsPerPage), ...more],
-          command: command(),
+          command: command(`--revisions=${deletion}`),
           basis: String(plan.basis),
         };
       },

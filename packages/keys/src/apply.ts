@@ -14,24 +14,27 @@ import { errorText, invariant, mapAhead, toLeaseId } from "@quorate/base";
 import { type Client, ClientError, isOutcomeUnknown, Status } from "@quorate/client";
 import { KeysError } from "./errors.ts";
 import { type KeyDifference, isSame, type KeyPlan, type Skipped } from "./plan.ts";
-import { shortKeyText } from "./preview.ts";
+import { shortKeyText } from "./quoting.ts";
 import type { ReadOptions } from "./ranges.ts";
 
 export interface Applied {
   /** The keys that were left out, in addition to those of the plan. */
   readonly skipped: Skipped[];
-  /** The revision just before the first write. Undefined if nothing was written. */
-  revisionBefore: number | undefined;
+  /** Those of its transactions, in order. */
+  readonly revisions: number[];
 }
 
 /** A plan was applied only in part, or not at all. */
 export class StoppedError extends KeysError {
-  /** As in `Applied`, but also set if the outcome of the first write is unknown. */
-  readonly revisionBefore: number | undefined;
+  /** As in `Applied`. */
+  readonly revisions: readonly number[];
+  /** The outcome of one more transaction is unknown. */
+  readonly mayHaveWrittenMore: boolean;
 
-  constructor(message: string, advice: string, revisionBefore: number | undefined) {
+  constructor(message: string, advice: string, { revisions }: Applied, mayHaveWrittenMore = false) {
     super(message, advice);
-    this.revisionBefore = revisionBefore;
+    this.revisions = revisions;
+    this.mayHaveWrittenMore = mayHaveWrittenMore;
   }
 }
 
@@ -65,7 +68,7 @@ async function attempt(client: Client, keys: readonly KeyDifference[], applied: 
   try {
     const { succeeded, responses, header } = await client.txn({ compare, success: keys.map(toOp), failure });
     if (succeeded) {
-      applied.revisionBefore ??= header && header.revision - 1;
+      if (header !== undefined) applied.revisions.push(header.revision);
       return [];
     }
     const left: KeyDifference[] = [];
@@ -106,23 +109,21 @@ function adviceFor(error: unknown, command: string, [first, second]: readonly Ke
  */
 export async function applyPlan(
   client: Client,
-  { basis, transactions }: KeyPlan,
+  { transactions }: KeyPlan,
   command: "undo" | "import",
   { signal, onProgress }: ReadOptions = {},
 ): Promise<Applied> {
-  const applied: Applied = { skipped: [], revisionBefore: undefined };
+  const applied: Applied = { skipped: [], revisions: [] };
   const again = `Run the ${command} again. It shows what is left to do.`;
   for (const [done, keys] of transactions.entries()) {
     const stopped = `the ${command} has stopped after ${done} of ${transactions.length} transactions`;
-    if (signal?.aborted === true)
-      throw new StoppedError(`${stopped}: it was interrupted`, again, applied.revisionBefore);
+    if (signal?.aborted === true) throw new StoppedError(`${stopped}: it was interrupted`, again, applied);
     try {
       for (let left = keys; left.length > 0; ) left = await attempt(client, left, applied);
     } catch (error) {
       const isUnknown = isOutcomeUnknown(error) && !isTooLarge(error);
       const advice = [adviceFor(error, command, keys), isUnknown ? again : undefined].filter(Boolean).join("\n");
-      const revisionBefore = applied.revisionBefore ?? (isUnknown ? basis : undefined);
-      throw new StoppedError(`${stopped}: ${errorText(error)}`, advice || again, revisionBefore);
+      throw new StoppedError(`${stopped}: ${errorText(error)}`, advice || again, applied, isUnknown);
     }
     onProgress?.(done + 1, transactions.length);
   }

@@ -5,7 +5,7 @@ import { withMember } from "../../client/src/testing/test-members.ts";
 import { applyPlan } from "./apply.ts";
 import { childrenOf } from "./children.ts";
 import { exportKeys } from "./export.ts";
-import { doublesSlash, lacksSlash, planImport } from "./import.ts";
+import { doublesPrefix, doublesSlash, lacksSlash, planImport } from "./import.ts";
 import { importLines } from "./preview.ts";
 import { rangeOfPrefix } from "./ranges.ts";
 import { historyOf } from "./history/versions.ts";
@@ -125,7 +125,10 @@ test(
       'put    a/raced  "1"',
     ]);
     const revisionBefore = await put(client, "a/raced", "theirs");
-    expect(await applyPlan(client, plan, "import")).toMatchObject({ revisionBefore, skipped: [{ why: "changed" }] });
+    expect(await applyPlan(client, plan, "import")).toMatchObject({
+      revisions: [revisionBefore + 1],
+      skipped: [{ why: "changed" }],
+    });
     expect(JSON.parse(await exported(client, "a/", 0))).toEqual({ new: "1", raced: "theirs" });
     expect((await client.leaseTimeToLive(lease, true)).keys).toHaveLength(3);
   }),
@@ -165,8 +168,25 @@ test.for([
   })(),
 );
 
+test.for([
+  ["app/", ["app/db"], true, true],
+  ["app", ["app/db", "app/new"], true, true],
+  ["app/", ["app/db"], false, false],
+  ["app/", ["app/new"], true, false],
+  ["app/", ["app/db", "other"], true, false],
+  ["", ["app/new"], true, false],
+])("an import below %j of the names %j with prunes=%s doubles the prefix: %s", ([prefix, names, prunes, expected]) =>
+  withMember(async ({ net }) => {
+    const client = net.client();
+    await put(client, "app/db");
+    const file = { entries: names.map((name) => ({ name: bytes(name), value: bytes("v") })) };
+    const request = { prefix: bytes(prefix), file, prunes, txnOpsMax: 128 };
+    expect(doublesPrefix(request, await planImport(client, request))).toBe(expected);
+  })(),
+);
+
 test(
-  "an interrupted import names the revision before it, and the next plan has the rest",
+  "an interrupted import names its revisions, and the next plan has the rest",
   withMember(async ({ net }) => {
     const client = net.client();
     const stop = new AbortController();
@@ -174,7 +194,7 @@ test(
     const applying = applyPlan(client, plan, "import", { signal: stop.signal, onProgress: () => stop.abort() });
     await expect(applying).rejects.toMatchObject({
       message: expect.stringContaining("after 1 of 3"),
-      revisionBefore: 1,
+      revisions: [2],
     });
     expect((await planOf(client, "a/", numbered(300))).transactions.flat()).toHaveLength(300 - 128);
   }),

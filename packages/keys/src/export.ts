@@ -3,7 +3,7 @@ import { isUtf8 } from "node:buffer";
 import type { Client } from "@quorate/client";
 import { KeysError } from "./errors.ts";
 import { fileBytesMax, fileKeysMax } from "./file/tree.ts";
-import { jsonText, keyText, toBuffer } from "./preview.ts";
+import { jsonText, keyText, toBuffer } from "./quoting.ts";
 import { rangeOfPrefix, readKeys, type ReadOptions } from "./ranges.ts";
 
 const chunkBytes = 1024 * 1024;

@@ -13,7 +13,16 @@ import {
   toTransactions,
   txnBytesOf,
 } from "./plan.ts";
-import { againAfterCompaction, rangeOfPrefix, readHead, readKeys, type ReadOptions } from "./ranges.ts";
+import {
+  againAfterCompaction,
+  keyAfter,
+  type RequestRange,
+  rangeOfPrefix,
+  readHead,
+  readKeys,
+  type ReadOptions,
+} from "./ranges.ts";
+import { mayReadAll } from "./readable-ranges.ts";
 
 export interface ImportRequest {
   readonly prefix: Uint8Array;
@@ -24,8 +33,6 @@ export interface ImportRequest {
 }
 
 export interface ImportPlan extends KeyPlan {
-  /** Hexadecimal. */
-  readonly clusterId: string;
   /** The number of keys that only `prunes` would delete. */
   readonly kept: number;
 }
@@ -67,20 +74,34 @@ export function doublesSlash({ prefix }: ImportRequest, { transactions }: KeyPla
   return changes.some(({ key, wanted }) => wanted === undefined && names.has(textOfBytes(key.subarray(prefix.length))));
 }
 
+/** Tells whether all names of the file are whole keys below the prefix, and the plan deletes one of these very keys. */
+export function doublesPrefix({ prefix, file }: ImportRequest, { transactions }: KeyPlan): boolean {
+  if (!file.entries.every(({ name }) => equalBytes(name.subarray(0, prefix.length), prefix))) return false;
+  const names = new Set(file.entries.map(({ name }) => textOfBytes(name)));
+  return transactions.flat().some(({ key, wanted }) => wanted === undefined && names.has(textOfBytes(key)));
+}
+
 function decide({ wanted, now }: KeyDifference, prunes: boolean): "write" | "keep" | "leave" | "hasLease" {
   if (now !== undefined && now.lease !== 0n)
     return wanted === undefined || equalBytes(wanted.value, now.value) ? "leave" : "hasLease";
   return wanted === undefined && !prunes ? "keep" : "write";
 }
 
+/** With the empty prefix, a user with rights on one folder compares only the keys from the first name to the last. */
+async function comparedRange(client: Client, { prefix, file, prunes }: ImportRequest): Promise<RequestRange> {
+  const [first] = file.entries;
+  if (prefix.length > 0 || prunes || first === undefined || (await mayReadAll(client))) return rangeOfPrefix(prefix);
+  return { key: first.name, rangeEnd: keyAfter((file.entries.at(-1) ?? first).name) };
+}
+
 /** Only reads. @throws the errors of the client. */
 export function planImport(client: Client, request: ImportRequest, options: ReadOptions = {}): Promise<ImportPlan> {
   const { prefix, file, prunes, txnOpsMax } = request;
-  const range = rangeOfPrefix(prefix);
   function* wantedKeys(): Generator<KeyValue, void> {
     for (const { name, value } of file.entries) yield { ...newKeyValue(), key: concatBytes([prefix, name]), value };
   }
   return againAfterCompaction(async () => {
+    const range = await comparedRange(client, request);
     const { clusterId, revision: basis } = await readHead(client, options.signal, range.key);
     const skipped: Skipped[] = [];
     let kept = 0;

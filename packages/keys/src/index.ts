@@ -3,22 +3,19 @@ export { childrenOf } from "./children.ts";
 export { KeysError } from "./errors.ts";
 export { exportKeys } from "./export.ts";
 export { readKeyFile } from "./file/read.ts";
-export { KeyFileError } from "./file/tree.ts";
-export { checkImport, doublesSlash, type ImportPlan, type ImportRequest, lacksSlash, planImport } from "./import.ts";
-export type { KeyPlan, Skipped } from "./plan.ts";
+export { fileBytesMax, KeyFileError } from "./file/tree.ts";
 export {
-  changesOf,
-  importLines,
-  jsonText,
-  keyText,
-  keyWord,
-  planLines,
-  planSummary,
-  shortKeyText,
-  skipLine,
-  toBuffer,
-  valueText,
-} from "./preview.ts";
+  checkImport,
+  doublesPrefix,
+  doublesSlash,
+  type ImportPlan,
+  type ImportRequest,
+  lacksSlash,
+  planImport,
+} from "./import.ts";
+export type { KeyPlan, Skipped } from "./plan.ts";
+export { changesOf, importLines, planLines, planSummary, skipLine } from "./preview.ts";
+export { jsonText, keyText, keyWord, shortKeyText, toBuffer, valueText } from "./quoting.ts";
 export {
   allKeys,
   type ClusterHead,
@@ -29,11 +26,17 @@ export {
   rangeOfPrefix,
   rangesOfPrefixes,
   readHead,
+  rangesAround,
+  readKey,
   readKeys,
   type ReadOptions,
 } from "./ranges.ts";
 export { keysDeletedAfter, lastDeletions } from "./undo/last-deletions.ts";
+export { readableRanges } from "./readable-ranges.ts";
+export { planRevert, type RevertPlan } from "./undo/revert.ts";
+export { parseRevisionSpans, revisionSpansText } from "./undo/revision-spans.ts";
 export type { Selection } from "./undo/selection.ts";
 export { planUndo } from "./undo/undo.ts";
-export { historyOf, type KeyHistory, comparedValuesOf } from "./history/versions.ts";
+export { historyOf, type KeyHistory, previousValuesOf } from "./history/versions.ts";
 export { type ScanCost, scanCostOf } from "./scan-cost.ts";
+export { ValueChanges } from "./value-changes.ts";

@@ -15,12 +15,16 @@ export interface Skipped extends KeyDifference {
    * - `createdAgain`: it was deleted, but exists by now.
    * - `changed`: a client has written it since the preview, or since the loss.
    * - `mayBeDeleted`: the search for deletions since the loss has not ended, or the cluster has compacted these revisions.
-   * - `hasLease`: it belongs to a running program, so an import leaves it alone.
+   * - `changedAgain`: a later revision, which is not to be taken back, has changed it.
+   * - `hasLease`: it belongs to a running program.
+   * - `isLock`: without this key, a lock would get a second holder.
    */
-  readonly why: "leaseEnded" | "createdAgain" | "changed" | "mayBeDeleted" | "hasLease";
+  readonly why: "leaseEnded" | "createdAgain" | "changed" | "mayBeDeleted" | "changedAgain" | "hasLease" | "isLock";
 }
 
 export interface KeyPlan {
+  /** Hexadecimal. */
+  readonly clusterId: string;
   /** The revision of `now` in the differences. */
   readonly basis: number;
   readonly transactions: readonly (readonly KeyDifference[])[];
@@ -50,6 +54,7 @@ export async function differencesOf(
   wantedKeys: SortedKeys,
   nowKeys: SortedKeys,
   isNeeded: (difference: KeyDifference) => boolean = () => true,
+  isEqual: typeof isSame = isSame,
 ): Promise<KeyDifference[]> {
   const take = async (keys: SortedKeys): Promise<KeyValue | undefined> => {
     const next = await keys.next();
@@ -71,7 +76,7 @@ export async function differencesOf(
       add({ key: now.key, wanted: undefined, now });
       now = await take(nowKeys);
     } else {
-      if (!isSame(wanted, now)) add({ key: now.key, wanted, now });
+      if (!isEqual(wanted, now)) add({ key: now.key, wanted, now });
       wanted = await take(wantedKeys);
       now = await take(nowKeys);
     }

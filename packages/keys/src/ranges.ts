@@ -32,6 +32,31 @@ export function rangesOfPrefixes(prefixes: readonly Uint8Array[]): RequestRange[
   return ranges.filter(({ key }, at) => !ranges.slice(0, at).some((range) => isInRequestRange(range, key)));
 }
 
+/** Returns the same keys as ranges in order, and without overlaps. */
+export function joinRanges(ranges: readonly RequestRange[]): RequestRange[] {
+  const joined: Required<RequestRange>[] = [];
+  for (const { key, rangeEnd = keyAfter(key) } of ranges.toSorted((a, b) => compareBytes(a.key, b.key))) {
+    const open = joined.at(-1);
+    if (open === undefined || !isInRequestRange(open, key)) joined.push({ key, rangeEnd });
+    else if (equalBytes(rangeEnd, zero) || !isInRequestRange(open, rangeEnd))
+      joined.splice(-1, 1, { key: open.key, rangeEnd });
+  }
+  return joined.map((range) => (equalBytes(range.rangeEnd, keyAfter(range.key)) ? { key: range.key } : range));
+}
+
+const singleKeysMax = 32;
+
+/** Returns a few narrow ranges inside `ranges` that have all these keys. @param keys in order. */
+export function rangesAround(keys: readonly Uint8Array[], ranges: readonly RequestRange[]): RequestRange[] {
+  if (keys.length <= singleKeysMax) return keys.map((key) => ({ key }));
+  return ranges.flatMap((range): RequestRange[] => {
+    const key = keys.find((one) => isInRequestRange(range, one));
+    const last = keys.findLast((one) => isInRequestRange(range, one));
+    if (key === undefined || last === undefined) return [];
+    return [key === last ? { key } : { key, rangeEnd: keyAfter(last) }];
+  });
+}
+
 export interface ClusterHead {
   /** Hexadecimal. */
   readonly clusterId: string;
@@ -137,4 +162,13 @@ export async function* readKeys(
     done += page.length;
     yield* page;
   }
+}
+
+/** Like `readKeys`, for several ranges. */
+export async function* readRanges(
+  client: Client,
+  ranges: readonly RequestRange[],
+  revision: number,
+): AsyncGenerator<KeyValue, void> {
+  for (const range of ranges) yield* readKeys(client, range, revision);
 }

@@ -53,9 +53,10 @@ const commands: readonly CtlCommand[] = [
   },
   {
     path: ["undo"],
-    usage: "(--prefix <prefix> | <key>) (--to-revision <revision> | --to-time <time>)",
-    help: "Brings keys back to an earlier state; shows the difference, and asks first",
+    usage: "--revisions <list> | (--prefix <prefix> | <key>) (--to-revision <revision> | --to-time <time>)",
+    help: "Takes revisions back, or brings keys to an earlier state; shows the difference, and asks first",
     options: [
+      { ...exact("revisions", "Take back only what these revisions changed, as in 98,100-103"), kind: "list" },
       { ...exact("prefix", "The keys that begin with this text; can be repeated"), kind: "list" },
       bool("all-keys", "false", "All keys of the cluster"),
       bool("deleted-only", "false", "Only put back keys that do not exist now; never delete or overwrite"),

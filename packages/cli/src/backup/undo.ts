@@ -1,8 +1,10 @@
 /** undo */
 import { keysInBackup } from "@quorate/backup";
+import { escapeControls } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import {
   allKeys,
+  type Applied,
   applyPlan,
   isCompactedError,
   type RequestRange,
@@ -13,8 +15,14 @@ import {
   planSummary,
   planUndo,
   rangesOfPrefixes,
-  readHead,
+  keyWord,
+  rangesAround,
+  readKey,
+  type ScanCost,
+  type Selection,
   skipLine,
+  type Skipped,
+  StoppedError,
 } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
@@ -30,11 +38,16 @@ import {
   withWork,
   keyCountText,
 } from "../invocation.ts";
-import { clusterLine } from "../keys/output.ts";
+import { clusterLine, printAll } from "../keys/output.ts";
+import { noteScan, scanCostFor } from "../keys/scanning.ts";
+import { stoppedAdvice, wayBack } from "../keys/way-back.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
+import { planOfRevisions } from "./undo-revisions.ts";
 
-const unconfirmedText = ({ timeoutMs }: Context): string =>
-  `The search may be incomplete: the member has not confirmed its end within ${timeoutMs / 1000} s (--command-timeout).`;
+const historyAdvice = "`quoratectl history KEY` lists the revisions of a key, and --revisions takes some back.";
+
+const unconfirmedText = ({ silenceMs }: ScanCost): string =>
+  `The search may be incomplete: the member has not confirmed its end within ${silenceMs / 1000} s (--command-timeout).`;
 
 function rangesOf({ options, args }: Context): RequestRange[] {
   const isPrefix = options.given("prefix");
@@ -54,7 +67,13 @@ function rangesOf({ options, args }: Context): RequestRange[] {
 
 /** `del` does not print its revision, so the error helps to find it. */
 async function withoutRevision(c: Context, client: Client, message: string): Promise<CommandError> {
-  const { bursts, first, isComplete } = await lastDeletions(client, rangesOf(c), c.timeoutMs);
+  const ranges = rangesOf(c);
+  const [{ key, rangeEnd } = allKeys] = ranges;
+  const cost = await scanCostFor(c, client, key);
+  if (cost.warning !== undefined && rangeEnd === undefined && (await readKey(client, key, 0)) !== undefined)
+    return badArgs(message, historyAdvice);
+  noteScan(c, cost);
+  const { bursts, first, isComplete } = await lastDeletions(client, ranges, cost.silenceMs);
   const lines = bursts.map(
     ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${keyCountText(keys)}`,
   );
@@ -64,12 +83,24 @@ async function withoutRevision(c: Context, client: Client, message: string): Pro
   } else if (isComplete) {
     lines.push(`No deletion was found there from revision ${first} on.`);
   }
-  if (!isComplete) lines.push(unconfirmedText(c));
-  if (bursts.length === 0) lines.push("`quoratectl get KEY -w fields` shows the revision of a key's last write.");
+  if (!isComplete) lines.push(unconfirmedText(cost));
+  if (bursts.length === 0) lines.push(historyAdvice);
   return badArgs(message, lines.join("\n"));
 }
 
 async function planOf(c: Context, client: Client): Promise<KeyPlan> {
+  const { options, args } = c;
+  if (options.number("max-txn-ops") === 0) throw badArgs("--max-txn-ops must be at least 1");
+  if (options.given("revisions")) {
+    const namesKeys = args.length > 0 || options.given("prefix") || options.bool("all-keys");
+    // Otherwise `--revisions 98 99` would look at the key 99, and report success.
+    if (args.some((word) => /^[\d,-]+$/.test(word)))
+      throw badArgs(
+        "--revisions takes one list without spaces, such as 98,100-103",
+        "For a key of digits, use --prefix.",
+      );
+    return await planOfRevisions(c, client, namesKeys ? rangesOf(c) : undefined);
+  }
   const ranges = rangesOf(c);
   const request = restoreRequestOf(c);
   const from = givenText(c, "from");
@@ -80,7 +111,6 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
     isDeletedOnly: c.options.bool("deleted-only"),
     txnOpsMax: c.options.number("max-txn-ops"),
   };
-  if (settings.txnOpsMax === 0) throw badArgs("--max-txn-ops must be at least 1");
   const unused =
     from === undefined ? ["history", "identity", "lost-after"].find((name) => c.options.given(name)) : undefined;
   if (unused !== undefined) throw badArgs(`--${unused} needs --from`);
@@ -94,25 +124,25 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
     );
     printRebuilt(c.io, request, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
-    const deletedSince =
-      lostAfter === undefined
-        ? undefined
-        : await keysDeletedAfter(client, ranges, Math.max(lostAfter, found.jumpedTo), c.timeoutMs);
-    const doubt =
-      deletedSince?.wasCompacted === true
-        ? `The cluster has compacted revisions after ${lostAfter}, which may have had deletions. So missing keys are skipped.`
-        : `${unconfirmedText(c)} So missing keys are skipped. Repeat with a longer timeout.`;
-    if (deletedSince?.isComplete === false)
+    const planWith = (deletedSince: Selection["deletedSince"], basis?: number): Promise<KeyPlan> =>
+      planUndo(client, { ...settings, basis, deletedSince, isInBackup: found.isInBackup, past: found.keys.values() });
+    // A plan without a search tells which keys need one.
+    const draft = await planWith({ keys: new Set(), isComplete: false });
+    const missing = draft.skipped.filter(({ why }) => why === "mayBeDeleted").map(({ key }) => key);
+    if (lostAfter === undefined || missing.length === 0) return draft;
+    const cost = await scanCostFor(c, client, missing[0]);
+    noteScan(c, cost);
+    const since = Math.max(lostAfter, found.jumpedTo);
+    const deletedSince = await keysDeletedAfter(client, rangesAround(missing, ranges), since, cost.silenceMs);
+    const doubt = deletedSince.wasCompacted
+      ? `The cluster has compacted revisions after ${lostAfter}, which may have had deletions. So missing keys are skipped.`
+      : `${unconfirmedText(cost)} So missing keys are skipped. Repeat with a longer timeout.`;
+    if (!deletedSince.isComplete)
       c.io.err(
         `Warning: ${doubt} ` +
           `To put back all missing keys, also deleted ones, replace --lost-after with \`--to-revision ${found.revision} --deleted-only\`.\n`,
       );
-    return await planUndo(client, {
-      ...settings,
-      deletedSince,
-      isInBackup: found.isInBackup,
-      past: found.keys.values(),
-    });
+    return await planWith(deletedSince, draft.basis);
   }
   if (request.revision === undefined)
     throw await withoutRevision(
@@ -127,34 +157,58 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
   });
 }
 
+/** Names the keys in the way back. It works without them, so it omits a key that looks like a flag or a revision. */
+function scopeWords({ options, args }: Context): string[] {
+  const wordOf = (text: string): string => keyWord(textToBytes(text));
+  if (options.given("prefix")) return options.strings("prefix").map((text) => `--prefix ${wordOf(text)}`);
+  return args.filter((text) => !/^[\d,-]/.test(text)).map(wordOf);
+}
+
+/** Tells whether a skipped key leaves the request unfinished. */
+function isLeft({ options }: Context, { why }: Skipped): boolean {
+  // Locks come and go below a prefix, and are no part of its state.
+  if (why === "isLock") return options.given("revisions");
+  // With --deleted-only, the user has asked to leave the keys that exist.
+  return why !== "createdAgain" || options.given("lost-after");
+}
+
+function nothingText({ options }: Context, { skipped }: KeyPlan): string {
+  const subject = `no ${skipped.length > 0 ? "other " : ""}key`;
+  if (options.given("revisions")) return `${subject} there still has a change of these revisions`;
+  if (options.given("lost-after")) return `${subject} lacks a write`;
+  return `${subject} ${options.bool("deleted-only") ? "of that state is missing" : "there differs from that state"}`;
+}
+
+async function apply(c: Context, client: Client, plan: KeyPlan): Promise<Applied> {
+  try {
+    return await withWork(c.io, (work) => applyPlan(client, plan, "undo", stepOf(work, "Writing transactions:")));
+  } catch (error) {
+    if (!(error instanceof StoppedError)) throw error;
+    throw new CommandError(Exit.error, escapeControls(error.message), stoppedAdvice(c, scopeWords(c), error));
+  }
+}
+
 export async function undo(c: Context): Promise<number> {
   writeOutOf(c);
   const client = await c.client();
   const plan = await planOf(c, client);
-  const { clusterId } = await readHead(client, undefined, rangesOf(c)[0]?.key);
-  for (const line of planLines(plan)) c.io.out(`${line}\n`);
+  await printAll(c.io, planLines(plan), "\n");
   // After the keys, so that a long plan does not push it off the screen.
-  c.io.err(`${clusterLine(c, clusterId)}\n`);
-  // With --deleted-only, the user has asked to leave the keys that exist.
-  let left = plan.skipped.filter(({ why }) => why !== "createdAgain" || c.options.given("lost-after")).length;
-  if (plan.transactions.length === 0 && left > 0) {
-    c.io.out("Nothing was undone.\n");
-  } else if (plan.transactions.length === 0) {
-    const state = c.options.bool("deleted-only") ? "of that state is missing" : "there differs from that state";
-    c.io.out(
-      `Nothing to undo: no ${plan.skipped.length > 0 ? "other " : ""}key ${c.options.given("lost-after") ? "lacks a write" : state}.\n`,
-    );
+  c.io.err(`${clusterLine(c, plan.clusterId)}\n`);
+  let left = plan.skipped.filter((one) => isLeft(c, one)).length;
+  if (plan.transactions.length === 0) {
+    c.io.out(left > 0 ? "Nothing was undone.\n" : `Nothing to undo: ${nothingText(c, plan)}.\n`);
   } else {
     c.io.out(`\n${planSummary(plan)}\n`);
     await confirm(c);
-    const { skipped } = await withWork(c.io, (work) =>
-      applyPlan(client, plan, "undo", stepOf(work, "Writing transactions:")),
-    );
+    const { skipped, revisions } = await apply(c, client, plan);
     for (const one of skipped) c.io.out(`${skipLine(one)}\n`);
     left += skipped.length;
     c.io.out(
       `${left === 0 ? "Undone." : "The other keys are undone."} The state before this undo is revision ${plan.basis}.\n`,
     );
+    const back = wayBack(c, scopeWords(c), revisions);
+    if (back !== undefined) c.io.out(`To go back: ${back}\n`);
   }
   if (left === 0) return Exit.success;
   throw new CommandError(

@@ -5,7 +5,8 @@ import {
   type KeyHistory,
   keyText,
   keyWord,
-  comparedValuesOf,
+  previousValuesOf,
+  ValueChanges,
   rangeOfPrefix,
   valueText,
 } from "@quorate/keys";
@@ -23,18 +24,27 @@ type Authors = ReadonlyMap<number, Authorship>;
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
 
 function* tableLines({ versions }: KeyHistory, authors: Authors, showsKeys: boolean): Generator<string, void> {
-  const neighbours = comparedValuesOf(versions);
-  const rows = versions.map(({ type, kv }, at) => {
+  const rows = versions.map(({ type, kv }) => {
     const author = authors.get(kv.modRevision);
     return [
       String(kv.modRevision),
       ...(author?.isKnown === true ? [timeText(author.timeMs), escapeControls(author.by)] : ["unknown", "unknown"]),
       type,
       ...(showsKeys ? [keyText(kv.key)] : []),
-      type === "put" ? valueText(kv.value, neighbours[at]) : "",
+      type === "put" ? valueText(kv.value) : "",
     ];
   });
-  yield* columnLines([["REVISION", "TIME", "BY", "CHANGE", ...(showsKeys ? ["KEY"] : []), "VALUE"], ...rows]);
+  const [head = "", ...lines] = columnLines([
+    ["REVISION", "TIME", "BY", "CHANGE", ...(showsKeys ? ["KEY"] : []), "VALUE"],
+    ...rows,
+  ]);
+  yield head;
+  const previous = previousValuesOf(versions);
+  const values = new ValueChanges();
+  for (const [at, line] of lines.entries()) {
+    yield line;
+    yield* values.linesOf(previous[at], versions[at]?.kv.value);
+  }
 }
 
 /** Yields one line for each reason why authors are unknown. */

@@ -6,7 +6,9 @@ import {
   applyPlan,
   changesOf,
   checkImport,
+  doublesPrefix,
   doublesSlash,
+  fileBytesMax,
   importLines,
   type ImportPlan,
   type ImportRequest,
@@ -22,17 +24,14 @@ import {
 import { decodeText } from "@quorate/platform";
 import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
-import { sameClusterCommand } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";
 import { badArgs, expectArguments, stepOf, withWork, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { base64Of, clusterLine, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
+import { printedCommand, stoppedAdvice, wayBack } from "./way-back.ts";
 
 /** A longer preview ends with its counts. */
 const shortPlanKeys = 10;
-const keepLineAdvice =
-  "If this is the first run, keep this line: it is the way back for the whole import. " +
-  "The line of a later run leads only to the half-imported state.";
 
 function checkFlags({ options }: Context, prefix: string): void {
   if (options.number("max-txn-ops") === 0) throw badArgs("--max-txn-ops must be at least 1");
@@ -62,7 +61,7 @@ async function requestOf(c: Context): Promise<ImportRequest> {
   const source = path === "-" ? "standard input" : path;
   let bytes: Uint8Array;
   try {
-    bytes = path === "-" ? await io.readAll() : io.readFile(path);
+    bytes = await io.readBounded(path, fileBytesMax);
   } catch (error) {
     throw new CommandError(Exit.invalidInput, escapeControls(errorText(error)));
   }
@@ -100,33 +99,39 @@ function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
   if (transactions.length > 1) yield `The state before this import is revision ${basis}.`;
 }
 
-/** Returns a command for the same cluster, user and size of transactions. */
-function printedCommand({ options, io }: Context, wordsWith: (flags: readonly string[]) => string[]): string {
-  const size = options.given("max-txn-ops") ? [`--max-txn-ops ${options.number("max-txn-ops")}`] : [];
-  return sameClusterCommand(options, io.variables, (flags) => wordsWith([...size, ...flags]));
-}
-
-/** The advised command lacks --yes, so the user sees its cluster and its plan first. */
-function missingSlashError(c: Context): CommandError {
-  const [prefix = "", path = ""] = c.args;
-  const folder = keyWord(textToBytes(`${prefix}/`));
-  const words = [folder, keyWord(textToBytes(path))];
-  const modes = ["prune", "check", "dry-run"].filter((name) => c.options.bool(name)).map((name) => `--${name}`);
+/** Returns this import with another prefix. It lacks --yes, so the user sees its cluster and its plan first. */
+function importCommand(c: Context, prefix: string, keptFlags: readonly string[]): string {
+  const [, path = ""] = c.args;
+  const words = [prefix === "" ? '""' : keyWord(textToBytes(prefix)), keyWord(textToBytes(path))];
+  const modes = keptFlags.filter((name) => c.options.bool(name)).map((name) => `--${name}`);
   const needsDashes = prefix.startsWith("-") || /^-./.test(path);
-  const line = printedCommand(c, (flags) =>
+  return printedCommand(c, (flags) =>
     needsDashes ? ["import", ...modes, ...flags, "--", ...words] : ["import", ...words, ...modes, ...flags],
   );
-  return badArgs(
-    `the prefix does not end with a slash, so --prune would delete the keys below ${folder}`,
-    `Nothing was changed. To import into that folder: ${line}`,
-  );
 }
 
-/** Returns the command that takes the import back. */
-function undoCommand(c: Context, prefix: Uint8Array, revision: number): string {
-  const keys = prefix.length === 0 ? "--all-keys" : `--prefix ${keyWord(prefix)}`;
-  return printedCommand(c, (flags) => ["undo", keys, `--to-revision ${revision}`, ...flags]);
+/** Refuses a plan whose deletions come from a wrong prefix. */
+function checkPrune(c: Context, request: ImportRequest, plan: ImportPlan): void {
+  const folder = `${c.args[0]}/`;
+  // With the empty prefix, --prune would delete all other keys of the cluster.
+  if (doublesPrefix(request, plan))
+    throw badArgs(
+      `all names in the file already begin with ${keyWord(request.prefix)}, so --prune would replace these keys by keys with the prefix twice`,
+      `Nothing was changed. To prune, remove the prefix from the names. To import them as they are, and delete nothing: ${importCommand(c, "", ["check", "dry-run"])}`,
+    );
+  if (lacksSlash(request, plan))
+    throw badArgs(
+      `the prefix does not end with a slash, so --prune would delete the keys below ${keyWord(textToBytes(folder))}`,
+      `Nothing was changed. To import into that folder: ${importCommand(c, folder, ["prune", "check", "dry-run"])}`,
+    );
+  if (doublesSlash(request, plan))
+    throw badArgs(
+      "names in the file begin with a slash, so --prune would replace keys by keys with two slashes",
+      "Nothing was changed. Export the file again, with a slash at the end of its prefix.",
+    );
 }
+
+const undoScope = (prefix: Uint8Array): string[] => (prefix.length === 0 ? [] : [`--prefix ${keyWord(prefix)}`]);
 
 async function askAndApply(c: Context, client: Client, prefix: Uint8Array, plan: ImportPlan): Promise<Applied> {
   if (c.args[1] === "-" && !c.options.bool("yes")) {
@@ -139,16 +144,11 @@ async function askAndApply(c: Context, client: Client, prefix: Uint8Array, plan:
       return await applyPlan(client, plan, "import", stepOf(work, "Writing transactions:"));
     } catch (error) {
       if (!(error instanceof StoppedError)) throw error;
-      const { revisionBefore, message, advice } = error;
-      const state =
-        revisionBefore === undefined
-          ? "Nothing was changed."
-          : `To go back: ${undoCommand(c, prefix, revisionBefore)}\n${keepLineAdvice}`;
-      const failed = revisionBefore === undefined ? Exit.error : Exit.incomplete;
+      const failed = error.revisions.length > 0 || error.mayHaveWrittenMore ? Exit.incomplete : Exit.error;
       throw new CommandError(
         work.signal.aborted ? Exit.interrupted : failed,
-        escapeControls(message),
-        `${advice}\n${state}`,
+        escapeControls(error.message),
+        stoppedAdvice(c, undoScope(prefix), error),
       );
     }
   });
@@ -197,12 +197,7 @@ export async function importFile(c: Context): Promise<number> {
   const request = await requestOf(c);
   const client = await c.client();
   const plan = await withProgress(io, "Comparing keys:", (progress) => planImport(client, request, progress));
-  if (lacksSlash(request, plan)) throw missingSlashError(c);
-  if (doublesSlash(request, plan))
-    throw badArgs(
-      "names in the file begin with a slash, so --prune would replace keys by keys with two slashes",
-      "Nothing was changed. Export the file again, with a slash at the end of its prefix.",
-    );
+  checkPrune(c, request, plan);
   const writes = plan.transactions.length > 0 && !options.bool("check") && !options.bool("dry-run");
   if (!isJson) await printAll(io, previewLines(c, plan), "\n");
   else if (writes && !options.bool("yes")) for (const line of previewLines(c, plan)) io.err(`${line}\n`);
@@ -210,8 +205,7 @@ export async function importFile(c: Context): Promise<number> {
   if (odd !== undefined) io.err(slashWarning(request.prefix, odd.key) ?? "");
 
   const applied = writes ? await askAndApply(c, client, request.prefix, plan) : undefined;
-  const undo =
-    applied?.revisionBefore === undefined ? undefined : undoCommand(c, request.prefix, applied.revisionBefore);
+  const undo = wayBack(c, undoScope(request.prefix), applied?.revisions ?? []);
   await (isJson ? printAll(io, reportJson(plan, applied, undo)) : printAll(io, resultLines(plan, applied, undo), "\n"));
 
   const skipped = plan.skipped.length + (applied?.skipped.length ?? 0);

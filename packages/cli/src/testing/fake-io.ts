@@ -72,6 +72,10 @@ export class FakeIo implements Io {
     throw new Error(`open ${path}: no such file or directory`);
   }
 
+  async readBounded(path: string, bytesMax: number): Promise<Uint8Array> {
+    return (path === "-" ? await this.readAll() : this.readFile(path)).subarray(0, bytesMax + 1);
+  }
+
   async openDisk(): Promise<Disk> {
     return this.disk;
   }

@@ -1,5 +1,5 @@
 /** Finds the keys in a parsed file: names with values, or the output of `etcdctl get -w json` or `consul kv export`. */
-import { shortKeyText } from "../preview.ts";
+import { shortKeyText } from "../quoting.ts";
 import { type FileField, type FileNode, KeyFileError, nestingAdvice, utf8Of } from "./tree.ts";
 
 export interface FileEntry {

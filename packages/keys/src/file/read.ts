@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { compareBytes, equalBytes } from "@quorate/base";
 import { decodeText } from "@quorate/platform";
-import { shortKeyText } from "../preview.ts";
+import { shortKeyText } from "../quoting.ts";
 import { type KeyFile, keysInTree } from "./formats.ts";
 import { parseJsonTree } from "./json.ts";
 import { fileBytesMax, KeyFileError, smallerFilesAdvice } from "./tree.ts";

@@ -114,19 +114,15 @@ export function historyOf(client: Client, range: RequestRange, options: HistoryO
   return againAfterCompaction(() => readHistory(client, range, options));
 }
 
-/** Returns for each version the value to compare it with: the previous value of its key, or else the next one. */
-export function comparedValuesOf(versions: readonly KeyVersion[]): (Uint8Array | undefined)[] {
-  const neighbours = versions.map((): Uint8Array | undefined => undefined);
-  const newer = new Map<string, number>();
-  for (const [at, { type, kv }] of versions.entries()) {
-    if (type === "delete") continue;
+/** Returns for each put the previous value of its key, if that is among the versions. */
+export function previousValuesOf(versions: readonly KeyVersion[]): (Uint8Array | undefined)[] {
+  const values = new Map<string, Uint8Array>();
+  const oldestFirst = versions.toReversed().map(({ type, kv }) => {
     const name = textOfBytes(kv.key);
-    const next = newer.get(name);
-    if (next !== undefined) {
-      neighbours[next] = kv.value;
-      neighbours[at] = versions[next]?.kv.value;
-    }
-    newer.set(name, at);
-  }
-  return neighbours;
+    const previous = values.get(name);
+    if (type === "delete") return undefined;
+    values.set(name, kv.value);
+    return previous;
+  });
+  return oldestFirst.reverse();
 }

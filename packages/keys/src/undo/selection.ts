@@ -15,12 +15,22 @@ export interface Selection {
   readonly deletedSince?: { readonly keys: ReadonlySet<string>; readonly isComplete: boolean } | undefined;
 }
 
-export function select(
+export type UndoVerdict = "undo" | "leave" | Skipped["why"];
+
+/** No undo overwrites or deletes a key that has a lease now, because a running program owns it. */
+export function sparingLeases(now: KeyValue | undefined, verdict: UndoVerdict): UndoVerdict {
+  if (now === undefined || now.lease === 0n || verdict === "leave") return verdict;
+  if (isQueueKey(now)) return "isLock";
+  return verdict === "undo" ? "hasLease" : verdict;
+}
+
+export const select = (difference: KeyDifference, selection: Selection): UndoVerdict =>
+  sparingLeases(difference.now, selectByRevisions(difference, selection));
+
+function selectByRevisions(
   { wanted: past, now }: KeyDifference,
   { isDeletedOnly, lostAfter, deletedSince, isInBackup }: Selection,
-): "undo" | "leave" | Skipped["why"] {
-  // Without its key, a lock would get a second holder.
-  if (now !== undefined && isQueueKey(now)) return "leave";
+): UndoVerdict {
   if (isDeletedOnly === true && now !== undefined)
     return past === undefined || past.createRevision === now.createRevision ? "leave" : "createdAgain";
   // The cluster has not touched this key since, so the difference comes from a lost write.

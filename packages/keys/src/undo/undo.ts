@@ -1,5 +1,4 @@
 /** Plans the writes that bring the keys of some ranges back to an earlier state. */
-import type { KeyValue } from "@quorate/api";
 import type { Client } from "@quorate/client";
 import { withLiveLeases } from "../apply.ts";
 import { KeysError } from "../errors.ts";
@@ -13,36 +12,54 @@ import {
   toTransactions,
   txnOpsDefault,
 } from "../plan.ts";
-import { type RequestRange, readHead, readKeys } from "../ranges.ts";
-import { select, type Selection } from "./selection.ts";
+import { type ClusterHead, type RequestRange, readHead, readRanges } from "../ranges.ts";
+import { select, type Selection, type UndoVerdict } from "./selection.ts";
 
-export interface UndoRequest extends Selection {
+export interface UndoScope {
   /** In order, and without overlaps. */
   readonly ranges: readonly RequestRange[];
-  /** An old revision of the cluster, or the keys from a backup. */
-  readonly past: number | SortedKeys;
   /** `basis` of a plan that the user has seen. Default: the current revision. */
   readonly basis?: number | undefined;
   readonly txnOpsMax?: number;
 }
 
-/** Only reads. @throws the errors of the client, such as `compacted`. */
-export async function planUndo(client: Client, request: UndoRequest): Promise<KeyPlan> {
-  const { ranges, past, txnOpsMax = txnOpsDefault } = request;
-  const basis = request.basis ?? (await readHead(client, undefined, ranges[0]?.key)).revision;
-  if (typeof past === "number" && past > basis)
-    throw new KeysError(`revision ${past} is in the future: the cluster is at revision ${basis}`);
-  async function* keysAt(revision: number): AsyncGenerator<KeyValue, void> {
-    for (const range of ranges) yield* readKeys(client, range, revision);
-  }
+export interface UndoRequest extends UndoScope, Selection {
+  /** An old revision of the cluster, or the keys from a backup. */
+  readonly past: number | SortedKeys;
+}
+
+/** Returns the state that an undo compares with. @throws KeysError if the revision `named` comes after it. */
+export async function headOfUndo(client: Client, { ranges, basis }: UndoScope, named: number): Promise<ClusterHead> {
+  const head = await readHead(client, undefined, ranges[0]?.key);
+  const revision = basis ?? head.revision;
+  if (named > revision)
+    throw new KeysError(`revision ${named} is in the future: the cluster is at revision ${revision}`);
+  return { ...head, revision };
+}
+
+export async function toUndoPlan(
+  client: Client,
+  judged: readonly (KeyDifference & { readonly why: UndoVerdict })[],
+  { clusterId, revision: basis }: ClusterHead,
+  txnOpsMax: number = txnOpsDefault,
+): Promise<KeyPlan> {
   const selected: KeyDifference[] = [];
   const skipped: Skipped[] = [];
-  for (const difference of await differencesOf(typeof past === "number" ? keysAt(past) : past, keysAt(basis))) {
-    const why = select(difference, request);
+  for (const { why, ...difference } of judged) {
     if (why === "undo") selected.push(difference);
     else if (why !== "leave") skipped.push({ ...difference, why });
   }
   const writes = await withLiveLeases(client, selected, skipped);
   // The members may have a lower request limit than the default.
-  return { basis, transactions: toTransactions(writes, txnOpsMax, batchBytesMax), skipped };
+  return { clusterId, basis, transactions: toTransactions(writes, txnOpsMax, batchBytesMax), skipped };
+}
+
+/** Only reads. @throws the errors of the client, such as `compacted`. */
+export async function planUndo(client: Client, request: UndoRequest): Promise<KeyPlan> {
+  const { ranges, past } = request;
+  const head = await headOfUndo(client, request, typeof past === "number" ? past : 0);
+  const pastKeys = typeof past === "number" ? readRanges(client, ranges, past) : past;
+  const differences = await differencesOf(pastKeys, readRanges(client, ranges, head.revision));
+  const judged = differences.map((one) => ({ ...one, why: select(one, request) }));
+  return await toUndoPlan(client, judged, head, request.txnOpsMax);
 }

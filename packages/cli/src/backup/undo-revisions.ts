@@ -1,0 +1,56 @@
+/** The plan of `undo --revisions`. */
+import { X509Certificate } from "node:crypto";
+import type { Client } from "@quorate/client";
+import {
+  allKeys,
+  isCompactedError,
+  jsonText,
+  type KeyPlan,
+  parseRevisionSpans,
+  planRevert,
+  readableRanges,
+  type RequestRange,
+} from "@quorate/keys";
+import { commonName } from "@quorate/platform";
+import type { Context } from "../ctl/context.ts";
+import { badArgs } from "../invocation.ts";
+import { CommandError, Exit } from "../io.ts";
+import { scanCostFor } from "../keys/scanning.ts";
+
+const otherForms = ["to-revision", "to-time", "from", "history", "identity", "lost-after", "deleted-only"];
+
+async function ownRanges(c: Context, client: Client): Promise<RequestRange[]> {
+  const { user, tls } = await c.callerOptions();
+  const name = user?.name ?? (tls?.cert === undefined ? undefined : commonName(new X509Certificate(tls.cert)));
+  const ranges = await readableRanges(client, name);
+  if (ranges !== undefined) c.io.err("Note: the undo covers only the keys that this user may read.\n");
+  return ranges ?? [allKeys];
+}
+
+/** @param named undefined if the command line names no keys. */
+export async function planOfRevisions(
+  c: Context,
+  client: Client,
+  named: readonly RequestRange[] | undefined,
+): Promise<KeyPlan> {
+  const other = otherForms.find((name) => c.options.given(name));
+  if (other !== undefined) throw badArgs(`--revisions and --${other} exclude each other`);
+  const text = c.options.strings("revisions").join();
+  const spans = parseRevisionSpans(text);
+  if (spans === undefined) throw badArgs(`--revisions must be a list such as 98,100-103, not ${jsonText(text)}`);
+  const ranges = named ?? (await ownRanges(c, client));
+  const cost = await scanCostFor(c, client, ranges[0]?.key);
+  try {
+    const plan = await planRevert(client, { ranges, spans, cost, txnOpsMax: c.options.number("max-txn-ops") });
+    if (plan.doubt !== undefined) c.io.err(`Warning: ${plan.doubt}\n`);
+    return plan;
+  } catch (error) {
+    if (!isCompactedError(error)) throw error;
+    const first = spans[0]?.first ?? 1;
+    throw new CommandError(
+      Exit.error,
+      `the cluster has compacted the values from before revision ${first}`,
+      `Nothing was changed. With a continuous backup, name the keys, and replace --revisions with \`--to-revision ${Math.max(1, first - 1)} --from TARGET\`. That also takes back all later changes of these keys.`,
+    );
+  }
+}
