@@ -74,7 +74,54 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     expect([await editor(page).isEditable(), await page.locator("img").count()]).toEqual([false, 0]);
   });
 
+  test("a large etcd is scanned only at the press of a button, and not again at the next change", long, async () => {
+    const { cluster, etcd } = started();
+    const keys = etcd.keyspace("");
+    for (let i = 0; i < 20; i++) await keys.put("ballast", "x".repeat(1e6));
+    await keys.put("twice", "1");
+    await keys.delete("twice");
+    const page = await open(`${(await startConsole(cluster)).url}#keys?key=twice`);
+    const rows = () => expect.poll(() => card(page, "Versions").locator("summary").count(), soon);
+    if (program !== "quorate") {
+      await see(page, "etcd blocks all writes");
+      await rows().toBe(0);
+      await press(page, "Scan the history");
+    }
+    await rows().toBe(2);
+    await keys.put("twice", "2");
+    await rows().toBe(program === "quorate" ? 3 : 1);
+    await inspect(page, `${program}-large`);
+  });
+
   if (program !== "quorate") return;
+
+  test("the editor keeps Windows line ends, grows, and loads an old binary version", long, async () => {
+    const { cluster, etcd } = started();
+    const keys = etcd.keyspace("");
+    const binary = "k8s\0\n\t\n\x02v1\x12\x03Pod";
+    const windows = (text) => text.replaceAll("\n", "\r\n");
+    for (const value of [binary, windows(settings(5))]) await keys.put("forms", value);
+    const page = await open(`${(await startConsole(cluster, "--allow-changes")).url}#keys?key=forms`);
+    await shows(page, settings(5));
+    await editor(page).fill(settings(6, "more\n".repeat(8)));
+    expect(await editor(page).evaluate((area) => area.scrollHeight - area.clientHeight)).toBe(0);
+    await press(page, "Save…");
+    await apply(page);
+    expect((await keys.get("forms")).value).toBe(windows(settings(6, "more\n".repeat(8))));
+    const oldest = card(page, "Versions").locator("details").nth(2);
+    await oldest.locator("summary").click();
+    await inspect(page, "windows");
+    await oldest.getByRole("link").click();
+    await see(page, "This is the value at revision");
+    await press(oldest, "Load into the editor");
+    await see(page, "It is not saved yet");
+    await shows(page, "k8s\\x00\n\\x09\n\\x02v1\\x12\\x03Pod");
+    expect(await editor(page).isEditable()).toBe(false);
+    await inspect(page, "loaded");
+    await press(page, "Save…");
+    await apply(page);
+    expect((await keys.get("forms")).value).toBe(binary);
+  });
 
   test("a key of any bytes has a URL, Back returns to the previous key, and a draft asks first", long, async () => {
     const { cluster, etcd } = started();

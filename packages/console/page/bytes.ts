@@ -31,14 +31,16 @@ export function parseHex(text: string): Uint8Array | undefined {
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
+const lenientText = (bytes: Uint8Array): string =>
+  textOf(bytes) ??
+  Array.from(bytes, (byte) => (byte < 0x80 ? String.fromCharCode(byte) : `\\x${hexByte(byte)}`)).join("");
+
 /** Returns a key on one line. Invisible characters, and bytes that are no text, are escaped. */
-export function shown(base64: string, skipBytes = 0): string {
-  const bytes = fromBase64(base64).subarray(skipBytes, skipBytes + 1000);
-  const text =
-    textOf(bytes) ??
-    Array.from(bytes, (byte) => (byte < 0x80 ? String.fromCharCode(byte) : `\\x${hexByte(byte)}`)).join("");
-  return escaped(text);
-}
+export const shown = (base64: string, skipBytes = 0): string =>
+  escaped(lenientText(fromBase64(base64).subarray(skipBytes, skipBytes + 1000)));
+
+/** Returns a binary value with the same escapes, but with its line feeds. */
+export const escapedBytes = (bytes: Uint8Array): string => lenientText(bytes).replaceAll(/[^\n]+/g, escaped);
 
 /** Makes control characters and other invisible ones visible. */
 export function escaped(text: string): string {

@@ -1,68 +1,81 @@
 /** One key: its value as text, JSON or hex, and its versions. */
 import type { JSX } from "preact";
-import { useContext, useMemo, useState } from "preact/hooks";
-import type { ValueVersion } from "../src/messages.ts";
-import { encodeText, fromBase64, hexOf, parseHex, shown, textOf, toBase64 } from "./bytes.ts";
+import { useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { ValueVersion, VersionRow } from "../src/messages.ts";
+import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded } from "./parts.tsx";
-import { keysHref, type KeysRoute, mayDiscardDraft, useDraftGuard } from "./route.ts";
+import { keysHref, type KeysRoute, mayDiscardDraft, navigate, useDraftGuard } from "./route.ts";
 import { usePolled } from "./server.ts";
+import { editedValue, formsOf, isValidIn, type ValueForm } from "./value-forms.ts";
 import { Versions } from "./versions.tsx";
 
-type Form = "Text" | "JSON" | "Hex";
+interface Draft {
+  /** The version that the draft began with, so that saving it cannot overwrite a newer one. */
+  readonly base: ValueVersion | null;
+  /** An old version that replaces the value of `base`. */
+  readonly loaded?: VersionRow;
+  /** Undefined until the user types. */
+  readonly text?: string;
+}
 
-/** Indents JSON, and leaves its numbers and strings as they are. Returns undefined for another text. */
-function indented(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  let depth = 0;
-  const line = (): string => `\n${"  ".repeat(Math.min(depth, 40))}`;
-  return text.replaceAll(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
-    if (token === "{" || token === "[") depth += 1;
-    if (token === "}" || token === "]") depth -= 1;
-    if (token === "{" || token === "[" || token === ",") return token + line();
-    return token === "}" || token === "]" ? line() + token : token === ":" ? ": " : token.trim();
-  });
+/** The style sheet limits the height. */
+function fitToText(area: HTMLTextAreaElement | null): void {
+  if (area === null) return;
+  // The page is shorter for a moment, which would move it.
+  const top = scrollY;
+  const { scrollTop } = area;
+  area.style.height = "auto";
+  area.style.height = `${area.scrollHeight + area.offsetHeight - area.clientHeight}px`;
+  area.scrollTop = scrollTop;
+  scrollTo({ top });
 }
 
 function Editor({
   name,
   latest,
   isOld,
+  toLoad,
+  onLoaded,
   onSaved,
   onDeleted,
 }: {
   name: string;
   latest: ValueVersion | null;
   isOld: boolean;
+  toLoad: VersionRow | undefined;
+  onLoaded: () => void;
   onSaved: () => void;
   onDeleted: () => void;
 }): JSX.Element {
   const propose = useContext(Propose);
-  // A draft keeps the version that it began with, so that saving it cannot overwrite a newer one.
-  const [draft, setDraft] = useState<{ readonly text: string; readonly base: ValueVersion | null }>();
+  const [draft, setDraft] = useState<Draft>();
   const found = draft === undefined ? latest : draft.base;
   const edited = draft?.text;
-  const forms = useMemo((): Record<Form, (() => string) | undefined> => {
-    const bytes = fromBase64(found?.value ?? "");
-    const text = textOf(bytes);
-    const json = text && indented(text);
-    // A text area would turn a carriage return into a line feed.
-    const isText = text !== undefined && !/[^\P{Cc}\n\t]/u.test(text);
-    return { Text: isText ? () => text : undefined, JSON: json ? () => json : undefined, Hex: () => hexOf(bytes) };
-  }, [found?.value]);
-  const [chosen, setForm] = useState<Form>("Text");
-  const form = [chosen, "Text" as const].find((one) => forms[one] !== undefined) ?? "Hex";
+  const original = (draft?.loaded ?? found)?.value ?? "";
+  const { texts: forms, isBinary, hasCrLf } = useMemo(() => formsOf(original), [original]);
+  const [chosen, setForm] = useState<ValueForm>("Text");
+  const form = forms[chosen] === undefined ? "Text" : chosen;
+  const isEscaped = isBinary && form === "Text";
   const stored = useMemo(() => forms[form]?.() ?? "", [forms, form]);
   const text = edited ?? stored;
   useDraftGuard(text !== stored);
-  const isValid =
-    edited === undefined || (form === "Hex" ? parseHex(text) : form === "JSON" ? indented(text) : text) !== undefined;
+  const area = useRef<HTMLTextAreaElement>(null);
+  useLayoutEffect(() => {
+    const fit = (): void => fitToText(area.current);
+    fit();
+    addEventListener("resize", fit);
+    return () => removeEventListener("resize", fit);
+  }, [text]);
+  useEffect(() => {
+    if (toLoad === undefined || isOld) return;
+    setDraft({ base: latest, loaded: toLoad });
+    onLoaded();
+    area.current?.focus();
+  }, [toLoad]);
+  const isValid = edited === undefined || isValidIn(form, edited);
   const save = (): void => {
-    const value = form === "Hex" ? toBase64(parseHex(text) ?? new Uint8Array()) : encodeText(text);
+    const value = edited === undefined ? original : editedValue(form, edited, original);
     propose(
       { kind: "save", key: name, value, modRevision: found?.modRevision ?? 0, lease: found?.lease },
       onSaved,
@@ -93,12 +106,20 @@ function Editor({
       <textarea
         aria-label="Value"
         aria-invalid={!isValid}
-        rows={Math.max(4, Math.min(10, text.split("\n", 10).length + Math.floor(text.length / 60)))}
+        ref={area}
+        rows={4}
         spellcheck={false}
-        readOnly={isOld}
+        readOnly={isOld || isEscaped}
         value={text}
-        onInput={(event) => setDraft({ text: event.currentTarget.value, base: found })}
+        onInput={(event) => setDraft({ ...draft, text: event.currentTarget.value, base: found })}
       />
+      {isEscaped && <p class="quiet">This value is binary, and is shown with escapes.{isOld || " Edit it as Hex."}</p>}
+      {hasCrLf && form !== "Hex" && !isOld && <p class="quiet">This value has Windows line ends. Saving keeps them.</p>}
+      {draft?.loaded !== undefined && (
+        <p class="warn" role="status">
+          The editor has the value of revision {draft.loaded.revision}. It is not saved yet.
+        </p>
+      )}
       {found?.modRevision !== latest?.modRevision && (
         <p class="warn" role="status">
           This key was {latest === null ? "deleted" : "changed"} while you edited it. Reload discards your text.
@@ -109,7 +130,7 @@ function Editor({
           <button
             type="button"
             class="primary"
-            disabled={!isValid || (edited === undefined && found !== null)}
+            disabled={!isValid || (draft === undefined && found !== null)}
             onClick={save}
           >
             Save…
@@ -150,6 +171,12 @@ export function Value({
     setRound(round + 1);
     onChanged();
   };
+  const [toLoad, setToLoad] = useState<VersionRow>();
+  const load = (row: VersionRow): void => {
+    if (!mayDiscardDraft()) return;
+    setToLoad(row);
+    navigate(keysHref({ ...route, revision: 0 }));
+  };
   const actions = (
     <button type="button" onClick={() => mayDiscardDraft() && reload()}>
       Reload
@@ -171,6 +198,8 @@ export function Value({
               name={name}
               latest={one}
               isOld={revision > 0}
+              toLoad={toLoad}
+              onLoaded={() => setToLoad(undefined)}
               onSaved={reload}
               onDeleted={onChanged}
             />
@@ -178,7 +207,7 @@ export function Value({
         </Loaded>
       </Card>
       {hasQuorum && modRevision !== undefined && (
-        <Versions key={round} name={name} modRevision={modRevision} route={route} />
+        <Versions key={round} name={name} modRevision={modRevision} route={route} onLoad={load} />
       )}
     </>
   );

@@ -34,12 +34,14 @@ function Version({
   before,
   route,
   isNewest,
+  onLoad,
 }: {
   row: VersionRow;
   /** Undefined if the previous version is not available. */
   before: string | undefined;
   route: KeysRoute;
   isNewest: boolean;
+  onLoad: () => void;
 }): JSX.Element {
   const [chosen, setChosen] = useState<boolean>();
   const isOpen = chosen ?? isNewest;
@@ -70,7 +72,14 @@ function Version({
             <ValueDiff before={before} after={value} />
           )}
           {!authorship.isKnown && <p class="quiet">The author is unknown: {escaped(authorship.reason)}.</p>}
-          {change !== "deleted" && <a href={keysHref({ ...route, revision })}>Open the value at revision {revision}</a>}
+          {change !== "deleted" && (
+            <div class="row">
+              <button type="button" onClick={onLoad}>
+                Load into the editor
+              </button>
+              <a href={keysHref({ ...route, revision })}>Open the value at revision {revision}</a>
+            </div>
+          )}
         </div>
       )}
     </details>
@@ -81,10 +90,12 @@ export function Versions({
   name,
   modRevision,
   route,
+  onLoad,
 }: {
   name: string;
   modRevision: number;
   route: KeysRoute;
+  onLoad: (row: VersionRow) => void;
 }): JSX.Element {
   const [versions, scan] = useVersions(name, modRevision);
   return (
@@ -107,6 +118,7 @@ export function Versions({
                 before={row.change === "created" ? "" : rows[at + 1]?.value}
                 route={route}
                 isNewest={at === 0}
+                onLoad={() => onLoad(row)}
               />
             ))}
             {omitted > 0 && (
