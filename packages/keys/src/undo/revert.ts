@@ -75,7 +75,7 @@ async function deletedAgain(
       kv: { key, modRevision },
     } of events) {
       const one = byName.get(textOfBytes(key));
-      if (one?.before === undefined || modRevision <= one.before.modRevision) continue;
+      if (one?.before === undefined || modRevision <= one.before.modRevision || modRevision > last) continue;
       if (spanWith(spans, modRevision) === undefined) found.add(one);
     }
   };
