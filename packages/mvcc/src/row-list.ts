@@ -18,8 +18,9 @@ export const listedRowsMax = 16_384;
 export const listedRevisionsMax: number = 2 ** 22;
 const revisionScale = 2 ** 31;
 
-/** The work of finding an old revision of a key, compared with visiting an entry of the index. */
+/** The unit of work is a visit of an entry of the index. These find an old revision of a key, and read a row by its key. */
 const searchWork = 4;
+export const listedRowWork = 64;
 const workPerStep = 2048;
 
 /** The wanted rows of the revisions `[from, to)`. `collect` finds them in the key index, and then `step` reads them. */
@@ -35,7 +36,7 @@ export class RowList implements HistoryReader {
   #sorted: Float64Array | undefined;
   #next = 0;
   /** The visited entries and records of the index. */
-  work = 0;
+  #work = 0;
 
   constructor(store: () => MvccStore, wanted: WantedChanges, from: number, to: number) {
     invariant(to - from <= listedRevisionsMax, "a list of rows has too many revisions");
@@ -51,18 +52,23 @@ export class RowList implements HistoryReader {
     return this.#found.length;
   }
 
-  /** Searches a part of the index. `full`: the revisions have too many rows, so the list cannot be used. */
-  collect(): "working" | "complete" | "full" {
+  /**
+   * Searches a part of the index. The list cannot be used after `full`, which means too many rows, or after `costly`.
+   *
+   * @param workMax for the whole search together with the reading of its rows.
+   */
+  collect(workMax: number): "working" | "complete" | "full" | "costly" {
     const walk = this.#walk;
     walk.left = workPerStep;
     while (walk.next()) {
       walk.left -= this.#collectKey(walk.record);
       if (this.length > listedRowsMax) return "full";
+      if (this.length * listedRowWork > workMax) return "costly";
     }
-    this.work += workPerStep - walk.left;
+    this.#work += workPerStep - walk.left;
     if (walk.ended) return "complete";
     walk.pause();
-    return "working";
+    return this.#work + this.length * listedRowWork > workMax ? "costly" : "working";
   }
 
   /** Lists the rows of one key, newest first. Returns the work. */

@@ -1,6 +1,6 @@
 /** Watchers that start far in the past read only the rows of their range. */
 import { SeededRandom, utf8Encode as bytes } from "@quorate/base";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { seeds } from "../../../tests/support/scale.ts";
 import { createWatcher, everything, revisionsOf, TestClient, WatchWorld } from "./testing/watch-world.ts";
 
@@ -49,6 +49,14 @@ test("a range that was busy once does not read the later history of other keys",
   const { events, rows } = replay(world, prefix("config"));
   expect(events).toHaveLength(2000);
   expect(rows).toBeLessThan(4000);
+});
+
+test("a watch of most of the history scans it, and hardly searches the index", () => {
+  const world = new WatchWorld();
+  rewrite(world, 5000);
+  const searches = vi.spyOn(world.store.index, "at");
+  expect(replay(world, prefix("hot")).events).toHaveLength(5000);
+  expect(searches.mock.calls.length).toBeLessThan(100);
 });
 
 test("a watch gets a revision with more rows than a list from the index can have", () => {
