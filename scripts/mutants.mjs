@@ -9,16 +9,11 @@
 //
 // A checker runs until it has found the mutant a few times, to show how often it finds it. If it finds nothing, it uses
 // all its seeds. If another checker has already found the mutant, it uses at most a tenth of them.
-//
-// With --draw or --survivors, the mutants are drawn by a seed instead. scripts/mutants/main.ts has these options.
-//
-//   npm run mutants -- --draw 200 --seed 1
 import { spawn } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { bundle } from "./lib/bundle.mjs";
 import { planted, runTests } from "./lib/planted.mjs";
-import { becomeProgram } from "./lib/program.mjs";
 import { fail, parseArgs, root, since } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
@@ -148,12 +143,6 @@ async function runChecker(name, mutant, effort) {
     rmSync(program, { force: true });
     rmSync(`${program}.map`, { force: true });
   }
-}
-
-if (process.argv.some((arg) => /^--(draw|survivors)(=|$)/.test(arg))) {
-  if (!(await setup())) process.exit(1);
-  await becomeProgram("scripts/mutants/main.ts", [root, ...process.argv.slice(2)]);
-  process.exit();
 }
 
 const { options } = parseArgs(process.argv.slice(2), ["only", "checker", "effort", "jobs"], ["first"]);

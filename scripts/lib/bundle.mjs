@@ -85,7 +85,7 @@ const common = {
  */
 export async function bundle(entry, outfile, plugins = []) {
   // These CommonJS libraries do not work in an ES module, and only tests and scripts use them.
-  const external = ["@grpc/grpc-js", "@stryker-mutator/instrumenter", "typescript", "vitest", ...wsAddons];
+  const external = ["@grpc/grpc-js", "typescript", "vitest", ...wsAddons];
   const { outputFiles } = await esbuild({
     ...common,
     entryPoints: [entry],
