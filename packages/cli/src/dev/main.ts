@@ -1,6 +1,6 @@
 /** `quorate dev` runs a cluster of three members on this machine. Its data stays in a directory. */
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { resolve } from "node:path";
 import { devTokenPrefix } from "@quorate/api";
@@ -9,6 +9,7 @@ import { Client, grpcConnect } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import { sizeOf, systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
+import { createDevFolder } from "./folder.ts";
 import { DevMembers } from "./members.ts";
 import { clientUrl, type DevMember, type DevPlan, devEndpoints, makeDevPlan, memberArgs, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
@@ -59,7 +60,7 @@ async function loadPlan(folder: string): Promise<{ readonly plan: DevPlan; reado
   const path = `${folder}/cluster.json`;
   try {
     if (existsSync(path)) return { plan: parsePlan(readFileSync(path, "utf8"), path), isNew: false };
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    createDevFolder(folder);
     const plan = await makeDevPlan(`${devTokenPrefix}${randomBytes(4).toString("hex")}`, isFree);
     writeFileSync(`${path}.new`, `${JSON.stringify(plan, undefined, 2)}\n`, { mode: 0o600 });
     renameSync(`${path}.new`, path);
