@@ -5,6 +5,8 @@ ARG BASE=node:24-slim
 FROM $BASE AS build
 WORKDIR /source
 COPY . .
+# For --version: --build-arg SOURCE_COMMIT=$(git rev-parse HEAD)
+ARG SOURCE_COMMIT
 # The script `prepare` would also compile type declarations, which an image does not need.
 RUN npm run setup && npm pkg delete scripts.prepare && npm pack && \
     npm install --global --prefix /opt/quorate ./quorate-*.tgz

@@ -1,5 +1,15 @@
 // Bundles programs with esbuild.
-import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, unlinkSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { licensesOf } from "./licenses.mjs";
@@ -55,7 +65,22 @@ const consolePage = (inputs) => ({
   },
 });
 
+/** @returns {string} the commit of the source, with `-dirty` after changes of the product. Empty if it is unknown. */
+function sourceCommit() {
+  // Without this check, git would answer for a repository around the source.
+  if (!existsSync(join(root, ".git"))) {
+    const given =
+      process.env["SOURCE_COMMIT"] || readFileSync(join(root, "scripts/packing/exported-commit.txt"), "utf8");
+    return /^[\da-f]{7,12}/.exec(given)?.[0] ?? "";
+  }
+  const git = (...args) =>
+    spawnSync("git", ["--no-optional-locks", ...args], { cwd: root, encoding: "utf8" }).stdout ?? "";
+  const commit = git("rev-parse", "--verify", "HEAD").slice(0, 12);
+  return commit && git("status", "--porcelain", "packages", "scripts", "deploy") ? `${commit}-dirty` : commit;
+}
+
 const common = {
+  define: { SOURCE_COMMIT: JSON.stringify(sourceCommit()) },
   absWorkingDir: root,
   bundle: true,
   write: false,
@@ -164,7 +189,7 @@ const clusterKey = nextToBundle(/^@quorate\/platform\/cluster-key$/, "./cluster-
 export async function bundleLibraries(entries, outdir, format) {
   const outExtension = { ".js": format === "esm" ? ".mjs" : ".cjs" };
   const options = { ...common, entryPoints: entries, outdir, format, outExtension, sourcemap: false };
-  const define = format === "cjs" ? { "import.meta.filename": "__filename" } : {};
+  const define = format === "cjs" ? { ...common.define, "import.meta.filename": "__filename" } : common.define;
   (await esbuild({ ...options, define, plugins: [threadSource] })).outputFiles.forEach(replace);
 }
 

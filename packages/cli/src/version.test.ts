@@ -15,7 +15,7 @@ test.each([
   ["quoratectl", "etcdctl"],
   ["quorateutl", "etcdutl"],
 ])("%s prints the lines of %s and then Quorate's version, for version and for --version", async (program, tool) => {
-  const out = `${tool} version: ${etcdVersion}\nAPI version: ${etcdVersionLine}\nQuorate version: ${quorateVersion}\n`;
+  const out = `${tool} version: ${etcdVersion}\nAPI version: ${etcdVersionLine}\nQuorate version: ${quorateVersion}\nGit SHA: Not provided\n`;
   for (const args of [["version"], ["--version"], ["-w", "simple", "--version"]])
     expect(await run(program, ...args)).toEqual({ code: 0, out, err: "" });
 });

@@ -1,6 +1,6 @@
 /** quoratectl has the commands of etcdctl v3. */
 import { hideSecret } from "@quorate/base";
-import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/version";
+import { toolVersionText } from "@quorate/server/version";
 import { backupCommands } from "../backup/commands.ts";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
@@ -38,7 +38,7 @@ const version: CtlCommand = {
   help: "Prints the version",
   options: [],
   async run(c) {
-    c.io.out(`etcdctl version: ${etcdVersion}\nAPI version: ${etcdVersionLine}\nQuorate version: ${quorateVersion}\n`);
+    c.io.out(toolVersionText("etcdctl"));
     return Exit.success;
   },
 };

@@ -1,6 +1,6 @@
 /** quorateutl works on the files of a stopped member. */
 import type { Disk } from "@quorate/base";
-import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/version";
+import { toolVersionText } from "@quorate/server/version";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
 import { withPipedArgument } from "../piped-database.ts";
@@ -18,7 +18,7 @@ const version: UtlCommand = {
   help: "Prints the version",
   options: [],
   async run(c) {
-    c.io.out(`etcdutl version: ${etcdVersion}\nAPI version: ${etcdVersionLine}\nQuorate version: ${quorateVersion}\n`);
+    c.io.out(toolVersionText("etcdutl"));
     return Exit.success;
   },
 };

@@ -9,6 +9,16 @@ export const etcdVersionLine = "3.6";
 /** The version of Quorate. */
 export const quorateVersion = "0.4.0";
 
+/** The build replaces this name by a text. */
+declare const SOURCE_COMMIT: string | undefined;
+
+/** The commit from which this program was built, or etcd's words for an unknown one. */
+export const quorateCommit: string = (typeof SOURCE_COMMIT === "string" && SOURCE_COMMIT) || "Not provided";
+
+/** Returns the text of `version` for quoratectl or quorateutl. */
+export const toolVersionText = (tool: "etcdctl" | "etcdutl"): string =>
+  `${tool} version: ${etcdVersion}\nAPI version: ${etcdVersionLine}\nQuorate version: ${quorateVersion}\nGit SHA: ${quorateCommit}\n`;
+
 /** Returns the text of `--version`: etcd's lines first, because tools parse them, then Quorate's. */
 export function versionText(runtime: {
   readonly nodeVersion: string;
@@ -18,7 +28,7 @@ export function versionText(runtime: {
   const arch = runtime.arch === "x64" ? "amd64" : runtime.arch;
   return [
     `etcd Version: ${etcdVersion}`,
-    "Git SHA: Not provided",
+    `Git SHA: ${quorateCommit}`,
     `Go Version: none (Node ${runtime.nodeVersion})`,
     `Go OS/Arch: ${runtime.platform}/${arch}`,
     `Quorate Version: ${quorateVersion}`,
