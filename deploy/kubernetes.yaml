@@ -1,5 +1,6 @@
 # Three members without TLS: kubectl apply -f deploy/kubernetes.yaml
 # Build the image with deploy/Dockerfile first. Clients connect to quorate-client:2379.
+# Each member needs a worker node. For a smaller cluster, replace DoNotSchedule by ScheduleAnyway.
 # `replicas` alone changes no members: to scale, move to the Helm chart (docs/kubernetes.md).
 apiVersion: v1
 kind: Service

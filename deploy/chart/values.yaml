@@ -13,7 +13,7 @@ commonLabels: {}
 commonAnnotations: {}
 
 image:
-  # Build it with deploy/Dockerfile.
+  # An image of deploy/Dockerfile.
   repository: quorate
   # Default: the version of the chart.
   tag: ""
@@ -98,6 +98,7 @@ minReadySeconds: 10
 # The code from a refused upgrade. It allows this one upgrade, although its restarts may take the quorum.
 forceRestart: ""
 # What the scheduler does if it cannot spread the members evenly: DoNotSchedule or ScheduleAnyway.
+# With nodes: DoNotSchedule, each member needs a worker node, because a tainted control plane counts as an empty node.
 spread:
   nodes: DoNotSchedule
   zones: ScheduleAnyway

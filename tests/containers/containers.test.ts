@@ -10,7 +10,7 @@ import { ownBinary, type Program, realBinary, Scope, waitFor } from "../support/
 import { scaled } from "../support/scale.ts";
 import { firstChart, installAsSubchart, leaveBitnami, syncRestoredNamespace, upgradeFirstChart } from "./arrivals.ts";
 import { commandsOf, patient, read, refusalOf } from "./commands.ts";
-import { cacheNames, startKubernetes } from "./control-plane.ts";
+import { cacheNames, plainNode, startKubernetes } from "./control-plane.ts";
 import { allowsContainers, Host } from "./host.ts";
 import { buildImage } from "./image.ts";
 import { expectNamespaceUndone } from "./namespace-undo.ts";
@@ -175,10 +175,32 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
   // It would also bring back the objects that other tests delete meanwhile.
   test("undo brings a deleted namespace back, and the controllers keep it", inTurn, () => expectNamespaceUndone(host));
 
+  test(
+    "on two workers next to a tainted node, the advice of the waiting job brings up the cluster",
+    inTurn,
+    withLogs(installOnTwoWorkers),
+  );
+
   // Both wait for most of their time.
   describe.concurrent("next to the story", separateTests);
   describe.concurrent("in one story", story);
 });
+
+async function installOnTwoWorkers(): Promise<void> {
+  const taint = `kubectl taint nodes c ${plainNode} node-role.kubernetes.io/control-plane:NoSchedule`;
+  const pending = "pods -l app.kubernetes.io/name=small-quorate --field-selector spec.nodeName=";
+  try {
+    await host.run(`${taint}; helm install small deploy/chart --set minReadySeconds=0`);
+    const advice = await waitFor("the advice", () => host.run("grep -h worker ~/logs/small-quorate-init*"), patient);
+    expect(await host.run(`kubectl get ${pending} -o yaml`)).toContain("topology spread constraints");
+    await host.run(`helm upgrade small deploy/chart --reset-then-reuse-values ${/--set [\w.=]+/.exec(advice)[0]}`);
+    await host.run(`kubectl delete ${pending}; kubectl rollout status statefulset/small-quorate --timeout=5m`);
+    const put = "podman exec small-quorate-0 quoratectl put k v";
+    expect(await waitFor("a put", () => host.run(put), patient)).toBe("OK\n");
+  } finally {
+    await host.run(`${taint}-; helm uninstall small --wait`);
+  }
+}
 
 function separateTests(): void {
   test(

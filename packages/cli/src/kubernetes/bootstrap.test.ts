@@ -1,7 +1,7 @@
 /** The record changes after the job's first look at it. The machine is a real one. */
 import { findCluster } from "@quorate/member";
 import { afterEach, expect, test } from "vitest";
-import { Scope, ServerCluster } from "../../../../tests/support/index.ts";
+import { freePort, Scope, ServerCluster } from "../../../../tests/support/index.ts";
 import { string } from "../ctl/options.ts";
 import { accessOptions, contextOf } from "../lifecycle/context.ts";
 import { initSubcommand, runInit } from "../lifecycle/init.ts";
@@ -43,6 +43,15 @@ test("chart: a job that is withdrawn during its init bootstraps nothing, and a l
   stored.data = { wanted: requestText(request) };
   await run();
   expect(stored.data.clusterId).toBe((await findCluster(c.ports, 60_000)).toString(16));
+});
+
+test("chart: a job names the value for smaller clusters while it waits for a pod", async () => {
+  const io = new FakeIo();
+  const options = new Options([...accessOptions, ...initSubcommand.options]);
+  parseOptions([`--peers=127.0.0.1:${await freePort()}`, "--insecure", "--timeout=100ms"], options);
+  const waiting = bootstrapOnce({ name: "q", marks: {}, io }, await contextOf(io, options), request);
+  expect(io.output.toString()).toMatch(/Each member needs a worker.*--set spread.nodes=ScheduleAnyway/);
+  await expect(waiting).rejects.toThrow("no answer");
 });
 
 test("chart: a job that loses against another one keeps the source of the winner", patient, async () => {

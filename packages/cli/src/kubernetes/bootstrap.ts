@@ -15,6 +15,10 @@ import {
   requestText,
 } from "./verdicts.ts";
 
+const pendingAdvice =
+  "If one stays Pending, `kubectl describe pods` says why. Each member needs a worker node of its own. " +
+  "For a smaller cluster, upgrade with --set spread.nodes=ScheduleAnyway, and delete the Pending pods.";
+
 const clusterExists = (): CommandError =>
   refused(
     "init.from or init.replaces asks for a new cluster, but the pods have one",
@@ -71,6 +75,7 @@ export async function bootstrapOnce(release: Release, c: LifecycleContext, reque
     c.io.out(`Cluster ${clusterId} exists already. Nothing was bootstrapped or restored.\n`);
     await recordBootstrap(release, { ...next, replicas: record.replicas ?? replicas });
   };
+  c.io.out(`Waiting for the pods of the members. ${pendingAdvice}\n`);
   const existing = await findCluster(c.ports, c.options.number("timeout"));
   if (existing !== undefined) return await recordExisting(hexId(existing));
   await allowingRecord(release, c, request);
