@@ -2,10 +2,22 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { blocksOf, documentedSettings } from "../e2e/support/machines.ts";
+import { blocksOf, documentedSettings, read } from "../e2e/support/machines.ts";
 import { realBinary, repositoryRoot, Scope } from "../support/index.ts";
 import { allowsContainers } from "./host.ts";
-import { bootSystemd, type Shell } from "./systemd.ts";
+import {
+  bootSystemd,
+  follows,
+  forOneMember,
+  logs,
+  member,
+  restart,
+  serves,
+  type Shell,
+  until,
+  waits,
+  write,
+} from "./systemd.ts";
 
 const canRun = allowsContainers && ["podman", "systemctl"].every((name) => realBinary(name) !== undefined);
 const timeout = 300_000;
@@ -13,18 +25,7 @@ const scope = new Scope();
 let shell: Shell;
 
 const earlier = (name: string): string => readFileSync(join(repositoryRoot, "tests/releases", name), "utf8");
-/** Runs lines of the manual for a cluster that has only m1. */
-const run = (...lines: string[]): Promise<string> =>
-  shell(lines.join("\n").replaceAll(/,(m\d=http:\/\/)?10\.0\.0\.[23](:\d+)?/g, ""));
-const write = (path: string, text: string): string => `cat > ${path} <<'END'\n${text}\nEND`;
-const until = (command: string): string => `timeout 120 sh -c 'until ${command}; do sleep 0.2; done'`;
-const logs = (unit: string, text: string): string => until(`grep -q "${text}" /var/${unit}.log`);
-const restart = (unit: string, text: string): string =>
-  `systemctl stop ${unit}; : > /var/${unit}.log; systemctl start ${unit}; ${logs(unit, text)}`;
-const serves = "ready to serve client";
-const waits = "waits for its cluster";
-const follows = "following the cluster";
-const member = (settings: string): string => write("/etc/quorate/member.env", settings);
+const run = (...lines: string[]): Promise<string> => shell(forOneMember(lines));
 
 describe.skipIf(!canRun)("under systemd", { timeout }, () => {
   beforeAll(async () => {
@@ -129,5 +130,77 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     );
     expect(await run(`find "${path}" /var/lib/quorate -mindepth 1`)).toBe("");
     expect(await run(`touch /run/${name}`, logs("quorate", serves), `stat -fc %T "${path}/m1"`)).toBe("tmpfs\n");
+  });
+
+  const dropIn = /`(ExecStartPre=.*?)`/.exec(read("systemd.md"))[1];
+
+  test.each([
+    ["quorate", "/var/lib/quorate", member("ETCD_DATA_DIR=/var/lib/quorate/m1"), "mode=755", serves],
+    [
+      "quorate",
+      "/srv/data",
+      `${member("ETCD_CONFIG_FILE=/etc/m1.yaml")}\necho data-dir: /srv/data/m1 > /etc/m1.yaml
+      mkdir quorate.service.d; ${write("quorate.service.d/own.conf", `[Service]\n${dropIn}`)}`,
+      "uid=900",
+      serves,
+    ],
+    [
+      "quorate-backup",
+      "/srv/backup",
+      `${member("ETCD_DATA_DIR=/var/lib/quorate/m1")}\nsystemctl start quorate
+      echo BACKUP_TARGET=/srv/backup > /etc/quorate/backup.env`,
+      "uid=900",
+      follows,
+    ],
+  ])("%s starts by itself after systemd has given up the disk of %s", async (unit, path, settings, options, line) => {
+    const mount = `${path.slice(1).replaceAll("/", "-")}.mount`;
+    await run(
+      `cd /etc/systemd/system; rm -f /run/disk; install -d -o quorate ${path}`,
+      write("disk.service", "[Service]\nType=oneshot\nExecStart=test -e /run/disk"),
+      write(
+        mount,
+        `[Unit]\nRequires=disk.service\nAfter=disk.service\n[Mount]\nWhat=tmpfs\nType=tmpfs\nOptions=${options}`,
+      ),
+      settings,
+      "systemctl daemon-reload",
+    );
+    await expect(run(`systemctl start ${unit}`)).rejects.toThrow("failed");
+    expect(await run(`ls -A ${path}`)).toBe("");
+    expect(await run("touch /run/disk", logs(unit, line), `stat -fc %T ${path}; stat -c %U ${path}`)).toBe(
+      "tmpfs\nquorate\n",
+    );
+    await run(`systemctl stop ${unit}; systemctl stop ${mount}; rm /etc/systemd/system/${mount}`);
+  });
+
+  test("a member returns after SIGHUP, and gets a folder back that root has restored", async () => {
+    await run(member("ETCD_DATA_DIR=/var/lib/quorate/m1"), restart("quorate", serves));
+    await run(": > /var/quorate.log; systemctl kill --signal=HUP quorate", logs("quorate", serves));
+    await run(
+      "systemctl stop quorate; chown -R root: /var/lib/quorate; chmod 755 /var/lib/quorate",
+      restart("quorate", serves),
+    );
+    expect(await run("stat -c '%U %G %a' /var/lib/quorate")).toBe("quorate quorate 700\n");
+  });
+
+  test("the member's unit stays off after exit code 80", async () => {
+    await run(
+      member(""),
+      "cd /etc/systemd/system; mkdir quorate.service.d",
+      write("quorate.service.d/own.conf", "[Service]\nExecStart=\nExecStart=sh -c 'exit 80'"),
+      "systemctl daemon-reload; systemctl start quorate",
+      until("systemctl is-failed quorate"),
+    );
+    expect(await run("systemctl show -P ExecMainStatus quorate; systemctl show -P NRestarts quorate")).toBe("80\n0\n");
+  });
+
+  test.each([
+    ["quorate", "member.env", "QUORATE_CLUSTER_KEY", "quorateutl cluster-key new"],
+    ["quorate-backup", "backup.env", "BACKUP_TARGET", "mkdir"],
+    ["quorate-backup", "backup.env", "ETCDCTL_CREDENTIALS", "mkdir -m 700"],
+  ])("the start of %s fails if %s has a %s of root, and its log has the remedy", async (unit, file, name, create) => {
+    await run(`${create} /var/${name}; echo ${name}=/var/${name} > /etc/quorate/${file}`);
+    await expect(run(`systemctl start ${unit}`)).rejects.toThrow("journalctl");
+    const [, remedy] = /run: (.*)/.exec(await run(`cat /var/${unit}.log`));
+    await run(remedy, `systemctl restart ${unit}`);
   });
 });
