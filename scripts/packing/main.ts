@@ -5,10 +5,14 @@ import { clientReadme } from "./client-readme.ts";
 import { writeDeclarations } from "./declarations.ts";
 import { removeGlobalLink } from "./global-link.ts";
 
+/** Both packages contain the client. */
+function declareClient(root: string): void {
+  const entries = ["index", "protocol", "testing/index"].map((name) => join(root, `packages/client/src/${name}.ts`));
+  writeDeclarations(entries, join(root, "packages"), join(root, "packages/client/dist/types"));
+}
+
 function completeClient(root: string): void {
   const client = join(root, "packages/client");
-  const entries = ["index", "protocol", "testing/index"].map((name) => join(client, `src/${name}.ts`));
-  writeDeclarations(entries, join(root, "packages"), join(client, "dist/types"));
   for (const name of ["LICENSE", "NOTICE"]) copyFileSync(join(root, name), join(client, name));
   writeFileSync(join(client, "README.md"), clientReadme(readFileSync(join(root, "docs/client.md"), "utf8")));
 }
@@ -20,5 +24,6 @@ function completeServer(root: string): void {
 }
 
 const [root = ".", which] = process.argv.slice(2);
+declareClient(root);
 if (which === "client") completeClient(root);
 else completeServer(root);

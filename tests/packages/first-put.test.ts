@@ -21,5 +21,6 @@ test("the installed packages start a cluster, and the client reads a put of quor
     const etcd = connect({ endpoints: ["${endpoint}"] });
     console.log((await etcd.keyspace("").get("greeting")).value);
     await etcd.close();`;
-  expect(await run(project, process.execPath, "--input-type=module", "-e", program)).toBe("hello\n");
+  for (const text of [program, program.replace("@quorate/", "quorate/")])
+    expect(await run(project, process.execPath, "--input-type=module", "-e", text)).toBe("hello\n");
 });

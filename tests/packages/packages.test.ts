@@ -296,13 +296,46 @@ describe("a project with nothing else", () => {
     expect(await run(bare, process.execPath, bin("quorate"), "--version")).toContain(`Quorate Version: ${version}`);
   });
 
-  test("an installation from git has the same files as the packed package", { timeout: timeoutMs }, async () => {
+  test("an installation from git has the files of the packed package, and a client with types", {
+    timeout: timeoutMs,
+  }, async () => {
     const other = newProject(scope);
     await run(other, "npm", "install", `git+${pathToFileURL(packed.clone).href}`);
     expect(filesIn(join(other, "node_modules/quorate"))).toEqual(filesIn(join(bare, "node_modules/quorate")));
     expect(
       await run(other, join(other, "node_modules/.bin/quoratectl"), `--endpoints=${endpoint}`, "put", "a", "b"),
     ).toBe("OK\n");
+
+    const withOnePackage = (name, text) => (
+      writeFileSync(join(other, name), text.replaceAll("@quorate/", "quorate/")), name
+    );
+    for (const [name, head] of [
+      ["program.mjs", imports.esm],
+      ["program.cjs", imports.cjs],
+    ]) {
+      const text = `${head} ${await story()} story().then(() => console.log("done"));`;
+      // Jest cannot require an ES module either.
+      expect(await run(other, process.execPath, "--no-experimental-require-module", withOnePackage(name, text))).toBe(
+        "done\n",
+      );
+    }
+    const tsc = [
+      join(project, "node_modules/typescript/bin/tsc"),
+      "--strict",
+      "--noEmit",
+      "--target",
+      "es2020",
+      "--module",
+    ];
+    await run(
+      other,
+      process.execPath,
+      ...tsc,
+      "node16",
+      withOnePackage("a.mts", typed),
+      withOnePackage("b.cts", typed),
+    );
+    await run(other, process.execPath, ...tsc, "commonjs", withOnePackage("c.ts", typed));
   });
 
   test("a global installation from git has working commands", { timeout: timeoutMs }, async () => {
