@@ -48,10 +48,10 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     });
     const archive = (await run(root, process.execPath, outfile, repositoryRoot, root)).trim();
     for (const folder of ["dev", "etc", "tmp", "usr/local/bin"]) mkdirSync(join(root, folder), { recursive: true });
-    const install = firstBlock("docs/install.md", "On servers without Node").replaceAll(
-      /quorate-\S+\.tar\.gz/g,
-      basename(archive),
-    );
+    // The other lines prepare for systemd, and run in tests/containers.
+    const install = /^sha256sum.*?^ln [^\n]*/ms
+      .exec(firstBlock("docs/install.md", "On servers without Node"))[0]
+      .replaceAll(/quorate-\S+\.tar\.gz/g, basename(archive));
     await run(root, "sh", "-ec", install.replaceAll(" /", " ./").replace("ln -sf", "ln -sfr"));
     const tools = ["/bin/sh", "/bin/readlink"];
     const libraries = execFileSync("ldd", [process.execPath, ...tools], { encoding: "utf8" }).match(/\/\S+(?= \()/g);

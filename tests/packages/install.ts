@@ -26,7 +26,8 @@ export interface Packed {
   readonly archives: readonly string[];
 }
 
-export async function pack(scope: Scope): Promise<Packed> {
+/** Returns a new repository with the present files as its only commit. */
+export async function copyRepository(scope: Scope): Promise<string> {
   const clone = scope.dir("clone");
   const listed = await run(repositoryRoot, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard");
   for (const file of listed.split("\0").filter((name) => name !== "" && existsSync(join(repositoryRoot, name)))) {
@@ -36,6 +37,11 @@ export async function pack(scope: Scope): Promise<Packed> {
   await run(clone, "git", "config", "core.compression", "0");
   await run(clone, "git", "add", "-A");
   await run(clone, "git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "commit", "-qm", "copy");
+  return clone;
+}
+
+export async function pack(scope: Scope): Promise<Packed> {
+  const clone = await copyRepository(scope);
   // The copy has no node_modules yet.
   const packed = [await run(clone, "npm", "pack", "-w", "@quorate/client"), await run(clone, "npm", "pack")];
   return { clone, archives: packed.map((name) => join(clone, name.trim())) };
