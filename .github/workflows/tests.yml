@@ -2,6 +2,8 @@ name: tests
 
 on:
   push:
+    branches: ["**"]
+  workflow_call: # For a tag, release.yml calls the gate.
   schedule:
     - cron: "17 2 * * *"
 
@@ -29,3 +31,21 @@ jobs:
         run: .ci/run
       - if: github.event_name == 'schedule'
         run: .ci/install && npm run test:long
+
+  other-systems:
+    # The archives and images of a release are for Linux.
+    if: github.ref_type != 'tag'
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      # With CI=true, a test that needs Linux would fail instead of skipping itself.
+      - run: CI=false npm test
+        shell: bash
