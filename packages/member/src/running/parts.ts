@@ -127,9 +127,9 @@ export class MemberParts implements LoopParts {
     this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);
     const log = new LeaderLog(context, this.applier, this.requests);
     this.driver = new OperationDriver(context, log, this.readiness, this.leadership);
-    const { driver, readiness, replacement, snapshots } = this;
+    const { driver, leadership, readiness, replacement, snapshots } = this;
     const decisions = new Decisions(context, { driver, log, readiness, snapshots });
-    this.operations = new MemberOperations(context, { driver, log, decisions }, this.requests);
+    this.operations = new MemberOperations(context, { driver, log, decisions, leadership }, this.requests);
     this.policy = new Policy(context, { driver, readiness, decisions, replacement, requests: this.requests });
     this.voteWait = new VoteWait(context, this.policy);
     this.settings = new ClusterSettings(context, this.requests, this.leadership);
@@ -145,7 +145,7 @@ export class MemberParts implements LoopParts {
     );
     this.space = new SpaceKeeper(context, ports, this.requests);
     this.lessor = new Lessor(context, this.requests);
-    this.leases = new LeaseRequests(context, this.lessor, this.requests);
+    this.leases = new LeaseRequests(context, this.lessor, this.requests, this.leadership);
     this.peers = new PeerUpdater(context);
     this.addressChange = new AddressChange(context, this.changeRequests, this.peers);
     const onStop = (reason: SelfStop): void => listener.onSelfStop(reason);

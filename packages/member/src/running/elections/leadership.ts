@@ -42,6 +42,22 @@ export class Leadership {
     return () => this.#waiters.delete(waiter);
   }
 
+  /**
+   * Waits for an answer of the current leader. A machine without power closes no connection, so the question would
+   * otherwise take its whole timeout, long after the election.
+   *
+   * @returns undefined as soon as the leader changes. The request may have had its effect.
+   */
+  untilChange<T>(answer: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const stop = this.watch(() => {
+        stop();
+        this.#context.scheduler.waiters.start(() => resolve(undefined));
+      });
+      answer.finally(stop).then(resolve, reject);
+    });
+  }
+
   /** Resolves when there is a leader. */
   whenLeaderKnown(): Promise<void> {
     if (this.#context.lead !== noMember) return Promise.resolve();

@@ -24,6 +24,7 @@ import {
 import { keyWork } from "@quorate/mvcc";
 import type { MemberRecord, StateMachine } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import type { Leadership } from "../elections/leadership.ts";
 import { lacksLeases, leasePaths } from "../../asking/lease-paths.ts";
 import { decodeTimeToLive, encodeTimeToLive, type LeaseTimeToLive, unknownLease } from "./lease-time-to-live.ts";
 import type { Lessor } from "./lessor.ts";
@@ -73,6 +74,7 @@ export class LeaseRequests {
   readonly #context: MemberContext;
   readonly #lessor: Lessor;
   readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
+  readonly #leadership: Pick<Leadership, "untilChange">;
   readonly #retries: Retries;
   readonly #batches: RenewalBatches;
   /** Number of lists of keys that other members wait for. */
@@ -86,13 +88,19 @@ export class LeaseRequests {
   readonly #keys: SharedRuns<readonly Uint8Array[]>;
   readonly #leases: SharedRuns<readonly Uint8Array[]>;
 
-  constructor(context: MemberContext, lessor: Lessor, requests: Pick<Requests, "isServing" | "whenLinearizable">) {
+  constructor(
+    context: MemberContext,
+    lessor: Lessor,
+    requests: Pick<Requests, "isServing" | "whenLinearizable">,
+    leadership: Pick<Leadership, "untilChange">,
+  ) {
     this.#context = context;
     this.#lessor = lessor;
     this.#requests = requests;
+    this.#leadership = leadership;
     const canSucceed = (): boolean => context.lead !== noMember || lessor.isPrimary || !requests.isServing;
     this.#retries = new Retries(context.scheduler, canSucceed);
-    this.#batches = new RenewalBatches(context);
+    this.#batches = new RenewalBatches(context, leadership);
     this.#keys = new SharedRuns(context.scheduler);
     this.#leases = new SharedRuns(context.scheduler);
   }
@@ -193,7 +201,8 @@ export class LeaseRequests {
       const leader = this.#context.membership.get(this.#context.lead);
       if (leader !== undefined && leader.id !== this.#context.localId) {
         const leftMs = Math.max(1, endMs - clock.nowMs());
-        const answer = await directory.lease(leader.peerUrls, path, request, leftMs).catch(() => undefined);
+        const asked = directory.lease(leader.peerUrls, path, request, leftMs);
+        const answer = await this.#leadership.untilChange(asked).catch(() => undefined);
         if (answer?.status === 200 && typeof answer.body !== "string") return read(answer.body);
         // A client that heard "unknown lease" would give up a lease that still has its keys.
         if (answer !== undefined && lacksLeases(answer)) {

@@ -14,6 +14,7 @@ import type { MemberRecord } from "@quorate/state";
 import { leasePaths } from "../../asking/lease-paths.ts";
 import type { LeaseAnswer } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
+import type { Leadership } from "../elections/leadership.ts";
 import type { Lessor } from "./lessor.ts";
 
 const renewalsMax = 128;
@@ -29,11 +30,13 @@ interface Renewal {
 /** The follower's side. */
 export class RenewalBatches {
   readonly #context: MemberContext;
+  readonly #leadership: Pick<Leadership, "untilChange">;
   readonly #waiting: Renewal[] = [];
   #unsupported: { readonly leader: MemberId; readonly untilMs: number } | undefined;
 
-  constructor(context: MemberContext) {
+  constructor(context: MemberContext, leadership: Pick<Leadership, "untilChange">) {
     this.#context = context;
+    this.#leadership = leadership;
   }
 
   /** @returns the time of the renewed lease in seconds, or 0 if the caller must renew it separately. */
@@ -66,9 +69,8 @@ export class RenewalBatches {
     const { clock, directory, options } = this.#context;
     const leader = this.#leader;
     if (leader === undefined || ids.length === 1) return [];
-    const answer = await directory
-      .lease(leader.peerUrls, leasePaths.renewBatch, encode(ids), options.electionMs)
-      .catch(() => undefined);
+    const asked = directory.lease(leader.peerUrls, leasePaths.renewBatch, encode(ids), options.electionMs);
+    const answer = await this.#leadership.untilChange(asked).catch(() => undefined);
     if (answer?.status === 404) this.#unsupported = { leader: leader.id, untilMs: clock.nowMs() + unsupportedMs };
     if (answer?.status !== 200 || typeof answer.body === "string") return [];
     return answer.body.length === ids.length * fieldBytes ? decode(answer.body) : [];

@@ -50,7 +50,7 @@ export class MembershipChanges {
   readonly #queue: ChangeQueue;
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "whenLinearizable">;
-  readonly #leadership: Pick<Leadership, "moveFrom">;
+  readonly #leadership: Pick<Leadership, "moveFrom" | "untilChange">;
   readonly #log: LogLimit;
   /** Number of requests that wait for other members outside the queue. */
   #waiting = 0;
@@ -59,7 +59,7 @@ export class MembershipChanges {
     context: MemberContext,
     queue: ChangeQueue,
     requests: Pick<Requests, "whenLinearizable">,
-    leadership: Pick<Leadership, "moveFrom">,
+    leadership: Pick<Leadership, "moveFrom" | "untilChange">,
   ) {
     this.#leadership = leadership;
     this.#context = context;
@@ -266,8 +266,14 @@ export class MembershipChanges {
 
   async #promote(id: MemberId, signal: ChangeSignal | undefined): Promise<void> {
     const deadlineMs = this.#context.clock.nowMs() + this.#context.requestTimeoutMs;
-    for (;;) {
+    const wasLearner = this.#context.membership.get(id)?.isLearner === true;
+    for (let isInDoubt = false; ; ) {
       this.#queue.checkWanted(signal);
+      // The last leader may have made the change without answering. Only a current list of members tells.
+      if (isInDoubt && wasLearner && this.#context.membership.get(this.#context.lead) !== undefined) {
+        await this.#requests.whenLinearizable().catch(() => undefined);
+        if (this.#context.membership.get(id)?.isLearner === false) return;
+      }
       const lead = this.#context.lead;
       if (lead === this.#context.localId) return await this.promoteAsLeader(id, signal);
       const leader = this.#context.membership.get(lead);
@@ -276,6 +282,7 @@ export class MembershipChanges {
         if (this.#context.storage.machine.auth.isEnabled && signal?.token === undefined) throw new KvError("notLeader");
         const outcome = await this.#forwardPromotion(leader, id, deadlineMs, signal?.token);
         if (outcome === "promoted") return;
+        isInDoubt = true;
       }
       if (this.#context.clock.nowMs() >= deadlineMs) throw new KvError(leader === undefined ? "noLeader" : "timeout");
       await this.#pause(100, signal);
@@ -342,13 +349,14 @@ export class MembershipChanges {
     const context = this.#context;
     const leftMs = Math.max(1, deadlineMs - context.clock.nowMs());
     const wasPending = isPendingVoter(context.storage.machine, id);
-    let answer: { readonly status: number; readonly body: string };
+    let answer: { readonly status: number; readonly body: string } | undefined;
     try {
-      answer = await context.directory.promote(leader.peerUrls, id, leftMs, token);
+      answer = await this.#leadership.untilChange(context.directory.promote(leader.peerUrls, id, leftMs, token));
     } catch (error) {
       this.#log.log("warn", "failed to forward a promotion to the leader", { error: String(error) });
       return "retry";
     }
+    if (answer === undefined) return "retry";
     // The answer has only etcd's text, so this member explains it with its own knowledge.
     if (answer.status === 200) return "promoted";
     if (answer.status === 404) throw toChangeError(appliedRefusal(context, "memberNotFound", id));

@@ -18,6 +18,7 @@ import { recordChange, recordedMembers } from "../../records/operation-history.t
 import { allOperations, findOperation, storedOperations } from "../../records/operation-store.ts";
 import { zoneOf } from "../../records/profiles.ts";
 import { add, downPeer, edit, request, ScriptedLeader } from "../../testing/scripted-leader.ts";
+import { Leadership } from "../elections/leadership.ts";
 import { checkPeer } from "../membership/peer-check.ts";
 import { MemberOperations } from "./operations.ts";
 
@@ -226,7 +227,8 @@ describe("calls about operations", () => {
   function serving(leadName = "m1") {
     const member = new ScriptedLeader("- - -");
     const requests = { isServing: true, reads: 0, whenLinearizable: async () => void (requests.reads += 1) };
-    const operations = new MemberOperations(member.context, { ...member.parts, decisions: member.decisions }, requests);
+    const parts = { ...member.parts, decisions: member.decisions, leadership: new Leadership(member.context) };
+    const operations = new MemberOperations(member.context, parts, requests);
     const follow = (name: string): void => {
       member.node.role = name === "m1" ? "leader" : "follower";
       member.context.lead = name === "" ? noMember : member.idOf(name);

@@ -23,13 +23,17 @@ import { AbortError, fromHex, noMember, type Signal, toHex } from "@quorate/base
 import type { ForwardedAnswer, OperationCall } from "../../asking/questions.ts";
 import { allOperations, findOperation, runningOperation, storedOperations } from "../../records/operation-store.ts";
 import type { MemberContext } from "../context.ts";
+import type { Leadership } from "../elections/leadership.ts";
 import { changesMax } from "../membership/change-queue.ts";
 import { toChangeError } from "../membership/change-refusals.ts";
 import { supports } from "../membership/support.ts";
 import type { Requests } from "../requests/requests.ts";
 import { type DecisionParts, type Decisions, operationsUnsupported } from "./decisions.ts";
 
-type Parts = Pick<DecisionParts, "driver" | "log"> & { readonly decisions: Decisions };
+type Parts = Pick<DecisionParts, "driver" | "log"> & {
+  readonly decisions: Decisions;
+  readonly leadership: Pick<Leadership, "untilChange">;
+};
 
 const pollMs = 10;
 const retryMs = 50;
@@ -166,8 +170,9 @@ export class MemberOperations {
     const leader = membership.get(lead);
     if (leader === undefined) return undefined;
     const question = { clusterId, call, request: toHex(request) };
-    const result = await machines.ask(leader.peerUrls, "operation", question, { workMs: machines.deadlines.firstMs });
-    if (result.kind !== "answer") return undefined;
+    const asked = machines.ask(leader.peerUrls, "operation", question, { workMs: machines.deadlines.firstMs });
+    const result = await this.#parts.leadership.untilChange(asked);
+    if (result?.kind !== "answer") return undefined;
     const { refusal, response } = result.value;
     if (refusal !== undefined && Object.hasOwn(errorTable, refusal.code)) {
       throw refusal.explanation === "" ? new KvError(refusal.code, { reason: refusal.reason }) : toChangeError(refusal);
