@@ -881,6 +881,18 @@ describe("silent members", () => {
   );
 
   test(
+    "a stream of renewals leaves a frozen member after a second",
+    inNetwork(async (net) => {
+      net.serve("a b");
+      net.freeze("a");
+      const listener = listen();
+      net.caller().stream("/etcdserverpb.Lease/LeaseKeepAlive", { ...listener, leavesSilentMember: true });
+      await net.sleep(1001);
+      expect(listener.ended.mock.calls).toMatchObject([[{ message: "the member does not answer" }, true]]);
+    }),
+  );
+
+  test(
     "only a stream that asks for it leaves a frozen member, two seconds after the probe",
     inNetwork(async (net) => {
       net.serve("a b");

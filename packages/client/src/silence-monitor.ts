@@ -56,7 +56,7 @@ class Traffic {
   isProbing = false;
   /** Time of the last probe that showed a working member. */
   workedAt = Number.NEGATIVE_INFINITY;
-  /** Each sends a running read to another member too. */
+  /** Each sends a running read to another member too, or ends an urgent stream. */
   readonly reads: Set<(to: EndpointConnection) => void> = new Set();
   /** Each ends a running read that requires a leader. */
   readonly leaderReads: Set<Done> = new Set();
@@ -141,12 +141,14 @@ export class SilenceMonitor {
   /**
    * Calls `move` if the member of a stream is silent and another one works.
    *
+   * @param isUrgent the stream moves as early as a read.
    * @returns a function to call when the stream has ended.
    */
-  follow(connection: EndpointConnection, move: () => void): () => void {
-    const { streams } = this.#ask(connection);
-    streams.add(move);
-    return () => streams.delete(move);
+  follow(connection: EndpointConnection, move: () => void, isUrgent = false): () => void {
+    const { reads, streams } = this.#ask(connection);
+    const moves = isUrgent ? reads : streams;
+    moves.add(move);
+    return () => moves.delete(move);
   }
 
   /** Called when a stream sends a request. */

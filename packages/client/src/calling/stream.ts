@@ -1,5 +1,5 @@
 /** A stream to one member. Its owner opens the next one if this one ends as resumable. */
-import { type KvError, ProtoError, Status } from "@quorate/api";
+import { type KvError, LeaseMethods, ProtoError, Status } from "@quorate/api";
 import { type ClientError, noEndpointsError, toCallError } from "../errors.ts";
 import { mayResume } from "../repeating.ts";
 import { type Failure, type Fields, isLeaderField, type Stream } from "../transport.ts";
@@ -114,7 +114,9 @@ export function openStream(
     cancel();
     end(silent, true);
   };
-  const unfollow = listener.leavesSilentMember === true ? silence.follow(connection, move) : undefined;
+  // Renewals lose nothing by a move, and their leases expire during a wait.
+  const isUrgent = path === LeaseMethods.leaseKeepAlive;
+  const unfollow = listener.leavesSilentMember === true ? silence.follow(connection, move, isUrgent) : undefined;
   return {
     write: (message) => {
       silence.onRequest(connection);
