@@ -80,11 +80,18 @@ export function unreachable(value: never, message = "unreachable case"): never {
   throw new InvariantError(message, { value });
 }
 
+/** OpenSSL has one error for both causes. Node adds the advice `--use-system-ca`, which helps with neither. */
+export const selfIssued = {
+  code: "DEPTH_ZERO_SELF_SIGNED_CERT",
+  text: "self-signed certificate, or one with the same subject as its CA; etcd accepts the latter, but OpenSSL does not, so issue it again with another subject (CN)",
+} as const;
+
 /**
  * Returns the message of an error, or the text of another thrown value. If a host name has several addresses and none can
  * be reached, Node's error has no message, but contains one error for each address.
  */
 export function errorText(error: unknown): string {
   if (error instanceof AggregateError && error.message === "") return error.errors.map(errorText).join("; ");
+  if (error instanceof Error && "code" in error && error.code === selfIssued.code) return selfIssued.text;
   return error instanceof Error ? error.message : String(error);
 }

@@ -39,7 +39,10 @@ export function signCertificate(
 ): string {
   const keyIds = [
     new x509.SubjectKeyIdentifierExtension(keyIdOf(subject)),
-    new x509.AuthorityKeyIdentifierExtension(keyIdOf(issuer)),
+    // As in Go, equal names get no identifier.
+    ...(subject.name.toString() === issuer.name.toString()
+      ? []
+      : [new x509.AuthorityKeyIdentifierExtension(keyIdOf(issuer))]),
   ];
   const tbsCertificate = new asn.TBSCertificate({
     version: asn.Version.v3,

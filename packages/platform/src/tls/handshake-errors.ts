@@ -1,5 +1,5 @@
 /** Texts for failed handshakes. They are those of Go's TLS library, because operators search for them. */
-import { errorText } from "@quorate/base";
+import { errorText, selfIssued } from "@quorate/base";
 
 const expired = "x509: certificate has expired or is not yet valid";
 const unknownAuthority = "x509: certificate signed by unknown authority";
@@ -9,7 +9,7 @@ const verification: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: expired,
   CERT_NOT_YET_VALID: expired,
   INVALID_PURPOSE: "x509: certificate specifies an incompatible key usage",
-  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
+  [selfIssued.code]: `x509: ${selfIssued.text}`,
   SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
   UNABLE_TO_GET_ISSUER_CERT: unknownAuthority,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
@@ -22,7 +22,10 @@ export const alerts = { badCertificate: 42, expired: 45, unknownAuthority: 48 } 
 /** Returns the alert that Go sends after a failed verification. */
 export function alertFor(verificationCode: string): number {
   const why = verification[verificationCode];
-  return why === expired ? alerts.expired : why === unknownAuthority ? alerts.unknownAuthority : alerts.badCertificate;
+  if (why === expired) return alerts.expired;
+  return why === unknownAuthority || verificationCode === selfIssued.code
+    ? alerts.unknownAuthority
+    : alerts.badCertificate;
 }
 
 /** By OpenSSL's error code. */

@@ -10,3 +10,4 @@ export type { CertificateInUse, TlsMaterial, TlsPolicy, TlsVersions } from "./po
 export { readSystemCas, systemCaFile } from "./system-cas.ts";
 export { temporaryPolicy } from "./temporary-policy.ts";
 export { commonName, revokedInChain } from "./policy.ts";
+export { looksSelfSigned } from "./same-subject.ts";

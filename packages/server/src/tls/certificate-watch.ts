@@ -1,5 +1,5 @@
 import { type Clock, type Logger, type Timer } from "@quorate/base";
-import type { CertificateInUse, TlsPolicy } from "@quorate/platform";
+import { type CertificateInUse, looksSelfSigned, type TlsPolicy } from "@quorate/platform";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 
 const dayMs = 24 * 3_600_000;
@@ -14,7 +14,7 @@ interface Watched extends CertificateInUse {
 
 export const subjectOf = ({ certificate }: CertificateInUse): string => certificate.subject.replaceAll("\n", ", ");
 
-/** Lists the certificates in use, and warns in the log before they expire. */
+/** Lists the certificates in use, and warns in the log before they expire, or if OpenSSL will refuse them. */
 export class CertificateWatch {
   readonly ring: KeyRing | undefined;
   readonly #clock: Clock;
@@ -54,7 +54,16 @@ export class CertificateWatch {
       this.#warnedMs.set(certificate.fingerprint256, nowMs);
       this.#warn(watched, endMs <= nowMs);
     }
+    this.#warnOfSubjects();
     this.#timer = this.#clock.startTimer(checkMs, () => this.start());
+  }
+
+  #warnOfSubjects(): void {
+    const all = this.certificates();
+    const refused = all.filter((one) => all.some((ca) => looksSelfSigned(one.certificate, ca.certificate)));
+    const message =
+      "a certificate has the same subject as its CA, so Quorate and other programs with OpenSSL refuse it; issue it again with another subject (CN)";
+    for (const file of new Set(refused.map((one) => one.file))) this.#logger.log("warn", message, { file });
   }
 
   #warn(watched: Watched, isOver: boolean): void {
