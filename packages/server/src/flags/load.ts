@@ -108,7 +108,8 @@ function configNotices(values: FlagValues): Notice[] {
   const add = (level: Notice["level"], message: string, fields: Notice["fields"] = {}): void => {
     notices.push({ level, message, fields });
   };
-  if (values.urls("listen-client-http-urls").length === 0) {
+  // One port is the default of `quorate start`. With etcd's flags, the log has etcd's lines.
+  if (values.urls("listen-client-http-urls").length === 0 && values.string("peers") === "") {
     add("warn", "Running http and grpc server on single port. This is not recommended for production.");
   }
   for (const flag of ["listen-peer-urls", "listen-client-urls"]) {

@@ -19,7 +19,6 @@ export type TerminalEvent =
 
 /** Warnings of etcd that need no action with `quorate start`, or that another line already reports. */
 export const hiddenWarnings: readonly string[] = [
-  "Running http and grpc server on single port. This is not recommended for production.",
   "'data-dir' was empty; using default",
   "lost TCP streaming connection with remote peer",
 ];

@@ -48,7 +48,7 @@ test("a terminal shows the name, the absolute directory and the addresses that a
 
 test.each([
   ["info", "starting an etcd server", { name: "m1" }, []],
-  ["warn", "Running http and grpc server on single port. This is not recommended for production.", {}, []],
+  ["warn", "'data-dir' was empty; using default", {}, []],
   ["info", "raft.node: a1 elected leader b2 at term 2", {}, ["The leader is m2."]],
   ["info", "raft.node: a1 changed leader from b2 to c3 at term 3", {}, ["The leader is c3."]],
   ["info", "raft.node: a1 lost leader b2 at term 3", {}, ["This member has no leader."]],

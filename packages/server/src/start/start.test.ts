@@ -203,3 +203,12 @@ test.each([
     listenClientUrls,
   });
 });
+
+test("only a start with etcd's flags warns of one port for gRPC and HTTP", () => {
+  const warns = ({ notices }) => notices.some(({ message }) => message.includes("not recommended for production"));
+  const commands = [read("--peers=a --insecure"), readCommand([], {})];
+  expect(commands.map((one) => [one.kind, warns(one)])).toEqual([
+    ["serve", false],
+    ["serve", true],
+  ]);
+});
