@@ -181,8 +181,11 @@ test.each([
 
 /** Runs the commands in the log of a waiting machine as root. */
 async function announce(cluster, process) {
-  for (const [, command] of /To announce this machine.*/.exec(process.output)[0].matchAll(/`(.*?)`/g))
-    await succeed(`${command} ${cluster.root}`);
+  const env = { ETCDCTL_ENDPOINTS: cluster.clientUrl, ETCDCTL_DIAL_TIMEOUT: "30s", ETCDCTL_COMMAND_TIMEOUT: "30s" };
+  for (const [, command] of /To announce this machine.*/.exec(process.output)[0].matchAll(/`(.*?)`/g)) {
+    const line = `${command.replace("quoratectl", ownBinary("quoratectl"))} ${cluster.root}`;
+    expect(await runProgram("sh", ["-c", line], { cwd, env, timeoutMs: 90_000 }), line).toMatchObject({ code: 0 });
+  }
   await process.waitForOutput(serves, 60_000);
 }
 
@@ -206,6 +209,22 @@ test("the printed command admits a machine, which then returns from a lost disk,
   const started = other.start(cluster.peerUrl);
   expect(await endingOf(started)).toBe("unannounced");
   await announce(cluster, started);
+});
+
+test("with one CA and users, the first advice replaces a dead voter by a machine with a new name", async () => {
+  const kind = kinds["one CA"];
+  const cluster = await found("start", kind);
+  const others = [(await machine(kind)).start(cluster.peerUrl), (await machine(kind)).start(cluster.peerUrl)];
+  const shows = (text) =>
+    expect.poll(() => succeed(cluster.ctl("member status")), { timeout: 90_000, interval: 500 }).toMatch(text);
+  await shows(/3 of 3.*nothing to do/s);
+  await enableUsers(cluster);
+  await others[1].kill();
+  await shows(/^DEGRADED.*unreachable/);
+  const waiting = (await machine({ ...kind, peer: asPeer("node-2") })).start(cluster.peerUrl);
+  expect(await endingOf(waiting)).toBe("distrusted");
+  await announce(cluster, waiting);
+  await shows(/^OK.*3 of 3/s);
 });
 
 test("with one CA and users, only root and the members can recover", async () => {

@@ -1,4 +1,5 @@
 /** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
+import { forAnyShell } from "@quorate/api";
 import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
 import type { Handshake } from "../asking/handshake.ts";
 import { clusterOf } from "../asking/init-plan.ts";
@@ -212,12 +213,13 @@ export async function findJoinPlan(
     if (machine.directory.hasChanged()) throw new DirectoryChanged();
     if (result.kind === "join") await writeStartMemory(options, disk, noMemory);
     if (result.kind !== "wait") return result;
-    const isRepeated = result.reason === machine.reason && clock.nowMs() - warnedMs < warnMs;
-    machine.reason = result.reason;
+    const reason = forAnyShell(result.reason);
+    const isRepeated = reason === machine.reason && clock.nowMs() - warnedMs < warnMs;
+    machine.reason = reason;
     if (listens === "later") await machine.listen();
     if (isRepeated) continue;
     warnedMs = clock.nowMs();
-    logger.log("warn", message, { reason: result.reason, directory: machine.directory.text });
+    logger.log("warn", message, { reason, directory: machine.directory.text });
   }
 }
 

@@ -1,5 +1,6 @@
+import { forAnyShell } from "@quorate/api";
 import { expect, test } from "vitest";
-import { whyDistrusted, whyNotAdmitted } from "./admission.ts";
+import { announcementAdvice, whyDistrusted, whyNotAdmitted } from "./admission.ts";
 
 const member = (profile, client = "http://a:2379", peer = "http://a:2380") => ({
   name: "a",
@@ -60,4 +61,26 @@ test.each([
   ],
 ])("with one CA, the peer port decides about the certificate of %s", (_, given, caller, isTrusted) => {
   expect(whyDistrusted(given, caller) === undefined).toBe(isTrusted);
+});
+
+test.each([
+  ["three running voters", 3, [], undefined, []],
+  ["a dead namesake", 3, [3n], 2, ["remove 3"]],
+  ["one dead voter of three", 3, [3n], undefined, ["remove 3"]],
+  ["one dead voter of five", 5, [3n], undefined, []],
+])("an announcement next to %s removes only what blocks it", (_, count, dead, old, removals) => {
+  const members = Array.from({ length: count }, (_, at) => ({ id: BigInt(at + 1), name: `m${at + 1}` }));
+  const view = {
+    local: 1n,
+    members,
+    endpoint: "http://[::1]:1",
+    nowMs: 2,
+    activeSince: (id) => Number(!dead.includes(id)),
+  };
+  const advice = forAnyShell(announcementAdvice(view, { name: "new", peerUrls: ["u"] }, members[old]));
+  expect(advice.match(/`.*?`/g)).toEqual(
+    [...removals, "add new --peer-urls=u"].map(
+      (words) => `\`ETCDCTL_ENDPOINTS='http://[::1]:1' quoratectl member ${words}\``,
+    ),
+  );
 });

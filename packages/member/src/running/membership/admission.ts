@@ -9,7 +9,8 @@ import type { MemberRecord, StateMachine } from "@quorate/state";
 import type { Applicant } from "../../asking/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
 import { type Profile, profileOf } from "../../records/profiles.ts";
-import type { AdviceEndpoint } from "./advice.ts";
+import { labels, removals } from "./advice.ts";
+import { checkAdd, isReachable, type ReconfigurationView, voters } from "./reconfiguration.ts";
 
 type Published = Pick<MemberRecord, "name" | "peerUrls" | "clientUrls"> & { readonly profile: Profile | undefined };
 
@@ -72,17 +73,26 @@ export function whyNotAdmitted(terms: Terms, caller: PeerCaller, match: Applican
   return "the cluster runs with etcd's flags and protects its client port, so it admits only machines that a client has announced";
 }
 
-/** @param removal the command that removes the member that the machine replaces. */
+/** @param old the member that the machine replaces. */
 export function announcementAdvice(
-  { endpoint }: AdviceEndpoint,
+  view: ReconfigurationView,
   applicant: Applicant,
-  removal: string | undefined,
+  old: MemberRecord | undefined,
 ): string {
+  const { endpoint } = view;
+  const members = view.members.filter(({ id }) => id !== old?.id);
+  // A dead voter under another name would make `member add` fail with "unhealthy cluster".
+  const isBlocked =
+    checkAdd({ ...view, members, nowMs: Number.POSITIVE_INFINITY }, applicant.isStandby === true) !== undefined;
+  const missing = isBlocked ? voters(members).filter(({ id }) => !isReachable(view, id)) : [];
+  const leaving = old === undefined ? missing : [old, ...missing];
   const words = [
     applicant.name,
     `--peer-urls=${applicant.peerUrls.join()}`,
     ...(applicant.isStandby === true ? ["--learner"] : []),
   ];
   const addition = ctlAdvice(endpoint === undefined ? [] : [endpoint], "member", "add", ...words);
-  return `To announce this machine, run ${removal === undefined ? "" : `${removal}, and then `}${addition} with the rights of root`;
+  const steps = `run ${leaving.length === 0 ? "" : `${removals(view, leaving)}, and then `}${addition} with the rights of root`;
+  if (missing.length === 0) return `To announce this machine, ${steps}`;
+  return `Missing voters block each addition: ${labels(missing)}. Start them if you can. To announce this machine if they are gone for good, ${steps}`;
 }

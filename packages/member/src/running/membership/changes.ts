@@ -1,4 +1,4 @@
-import { hasErrorText, KvError } from "@quorate/api";
+import { forAnyShell, hasErrorText, KvError } from "@quorate/api";
 import { hexId, LogLimit, type MemberId, plural, type Signal } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
@@ -243,7 +243,9 @@ export class MembershipChanges {
       throw toChangeError(checkUnchanged(this.#context, verdict.judgedFor) ?? verdict.refusal);
     await this.recordUrls(id, peerUrls, verdict.judgedFor, signal);
     if (verdict.warning === undefined) return;
-    this.#log.log("warn", "updated a member that does not run at its new peer URLs", { advice: verdict.warning });
+    this.#log.log("warn", "updated a member that does not run at its new peer URLs", {
+      advice: forAnyShell(verdict.warning),
+    });
   }
 
   /** Changes peer URLs that the caller has checked. @param judgedFor see `UpdateVerdict`. */

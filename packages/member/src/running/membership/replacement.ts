@@ -129,8 +129,7 @@ export class Replacement {
   #whyNotAdmitted(applicant: Applicant, old: MemberRecord | undefined, caller: PeerCaller): string | undefined {
     const why = whyNotAdmitted(termsOf(this.#context.storage.machine), caller, this.#matchOf(applicant, old));
     if (why === undefined) return undefined;
-    const view = viewOf(this.#context);
-    return `${why}. ${announcementAdvice(view, applicant, old && memberCommand(view, "remove", old))}`;
+    return `${why}. ${announcementAdvice(viewOf(this.#context), applicant, old)}`;
   }
 
   /** As a further member, the machine would leave the announced member unstarted, and so fail the operation. */
