@@ -1,4 +1,5 @@
 export * from "./advice.ts";
+export * from "./alarms.ts";
 export * from "./author-limits.ts";
 export * from "./cluster-status.ts";
 export * from "./disk-advice.ts";

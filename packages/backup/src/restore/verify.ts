@@ -100,7 +100,11 @@ const isOlder = (a: AuthState, b: AuthState): boolean =>
 
 const lacksUsers = failed(`the backup lacks the latest change of users, roles or authentication. ${seeLog}`);
 
+/** Tells what keeps a member from serving the rebuilt database. */
+type Inspect = (path: string) => Promise<readonly Check[]>;
+
 interface VerifyContext {
+  readonly inspect: Inspect | undefined;
   readonly target: BackupTarget;
   readonly client: Client;
   readonly work: AgentWait;
@@ -109,7 +113,7 @@ interface VerifyContext {
 }
 
 async function checkState(
-  { target, client, work, goal }: VerifyContext,
+  { target, client, work, goal, inspect }: VerifyContext,
   timeline: Timeline,
   path: string,
 ): Promise<Check[]> {
@@ -120,6 +124,7 @@ async function checkState(
   const checks: Check[] = [
     { level: "ok", text: `rebuilt revision ${revision} of ${timeText(atMs)}; keys: ${rows.size}` },
     ...warnings.map((text): Check => ({ level: "warning", text })),
+    ...((await inspect?.(path)) ?? []),
   ];
   if (atMs > Date.now() + skewMsMax) {
     const text = "that time is in the future, so the clock of the agent or of this machine was wrong";
@@ -156,9 +161,14 @@ export function checkSnapshots(timeline: Timeline, intervalMs: number = Infinity
 }
 
 /** Rebuilds the newest state, compares it with the cluster if that answers, and reads every segment. */
-export async function verifyTarget(target: BackupTarget, client: Client, work: AgentWait): Promise<Check[]> {
+export async function verifyTarget(
+  target: BackupTarget,
+  client: Client,
+  work: AgentWait,
+  inspect?: Inspect,
+): Promise<Check[]> {
   const goal = await readGoal(client, work).catch((error: unknown) => notCompared(client, error));
-  const verifying = { target, client, work, goal };
+  const verifying = { target, client, work, goal, inspect };
   let timelines = await waitForAgent(target, (newest) => "level" in goal || !isBehindCluster(newest, goal), work);
   // This comes first, because the cluster may soon compact the revision.
   let checks = await checkNewest(verifying, timelines);

@@ -63,7 +63,10 @@ export async function verifyBackupTarget(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = writeOutOf(c, "json");
   const client = await c.statusClient();
-  const checks = await withTarget(c, name, (target, work) => verifyTarget(target, client, work));
+  const [disk, { contentObstacles }] = await Promise.all([c.io.openDisk(), import("../utl/restorable.ts")]);
+  const checks = await withTarget(c, name, (target, work) =>
+    verifyTarget(target, client, work, (path) => contentObstacles(disk, path)),
+  );
   const isUncompared = checks.some((check) => check.isUncompared);
   if (isUncompared)
     checks.push({

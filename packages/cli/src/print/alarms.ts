@@ -1,9 +1,4 @@
-import { type AlarmMember, AlarmType } from "@quorate/api";
-
-/** Returns the name of an alarm type, or its number if it is unknown. */
-export function alarmName(type: number): string {
-  return Object.entries(AlarmType).find(([, number]) => number === type)?.[0] ?? String(type);
-}
+import { type AlarmMember, alarmName, AlarmType } from "@quorate/api";
 
 /** Formats an alarm like Go's protobuf library: without fields that are 0, and with a space after each field. */
 export function alarmText({ memberId, alarm }: AlarmMember): string {

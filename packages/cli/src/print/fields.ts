@@ -1,7 +1,8 @@
 import {
+  alarmName,
   type AlarmResponse,
-  type DeleteRangeResponse,
   decodeKeyValue,
+  type DeleteRangeResponse,
   type KeyValue,
   type LeaseGrantResponse,
   type LeaseKeepAliveResponse,
@@ -14,7 +15,6 @@ import {
   type TxnResponse,
 } from "@quorate/api";
 import { goQuoteBytes, hexId, leaseHex, type LeaseId } from "@quorate/base";
-import { alarmName } from "./alarms.ts";
 import type { AuthOutput } from "./auth.ts";
 import { goQuote } from "./go-text.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";

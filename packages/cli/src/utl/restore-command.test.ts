@@ -412,3 +412,30 @@ test.each([
 ])("a printed command has the word %j as %s", (word, quoted) => {
   expect(shellWord(word)).toBe(quoted);
 });
+
+describe.each(["snapshot status", "check"])("%s foresees a restore:", (command) => {
+  const changed = (at) => withChecksum(database).map((byte, i, all) => (i === all.length - at ? byte ^ 1 : byte));
+  const version = ["cluster", utf8Encode("clusterVersion"), utf8Encode("3.9.0")];
+  test.each([
+    ["an intact snapshot", () => {}, 0, /^$/],
+    ["intact pages with a wrong checksum", () => write("backup.db", changed(1)), 1, /does not match its sha256/],
+    ["a cut checksum", () => write("backup.db", withChecksum(database).subarray(0, -5)), 1, /incomplete/],
+    ["a bare database", () => write("backup.db", database), 0, /needs --skip-hash-check/],
+    ["a later version", () => writeBackupWith(version), 1, /too new/],
+    ["an alarm", () => writeBackupWith(alarmRow(AlarmType.CORRUPT)), 0, /alarm CORRUPT/],
+  ])("%s", async (_, prepare, code, text) => {
+    await prepare();
+    const io = new FakeIo({});
+    expect([await runUtl([...command.split(" "), "backup.db"], io, disk), io.errors]).toEqual([
+      code,
+      expect.stringMatching(text),
+    ]);
+  });
+});
+
+test("snapshot restore accepts a new volume, and keeps its lost+found", async () => {
+  const io = new FakeIo({});
+  for (const path of ["volume", "volume/lost+found"]) disk.makeDirectory(path);
+  expect(await runUtl(["snapshot", "restore", "backup.db", "--data-dir=volume"], io, disk), io.errors).toBe(0);
+  expect(disk.list("volume").sort()).toEqual(["lost+found", "member"]);
+});

@@ -25,6 +25,7 @@ import { consoleLogger } from "./console-logger.ts";
 import { requireFile, soleArgument, type UtlContext } from "./context.ts";
 import { revisionWarnings } from "./restore-revision.ts";
 import { clusterLines, contentLines, restoreCommand, type RestoreDescription, toRestoreError } from "./restore-text.ts";
+import { requireIntact } from "./snapshot-status.ts";
 
 const defaultToken = "etcd-cluster";
 
@@ -297,6 +298,8 @@ async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports 
   // A restore verifies the backup itself.
   if (isPlan && !skipsChecksum) verifyBackup(backupPath, ports);
   const content = await inspectBackup(backupPath, ports);
+  // A member with a damaged database sends a snapshot with a correct checksum.
+  if (isPlan) requireIntact(c.disk, backupPath);
   // With the token of printed commands, a plan prints these commands again.
   const isNewPlan = isPlan && !plannedToken.test(options.string("initial-cluster-token"));
   const { bump, warning } = (isNewPlan ? planRaise : memberRaise)(c, content.revision, clock.wallMs());

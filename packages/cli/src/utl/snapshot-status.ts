@@ -6,10 +6,10 @@ import { humanBytes } from "../print/go-text.ts";
 import { JsonObject } from "../print/json.ts";
 import { asciiTable } from "../print/table.ts";
 import { unsupportedFormat } from "../print/unsupported.ts";
-import { formOf, requireFile, soleArgument, type UtlCommand } from "./context.ts";
+import { formOf, requireFile, soleArgument, type UtlCommand, type UtlContext } from "./context.ts";
 
 /** The status of a snapshot file. */
-export interface SnapshotStatus {
+interface SnapshotStatus {
   /** CRC-32C over the names of buckets, the keys and the values, in order. */
   readonly hash: number;
   /** Revision of the last record. */
@@ -57,12 +57,8 @@ export function checkFile(disk: Disk, path: string): string[] {
   }
 }
 
-/**
- * Reads the status of a snapshot file or of a database.
- *
- * @throws CommandError if the file is damaged.
- */
-export async function snapshotStatus(disk: Disk, path: string): Promise<SnapshotStatus> {
+/** @throws CommandError if a page of the file is damaged. */
+export function requireIntact(disk: Disk, path: string): void {
   const problems = checkFile(disk, path);
   if (problems.length > 0) {
     const shown = problems.slice(0, problemsShown).join("\n");
@@ -70,6 +66,16 @@ export async function snapshotStatus(disk: Disk, path: string): Promise<Snapshot
     const head = `snapshot file integrity check failed. ${problems.length} errors found.`;
     throw new CommandError(Exit.error, `${head}\n${shown}${more}`);
   }
+}
+
+/** @throws CommandError if a restore would refuse the file. */
+async function requireRestorable({ disk, io }: UtlContext, path: string): Promise<void> {
+  const { checkRestorable } = await import("./restorable.ts");
+  for (const text of await checkRestorable(disk, path)) io.err(`Warning: ${text}.\n`);
+}
+
+/** Reads the status of a snapshot file or of a database, whose pages are intact. */
+async function snapshotStatus(disk: Disk, path: string): Promise<SnapshotStatus> {
   const clock = {
     nowMs: () => 0,
     wallMs: () => 0,
@@ -115,6 +121,8 @@ const status: UtlCommand = {
     const form = formOf(c);
     const path = soleArgument(c, "snapshot status requires exactly one argument");
     requireFile(c, path);
+    requireIntact(c.disk, path);
+    await requireRestorable(c, path);
     const s = await snapshotStatus(c.disk, path);
     const row = [s.hash.toString(16), String(s.revision), String(s.totalKey), humanBytes(s.totalSize), s.version];
     if (form === "simple") c.io.out(`${row.join(", ")}\n`);
@@ -147,6 +155,7 @@ const checkCommand: UtlCommand = {
     const problems = checkFile(c.disk, path);
     for (const problem of problems) c.io.out(`${problem}\n`);
     if (problems.length > 0) throw new CommandError(Exit.error, `${problems.length} errors found in ${path}`);
+    await requireRestorable(c, path);
     c.io.out("OK\n");
     return Exit.success;
   },

@@ -121,9 +121,9 @@ export async function restoreBackup(options: RestoreOptions, ports: RestorePorts
 
 function checkTarget({ dataDir, walDir }: RestoreOptions, disk: Disk): void {
   const info = disk.info(dataDir);
-  // A restore that was killed leaves an unfinished directory, which nobody needs.
-  const isFree =
-    info === undefined || (info.kind === "directory" && disk.list(dataDir).every((n) => n === unfinishedRestore));
+  // A restore that was killed leaves an unfinished directory, which nobody needs. A new volume has `lost+found`.
+  const isHarmless = (name: string): boolean => name === unfinishedRestore || name === "lost+found";
+  const isFree = info === undefined || (info.kind === "directory" && disk.list(dataDir).every(isHarmless));
   if (!isFree) throw new RestoreError(`data-dir "${dataDir}" not empty or could not be read`);
   if (walDir !== undefined && disk.info(walDir) !== undefined) throw new RestoreError(`wal-dir "${walDir}" exists`);
 }
@@ -138,15 +138,21 @@ export function verifyBackup(backupPath: string, ports: RestorePorts): void {
   while (chunks.next().done !== true);
 }
 
-/** @throws RestoreError if no member of this release could serve the database. */
-function checkVersion(tables: Tables): void {
+/** Returns the end of a sentence about a database that no member of this release could serve. */
+export function whyTooNew(tables: Tables): string | undefined {
   for (const text of [new ClusterMembership(tables, 0).clusterVersion, new AppliedState(tables.meta).storageVersion]) {
     const version = parseVersion(text);
     if (version !== undefined && !understands(version))
-      throw new RestoreError(
-        `the backup has the version ${text}, which is too new: ${newestVersionText}; restore it with etcd, or downgrade its cluster and save another backup`,
-      );
+      return `has the version ${text}, which is too new: ${newestVersionText}`;
   }
+  return undefined;
+}
+
+/** @throws RestoreError if no member of this release could serve the database. */
+function checkVersion(tables: Tables): void {
+  const why = whyTooNew(tables);
+  if (why !== undefined)
+    throw new RestoreError(`the backup ${why}; restore it with etcd, or downgrade its cluster and save another backup`);
 }
 
 /**

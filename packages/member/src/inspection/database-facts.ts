@@ -28,6 +28,7 @@ import { newestRevision, readerFor, readOnlyTablesOf } from "../data-dir/databas
 import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
 import { originOf, ownTableOf } from "../data-dir/own-bucket.ts";
+import { whyTooNew } from "../data-dir/restore.ts";
 import { forcedKey } from "../records/row-keys.ts";
 import { type Profile, profileOf } from "../records/profiles.ts";
 
@@ -42,6 +43,8 @@ export interface DatabaseFacts {
   readonly confState: ConfState;
   readonly removed: readonly MemberId[];
   readonly alarms: readonly AlarmMember[];
+  /** Why this release cannot serve it. */
+  readonly whyTooNew?: string | undefined;
   readonly bytes: number;
   readonly usedBytes: number;
   /** Undefined unless Quorate has applied the last entry. */
@@ -109,6 +112,7 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
       confState: membership.confState(),
       removed: membership.removed(),
       alarms: alarms.list(),
+      whyTooNew: whyTooNew(tables),
       bytes: backend.size(),
       usedBytes: backend.sizeInUse(),
       exported: exportMarkOf(ownTableOf(backend), applied.index),
