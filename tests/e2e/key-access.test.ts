@@ -114,6 +114,24 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
     },
   );
 
+  test("a member with an outdated key keeps the quorum, and status and doctor name the cause", async () => {
+    await m3.stop();
+    await cluster.run("cp first.pem m3.pem");
+    await m3.start().waitForOutput(/lacks the revocation/, patient.timeoutMs);
+    const status = (at) => cluster.run(`${root} member status`, at);
+    const polling = { timeout: patient.timeoutMs, interval: 500 };
+    for (const at of [m2, m3])
+      await expect.poll(() => status(at), polling).toMatch(/^DEGRADED: m3 has an outdated cluster key/);
+    expect(await findings("cluster-key-outdated")).toMatchObject([{ subject: "m3" }]);
+    await m1.stop();
+    await waitFor("a write", () => cluster.run(`${root} put outside 1`, m2), patient);
+    await fails("--credentials app-credentials put app/k revoked", m3);
+    m1.start();
+    await cluster.run("cp m2.pem m3.pem");
+    await expect.poll(() => status(m2), polling).toMatch(/^OK/);
+    await cluster.run(`${root} put outside 1`, m3);
+  });
+
   test("a revocation that only one member has does not keep the others from restarting", async () => {
     await key("revoke", "--user leaver");
     await cluster.distribute([m1]);

@@ -7,6 +7,7 @@ import {
   Status,
 } from "@quorate/api";
 import { timedOut } from "@quorate/base";
+import { bestStatus } from "./best-status.ts";
 import type { Caller } from "./caller.ts";
 import type { CallerRequest } from "./calling/options.ts";
 import type { Endpoint } from "./endpoint.ts";
@@ -48,10 +49,7 @@ async function askAll(caller: Caller, calls: StatusCalls): Promise<ClusterStatus
     });
     Promise.all(asked).then(resolve, resolve);
   });
-  const all = answers.filter((answer) => answer !== undefined);
-  return (
-    all.find(({ hasQuorum }) => hasQuorum) ?? all.find(({ quorumDoubt }) => quorumDoubt === "") ?? all[0] ?? errors
-  );
+  return bestStatus(answers) ?? errors;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Computes the status of a cluster from etcd's own calls: the member list, and the status of each member. */
 import {
+  alarmsOfStatuses,
   ClusterMethods,
   type ClusterStatusResponse,
   countVoters,
@@ -31,6 +32,7 @@ import {
   timedOut,
   utf8Encode,
 } from "@quorate/base";
+import { bestStatus } from "./best-status.ts";
 import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 import { codeOfMessage, toCallError } from "./errors.ts";
 import type { StatusCalls } from "./status-calls.ts";
@@ -208,7 +210,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     Promise.all(addresses.map((to) => quorateStatusAt(calls, to, clusterId))),
   ]);
   const isReadable = read.kind === "answer" && read.value;
-  const best = better.find((status) => status?.hasQuorum) ?? (isReadable ? undefined : better.find(Boolean));
+  const best = better.find((status) => status?.hasQuorum) ?? (isReadable ? undefined : bestStatus(better));
   if (best !== undefined) return withLag(best, statuses);
 
   const voters = list.members.filter(({ isLearner }) => !isLearner);
@@ -242,6 +244,8 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     leader: hasQuorum ? leader : noMember,
     ...countVoters(members, hasQuorum),
     choice: "",
+    alarms: alarmsOfStatuses([...statuses.values()]),
+    listsAlarms: statuses.size > 0,
     quorumDoubt: isKnown || read.kind !== "unknown" ? "" : `a read at ${from.text}: ${read.why}`,
     members,
     commitIndex,

@@ -11,37 +11,43 @@ import type { Polled } from "./server.ts";
 
 const hasZones = ({ members }: ClusterState): boolean => members.some(({ zone }) => zone !== "");
 
-function Verdict({ state, alarms }: { state: ClusterState; alarms: readonly string[] }): JSX.Element {
+const marks = { good: "✓", warn: "!", bad: "✕", unknown: "…" };
+
+/** Returns the worst fact. Alarms and a split brain are unknown until doctor has answered. */
+function headlineOf(state: ClusterState, health: Health | undefined): [level: keyof typeof marks, text: string] {
+  const { members, canLose } = state;
+  const has = (...codes: string[]): boolean => health?.findings.some(({ code }) => codes.includes(code)) === true;
+  if (has("choice-waits", "split-cluster")) return ["bad", "Split brain: the cluster has two branches"];
+  if (!state.hasQuorum)
+    return ["bad", state.quorumDoubt === "" ? "No quorum: the cluster cannot write" : "The quorum is unknown"];
+  if (health === undefined) return ["unknown", "The cluster has a quorum"];
+  if (health.alarms.length > 0) return ["bad", "An alarm stops all writes"];
+  const [voters = []] = halvesOf(members);
+  const isWeak =
+    members.some((member) => !isWorking(member) || member.cutFrom !== undefined) ||
+    (canLose.members === 0 && voters.length > 1) ||
+    health.findings.some(({ code, severity }) => severity === "critical" && code !== "no-tolerance") ||
+    has("cluster-key-outdated");
+  return [isWeak ? "warn" : "good", "The cluster writes"];
+}
+
+function Verdict({ state, health }: { state: ClusterState; health: Health | undefined }): JSX.Element {
   const { members, canLose, operation } = state;
   const ill = members.filter((member) => !isWorking(member));
   const [voters = []] = halvesOf(members);
-  const writes = state.hasQuorum && alarms.length === 0;
-  const hasCuts = members.some(({ cutFrom }) => cutFrom !== undefined);
-  const level = writes
-    ? ill.length > 0 || hasCuts || (canLose.members === 0 && voters.length > 1)
-      ? "warn"
-      : "good"
-    : "bad";
+  const [level, headline] = headlineOf(state, health);
   const count = `${voters.filter(isWorking).length} of ${voters.length} voters work, and ${quorumOf(voters.length)} are needed.`;
   return (
     <section class={`verdict ${level}`} role="status">
       <span class="mark" aria-hidden="true">
-        {{ good: "✓", warn: "!", bad: "✕" }[level]}
+        {marks[level]}
       </span>
       <div>
-        <h1>
-          {writes
-            ? "The cluster writes"
-            : state.hasQuorum
-              ? "An alarm stops all writes"
-              : state.quorumDoubt !== ""
-                ? "The quorum is unknown"
-                : "No quorum: the cluster cannot write"}
-        </h1>
+        <h1>{headline}</h1>
         <p class="lead">
           {state.hasQuorum ? `Can lose ${toleranceCell(canLose, hasZones(state))}` : state.quorumDoubt || count}
         </p>
-        {alarms.map((alarm) => (
+        {health?.alarms.map((alarm) => (
           <p>
             Alarm: {alarm}. See <a href="#space">Space</a>.
           </p>
@@ -211,7 +217,7 @@ export function QuorumScreen({
 }): JSX.Element {
   return (
     <>
-      {!isStale && <Verdict state={state} alarms={health.value?.alarms ?? []} />}
+      {!isStale && <Verdict state={state} health={health.value} />}
       <div class="columns">
         <WhatIf state={state} />
         <div class="stack">

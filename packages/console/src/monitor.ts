@@ -2,6 +2,7 @@
 import { hexId } from "@quorate/base";
 import {
   alarmsIn,
+  bySeverity,
   type Diagnosis,
   type Finding,
   type Observation,
@@ -101,7 +102,7 @@ export class Monitor {
           };
     });
     return {
-      findings: [...this.#differences, ...report.findings.filter((finding) => !isDifference(finding))],
+      findings: bySeverity([...this.#differences, ...report.findings.filter((finding) => !isDifference(finding))]),
       isSettled,
       revision: Math.max(0, ...observation.own.map(({ status }) => status?.header?.revision ?? 0)),
       space,

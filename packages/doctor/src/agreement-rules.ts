@@ -140,7 +140,7 @@ function addressFindings({ observation }: RuleContext): Finding[] {
     for (const view of own) advertised.add(view);
     if (state !== "healthy") continue;
     const wrong = own.filter(({ id }) => id !== member.id);
-    if (wrong.length > 0) {
+    if (wrong.length > 0 && member.outdatedKey === "") {
       const evidence = wrong.map(
         ({ endpoint, error }) => `from this machine, ${endpoint.text}: ${error || "another member answers"}`,
       );

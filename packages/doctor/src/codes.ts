@@ -29,6 +29,7 @@ export const findingCodes = {
     "no-tolerance":
       "The next failure of a voter stops the cluster. A cluster with a single voter does not get this finding.",
     "split-cluster": "The endpoints or directories have the same cluster ID, but different timelines.",
+    "version-too-new": "The database in a directory has a version that this release cannot serve.",
   },
   warning: {
     "access-denied": "Members do not tell this user their status, so most checks are missing.",
@@ -37,6 +38,7 @@ export const findingCodes = {
     "certificate-expiring": "A certificate of a member or of this client expires within 30 days.",
     "client-url-unreachable": "A member works, but does not answer at the client URL that it advertises.",
     "clock-differs": "The clock of a member or of this machine differs from the others by more than 30 seconds.",
+    "cluster-key-outdated": "A member has started with an outdated cluster key. It votes, but refuses clients.",
     "cluster-key-refused": "A member cannot use the changed file of its cluster key.",
     "cluster-key-rotation":
       "A rotation of the cluster key is under way. The finding says whether its next step is safe.",

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { revocationFindings } from "./credential-rules.ts";
 import { down, examined, quorate } from "./testing/cluster-facts.ts";
 import { expectFindings } from "./testing/findings.ts";
 
@@ -51,4 +52,12 @@ test("doctor expects no revocations of a generation at members that have dropped
 test.each([true, false])("doctor notes unlimited credentials only without authentication (on: %s)", async (isOn) => {
   const { report } = await examined({ all: usedBy("root", true, isOn) });
   expect(/all rights.*auth enable/.test(String(report.policy))).toBe(!isOn);
+});
+
+test("doctor says that a member with an outdated key refuses clients, and not that it accepts revoked ones", async () => {
+  const { observation } = await examined({ all: revoking("a"), m3: revoking() });
+  const members = observation.members.map((one) => ({ ...one, outdatedKey: one.name === "m3" ? "old" : "" }));
+  expectFindings(revocationFindings({ observation: { ...observation, members } }, []), [
+    { name: "warning cluster-key-outdated m3", evidence: ["old"], steps: ["on m3: Copy…"] },
+  ]);
 });

@@ -22,17 +22,25 @@ const allRevocations = (members: readonly ObservedMember[], own: readonly string
 /** @param own those in the cluster key that doctor was given. */
 export function revocationFindings({ observation }: RuleContext, own: readonly string[]): Finding[] {
   return observation.members.flatMap((member) => {
-    const { label, view } = member;
+    const { label, view, outdatedKey } = member;
+    const copy = { text: "Copy the newest file of the cluster key to it. Then run doctor again.", on: label };
     const sources = observation.members.filter((one) => oldestGeneration(one) >= oldestGeneration(member));
     const all = allRevocations(sources, own);
     const hasWholeFile = [own, ...sources.map(revocationsAt)].some((some) => some?.length === all.length);
     const missing = all.filter((one) => revocationsAt(member)?.includes(one) === false);
-    if (missing.length === 0) return [];
-    const copy = { text: "Copy the newest file of the cluster key to it. Then run doctor again.", on: label };
+    if (missing.length === 0 && outdatedKey === "") return [];
     const merge = {
       text: "No file has all revocations. Append those of each OTHER file to one FILE, and copy that to every member.",
       command: "sed -n '/BEGIN QUORATE REVOCATIONS/,/END QUORATE REVOCATIONS/p' OTHER >> FILE",
     };
+    if (outdatedKey !== "") {
+      const title = `${label} runs, but refuses clients, because its cluster key is outdated`;
+      return warning("cluster-key-outdated", label, {
+        title,
+        evidence: [outdatedKey],
+        steps: [hasWholeFile ? copy : merge],
+      });
+    }
     const upgrade = [
       {
         text: "It reads no revocations. Run it with this release of Quorate, and the newest --cluster-key.",

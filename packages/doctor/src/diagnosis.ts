@@ -16,7 +16,7 @@ import { type Observation, observeCluster } from "./observation.ts";
 import { memberFindings } from "./member-rules.ts";
 import type { EndpointProber } from "./prober.ts";
 import { certificateFinding, setupFindings } from "./setup-rules.ts";
-import { spaceFindings } from "./space-rules.ts";
+import { alarmsIn, spaceFindings } from "./space-rules.ts";
 
 /** A burst of requests, a restart, an election or a change of members also causes these for a moment. */
 const passing: ReadonlySet<string> = new Set([
@@ -74,15 +74,19 @@ function accessFindings({ own }: Observation, { loginError, tls }: EndpointProbe
   ];
 }
 
-function summaryOf({ members, status, own }: Observation): string {
-  if (members.length === 0) return "Doctor could not list the members.";
+function stateOf(observation: Observation): string {
+  const { members, status, views } = observation;
+  if (views.some(({ health }) => health?.choice)) return "it has a split brain";
+  if (!status.hasQuorum) return status.quorumDoubt === "" ? "it has no quorum" : "its quorum is unknown";
+  if (alarmsIn({ observation }).length > 0) return "an alarm stops its writes";
   const leader = members.find(({ id }) => id === status.leader)?.label ?? "being elected";
-  const state = status.hasQuorum
-    ? `the leader is ${leader}, and it can lose ${counted(status.canLose?.members ?? 0, "member")}`
-    : status.quorumDoubt === ""
-      ? "it has no quorum"
-      : "its quorum is unknown";
-  return `Cluster ${hexId(own[0]?.clusterId ?? 0n)} has ${counted(members.length, "member")}; ${state}.`;
+  return `the leader is ${leader}, and it can lose ${counted(status.canLose?.members ?? 0, "member")}`;
+}
+
+function summaryOf(observation: Observation): string {
+  const { members, own } = observation;
+  if (members.length === 0) return "Doctor could not list the members.";
+  return `Cluster ${hexId(own[0]?.clusterId ?? 0n)} has ${counted(members.length, "member")}; ${stateOf(observation)}.`;
 }
 
 function policyIn(observation: Observation): Pick<DoctorReport, "policy"> {
@@ -112,8 +116,13 @@ function uncheckedIn(observation: Observation, isHashed: boolean, revocations: r
     ),
     ...line(
       "the data",
-      unhashed,
+      unhashed.filter(({ outdatedKey }) => outdatedKey === ""),
       "no hash arrived; it needs the role root, and for a large database a higher --command-timeout",
+    ),
+    ...line(
+      "the data",
+      unhashed.filter(({ outdatedKey }) => outdatedKey !== ""),
+      "it refuses clients",
     ),
     ...line("the revocations", withUnknownRevocations(observation, revocations), "no status arrived"),
   ];

@@ -326,11 +326,16 @@ test.each([
     ],
   ],
   [
+    "a later version is critical",
+    [dir(1), dir(2, { db: { whyTooNew: "is too new" } })],
+    ["critical version-too-new /d2"],
+  ],
+  [
     "each type of alarm is named once, before the warnings",
     [dir(1, { isFenced: true }), dir(2, alarms(AlarmType.NOSPACE, AlarmType.NOSPACE, AlarmType.CORRUPT))],
     [
-      { name: "critical alarm-nospace /d2", evidence: ["its database takes 1.0 MiB"], steps: ["$ quoratectl doctor"] },
       "critical alarm-corrupt /d2",
+      { name: "critical alarm-nospace /d2", evidence: ["its database takes 1.0 MiB"], steps: ["$ quoratectl doctor"] },
       "warning member-fenced /d1",
     ],
   ],

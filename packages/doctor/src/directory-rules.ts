@@ -129,6 +129,17 @@ function stateFindings(
       }),
     );
   }
+  if (database.whyTooNew !== undefined) {
+    findings.push(
+      critical("version-too-new", path, {
+        title: `this release cannot start in ${path}`,
+        evidence: [`its database ${database.whyTooNew}`],
+        steps: [
+          { text: "Start it with the program that has written it. Downgrade the cluster before you use this release." },
+        ],
+      }),
+    );
+  }
   for (const type of new Set(database.alarms.map(({ alarm }) => alarm))) {
     const name = type === AlarmType.NOSPACE ? "NOSPACE" : "CORRUPT";
     const steps = [

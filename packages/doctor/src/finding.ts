@@ -22,7 +22,7 @@ export interface DoctorReport {
   readonly summary: string;
   /** Whole sentences about spares, standbys, rights, and what the cluster will do by itself. They need no action. */
   readonly policy?: readonly string[];
-  /** Critical ones first. */
+  /** The worst first. */
   readonly findings: readonly Finding[];
   /** What could not be examined, and why. */
   readonly unchecked: readonly string[];
@@ -91,8 +91,34 @@ export const warning = (code: CodeOf<"warning">, subject: string, details: Detai
 /** A cluster may run without users on purpose, so this warning does not make it unhealthy. */
 export const needsAction = ({ code }: Finding): boolean => code !== "users-unlimited";
 
+/** The worst first. A severity stands for its other codes, which keep their order: causes before their effects. */
+const harms: readonly (Severity | CodeOf<"critical"> | CodeOf<"warning">)[] = [
+  // The steps of other findings may restart the member, which would lose its data.
+  "files-deleted",
+  "choice-waits",
+  "split-cluster",
+  "different-clusters",
+  "no-quorum",
+  "data-differs",
+  "alarm-corrupt",
+  "alarm-nospace",
+  "critical",
+  "no-tolerance",
+  "warning",
+  "even-voters",
+  "lopsided-zones",
+  "free-space",
+  "different-versions",
+  "files-aside",
+  "users-unlimited",
+];
+
+function rankOf({ code, severity }: Finding): number {
+  return harms.indexOf(harms.find((one) => one === code) ?? severity);
+}
+
 export const bySeverity = (findings: readonly Finding[]): Finding[] =>
-  findings.toSorted((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
+  findings.toSorted((a, b) => rankOf(a) - rankOf(b));
 
 export const counted = (count: number, noun: string): string =>
   `${count.toLocaleString("en-US")} ${plural(count, noun)}`;

@@ -7,6 +7,7 @@ export { directoryReport, type Hashes, isIntact } from "./directory-rules.ts";
 export {
   type Amounts,
   type Authorship,
+  bySeverity,
   counted,
   type Finding,
   needsAction,

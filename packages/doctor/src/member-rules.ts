@@ -204,7 +204,7 @@ function toleranceFindings(c: RuleContext): Finding[] {
   const grow =
     usesQuorateStart(members) && members.every(({ peerUrls }) => podAt(peerUrls) !== undefined)
       ? { text: "Add a voter. Raise the number of replicas." }
-      : { text: "Add a voter. Run this on a new machine, with its name.", command };
+      : { text: "Add a voter. Run this on a new machine, with its name and --data-dir.", command };
   const apply = c.ctl(["member", "apply", "--remove", "OLD", "--add", "NAME=PEER_URL@ZONE"]);
   const replace = "Replace a voter of that zone by one in another zone. Run this";
   const move = usesQuorateStart(members)

@@ -20,11 +20,12 @@ const detailLines = ({ evidence, steps }: Pick<Finding, "evidence" | "steps">): 
 export function reportText({ summary, policy = [], findings, unchecked, recovery }: DoctorReport): string {
   const count = findings.filter(needsAction).length;
   const paragraphs = [
-    [summary, ...policy],
+    count === 0 ? [summary, ...policy] : [summary],
     ...findings.map((finding) => [
       `${finding.severity.toUpperCase()}: ${finding.title} (${finding.code})`,
       ...detailLines(finding),
     ]),
+    ...(count === 0 || policy.length === 0 ? [] : [policy]),
     ...(recovery === undefined ? [] : [["If the members cannot form a quorum again:", ...detailLines(recovery)]]),
     ...(unchecked.length === 0 ? [] : [["Not checked:", ...unchecked.map((line) => `  - ${line}`)]]),
     [count === 0 ? "Nothing needs action." : `${counted(count, "finding")} ${plural(count, "needs", "need")} action.`],

@@ -1,4 +1,5 @@
 /** Finds alarms, full or wasteful databases, and a key index that fills the memory. */
+import { alarmName, alarmsOfStatuses, stopsWrites } from "@quorate/api";
 import { type RuleContext, flagOf } from "./rule-context.ts";
 import { diskFindings } from "./disk-rules.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
@@ -28,14 +29,12 @@ export function quotaOf({ view }: ObservedMember): number | undefined {
 export function alarmsIn({
   observation,
 }: Pick<RuleContext, "observation">): { readonly type: string; readonly member: ObservedMember | undefined }[] {
-  const texts = new Set(
-    observation.own.flatMap(({ status }) => status?.errors.map((text) => text.replaceAll(/\s+/g, " ").trim()) ?? []),
-  );
-  return [...texts].flatMap((text) => {
-    const type = /alarm: ?(\w+)/.exec(text)?.[1];
-    const id = /memberID: ?(\d+)/.exec(text)?.[1];
-    return type === undefined ? [] : [{ type, member: observation.members.find((member) => String(member.id) === id) }];
-  });
+  const { own, members, status } = observation;
+  const statuses = own.flatMap((view) => view.status ?? []);
+  return alarmsOfStatuses(statuses, status.alarms.filter(stopsWrites)).map(({ alarm, memberId }) => ({
+    type: alarmName(alarm),
+    member: members.find(({ id }) => id === memberId),
+  }));
 }
 
 /** The leader comes last, because etcd does not serve while it defragments. */

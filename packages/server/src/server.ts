@@ -1,6 +1,6 @@
 import { type Disk, hexId, LogLimit, type MemberId, type SharedMemoryBudget } from "@quorate/base";
 import { logWhenFull } from "@quorate/calls";
-import { Member, type MemberPorts, type MemberStopReason, whyNoQuarantine } from "@quorate/member";
+import { type KeyWait, Member, type MemberPorts, type MemberStopReason, whyNoQuarantine } from "@quorate/member";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
 import { peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import { AuditLog } from "./audit/audit-log.ts";
@@ -53,6 +53,7 @@ export class QuorateServer {
   readonly #certificates: CertificateWatch;
   readonly #access: PortAccess;
   readonly #status: StatusMonitor;
+  readonly #keyWait: KeyWait;
   readonly #users: Users;
   readonly #gateway: JsonGateway | undefined;
   readonly #passwords: Passwords;
@@ -66,13 +67,14 @@ export class QuorateServer {
   private constructor(
     config: ServerConfig,
     logger: ZapLogger,
-    { options, ports, storage, tls, access, dial, metrics, jwt, overrides }: ServerParts,
+    { options, ports, storage, tls, access, dial, metrics, jwt, overrides, keyWait }: ServerParts,
     onStop: (reason: MemberStopReason) => void,
   ) {
     this.config = config;
     this.#logger = logger;
     this.#metrics = metrics;
     this.#access = access;
+    this.#keyWait = keyWait;
     this.#audit = overrides.audit;
     const versionJson = (): string => versionJsonOf(this.member);
     const host = new MemberPeerHost({
@@ -118,6 +120,7 @@ export class QuorateServer {
       dialError: (id) => this.#transport.dialError(id),
       checkConnection: (url, timeoutMs) => checkConnection(url, dial, timeoutMs),
       diskState: () => detector.state,
+      outdatedKey: () => keyWait.reason,
     });
     const stalls = new StallHandler(this.member, {
       detector,
@@ -219,6 +222,7 @@ export class QuorateServer {
       random,
       refusals,
       ring,
+      keyWait: this.#keyWait,
       onWrite,
       audit: this.#audit && new AuditLog(this.member, this.#audit),
       onFatal: (error) => onStop({ kind: "fatal", error }),
@@ -295,19 +299,18 @@ export class QuorateServer {
   }
 
   /**
-   * Serves clients after the member has published its attributes, and a pending voter has its vote. If that takes longer
-   * than an election timeout, the client ports open before, so that an operator can ask why.
+   * Serves clients after the member has published its attributes, its cluster key is current, and a pending voter has its
+   * vote. If that takes longer than an election timeout, the client ports open before, so that one can ask why.
    */
   async serveClients(): Promise<void> {
     const isOver = (): boolean => this.#closing !== undefined || this.#isRetired;
-    await new Promise<void>((resolve, reject) => {
+    await new Promise<unknown>((resolve, reject) => {
       const timer = this.member.clock.startTimer(this.config.electionTimeoutMs, () => {
         if (isOver()) return;
         this.#status.refresh();
         this.#listeners.openForStatus().catch(reject);
       });
-      this.member
-        .whenReady()
+      Promise.all([this.member.whenReady(), this.#keyWait.whenCurrent(isOver)])
         .finally(() => timer.cancel())
         .then(resolve, reject);
     });
@@ -331,6 +334,7 @@ export class QuorateServer {
   }
 
   #whyNotReady(): string | undefined {
+    if (this.#keyWait.reason !== undefined) return this.#keyWait.reason;
     const { fence } = this.member.identity;
     return this.#listeners.isServing && fence === undefined ? undefined : whyNotReady(this.#status.latest, fence);
   }

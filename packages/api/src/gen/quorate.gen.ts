@@ -2,7 +2,7 @@
 import type { MemberId } from "@quorate/base";
 import { emptyBytes } from "@quorate/base";
 import { numbersMax, type Reader, startReader, startWriter, type Writer } from "../wire.ts";
-import { type ResponseHeader, readResponseHeader, writeResponseHeader } from "./rpc.gen.ts";
+import { type ResponseHeader, readResponseHeader, writeResponseHeader, type AlarmMember, readAlarmMember, writeAlarmMember } from "./rpc.gen.ts";
 
 /** `quoratepb.ClusterStatusRequest` */
 export interface ClusterStatusRequest {
@@ -464,6 +464,8 @@ export interface MemberHealth {
   lagMs: number;
   startFlags: string[];
   cutFrom: MemberId[];
+  outdatedKey: string;
+  dataDir: string;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -494,11 +496,15 @@ export function newMemberHealth(): MemberHealth {
     lagMs: 0,
     startFlags: [],
     cutFrom: [],
+    outdatedKey: "",
+    dataDir: "",
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  w.stringField(218, m.dataDir);
+  w.stringField(210, m.outdatedKey);
   if (m.cutFrom !== undefined && m.cutFrom.length > 0) {
     const end = w.mark();
     for (let i = m.cutFrom.length - 1; i >= 0; i--) w.bigVarint(m.cutFrom[i] as bigint);
@@ -645,11 +651,17 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 200:
         m.cutFrom.push(r.bigUint64() as MemberId);
         break;
+      case 210:
+        m.outdatedKey = r.string();
+        break;
+      case 218:
+        m.dataDir = r.string();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27]);
     }
     fields += 1;
-    if (fields > 20) r.countExtraField();
+    if (fields > 22) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -759,6 +771,8 @@ export interface ClusterStatusResponse {
   quorumDoubt: string;
   choice: string;
   clusterKey: KeyStatus | undefined;
+  alarms: AlarmMember[];
+  listsAlarms: boolean;
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -779,11 +793,22 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     quorumDoubt: "",
     choice: "",
     clusterKey: undefined,
+    alarms: [],
+    listsAlarms: false,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  w.boolField(136, m.listsAlarms);
+  if (m.alarms !== undefined) {
+    for (let i = m.alarms.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeAlarmMember(w, m.alarms[i] as AlarmMember);
+      w.uvarint(end - w.mark());
+      w.uvarint(130);
+    }
+  }
   if (m.clusterKey !== undefined) {
     const end = w.mark();
     writeKeyStatus(w, m.clusterKey);
@@ -899,11 +924,17 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 122:
         m.clusterKey = readKeyStatus(r, r.lengthEnd());
         break;
+      case 130:
+        m.alarms.push(readAlarmMember(r, r.lengthEnd()));
+        continue;
+      case 136:
+        m.listsAlarms = r.bool();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17]);
     }
     fields += 1;
-    if (fields > 12) r.countExtraField();
+    if (fields > 13) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

@@ -3,6 +3,7 @@ import {
   type ClusterStatusResponse,
   countVoters,
   encodeClusterStatusResponse,
+  encodeStatusResponse,
   type MemberHealth,
   newClusterStatusResponse,
   newMemberHealth,
@@ -25,7 +26,14 @@ function statusOf(hasQuorum: boolean, ...changes: Partial<MemberHealth>[]): Clus
   }));
   const header = { clusterId: toClusterId(0xc1n), memberId: toMemberId(0xa1n), revision: 0, raftTerm: 2 };
   const leader = toMemberId(hasQuorum ? 0xa1n : 0n);
-  return { ...newClusterStatusResponse(), header, leader, members, ...countVoters(members, hasQuorum) };
+  return {
+    ...newClusterStatusResponse(),
+    header,
+    leader,
+    members,
+    listsAlarms: true,
+    ...countVoters(members, hasQuorum),
+  };
 }
 
 const invocation = { isBoxed: false, endpoints: ["h:1"] };
@@ -87,4 +95,51 @@ test.each([
   const text = statusText(statusOf(false, {}, {}, {}, { role: "learner", isSpare: true, state }), invocation);
   expect(text.includes("First start the missing members, also spares")).toBe(isSaid);
   expect(text).toContain("Check the network");
+});
+
+const alarms = [{ memberId: 0xa2n, alarm: 1 }];
+const dead = { state: "unreachable" };
+
+test.each([
+  [/^SPLIT BRAIN/, false, dead, { choice: "Choose.", alarms, quorumDoubt: "late" }],
+  [/^SPLIT BRAIN/, true, {}, { choice: "Choose." }],
+  [/^QUORUM UNKNOWN/, false, dead, { quorumDoubt: "late" }],
+  [/^NO QUORUM/, false, dead, { alarms }],
+  [/^ALARM.*NOSPACE/, true, dead, { alarms }],
+  [/^DEGRADED: m3 is unreachable/, true, dead, {}],
+  [/^DEGRADED: m3 has an outdated cluster key[^]*Copy it/, true, { outdatedKey: "Copy it." }, {}],
+  [/^DEGRADED: m3 has a cut link/, true, { cutFrom: [0xa2n] }, {}],
+  [/^DEGRADED.*electing/, true, {}, { leader: 0n }],
+  [/^All members are healthy, but/, true, {}, { listsAlarms: false }],
+  [/^OK/, true, {}, { alarms: [{ memberId: 0n, alarm: 9 }] }],
+])("member status begins with the worst fact: %s", (line, hasQuorum, third, more) => {
+  expect(statusText({ ...statusOf(hasQuorum, {}, {}, third), ...more }, invocation)).toMatch(line);
+});
+
+test("member status shows an alarm in both formats, and does not say that there is nothing to do", () => {
+  const status = { ...statusOf(true, {}, {}, {}), alarms, policy: { next: "", notes: [] } };
+  expect(statusText(status, invocation)).toMatch(/NOSPACE is active for m2.*h:1 doctor/s);
+  expect(statusText(status, invocation)).not.toContain("nothing to do");
+  expect(JSON.parse(clusterStatusJson(status)).alarms).toEqual([{ alarm: "NOSPACE", memberId: "a2" }]);
+});
+
+test.each([false, true])("the table of member status fits 80 columns (boxed: %s)", (isBoxed) => {
+  const wide = { id: 2n ** 63n, zone: "rack-of-m3", state: "crash-looping", isLagUnknown: true };
+  const lines = statusText(statusOf(true, {}, {}, wide), { ...invocation, isBoxed }).split("\n");
+  expect(lines.find((line) => line.includes("NAME")).length).toBeLessThanOrEqual(80);
+});
+
+test("without a quorum, member status points to a member with a newer log", () => {
+  const status = statusOf(false, { lastIndex: 5 }, { lastIndex: 9, clientUrls: ["h:2"] }, dead);
+  expect(statusText(status, invocation)).toMatch(/m2 has a newer log.*--endpoints h:2 member status/);
+});
+
+test("member status asks an earlier release for its alarms", async () => {
+  const answers = [
+    encodeClusterStatusResponse({ ...statusOf(true, {}), listsAlarms: false }),
+    encodeStatusResponse({ errors: ["memberID:161 alarm:CORRUPT "] }),
+  ];
+  const io = new FakeIo({ connect: fakeConnect({ unary: () => ({ ok: true, message: answers.shift() }) }) });
+  expect(await runCtl(["member", "status"], io), io.errors).toBe(0);
+  expect(String(io.output)).toMatch(/^ALARM.*CORRUPT is active for m1/s);
 });

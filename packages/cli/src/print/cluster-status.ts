@@ -1,5 +1,6 @@
 /** The output of `member status`. */
 import {
+  alarmName,
   type ClusterStatusResponse,
   halvesOf,
   lagText,
@@ -7,9 +8,11 @@ import {
   policyLines,
   quorumOf,
   roleText,
+  stopsWrites,
 } from "@quorate/api";
 import { escapeControls, hexId, noMember, plural } from "@quorate/base";
 import { adviceOn, printableName } from "./status-advice.ts";
+import { statusVerdict } from "./status-verdict.ts";
 import { asciiTable, columns } from "./table.ts";
 
 export function clusterStatusJson(status: ClusterStatusResponse): string {
@@ -30,6 +33,7 @@ export function clusterStatusJson(status: ClusterStatusResponse): string {
     lastContactMs: member.lastContactMs < 0 ? null : member.lastContactMs,
     reconnections: member.reconnections,
     reason: member.reason,
+    ...(member.outdatedKey !== "" && { outdatedKey: member.outdatedKey }),
     peerUrls: member.peerUrls,
     clientUrls: member.clientUrls,
   }));
@@ -39,6 +43,7 @@ export function clusterStatusJson(status: ClusterStatusResponse): string {
     hasQuorum,
     ...(status.quorumDoubt !== "" && { quorumDoubt: status.quorumDoubt }),
     ...(status.choice !== "" && { choice: status.choice }),
+    alarms: status.alarms.map(({ alarm, memberId }) => ({ alarm: alarmName(alarm), memberId: hexId(memberId) })),
     voters,
     quorum,
     canLose: { members: canLose?.members ?? 0, zones: canLose?.zones ?? 0 },
@@ -50,32 +55,22 @@ export function clusterStatusJson(status: ClusterStatusResponse): string {
   })}\n`;
 }
 
-function agoText(ms: number): string {
-  if (ms < 0) return "unknown";
-  if (ms < 1000) return "now";
-  const seconds = Math.floor(ms / 1000);
-  if (seconds < 120) return `${seconds}s ago`;
-  return seconds < 7200 ? `${Math.floor(seconds / 60)}m ago` : `${Math.floor(seconds / 3600)}h ago`;
-}
-
-const header = ["NAME", "ID", "ROLE", "ZONE", "STATE", "LAG", "LAST CONTACT", "RECONNECTIONS"];
+const header = ["NAME", "ID", "ROLE", "ZONE", "STATE", "LAG"];
 
 function rowOf(member: MemberHealth, { leader }: ClusterStatusResponse): string[] {
   const notes = [member.id === leader ? "leader" : "", member.half].filter((note) => note !== "");
-  const lag = member.isLagUnknown ? "unknown" : String(member.lagEntries);
+  const lag = member.isLagUnknown ? "?" : String(member.lagEntries);
   return [
     escapeControls(member.name) || "-",
     hexId(member.id),
     notes.length === 0 ? roleText(member) : `${roleText(member)} (${notes.join(", ")})`,
     escapeControls(member.zone) || "-",
-    member.state,
+    member.state === "healthy" && member.outdatedKey !== "" ? "outdated-key" : member.state,
     roleText(member) === "standby" ? `${lag} (${lagText(member.lagMs)})` : lag,
-    agoText(member.lastContactMs),
-    String(member.reconnections),
   ];
 }
 
-function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: ClusterStatusResponse): string[] {
+function quorumLines({ members, hasQuorum, leader, voters, quorum, canLose }: ClusterStatusResponse): string[] {
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy");
   const [, old] = halvesOf(members);
   const healthy = (half: readonly MemberHealth[]): string =>
@@ -87,7 +82,7 @@ function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: Cluste
   const count = `Healthy voters: ${voters - ill.filter(({ half }) => half !== "outgoing").length} of ${voters}. Needed: ${quorum}.${inOld}`;
   const missing = ill.filter(({ state }) => state !== "catching-up").map(printableName);
   const missingLine = missing.length === 0 ? [] : [`Missing: ${missing.join(", ")}.`];
-  if (!hasQuorum) return [`NO QUORUM: the cluster cannot write. ${count}`, ...missingLine];
+  if (!hasQuorum) return [`No leader has a quorum. ${count}`, ...missingLine];
   const { members: spare = 0, zones = 0 } = canLose ?? {};
   return [
     `The cluster has a quorum${leader === noMember ? ", and is electing a leader" : ""}. ${count}`,
@@ -96,7 +91,7 @@ function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: Cluste
   ];
 }
 
-/** Returns the table, the verdict, and what to do next. Its commands have no credentials; `adaptAdvice` adds them. */
+/** Returns the verdict, the table, and what to do next. Its commands have no credentials; `adaptAdvice` adds them. */
 export function statusText(
   status: ClusterStatusResponse,
   invocation: { readonly endpoints: readonly string[]; readonly isBoxed: boolean },
@@ -106,7 +101,7 @@ export function statusText(
   );
   const rows = sorted.map((member) => rowOf(member, status));
   const from = sorted.find(({ id }) => id === status.header?.memberId);
-  const title = `Cluster ${hexId(status.header?.clusterId ?? 0n)}${from === undefined ? "" : `, as ${printableName(from)} reports it`}\n`;
+  const title = `${statusVerdict({ ...status, members: sorted })}\n\nCluster ${hexId(status.header?.clusterId ?? 0n)}${from === undefined ? "" : `, as ${printableName(from)} reports it`}\n`;
   const table = invocation.isBoxed ? asciiTable(header, rows) : columns([header, ...rows]);
   const { missingGuarantees, quorumDoubt, choice } = status;
   if (quorumDoubt !== "") {
@@ -115,10 +110,13 @@ export function statusText(
       "Ask a voter, or raise --command-timeout. If the voters stay silent, `quoratectl doctor` prints the steps.";
     return [title, table, `The quorum is unknown (${escapeControls(quorumDoubt)}).`, `${next}\n`].join("\n");
   }
+  // "Nothing to do" would read as a verdict on the cluster.
+  const isIdle = status.policy?.next === "" && status.policy.notes.length === 0;
+  const policy = isIdle && (choice !== "" || status.alarms.some(stopsWrites)) ? undefined : status.policy;
   const paragraphs = [
-    verdict({ ...status, members: sorted }),
+    quorumLines({ ...status, members: sorted }),
     ...(status.operation === ""
-      ? [policyLines(status.policy).map(escapeControls)]
+      ? [policyLines(policy).map(escapeControls)]
       : [
           [
             `Operation ${escapeControls(status.operation)} is running. \`quoratectl member history\` shows it, and \`quoratectl member cancel\` ends it.`,

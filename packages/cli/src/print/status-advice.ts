@@ -1,9 +1,11 @@
 /** What `member status` tells an operator to do next. */
 import {
   adviceSentences,
+  alarmName,
   type ClusterStatusResponse,
   connectionAdvice,
   connectionErrorOf,
+  ctlAdvice,
   cutLinkAdvice,
   cutLinksIn,
   hungDiskAdvice,
@@ -17,6 +19,7 @@ import {
   remedyFor,
   shellCommand,
   statusHolders,
+  stopsWrites,
 } from "@quorate/api";
 import { escapeControls, hexId, plural } from "@quorate/base";
 
@@ -26,7 +29,7 @@ const isWorkingVoter = ({ role, state }: MemberHealth): boolean => role === "vot
 
 /** Returns the start of a command that reaches a voter. The member that has answered may serve nothing else. */
 function commandStart({ header, members }: ClusterStatusResponse, endpoints: readonly string[]): string {
-  const voters = members.filter(isWorkingVoter);
+  const voters = members.filter((member) => isWorkingVoter(member) && member.outdatedKey === "");
   const isVoter = voters.some(({ id }) => id === header?.memberId);
   const urls = isVoter || voters.length === 0 ? endpoints : voters.flatMap(({ clientUrls }) => clientUrls);
   return shellCommand("quoratectl", "--endpoints", urls.join(","));
@@ -43,6 +46,31 @@ function stepsFor(member: MemberHealth, { members, hasQuorum }: ClusterStatusRes
   const wait = `The leader gives it the vote when it has caught up and answers at ${member.peerUrls.join()}.`;
   if (member.role === "pending-voter") return [wait, ...change("remove", "If it does not listen there")];
   return member.role === "learner" && !member.isSpare ? change("promote", "To give it a vote") : [];
+}
+
+function contactLines({ state, lastContactMs }: MemberHealth): string[] {
+  if (state !== "unreachable" || lastContactMs < 1000) return [];
+  const seconds = Math.floor(lastContactMs / 1000);
+  const [unit, length] = seconds < 120 ? ["s", 1] : seconds < 7200 ? ["m", 60] : ["h", 3600];
+  return [`The last contact was ${Math.floor(seconds / length)}${unit} ago.`];
+}
+
+function alarmLines(status: ClusterStatusResponse, start: string): string[] {
+  const lines = status.alarms.filter(stopsWrites).map(({ alarm, memberId }) => {
+    const member = status.members.find(({ id }) => id === memberId);
+    return `The alarm ${alarmName(alarm)} is active${member === undefined ? "" : ` for ${printableName(member)}`}.`;
+  });
+  return lines.length === 0 ? [] : [...new Set(lines), `  This prints the steps: \`${start} doctor\``];
+}
+
+/** The member that has answered may have missed changes of the voters. */
+function newerLogLines({ members, header }: ClusterStatusResponse): string[] {
+  const byLog = (a: MemberHealth, b: MemberHealth): number => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
+  const self = members.find(({ id }) => id === header?.memberId);
+  const [newest] = members.filter(({ state }) => state === "healthy").sort(byLog);
+  if (self === undefined || newest === undefined || byLog(self, newest) <= 0) return [];
+  const command = escapeControls(ctlAdvice(newest.clientUrls, "member", "status"));
+  return [`${printableName(newest)} has a newer log, and may know other voters. Ask it: ${command}`];
 }
 
 function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
@@ -73,6 +101,7 @@ export function adviceOn(status: ClusterStatusResponse, endpoints: readonly stri
   const ofMembers = status.members.flatMap((member) => {
     const error = connectionErrorOf(member);
     const steps = [
+      ...contactLines(member),
       ...(error === undefined ? [] : [`It may be running. ${connectionAdvice(error)} Otherwise:`]),
       ...stepsFor(member, status, commandStart(status, endpoints)).map(escapeControls),
     ];
@@ -82,10 +111,21 @@ export function adviceOn(status: ClusterStatusResponse, endpoints: readonly stri
       ? []
       : [[`${printableName(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];
   });
-  if (!status.hasQuorum) return [...ofMembers, withoutQuorum(status)];
+  const ofKeys = status.members.flatMap((member) =>
+    member.outdatedKey === ""
+      ? []
+      : [
+          [
+            `${printableName(member)} runs, but refuses clients. It reports:`,
+            `  ${escapeControls(member.outdatedKey)}`,
+          ],
+        ],
+  );
+  const faults = [alarmLines(status, commandStart(status, endpoints)), ...ofMembers, ...ofKeys];
+  if (!status.hasQuorum) return [newerLogLines(status), ...faults, withoutQuorum(status)];
   const cuts = cutLinksIn(layoutOfStatus(status).members).map((text) => `Warning: ${escapeControls(text)}.`);
   return [
-    ...ofMembers,
+    ...faults,
     ...(cuts.length === 0 ? [] : [[...cuts, `  ${cutLinkAdvice}`]]),
     ...layoutWarnings(status.members).map(({ problem, advice }) => [
       `Warning: ${problem}.`,

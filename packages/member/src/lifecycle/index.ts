@@ -4,7 +4,7 @@ export { findCluster, type InitBackup, initCluster, type InitResult } from "./in
 export { LifecycleError, type ToolPorts } from "./tool.ts";
 export type { RecoveryPlan } from "./recover-verdict.ts";
 export { planRecovery, recoverCluster } from "./recover.ts";
-export { awaitCurrentKey } from "./outdated-key.ts";
+export { KeyWait } from "./outdated-key.ts";
 export { checkRunsOnce } from "./runs-once.ts";
 export { openMember } from "./start-opening.ts";
 export { DirectoryChanged } from "./waiting-machine.ts";

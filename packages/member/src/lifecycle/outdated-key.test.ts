@@ -3,7 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { toJson } from "../records/json.ts";
 import { oldHandshake, reportOf } from "../testing/handshakes.ts";
-import { awaitCurrentKey, findOutdatedKey } from "./outdated-key.ts";
+import { findOutdatedKey, KeyWait } from "./outdated-key.ts";
 
 /** `1ab 2` has two generations, and the revocations a and b in the first. */
 const trustOf = (text: string) =>
@@ -34,7 +34,7 @@ test.each([
   ["three of five voters have it", 5, [2, 3, 4], 9000],
   ["two of five voters have it", 5, [2, 3], 0],
   ["one of three voters and two spares have it", 3, [2, 4, 5], 0],
-])("a member with data waits only if a majority has shown a newer key: %s", async (_, count, newer, ms) => {
+])("a member with data refuses clients only if a majority has shown a newer key: %s", async (_, count, newer, ms) => {
   const clock = new VirtualClock();
   const members = [1, 2, 3, 4, 5].map((at) => oldHandshake(at));
   const identity = async ([url]) => {
@@ -53,6 +53,9 @@ test.each([
     clusterId: members[0].clusterId,
     machine: { membership: { list: () => members, confState: () => ({ voters }) } },
   };
-  await clock.finish(awaitCurrentKey(options, { clock, logger: silentLogger, directory: { identity } }, storage));
+  const wait = new KeyWait(options, { clock, logger: silentLogger, directory: { identity } }, storage);
+  await clock.finish(wait.look());
+  expect([clock.nowMs(), wait.reason !== undefined]).toEqual([0, ms > 0]);
+  await clock.finish(wait.whenCurrent(() => false));
   expect(clock.nowMs()).toBe(ms);
 });

@@ -3,7 +3,7 @@ import { type MemberId, sleepOn } from "@quorate/base";
 import { type At, ofKind } from "../asking/reports.ts";
 import type { Storage } from "../data-dir/storage.ts";
 import type { KeyTrust, MemberOptions, MemberPorts } from "../options.ts";
-import { startPortsOf } from "./start-ports.ts";
+import { type StartPorts, startPortsOf } from "./start-ports.ts";
 
 const pauseMs = 1000;
 const roundsPerWarning = 10;
@@ -35,33 +35,57 @@ export function outdatedKeyText({ clusterKey }: MemberOptions, { member, revocat
   return `The cluster key of this machine is outdated: it ${fault}. Copy the file in --cluster-key of the member ${member} to ${clusterKey?.file} on this machine.`;
 }
 
-/** For a member that has its data. It waits only if a majority of the voters has a newer file: they do not need its vote. */
-export async function awaitCurrentKey(
-  options: MemberOptions,
-  ports: MemberPorts,
-  { memberId, clusterId, machine: { membership } }: Storage,
-): Promise<void> {
-  if (options.clusterKey === undefined) return;
-  const { clock, logger, machines } = startPortsOf(options, ports);
-  const urls = membership.list().flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
-  const { voters } = membership.confState();
-  // The last report of a member counts also after it has fallen silent.
-  const reports = new Map<string, At>();
-  const ask = async (url: string): Promise<void> => {
-    const result = await machines.ask([url], "report", { trust: true });
-    if (result.kind === "answer" && result.value.kind === "member" && result.value.handshake.clusterId === clusterId)
-      reports.set(url, { ...result.value, url });
-  };
-  for (let round = 0; ; round++) {
-    await Promise.all(urls.map(ask));
-    const own = options.clusterKey.trust();
-    const members = ofKind([...reports.values()], "member");
+/**
+ * For a member that has its data. It always takes part in Raft, because its vote may be needed at any time. It refuses
+ * clients only if a majority of the voters has a newer file, so one stray file cannot stop the service.
+ */
+export class KeyWait {
+  /** Why the member must refuse clients, as of the last look. */
+  reason: string | undefined;
+  readonly #options: MemberOptions;
+  readonly #ports: StartPorts;
+  readonly #storage: Storage;
+  /** Those of the start, so that a refusal outlasts their removal. */
+  readonly #voters: readonly MemberId[];
+  /** The last report of a member counts also after it has fallen silent. */
+  readonly #reports: Map<string, At> = new Map();
+
+  constructor(options: MemberOptions, ports: MemberPorts, storage: Storage) {
+    this.#options = options;
+    this.#ports = startPortsOf(options, ports);
+    this.#storage = storage;
+    this.#voters = storage.machine.membership.confState().voters;
+  }
+
+  /** Compares the key with those of the other members. */
+  async look(): Promise<void> {
+    const { clusterKey } = this.#options;
+    if (clusterKey === undefined) return;
+    const { memberId, machine } = this.#storage;
+    const urls = machine.membership.list().flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
+    await Promise.all(urls.map((url) => this.#ask(url)));
+    const members = ofKind([...this.#reports.values()], "member");
     const reportsOf = (id: MemberId): At[] => members.filter(({ handshake }) => handshake.id === id);
-    const newer = voters.flatMap((id) => findOutdatedKey(own, reportsOf(id)) ?? []);
-    const [outdated] = newer;
-    if (outdated === undefined || 2 * newer.length <= voters.length) return;
-    if (round % roundsPerWarning === 0)
-      logger.log("warn", "this member waits for a newer cluster key", { reason: outdatedKeyText(options, outdated) });
-    await sleepOn(clock, pauseMs);
+    const newer = this.#voters.flatMap((id) => findOutdatedKey(clusterKey.trust(), reportsOf(id)) ?? []);
+    const outdated = 2 * newer.length > this.#voters.length ? newer[0] : undefined;
+    this.reason = outdated && outdatedKeyText(this.#options, outdated);
+  }
+
+  async #ask(url: string): Promise<void> {
+    const result = await this.#ports.machines.ask([url], "report", { trust: true });
+    if (result.kind !== "answer" || result.value.kind !== "member") return;
+    if (result.value.handshake.clusterId === this.#storage.clusterId) this.#reports.set(url, { ...result.value, url });
+  }
+
+  /** Resolves when the member may serve clients, or has stopped. */
+  async whenCurrent(hasStopped: () => boolean): Promise<void> {
+    const { clock, logger } = this.#ports;
+    for (let round = 0; this.reason !== undefined; round++) {
+      if (round % roundsPerWarning === 0)
+        logger.log("warn", "this member waits for a newer cluster key", { reason: this.reason });
+      await sleepOn(clock, pauseMs);
+      if (hasStopped()) return;
+      await this.look();
+    }
   }
 }

@@ -1,8 +1,8 @@
 /** The steps of a start before the member runs: addresses, TLS, discovery, the data directory and its checks. */
 import { newScheduler, silentLogger } from "@quorate/base";
 import {
-  awaitCurrentKey,
   checkRunsOnce,
+  KeyWait,
   type ClusterDirectory,
   type MemberOptions,
   type MemberPorts,
@@ -32,6 +32,7 @@ export interface ServerParts {
   readonly options: MemberOptions;
   readonly ports: MemberPorts;
   readonly storage: Storage;
+  readonly keyWait: KeyWait;
   readonly tls: TlsPolicies;
   readonly access: PortAccess;
   readonly dial: DialSettings;
@@ -92,12 +93,13 @@ export async function openServerParts(
   const options = { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring, ...overrides.once };
   const joiner = hooks?.joiner?.({ config, logger });
   const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
+  const quiet = { ...ports, directory: createPeerQueries(scheduler, silentLogger, dial) };
+  const keyWait = new KeyWait(options, quiet, storage);
   try {
     checkTokens(jwt, storage.machine.auth, logger);
-    const quiet = { ...ports, directory: createPeerQueries(scheduler, silentLogger, dial) };
     // This process has just run the member, and the lost ones would only delay it.
     if (options.isRecovering !== true) {
-      await awaitCurrentKey(options, quiet, storage);
+      await keyWait.look();
       await checkRunsOnce(options, quiet, storage);
     }
     await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
@@ -106,5 +108,5 @@ export async function openServerParts(
     await storage.close();
     throw error;
   }
-  return { options, ports, storage, tls, access, dial, metrics, jwt, overrides, joiner };
+  return { options, ports, storage, tls, access, dial, metrics, jwt, overrides, joiner, keyWait };
 }

@@ -25,9 +25,11 @@ function refusal(
   metadata: Record<string, string>,
   path: MethodPath = range,
   message: Uint8Array = new Uint8Array(),
+  keyWait?: { reason: string },
 ): string | undefined {
   const context = {
     member: { isLearner: false, lead: toMemberId(1n), earlyElection: { isRunning: false }, ...member },
+    keyWait,
     users: { admit: () => anonymous },
     metrics: new RequestMetrics(new ApplyMetrics(100)),
   } as unknown as CallContext;
@@ -153,4 +155,14 @@ test("the text of an alarm leaves out member 0, and has the number of an unknown
   expect(statusAlarmText({ memberId: toMemberId(5n), alarm: 1 })).toBe("memberID:5 alarm:NOSPACE ");
   expect(statusAlarmText({ memberId: noMember, alarm: 2 })).toBe("alarm:CORRUPT ");
   expect(statusAlarmText({ memberId: toMemberId(5n), alarm: 7 })).toBe("memberID:5 alarm:7 ");
+});
+
+test("a member with an outdated cluster key answers only the calls for its status", () => {
+  const paths = [range, MaintenanceMethods.snapshot, MaintenanceMethods.status, MembershipMethods.status];
+  expect(paths.map((path) => refusal({}, {}, path, undefined, { reason: "old" }))).toEqual([
+    "stopped",
+    "stopped",
+    undefined,
+    undefined,
+  ]);
 });

@@ -1,10 +1,12 @@
-import { decodeRangeRequest, KvError } from "@quorate/api";
+import { decodeRangeRequest, KvError, MaintenanceMethods, MembershipMethods } from "@quorate/api";
 import { bytesOfText, type Call, isUtf8, noMember, type UnaryCall, utf8Decode } from "@quorate/base";
 import { type Method, requiresLeader } from "@quorate/calls";
 import { anonymous, type Requester } from "@quorate/member";
 import type { CallContext } from "./context.ts";
 
 const claimedNameMax = 100;
+/** These tell an operator why a member refuses all other calls. */
+const statusPaths: readonly string[] = [MembershipMethods.status, MaintenanceMethods.status];
 
 /**
  * Checks a call before its handler runs. The routes use this function for all calls, over gRPC and over JSON.
@@ -13,6 +15,9 @@ const claimedNameMax = 100;
  * @throws KvError if the call is refused.
  */
 export function admit(context: CallContext, call: Call, method: Method): Requester | Promise<Requester> {
+  // Any client can mark its connection as one for the status, also with revoked credentials.
+  const explanation = context.keyWait?.reason;
+  if (explanation !== undefined && !statusPaths.includes(call.path)) throw new KvError("stopped", { explanation });
   const mustWait = context.member.earlyElection.isRunning && requiresLeader(call) && method.isLeaderless !== true;
   return mustWait ? context.whenElected().then(() => admitNow(context, call, method)) : admitNow(context, call, method);
 }

@@ -1,6 +1,6 @@
 import type { Call, Clock, Scheduler } from "@quorate/base";
 import type { FailContext, Routes, FairWriteQueue } from "@quorate/calls";
-import type { Member, Requester } from "@quorate/member";
+import type { KeyWait, Member, Requester } from "@quorate/member";
 import type { AuditLog } from "../audit/audit-log.ts";
 import type { Users } from "../auth/users.ts";
 import type { RequestMetrics } from "../metrics/requests.ts";
@@ -13,6 +13,7 @@ import type { Refusals } from "./refusals/refusals.ts";
 /** What all calls of clients share. */
 export interface CallContext extends FailContext {
   readonly member: Member;
+  readonly keyWait?: Pick<KeyWait, "reason">;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly metrics: RequestMetrics;

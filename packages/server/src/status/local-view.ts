@@ -1,4 +1,5 @@
 /** The status of the cluster from the evidence of this member. */
+import { resolve } from "node:path";
 import {
   type ClusterStatusResponse,
   countVoters,
@@ -31,12 +32,15 @@ type KnownMember = RemoteMember & { readonly zone?: string };
 
 /** The evidence about one member, with the facts that its row shows. */
 interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
+  readonly outdatedKey: string;
   readonly isDiskSlow: boolean;
   readonly index: LogIndex | undefined;
   readonly zone: string | undefined;
   readonly isForeign: boolean;
   readonly holds: Pick<MemberHealth, "lastTerm" | "lastIndex" | "revision">;
-  readonly commandLine: Partial<Pick<MemberOptions, "accessFlags" | "startFlags"> & { contacts: string | undefined }>;
+  readonly commandLine: Partial<
+    Pick<MemberOptions, "accessFlags" | "startFlags" | "dataDir"> & { contacts: string | undefined }
+  >;
 }
 
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
@@ -94,6 +98,7 @@ export class LocalView {
   readonly #activeSince: (id: MemberId) => number;
   readonly #dialError: (id: MemberId) => string | undefined;
   readonly #diskState: () => DiskState;
+  readonly #outdatedKey: () => string | undefined;
   /** The commit index at the last two rounds. A member that lacks the older one is behind. */
   #commits: readonly [older: LogIndex, newer: LogIndex] = [0, 0];
   #leaderSeenMs: number = Number.NEGATIVE_INFINITY;
@@ -104,7 +109,9 @@ export class LocalView {
     activeSince: (id: MemberId) => number,
     diskState: () => DiskState,
     dialError: (id: MemberId) => string | undefined,
+    outdatedKey: () => string | undefined = () => undefined,
   ) {
+    this.#outdatedKey = outdatedKey;
     this.#dialError = dialError;
     this.#diskState = diskState;
     this.#member = member;
@@ -180,6 +187,8 @@ export class LocalView {
       quorumDoubt:
         isQuorate || member.identity.branches.isStopped ? "" : quorumDoubt(rows, answers, { id: member.id, leader }),
       choice: member.identity.branches.choice ?? "",
+      alarms: [...member.machine.alarms.list()],
+      listsAlarms: true,
       members: rows,
       commitIndex,
       missingGuarantees: missingGuarantees(rows),
@@ -220,7 +229,8 @@ export class LocalView {
       zone: options.zone ?? "",
       isForeign: false,
       holds,
-      commandLine: { ...options, contacts: options.seedPeers },
+      commandLine: { ...options, contacts: options.seedPeers, dataDir: resolve(options.dataDir) },
+      outdatedKey: this.#outdatedKey() ?? "",
     };
   }
 
@@ -264,6 +274,7 @@ export class LocalView {
       isForeign,
       holds,
       commandLine: own ?? {},
+      outdatedKey: silence === undefined ? (own ?? record).outdatedKey : "",
     };
   }
 
@@ -323,6 +334,8 @@ export class LocalView {
       accessFlags: [...(found.commandLine.accessFlags ?? [])],
       startFlags: [...(found.commandLine.startFlags ?? [])],
       contacts: found.commandLine.contacts ?? "",
+      dataDir: found.commandLine.dataDir ?? "",
+      outdatedKey: found.outdatedKey,
     };
   }
 }

@@ -35,6 +35,8 @@ export interface MonitorParts {
   /** Opens a new connection, and returns its error or an empty text. */
   readonly checkConnection: (peerUrl: string, timeoutMs: number) => Promise<string>;
   readonly diskState: () => DiskState;
+  /** Why this member refuses clients, if its cluster key is the cause. */
+  readonly outdatedKey?: () => string | undefined;
 }
 
 export class StatusMonitor {
@@ -54,7 +56,13 @@ export class StatusMonitor {
     this.#member = member;
     this.#parts = parts;
     this.#peers = new PeerViews(member, parts.post);
-    this.#view = new LocalView(member, (id) => parts.activeSince(id), parts.diskState, parts.dialError);
+    this.#view = new LocalView(
+      member,
+      (id) => parts.activeSince(id),
+      parts.diskState,
+      parts.dialError,
+      parts.outdatedKey,
+    );
   }
 
   start(): void {
@@ -121,6 +129,7 @@ export class StatusMonitor {
     return encodeMemberHealth({
       id,
       cutFrom: links.missing,
+      outdatedKey: this.#parts.outdatedKey?.() ?? "",
       ...(disk.kind === "stalled" && { state: "stalled", reason: disk.reason }),
     });
   }
@@ -202,14 +211,15 @@ export class StatusMonitor {
   #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
     // This member may be the next leader.
     for (const { id, cutFrom } of ofLeader.members) this.#member.links.onReport(id, cutFrom);
-    const { header, members, choice: ownChoice } = this.#view.status();
+    const { header, members, choice: ownChoice, alarms } = this.#view.status();
     const choice = ownChoice || ofLeader.choice;
+    const status = { ...ofLeader, header, choice, ...(!ofLeader.listsAlarms && { alarms, listsAlarms: true }) };
     const self = members.find(({ id, state }) => id === this.#member.id && (state === "fenced" || state === "stalled"));
-    if (self === undefined) return { ...ofLeader, header, choice };
+    if (self === undefined) return status;
     const rows = ofLeader.members.map((row) =>
       row.id === self.id ? { ...row, state: self.state, reason: self.reason } : row,
     );
-    return { ...ofLeader, header, choice, members: rows, ...countVoters(rows, true) };
+    return { ...status, members: rows, ...countVoters(rows, true) };
   }
 }
 

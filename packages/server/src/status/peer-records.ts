@@ -15,13 +15,16 @@ export class PeerRecord {
   index: LogIndex | undefined = undefined;
   /** Up to this time, it is known to have all committed entries. */
   currentMs: number | undefined = undefined;
+  /** From its last report. */
+  outdatedKey = "";
   reconnections = 0;
   readonly reconnectedMs: number[] = [];
   #activeSinceMs = 0;
   #stall: { readonly reason: string; readonly untilMs: number } | undefined;
 
   /** Takes what the member says about itself. */
-  onReport({ state, reason }: MemberHealth, nowMs: number): void {
+  onReport({ state, reason, outdatedKey }: MemberHealth, nowMs: number): void {
+    this.outdatedKey = outdatedKey;
     this.#stall = state === "stalled" ? { reason, untilMs: nowMs + 3 * reportMs } : undefined;
   }
 
@@ -53,9 +56,10 @@ export class PeerRecords {
   /** Followers hardly talk to each other. So they keep what the leader reports, for the time without it. */
   learn({ members, commitIndex }: ClusterStatusResponse, nowMs: number): void {
     for (const id of this.#records.keys()) if (!members.some((member) => member.id === id)) this.#records.delete(id);
-    for (const { id, lastContactMs, lagEntries, lagMs, isLagUnknown } of members) {
+    for (const { id, lastContactMs, lagEntries, lagMs, isLagUnknown, outdatedKey } of members) {
       const record = this.of(id);
       if (lastContactMs >= 0) record.contactMs = Math.max(record.contactMs, nowMs - lastContactMs);
+      record.outdatedKey = outdatedKey;
       record.currentMs = nowMs - lagMs;
       if (!isLagUnknown) record.index = commitIndex - lagEntries;
     }
