@@ -1,5 +1,5 @@
 /** The facts on which the words of a step depend: how a member starts, and where it runs. */
-import type { MemberId } from "@quorate/base";
+import { type MemberId, settingItems } from "@quorate/base";
 import { shellCommand } from "../advice.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
 
@@ -53,9 +53,37 @@ export function recoverCommand(member: Record<"peerUrls" | "accessFlags", readon
   return url && flags.length > 0 ? shellCommand("quorate", "recover", "--peers", url, ...flags) : undefined;
 }
 
+/** Keeps the `--peers` of a member while all of them are members. Otherwise they may be retired machines. */
+function currentPeers(rows: readonly MemberHealth[], { contacts, peerUrls }: MemberHealth): string {
+  // The name of a Service follows its pods.
+  if (podAt(peerUrls) !== undefined) return contacts;
+  const addressOf = (text: string): string => text.toLowerCase().replace(/^\w+:\/\/|(:2380)?\/?$/g, "");
+  const listed = settingItems(contacts)
+    .flatMap((item) => item.split(/\s+/))
+    .map((item) => rows.find((row) => row.peerUrls.some((url) => addressOf(url) === addressOf(item))));
+  const runs = (row: MemberHealth | undefined): boolean => row?.state === "healthy";
+  if (!listed.includes(undefined) && listed.some(runs)) return contacts;
+  return (
+    rows
+      .filter(runs)
+      .flatMap((row) => row.peerUrls.slice(0, 1))
+      .sort()
+      .join() || contacts
+  );
+}
+
+/** Returns `--data-dir` for a new machine: that of a member, with the new name in the place of its own. */
+export function dataDirWords(rows: readonly MemberHealth[], name: string): string[] {
+  const model = rows.find(({ dataDir }) => dataDir !== "");
+  if (model === undefined) return [];
+  // Only the last occurrence counts, and only as a whole word.
+  const own = new RegExp(`^(.*[^a-z0-9])${model.name.replace(/\W/g, "\\$&")}(?![a-z0-9])`);
+  return ["--data-dir", model.dataDir.replace(own, (_, before: string) => before + name)];
+}
+
 /** Returns the first words of the command line for a new machine. @param clientUrls for `quorate join`. */
 export function newMachineWords(rows: readonly MemberHealth[], clientUrls: readonly string[]): string[] {
   const model = rows.find(({ contacts }) => contacts !== "");
   if (model === undefined) return ["quorate", "join", clientUrls.join()];
-  return ["quorate", "start", "--peers", model.contacts, ...model.startFlags];
+  return ["quorate", "start", "--peers", currentPeers(rows, model), ...model.startFlags];
 }

@@ -3,7 +3,7 @@ import { hexId } from "@quorate/base";
 import { shellCommand } from "../advice.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
 import { fenceKindOf } from "../wire-texts.ts";
-import { newMachineWords, podAt, usesQuorateStart } from "./machine.ts";
+import { dataDirWords, newMachineWords, podAt, usesQuorateStart } from "./machine.ts";
 import type { OperatorAction, Advice, AdviceStep } from "./printer.ts";
 import { writesAtRisk } from "./status-holders.ts";
 
@@ -32,10 +32,11 @@ function succession(rows: Rows, { id, name, role, zone, isForeign, peerUrls }: M
   if (isForeign && working.every((one) => one.isForeign)) return [when(gone, "remove", "add-another")];
   const urls = working.flatMap(({ clientUrls }) => clientUrls);
   const [note, ...flags] = usesQuorateStart(rows)
-    ? ["Add the other flags of the members.", `--name=${name}`]
-    : ["Add its --data-dir, and the flags for TLS and --user if needed.", "--name", "NAME", "--replace", hexId(id)];
+    ? ["Add the other flags of the members.", `--name=${name}`, ...dataDirWords(rows, name)]
+    : ["Add the flags for TLS and --user if needed.", "--name", "NAME", "--replace", hexId(id)];
   const run = shellCommand(...newMachineWords(rows, urls), ...flags, ...(zone === "" ? [] : [`--zone=${zone}`]));
-  return [when(gone, { clause: "replace it by running this on a new machine", note, run }), shrink];
+  const clause = `replace it by running this on a new machine${flags.includes("--data-dir") ? "" : ", with its --data-dir"}`;
+  return [when(gone, { clause, note, run }), shrink];
 }
 
 function forFenced(rows: Rows, member: MemberHealth, hasQuorum: boolean): Advice[] {

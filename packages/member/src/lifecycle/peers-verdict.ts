@@ -41,6 +41,8 @@ export type Need =
   | OutdatedKey
   | { readonly kind: "own-member"; readonly members: RemoteCluster["members"] }
   | { readonly kind: "init" | "quorum" | "operator" | "answer" | "salvage" }
+  /** Its member was removed, and `--peers` leads to no cluster. `urls` are those of its members that answer elsewhere. */
+  | { readonly kind: "current-peers"; readonly urls: readonly string[] }
   | { readonly kind: "peer-url"; readonly url: string }
   | { readonly kind: "one-cluster"; readonly clusters: readonly SeenCluster[] };
 
@@ -111,6 +113,12 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (clusters.length > 1) return awaiting({ kind: "one-cluster", clusters });
   const hidden = facts.callers?.find((url) => isUnlistedLoopback(url, facts.peers));
   if (clusters.length === 0 && hidden !== undefined) return awaiting({ kind: "peer-url", url: hidden });
+  if (clusters.length === 0 && condition === "ended") {
+    const current = ofKind(facts.reports, "member").filter(
+      ({ handshake }) => handshake.clusterId === facts.removed?.clusterId,
+    );
+    return awaiting({ kind: "current-peers", urls: current.map(({ url }) => url).sort() });
+  }
   if (clusters.length === 0 || (isInitActive && !isBootstrapped))
     return awaiting({ kind: condition === "empty" ? "init" : "quorum" });
   const members = ofKind(reports, "member");

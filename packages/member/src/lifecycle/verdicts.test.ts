@@ -83,6 +83,7 @@ test.each([
   ["a member that only remembers a leader", [member(1, { lead: 2n })], {}, "quorum"],
   ["a leader", [leader(1)], {}, "ask-leader"],
   ["a leader, after damage", [leader(1)], { condition: "damaged" }, "ask-leader"],
+  ["only retired machines, after its removal", [silent(1)], { condition: "ended" }, "current-peers"],
   ["nobody, after damage", [], { condition: "damaged" }, "quorum"],
   ["a leader, with two quarantined folders", [leader(1)], { condition: "ended", quarantineObstacle: "two" }, "stop"],
   ["a leader that has removed it", [leader(1, { finding: { state: "removed" } })], {}, "operator"],

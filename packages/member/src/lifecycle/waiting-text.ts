@@ -35,7 +35,12 @@ function needText(options: MemberOptions, need: Need, reports: readonly At[]): s
     case "init":
       return noClusterText(advertisePeerUrls, reports);
     case "quorum":
-      return "No seed peer has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
+      return "No seed peer has a quorum. Start the missing members. If other machines have replaced them, add one of those to --peers. If they are lost for good, run `quorate recover` with the same --peers.";
+    case "current-peers": {
+      const where =
+        need.urls.length === 0 ? "No member answers at its --peers." : `Its cluster runs at ${need.urls.join()}.`;
+      return `This member was removed, and stays out. ${where} If the machine is retired, disable its service. To use it again, put the current members into --peers.`;
+    }
     case "newer-key":
       return outdatedKeyText(options, need);
     case "peer-url":
@@ -47,7 +52,7 @@ function needText(options: MemberOptions, need: Need, reports: readonly At[]): s
     case "one-cluster":
       return `The seed peers belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
     case "own-member":
-      return `All members that answer run etcd or an earlier release, which add no machine by themselves. Upgrade one of them, or run \`${shellCommand("quoratectl", "member", "add", name, `--peer-urls=${urls}`)}\` for an empty directory.`;
+      return `All members that answer run etcd or an earlier release, which add no machine by themselves. Upgrade one of them, or run \`${shellCommand("quoratectl", "member", "add", name, `--peer-urls=${urls}`)}\` for an empty directory. If it replaces a dead member, remove that one first.`;
     case "operator":
       return `This member was removed, and stays out. To add it again, run \`${shellCommand("quoratectl", "member", "apply", "--add", `${name}=${urls}`)}\`. Otherwise disable its service, because a new process with an empty directory joins.`;
   }
