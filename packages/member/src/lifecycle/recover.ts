@@ -84,7 +84,7 @@ export function recoveryErrorOf(
           )
         : unchangedError(
             "no member that answers has data from which the cluster can continue",
-            "`quorateutl doctor DIR` tells what the directories still hold. `quorate init --from` restores a backup on empty ones.",
+            "If other machines have replaced these, put those into --peers. `quorateutl doctor DIR` tells what the directories still hold. `quorate init --from` restores a backup on empty ones.",
           );
   }
 }
