@@ -25,7 +25,7 @@ export function formatSizes(measurements: readonly Measurement[], servers: reado
     const cells = medians.map((value) => (Number.isNaN(value) ? "–" : value.toFixed(digitsOf(value))));
     const ours = medians[servers.indexOf("quorate")] ?? Number.NaN;
     const best = Math.min(...medians.filter((value, i) => servers[i] !== "quorate" && !Number.isNaN(value)));
-    cells.push(Number.isNaN(ours) || !Number.isFinite(best) ? "–" : `${(ours / best).toFixed(2)}×`);
+    cells.push(Number.isNaN(ours) || !Number.isFinite(best) || best === 0 ? "–" : `${(ours / best).toFixed(2)}×`);
     lines.push(line(what, cells));
   }
   const details = measurements.filter((one) => one.detail !== undefined);

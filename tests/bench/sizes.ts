@@ -7,6 +7,7 @@ import { decodeKeyValue } from "@quorate/api";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
 import { databaseStatus, untilAnswered, untilWritten, withClient } from "./member-calls.ts";
 import { memoryOf } from "./memory.ts";
+import { lockCount, silenceLeader } from "./silent-leader.ts";
 import { type Measurement, formatSizes } from "./sizes-table.ts";
 
 /** The parts in the order of their measurement. */
@@ -21,7 +22,7 @@ export interface SizeOptions {
   readonly keys: number;
   /** The number of writes to a hundred thousand keys, with a compaction after each twentieth part. */
   readonly overwrites: number;
-  /** How often the leader of three members is killed. */
+  /** How often the leader of three members is killed. It falls silent a quarter as often. */
   readonly kills: number;
   readonly flags: readonly string[];
   readonly nodeOptions: readonly string[];
@@ -189,6 +190,14 @@ async function measureFailover(server: string, options: SizeOptions, sink: Sink)
       leader.start();
       await cluster.ready();
     }
+    let lost = 0;
+    const silences = Math.ceil(options.kills / 4);
+    for (let i = 0; i < silences; i++) {
+      const { firstWriteMs, lostLocks } = await silenceLeader(cluster);
+      sink("leader silent until a write succeeds, ms", firstWriteMs);
+      lost += lostLocks;
+    }
+    sink(`leader silent, lost locks of ${silences * lockCount}`, lost);
     await cluster.stop();
   } finally {
     await scope.close();
