@@ -7,6 +7,7 @@ import type { Option } from "../pflag.ts";
 import type { EndpointHash, EndpointStatus, EndpointHealth } from "../print/printer.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context } from "./context.ts";
+import { longCall } from "./long-call.ts";
 import { findMemberId } from "./member-name.ts";
 
 export const clusterOption: Option = {
@@ -129,7 +130,9 @@ const hashkv: CtlCommand = {
     let last = "";
     for (const endpoint of await selectedEndpoints(c)) {
       try {
-        list.push({ endpoint, hash: await (await c.client([endpoint])).hashKv(c.options.number("rev")) });
+        const client = await c.client([endpoint]);
+        const hash = await longCall(c, client, (options) => client.hashKv(c.options.number("rev"), options));
+        list.push({ endpoint, hash });
       } catch (error) {
         if (!isCallFailure(error)) throw error;
         last = failureText(error);

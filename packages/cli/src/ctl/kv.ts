@@ -4,6 +4,7 @@ import { CommandError, Exit } from "../io.ts";
 import { goQuote } from "../print/go-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { delOptions, delRequest, getOptions, getRequest, putOptions, putRequest } from "./kv-requests.ts";
+import { longCall } from "./long-call.ts";
 import { parseDecimal } from "../numbers.ts";
 import { bool } from "./options.ts";
 
@@ -109,7 +110,11 @@ const compaction: CtlCommand = {
     c.printer();
     if (c.args.length !== 1) throw new CommandError(Exit.badArgs, "compaction command needs 1 argument");
     const revision = decimal(c.args[0] as string);
-    await c.ask((await c.client()).compact({ revision, physical: c.options.bool("physical") }));
+    const client = await c.client();
+    const request = { revision, physical: c.options.bool("physical") };
+    await c.ask(
+      request.physical ? longCall(c, client, (options) => client.compact(request, options)) : client.compact(request),
+    );
     c.io.out(`compacted revision ${revision}\n`);
     return Exit.success;
   },

@@ -5,6 +5,7 @@ import { CommandError, Exit } from "../io.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { clusterOption, selectedEndpoints, isCallFailure, failureText } from "./endpoint.ts";
+import { longCall } from "./long-call.ts";
 
 function expectNoArguments(c: Context, command: string): void {
   if (c.args.length > 0) throw new CommandError(Exit.badArgs, `${command} command accepts no arguments`);
@@ -61,7 +62,8 @@ const defrag: CtlCommand = {
       const startMs = c.io.nowMs();
       const took = (): string => durationText(c.io.nowMs() - startMs);
       try {
-        await (await c.client([endpoint])).defragment();
+        const client = await c.client([endpoint]);
+        await longCall(c, client, (options) => client.defragment(options));
         c.io.out(`Finished defragmenting etcd member[${endpoint}]. took ${took()}\n`);
       } catch (error) {
         if (!isCallFailure(error)) throw error;
