@@ -4,6 +4,7 @@ import { errorText } from "@quorate/base";
 import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { runAccess } from "./access.ts";
+import { runAged } from "./aged.ts";
 import { runAgentBench } from "./agent.ts";
 import { runBackup } from "./backup.ts";
 import { runBounds } from "./bounds/run.ts";
@@ -48,6 +49,8 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["turns"] === true) return () => runTurns(readTurnOptions(values));
   if (values["bounds"] === true) return () => runBounds(readBoundOptions(values));
   if (values["backup"] === true) return () => runBackup(readBackupOptions(values));
+  if (values["aged"] === true)
+    return () => runAged({ ...readBackupOptions(values), scale: values["quick"] === true ? 0.1 : 1 });
   if (values["agent"] === true) {
     const isQuick = values["quick"] === true;
     const defaults = { servers: "quorate", rounds: isQuick ? "1" : "5", points: isQuick ? "16" : "100,1024" };

@@ -32,6 +32,7 @@ export function readValues(): Values {
       turns: { type: "boolean", default: false },
       bounds: { type: "boolean", default: false },
       backup: { type: "boolean", default: false },
+      aged: { type: "boolean", default: false },
       agent: { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
       usage: { type: "boolean", default: false },
