@@ -6,7 +6,7 @@ import { type Age, agedKeyCount, agedLock, ageStore } from "../support/aging.ts"
 import { ownBinary, pause, runProgram, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
 import { latenciesUntil } from "./backup.ts";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
-import { databaseStatus, untilAnswered } from "./member-calls.ts";
+import { databaseStatus, untilAnswered, withClient } from "./member-calls.ts";
 import { threadMicrosOf } from "./usage.ts";
 
 export interface AgedOptions {
@@ -75,7 +75,7 @@ async function measureHistory(subject: Subject, { rewrites }: Age): Promise<void
   await timeCommand(subject, "undo --from for two keys", /config\/b/, ...fromBackup);
 }
 
-async function measureDefragmentation({ etcd: { client }, report }: Subject): Promise<void> {
+async function measureDefragmentation({ etcd: { client }, member, report }: Subject): Promise<void> {
   let isOver = false;
   let failures = 0;
   const value = Buffer.alloc(1000, "v");
@@ -84,7 +84,7 @@ async function measureDefragmentation({ etcd: { client }, report }: Subject): Pr
   const load = latenciesUntil(client, 1000, () => isOver, put);
   try {
     await pause(500);
-    await client.defragment(patient);
+    await withClient(member.clientUrl, (operator) => operator.defragment(patient));
     await pause(2000);
   } finally {
     isOver = true;
@@ -108,7 +108,16 @@ async function measureStarts({ cluster, member, etcd, report }: Subject): Promis
   await waitFor("a leader", () => etcd.client.range({ key: configKey }), patient);
   const learner = await cluster.join();
   await waitFor("a new learner", () => etcd.client.memberAdd([learner.peerUrl], true), patient);
-  report("join: ms", await timeStart(learner));
+  // If no entry follows its snapshot, a learner of etcd can wait for minutes.
+  let isOver = false;
+  const ticks = latenciesUntil(
+    etcd.client,
+    4,
+    () => isOver,
+    (client) => client.put({ key: configKey }).catch(() => undefined),
+  );
+  report("join: ms", await timeStart(learner).finally(() => (isOver = true)));
+  await ticks;
 }
 
 async function measureLock({ etcd, member, report }: Subject, { shortLivedKeys }: Age): Promise<void> {

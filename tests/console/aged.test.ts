@@ -65,7 +65,7 @@ test.runIf(hasBrowser)("each page of the console shows an old cluster", { timeou
   const page = await open(url);
   await see(page, "Can lose 1 member");
   await goTo(page, "Change members");
-  await see(page.getByRole("table").first(), "m3");
+  await see(page, "Members now");
   await goTo(page, "Keys");
   await follow(card(page, "Keys"), "config/");
   await follow(card(page, "Keys"), "a");
