@@ -192,7 +192,7 @@ async function installOnTwoWorkers(): Promise<void> {
   try {
     await host.run(`${taint}; helm install small deploy/chart --set minReadySeconds=0`);
     const advice = await waitFor("the advice", () => host.run("grep -h worker ~/logs/small-quorate-init*"), patient);
-    expect(await host.run(`kubectl get ${pending} -o yaml`)).toContain("topology spread constraints");
+    expect(await host.run(`kubectl get ${pending} -o json`)).toContain("topology spread constraints");
     await host.run(`helm upgrade small deploy/chart --reset-then-reuse-values ${/--set [\w.=]+/.exec(advice)[0]}`);
     await host.run(`kubectl delete ${pending}; kubectl rollout status statefulset/small-quorate --timeout=5m`);
     const put = "podman exec small-quorate-0 quoratectl put k v";
