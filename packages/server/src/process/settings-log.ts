@@ -1,6 +1,7 @@
 import { durationText, hideSecret } from "@quorate/base";
 import { processors } from "@quorate/platform";
 import { etcdVersion, featureGates, type MemberUrl, type ServerConfig } from "../flags/index.ts";
+import { quorateCommit } from "../flags/version.ts";
 import { concurrentStreamsMax } from "../listeners/client-listeners.ts";
 import { localAddress } from "../network/local-address.ts";
 
@@ -54,7 +55,7 @@ export function startFields(config: ServerConfig, isInitialized: boolean): Recor
   const { usable, all } = processors();
   return {
     "etcd-version": etcdVersion,
-    "git-sha": "Not provided",
+    "git-sha": quorateCommit,
     "go-version": `none (Node ${process.version})`,
     "go-os": process.platform,
     "go-arch": process.arch === "x64" ? "amd64" : process.arch,
