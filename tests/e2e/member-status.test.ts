@@ -213,6 +213,20 @@ describe("member status", { timeout: 120_000 }, () => {
     });
   }
 
+  test.skipIf(realBinary("etcd-3.7") === undefined).each(["quorate", "etcd-3.7"])(
+    "member status and doctor begin with an alarm of %s",
+    async (server) => {
+      const { endpoints } = await ServerCluster.start(scope, { program: server, flags });
+      const body = JSON.stringify({ action: "ACTIVATE", alarm: "NOSPACE", memberID: "1" });
+      await fetch(`${endpoints[0]}/v3/maintenance/alarm`, { method: "POST", body });
+      const polling = { timeout: 60_000 };
+      for (const endpoint of endpoints) await expect.poll(() => textAt(endpoint), polling).toMatch(/^ALARM.*NOSPACE/);
+      expect((await ctl(["doctor"], { program, endpoints })).stdout).toMatch(/^.*an alarm stops its writes/);
+      await ctlOk(["alarm", "disarm"], { program, endpoints });
+      await expect.poll(() => textAt(...endpoints), polling).toMatch(/^OK/);
+    },
+  );
+
   test.skipIf(realBinary("etcd-3.6") === undefined)(
     "member status is right at every member of a mixed cluster",
     async () => {
