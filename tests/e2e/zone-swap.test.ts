@@ -82,7 +82,7 @@ describe("the zone swap", () => {
     await client.put({ key: Buffer.from("k"), value: Buffer.from("v") });
     await enter();
     await Promise.all([m2.kill(), m3.kill(), m4.kill()]);
-    expect(await accepted(m1, "member status")).toMatch(/NO QUORUM.*The configuration is joint/);
+    expect(await accepted(m1, "member status")).toMatch(/^NO QUORUM.*The configuration is joint/s);
     const backup = `${scope.dir()}/backup.db`;
     await accepted(m1, `snapshot save ${backup}`);
     await m1.kill();

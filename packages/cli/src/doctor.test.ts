@@ -122,7 +122,7 @@ test("quorateutl doctor compares the keys of two directories, and names each dam
   writeFileSync(db, readFileSync(db, "latin1").replaceAll("bulk/0001", "bulk/000x"), "latin1");
   const empty = scratch.path("empty");
   mkdirSync(empty);
-  expect(await reportOn(m1, m2, empty)).toEqual(["2 of 3", `directory-empty ${empty}`, "data-differs"]);
+  expect(await reportOn(m1, m2, empty)).toEqual(["2 of 3", "data-differs", `directory-empty ${empty}`]);
 
   const wal = scratch.path("wal");
   renameSync(`${m2}/member/wal`, wal);
