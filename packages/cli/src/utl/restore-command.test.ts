@@ -424,7 +424,7 @@ describe.each(["snapshot status", "check"])("%s foresees a restore:", (command) 
     ["a later version", () => writeBackupWith(version), 1, /too new/],
     ["an alarm", () => writeBackupWith(alarmRow(AlarmType.CORRUPT)), 0, /alarm CORRUPT/],
   ])("%s", async (_, prepare, code, text) => {
-    await prepare();
+    await Promise.resolve(prepare());
     const io = new FakeIo({});
     expect([await runUtl([...command.split(" "), "backup.db"], io, disk), io.errors]).toEqual([
       code,

@@ -122,7 +122,6 @@ const status: UtlCommand = {
     const path = soleArgument(c, "snapshot status requires exactly one argument");
     requireFile(c, path);
     requireIntact(c.disk, path);
-    await requireRestorable(c, path);
     const s = await snapshotStatus(c.disk, path);
     const row = [s.hash.toString(16), String(s.revision), String(s.totalKey), humanBytes(s.totalSize), s.version];
     if (form === "simple") c.io.out(`${row.join(", ")}\n`);
@@ -140,6 +139,7 @@ const status: UtlCommand = {
       const fields = { Hash: s.hash, Revision: s.revision, Keys: s.totalKey, Size: s.totalSize, Version: s.version };
       for (const [name, value] of Object.entries(fields)) c.io.out(`"${name}" : ${value}\n`);
     } else unsupportedFormat(form);
+    await requireRestorable(c, path);
     return Exit.success;
   },
 };

@@ -164,14 +164,15 @@ export async function inspectBackup(backupPath: string, ports: RestorePorts): Pr
   const backend = await openOffline(backupPath, true, ports);
   const tx = backend.read();
   try {
-    checkVersion(readOnlyTablesOf(backend));
+    const tables = readOnlyTablesOf(backend);
+    checkVersion(tables);
     const alarms: AlarmMember[] = [];
-    tx.range(utf8Encode("alarm"), emptyBytes, undefined, (key) => void alarms.push(decodeAlarmMember(key.slice())));
+    tables.alarm.range(emptyBytes, undefined, (key) => void alarms.push(decodeAlarmMember(key.slice())));
     return {
       revision: newestRevision(backend),
-      leases: tx.count(utf8Encode("lease")),
+      leases: tx.bucket(utf8Encode("lease")) === undefined ? 0 : tx.count(utf8Encode("lease")),
       alarms,
-      usesAuthentication: usesAuthentication(readOnlyTablesOf(backend)),
+      usesAuthentication: usesAuthentication(tables),
     };
   } finally {
     tx.close();
