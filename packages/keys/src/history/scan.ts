@@ -5,20 +5,27 @@
  * revisions are then bisected, and the newer half is read first. So the cost follows the size of the result.
  */
 import type { Client, WatchEvent } from "@quorate/client";
-import type { ReadOptions, RequestRange } from "../ranges.ts";
+import { readKey, type ReadOptions, type RequestRange } from "../ranges.ts";
 import { type SearchEnd, searchRange, shortBatchRule } from "../search.ts";
 import { type KeyVersion, type NewestVersions, versionBytesOf } from "./newest-versions.ts";
 
 /** A watch reads at least this much before its density counts. */
-const sampleBytes = 2 ** 20;
+const sampleBytes = 400_000;
 
-/** Adds the versions up to the revision `newest`. `onProgress` counts revisions. */
+/** `onProgress` counts revisions. */
+interface ScanOptions extends ReadOptions {
+  readonly silenceMs: number;
+  /** The range is one key, and a request for each version costs less than further watches. */
+  readonly prefersReads: boolean;
+}
+
+/** Adds the versions up to the revision `newest`. */
 export async function scanVersions(
   client: Client,
   range: RequestRange,
   newest: number,
   versions: NewestVersions,
-  { silenceMs, signal, onProgress }: ReadOptions & { readonly silenceMs: number },
+  { silenceMs, signal, onProgress, prefersReads }: ScanOptions,
 ): Promise<SearchEnd> {
   const end = { first: 1, isComplete: true };
 
@@ -60,11 +67,21 @@ export async function scanVersions(
     end.isComplete &&= searched.isComplete;
     if (stoppedAt !== undefined) {
       const middle = Math.floor((stoppedAt + last) / 2);
-      await scan(middle + 1, last);
-      await scan(stoppedAt + 1, middle);
+      await readHalf(middle + 1, last);
+      await readHalf(stoppedAt + 1, middle);
     }
     // A compaction may have overtaken the search. The caller reads the values at the compacted revision instead.
     for (const version of found.reverse()) if (version.kv.modRevision >= end.first) versions.add(version);
+  }
+
+  async function readHalf(first: number, last: number): Promise<void> {
+    if (!prefersReads) return await scan(first, last);
+    for (let revision = last; revision >= first && !versions.isFull; ) {
+      const kv = await readKey(client, range.key, revision, signal);
+      if (kv === undefined) return await scan(first, revision);
+      if (kv.modRevision >= first) versions.add({ type: "put", kv });
+      revision = kv.modRevision - 1;
+    }
   }
 
   await scan(1, newest);

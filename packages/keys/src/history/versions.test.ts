@@ -8,8 +8,8 @@ const key = Buffer.from("k");
 const silenceMs = 60_000;
 const revisionsOf = ({ versions }) => versions.map(({ kv }) => kv.modRevision);
 const downFrom = (first, length) => Array.from({ length }, (_, at) => first - at);
-const putMany = (client, length, value = Buffer.from("v"), name = key) =>
-  Promise.all(Array.from({ length }, () => client.put({ key: name, value })));
+const putMany = (client, length, value = Buffer.from("v")) =>
+  Promise.all(Array.from({ length }, () => client.put({ key, value })));
 
 test.for([
   [16e6, "3.6.0", [true], false, 0],
@@ -95,3 +95,17 @@ test.for([
   expect([revisionsOf(history), history.omitted]).toEqual([downFrom(last, count), last - first + 1 - count]);
   expect(store.sent).toBeLessThan(count + 40_000);
 });
+
+test(
+  "a deleted key with many versions in two lives gets each version once, and few watches",
+  withMember(async ({ net }) => {
+    const client = net.client();
+    for (const count of [200, 60]) {
+      for (let i = 0; i < count; i += 20) await putMany(client, 20, Buffer.alloc(20_000));
+      await client.deleteRange({ key });
+    }
+    const watch = vi.spyOn(client, "watch");
+    expect(revisionsOf(await historyOf(client, { key }, { silenceMs, versionsMax: 200 }))).toEqual(downFrom(263, 200));
+    expect(watch).toHaveBeenCalledTimes(2);
+  }),
+);

@@ -81,9 +81,10 @@ async function readByScan(
   revision: number,
   options: HistoryOptions,
 ): Promise<Found> {
-  const { signal, versionsMax = Infinity, bytesMax = historyBytesMax } = options;
+  const prefersReads = range.rangeEnd === undefined && (options.confirmScan ?? options.versionsMax) !== undefined;
+  const { signal, versionsMax = prefersReads ? backwardVersionsMax : Infinity, bytesMax = historyBytesMax } = options;
   const versions = new NewestVersions(versionsMax, bytesMax);
-  const { first, isComplete } = await scanVersions(client, range, last, versions, options);
+  const { first, isComplete } = await scanVersions(client, range, last, versions, { ...options, prefersReads });
   const compactRevision = first > 1 ? first : 0;
   if (compactRevision > 0) {
     const oldest = Math.min(first, versions.kept.at(-1)?.kv.modRevision ?? first);
