@@ -37,6 +37,7 @@ function shellWith(variables: Record<string, string>) {
 
 const wayBack = (output: string): string => /To go back: (.*)/.exec(output)?.[1] ?? "false";
 const numbered = (count: number) => Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, "v"]));
+const ballast = Object.fromEntries(Array.from({ length: 24 }, (_, at) => [`k${at}`, "x".repeat(1e6)]));
 
 describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
   const it = test.skipIf(serverCommand(program) === undefined);
@@ -116,7 +117,7 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
   });
 
   it("a large etcd is scanned only for a prefix or a deleted key, and with a note", async () => {
-    write("ballast.json", Object.fromEntries(Object.keys(numbered(20)).map((name) => [name, "x".repeat(1e6)])));
+    write("ballast.json", ballast);
     await sh(
       "quoratectl import ballast/ ballast.json -y; quoratectl put twice 1; quoratectl del twice; quoratectl put twice 2",
     );
@@ -155,6 +156,18 @@ describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
     expect((await sh(`${ada} export ""`, 1)).stderr).toContain("permission denied");
   });
 });
+
+test.skipIf(serverCommand("etcd-3.6") === undefined)(
+  "history avoids a scan at each member of a large mixed cluster",
+  async () => {
+    const { endpoints } = await ServerCluster.start(scope, { program: "quorate", members: ["quorate", "etcd-3.6"] });
+    const { sh, write } = shellWith({ ETCDCTL_COMMAND_TIMEOUT: "20s" });
+    write("ballast.json", ballast);
+    await sh(`quoratectl import b/ ballast.json -y --endpoints ${endpoints[0]}`);
+    for (const endpoint of endpoints)
+      expect((await sh(`quoratectl history b/k0 --endpoints ${endpoint}`)).stderr).toContain("To scan for them anyway");
+  },
+);
 
 describe("in a shell", () => {
   let endpoint: string;

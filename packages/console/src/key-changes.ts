@@ -130,7 +130,8 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
           ranges: [range],
           spans: [{ first: deletion, last: deletion }],
           basis,
-          cost: { ...cost, silenceMs: Math.max(cost.silenceMs, searchSilenceMs) },
+          cost,
+          silenceMs: searchSilenceMs,
         });
       } catch (error) {
         if (!isCompactedError(error)) throw error;

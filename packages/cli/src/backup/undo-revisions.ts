@@ -10,12 +10,12 @@ import {
   planRevert,
   readableRanges,
   type RequestRange,
+  scanCostOf,
 } from "@quorate/keys";
 import { commonName } from "@quorate/platform";
 import type { Context } from "../ctl/context.ts";
 import { badArgs } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
-import { scanCostFor } from "../keys/scanning.ts";
 
 const otherForms = ["to-revision", "to-time", "from", "history", "identity", "lost-after", "deleted-only"];
 
@@ -39,9 +39,15 @@ export async function planOfRevisions(
   const spans = parseRevisionSpans(text);
   if (spans === undefined) throw badArgs(`--revisions must be a list such as 98,100-103, not ${jsonText(text)}`);
   const ranges = named ?? (await ownRanges(c, client));
-  const cost = await scanCostFor(c, client, ranges[0]?.key);
+  const cost = await scanCostOf(client, ranges[0]?.key);
   try {
-    const plan = await planRevert(client, { ranges, spans, cost, txnOpsMax: c.options.number("max-txn-ops") });
+    const plan = await planRevert(client, {
+      ranges,
+      spans,
+      cost,
+      silenceMs: c.timeoutMs,
+      txnOpsMax: c.options.number("max-txn-ops"),
+    });
     if (plan.doubt !== undefined) c.io.err(`Warning: ${plan.doubt}\n`);
     return plan;
   } catch (error) {

@@ -14,9 +14,9 @@ import { planUndo } from "./undo.ts";
 
 const bytes = (text) => Buffer.from(text);
 const ranges = [allKeys];
-const cost = { warning: undefined, silenceMs: 60_000 };
+const cost = { warning: undefined };
 const planOf = (client, text, more = {}) =>
-  planRevert(client, { ranges, spans: parseRevisionSpans(text), cost, ...more });
+  planRevert(client, { ranges, spans: parseRevisionSpans(text), cost, silenceMs: 60_000, ...more });
 
 /** `a=1` puts, and `a` deletes. The first step has revision 2. */
 async function write(client, steps) {
@@ -131,7 +131,7 @@ test(
     const range = client.range.bind(client);
     client.range = (request) => range({ ...request, revision: Math.min(request.revision ?? 0, 3) });
     const watch = vi.spyOn(client, "watch");
-    const plan = await planOf(client, "3", { basis: 1e6, cost: { ...cost, warning: "large" } });
+    const plan = await planOf(client, "3", { basis: 1e6, cost: { warning: "large" } });
     expect([[...planLines(plan)], watch.mock.calls]).toEqual([['put    "a" = "1"'], []]);
     expect(plan.doubt).toContain("would block the writes");
   }),

@@ -13,7 +13,9 @@ import { headOfUndo, toUndoPlan, type UndoScope } from "./undo.ts";
 
 export interface RevertRequest extends UndoScope {
   readonly spans: readonly RevisionSpan[];
-  readonly cost: ScanCost;
+  readonly cost: Pick<ScanCost, "warning">;
+  /** How long to wait for the next event. */
+  readonly silenceMs: number;
 }
 
 export interface RevertPlan extends KeyPlan {
@@ -64,7 +66,7 @@ async function compared(
 /** A missing key has no revision, so only its events show that others have created and deleted it again. */
 async function deletedAgain(
   client: Client,
-  { ranges, spans, cost }: RevertRequest,
+  { ranges, spans, silenceMs }: RevertRequest,
   missing: readonly Compared[],
   last: number,
 ): Promise<{ readonly found: Set<Compared>; readonly isComplete: boolean }> {
@@ -82,7 +84,7 @@ async function deletedAgain(
   const search = {
     first: spans[0]?.first ?? 1,
     last,
-    silenceMs: cost.silenceMs,
+    silenceMs,
     onEvents,
     isLastBatch: shortBatchRule(client, last),
   };
@@ -105,7 +107,7 @@ export async function planRevert(client: Client, request: RevertRequest): Promis
   const keysPerSpan =
     (await countKeys(client, ranges, Math.max(1, first - 1))) + (await countKeys(client, ranges, last));
   const watches = mayWatch && spans.length * keysPerSpan > Math.max(fewKeys, last - first);
-  const watched = watches ? await changesByWatch(client, ranges, spans, cost.silenceMs) : undefined;
+  const watched = watches ? await changesByWatch(client, ranges, spans, request.silenceMs) : undefined;
   const changes = await compared(client, ranges, watched ?? (await changesByReads(client, ranges, spans)), basis);
 
   const missing = changes.filter((one) => one.now === undefined && judgeRevert(one) === "undo");
