@@ -188,7 +188,7 @@ module.exports = {
       to: {
         path: "node_modules/",
         pathNot:
-          "node_modules/(@aws-sdk/credential-provider-node|@peculiar/x509|@rgrove/parse-xml|@smithy/core|age-encryption|agent-base|aws4fetch|bcryptjs|fastest-levenshtein|https?-proxy-agent|jose|jsonc-parser|reflect-metadata|valibot|ws|yaml)/",
+          "node_modules/(@aws-sdk/credential-provider-node|@peculiar/x509|@rgrove/parse-xml|@smithy/core|age-encryption|agent-base|aws4fetch|bcryptjs|diff|fastest-levenshtein|https?-proxy-agent|jose|jsonc-parser|reflect-metadata|valibot|ws|yaml)/",
       },
     },
     {

@@ -24,7 +24,7 @@ test.for([
   ["a\n", "a \n", ["- a", '+ "a "']],
   ["a", "a\n", ["- a", "+ a", "@ only the new value ends with a line break"]],
   ["\xff", "\x1b[2J", ['- "\\xff"', '+ "\\x1b[2J"']],
-])("a preview makes the change from %j to %j visible", ([old, current, lines]) => {
+] as const)("a preview makes the change from %j to %j visible", ([old, current, lines]) => {
   expect(linesOf(`${x}\n${old}`, `${x}\n${current}`)).toEqual([`  ${x}`, ...lines]);
 });
 

@@ -40,7 +40,7 @@ import {
 } from "../invocation.ts";
 import { clusterLine, printAll } from "../keys/output.ts";
 import { noteScan, scanCostFor } from "../keys/scanning.ts";
-import { stoppedAdvice, wayBack } from "../keys/way-back.ts";
+import { stoppedAdvice, undoCommand } from "../keys/way-back.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 import { planOfRevisions } from "./undo-revisions.ts";
 
@@ -207,7 +207,7 @@ export async function undo(c: Context): Promise<number> {
     c.io.out(
       `${left === 0 ? "Undone." : "The other keys are undone."} The state before this undo is revision ${plan.basis}.\n`,
     );
-    const back = wayBack(c, scopeWords(c), revisions);
+    const back = undoCommand(c, scopeWords(c), revisions);
     if (back !== undefined) c.io.out(`To go back: ${back}\n`);
   }
   if (left === 0) return Exit.success;

@@ -28,7 +28,7 @@ import type { Context } from "../ctl/context.ts";
 import { badArgs, expectArguments, stepOf, withWork, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { base64Of, clusterLine, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
-import { printedCommand, stoppedAdvice, wayBack } from "./way-back.ts";
+import { printedCommand, stoppedAdvice, undoCommand } from "./way-back.ts";
 
 /** A longer preview ends with its counts. */
 const shortPlanKeys = 10;
@@ -205,7 +205,7 @@ export async function importFile(c: Context): Promise<number> {
   if (odd !== undefined) io.err(slashWarning(request.prefix, odd.key) ?? "");
 
   const applied = writes ? await askAndApply(c, client, request.prefix, plan) : undefined;
-  const undo = wayBack(c, undoScope(request.prefix), applied?.revisions ?? []);
+  const undo = undoCommand(c, undoScope(request.prefix), applied?.revisions ?? []);
   await (isJson ? printAll(io, reportJson(plan, applied, undo)) : printAll(io, resultLines(plan, applied, undo), "\n"));
 
   const skipped = plan.skipped.length + (applied?.skipped.length ?? 0);

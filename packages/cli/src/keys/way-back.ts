@@ -14,14 +14,14 @@ export function printedCommand({ options, io }: Context, wordsWith: (flags: read
  *
  * @param scope the words that name the keys, so that the undo reads no others.
  */
-export function wayBack(c: Context, scope: readonly string[], revisions: readonly number[]): string | undefined {
+export function undoCommand(c: Context, scope: readonly string[], revisions: readonly number[]): string | undefined {
   if (revisions.length === 0) return undefined;
   return printedCommand(c, (flags) => ["undo", `--revisions ${revisionSpansText(revisions)}`, ...scope, ...flags]);
 }
 
 /** Says how to finish, and how to take back the part that was written. */
 export function stoppedAdvice(c: Context, scope: readonly string[], error: StoppedError): string {
-  const back = wayBack(c, scope, error.revisions);
+  const back = undoCommand(c, scope, error.revisions);
   const lines = [error.advice];
   if (back !== undefined)
     lines.push(`To go back: ${back}`, "Keep this line: the line of another run takes back only what that run writes.");

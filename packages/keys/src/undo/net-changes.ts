@@ -5,7 +5,7 @@ import type { Client, WatchEvent } from "@quorate/client";
 import { differencesOf } from "../plan.ts";
 import { isCompacted, readRanges, type RequestRange } from "../ranges.ts";
 import { searchRange } from "../search.ts";
-import { spanWith, type RevisionSpan } from "./revision-spans.ts";
+import { spanWith, type UndoSpan } from "./revision-spans.ts";
 
 /** The states of a key before its first change by the revisions, and after its last one. */
 export interface NetChange {
@@ -33,7 +33,7 @@ function addChange(changes: Map<string, NetChange>, change: Omit<NetChange, "isI
 export async function changesByReads(
   client: Client,
   ranges: readonly RequestRange[],
-  spans: readonly RevisionSpan[],
+  spans: readonly UndoSpan[],
 ): Promise<NetChange[]> {
   const changes = new Map<string, NetChange>();
   for (const { first, last } of spans) {
@@ -49,7 +49,7 @@ export async function changesByReads(
 export async function changesByWatch(
   client: Client,
   ranges: readonly RequestRange[],
-  spans: readonly RevisionSpan[],
+  spans: readonly UndoSpan[],
   silenceMs: number,
 ): Promise<NetChange[] | undefined> {
   const bySpan = new Map(spans.map((span) => [span, new Map<string, NetChange>()]));

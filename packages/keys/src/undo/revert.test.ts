@@ -84,10 +84,14 @@ test(
   "the way back covers all transactions of an import, and no write between them",
   withMember(async ({ net }) => {
     const client = net.client();
-    const entries = [..."abc"].map((name) => ({ name: bytes(name), value: bytes("v") }));
+    const entries = ["a", "b", "c"].map((name) => ({ name: bytes(name), value: bytes("v") }));
     const plan = await planImport(client, { prefix: bytes(""), file: { entries }, prunes: false, txnOpsMax: 1 });
     const txn = client.txn.bind(client);
-    vi.spyOn(client, "txn").mockImplementationOnce((request) => txn(request).finally(() => write(client, "other=1")));
+    vi.spyOn(client, "txn").mockImplementationOnce(async (request) => {
+      const response = await txn(request);
+      await write(client, "other=1");
+      return response;
+    });
     const text = revisionSpansText((await applyPlan(client, plan, "import")).revisions);
     expect(text).toBe("2,4-5");
     await applyPlan(client, await planOf(client, text), "undo");

@@ -7,12 +7,12 @@ import { rangesAround, readKey, readRanges, type RequestRange } from "../ranges.
 import type { ScanCost } from "../scan-cost.ts";
 import { searchRange, shortBatchRule } from "../search.ts";
 import { changesByReads, changesByWatch, isSameVersion, type NetChange } from "./net-changes.ts";
-import { spanWith, type RevisionSpan } from "./revision-spans.ts";
+import { spanWith, type UndoSpan } from "./revision-spans.ts";
 import { sparingLeases, type UndoVerdict } from "./selection.ts";
 import { headOfUndo, toUndoPlan, type UndoScope } from "./undo.ts";
 
 export interface RevertRequest extends UndoScope {
-  readonly spans: readonly RevisionSpan[];
+  readonly spans: readonly UndoSpan[];
   readonly cost: Pick<ScanCost, "warning">;
   /** How long to wait for the next event. */
   readonly silenceMs: number;
