@@ -50,6 +50,7 @@ export * from "./steps.ts";
 export * from "./turn-budget.ts";
 export * from "./typed-text.ts";
 export * from "./utf8-symbols.ts";
+export * from "./wrap-words.ts";
 export * from "./sparse-bytes.ts";
 export * from "./integer-map.ts";
 export * from "./id-map.ts";

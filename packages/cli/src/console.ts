@@ -5,6 +5,7 @@ import { systemConnect } from "./connect.ts";
 import type { Context } from "./ctl/context.ts";
 import { commandStartOf, diagnosisOf } from "./ctl/diagnosis.ts";
 import { globalOptions, prepareContext } from "./ctl/main.ts";
+import { printHelp, printUsageError } from "./help-output.ts";
 import { CommandError, Exit, type Io } from "./io.ts";
 import { guestIo, nodeIo } from "./node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "./pflag.ts";
@@ -61,7 +62,7 @@ async function start(args: readonly string[], io: Io): Promise<RunningConsole | 
   const given = new Options(options);
   const [word] = parseOptions(args, given);
   if (given.bool("help")) {
-    io.out(help);
+    printHelp(io, help);
     return undefined;
   }
   if (word !== undefined)
@@ -91,7 +92,8 @@ export async function runConsole(args: readonly string[]): Promise<number> {
     return Exit.success;
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof CommandError)) throw error;
-    io.err(`Error: ${error.message}\n${error instanceof UsageError ? `\n${help}` : ""}`);
+    if (error instanceof UsageError) printUsageError(io, "quorate console", error.lines, `\n${help}`);
+    else io.err(`Error: ${error.message}\n`);
     return error instanceof CommandError ? error.exitCode : Exit.error;
   }
 }

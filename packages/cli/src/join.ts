@@ -3,7 +3,10 @@ import { cleanSetting, settingItems } from "@quorate/base";
 import { EndpointError, parseEndpoint, type User } from "@quorate/client";
 import { runServer } from "@quorate/server";
 import { joinHooks, type ClusterJoinRequest } from "@quorate/server/join";
+import { printHelp, printUsageError } from "./help-output.ts";
+import { memberUsage } from "./member-usage.ts";
 import { warnOfStrayCharacters } from "./pflag.ts";
+import { processStreams } from "./process-streams.ts";
 
 const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME --data-dir DIR [--replace OLD] [--learner] [--user NAME:PASSWORD] [flags]
 
@@ -79,7 +82,7 @@ function parseLine(
 /** @param args the arguments after `join`. Returns the exit code. */
 export async function runJoin(args: readonly string[]): Promise<number> {
   if (args.some((arg) => /^--?h(elp)?$/.test(arg))) {
-    process.stdout.write(usage);
+    printHelp(processStreams, usage);
     return 0;
   }
   let line: JoinArguments;
@@ -87,9 +90,14 @@ export async function runJoin(args: readonly string[]): Promise<number> {
     line = parseLine(args, process.env);
   } catch (error) {
     if (!(error instanceof JoinUsageError || error instanceof EndpointError)) throw error;
-    process.stderr.write(`${error.message}\n\n${usage}`);
+    printUsageError(processStreams, "quorate join", `${error.message}\n`, `\n${usage}`);
     return 2;
   }
   const { QUORATE_REPLACE: _replace, QUORATE_LEARNER: _learner, QUORATE_USER: _user, ...variables } = process.env;
-  return await runServer(line.rest, variables, joinHooks(line, line.rest));
+  return await runServer(
+    line.rest,
+    variables,
+    memberUsage("quorate join", ["replace", "learner", "user"]),
+    joinHooks(line, line.rest),
+  );
 }

@@ -5,7 +5,8 @@ import { NodeDisk, readBytes } from "@quorate/platform";
 import type { Connect } from "@quorate/client";
 import { bytesToText } from "./byte-text.ts";
 import { fileOutput } from "./file-output.ts";
-import { CommandError, Exit, type Io, type TerminalSize } from "./io.ts";
+import { CommandError, Exit, type Io } from "./io.ts";
+import { processStreams } from "./process-streams.ts";
 import { runProgram } from "./run-program.ts";
 import { systemWords } from "./system-words.ts";
 
@@ -91,9 +92,6 @@ async function askHidden(prompt: string): Promise<string> {
   return answer;
 }
 
-/** A serial line or a new container may report a size of 0. */
-export const sizeOf = ({ columns, rows }: TerminalSize): TerminalSize => ({ columns: columns || 80, rows: rows || 24 });
-
 const interrupts = ["SIGINT", "SIGTERM"] as const;
 /** The exit status of a program that SIGPIPE ended, as shells report it. */
 const brokenPipe = 141;
@@ -130,7 +128,7 @@ export function guestIo(connect: Connect): Io {
     openDisk: async () => new NodeDisk(),
     isTerminal: process.stderr.isTTY,
     isOutputTerminal: process.stdout.isTTY,
-    terminalSize: () => sizeOf(process.stderr),
+    terminalSize: processStreams.terminalSize,
     nowMs: () => performance.now(),
     drained: () => new Promise((resolve) => void process.stdout.write("", () => resolve())),
     sleep: (ms, signal) => setTimeout(ms, undefined, signal === undefined ? {} : { signal }).catch(() => undefined),

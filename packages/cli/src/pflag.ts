@@ -2,6 +2,7 @@
 import { cleanSetting, durationMs, errorText, settingItems, strayCharacters, typedVariableName } from "@quorate/base";
 import { CommandError, Exit } from "./io.ts";
 import { toCounter } from "./numbers.ts";
+import { flagSuggestion } from "./suggestion.ts";
 
 export type OptionKind = "string" | "bool" | "int" | "uint" | "duration" | "list";
 
@@ -21,9 +22,16 @@ export interface Option {
   readonly isExact?: boolean;
 }
 
-/** The command line is invalid. The tool prints the usage to stdout and this message to stderr. */
+/** The command line is invalid. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
+  /** The lines for stderr: the message, and the suggestion for a mistyped flag. */
+  readonly lines: string;
+
+  constructor(message: string, suggestion = "") {
+    super(message);
+    this.lines = `Error: ${message}\n${suggestion}`;
+  }
 }
 
 const words: ReadonlyMap<string, boolean> = new Map([
@@ -150,12 +158,17 @@ export function parseOptions(args: readonly string[], options: Options): string[
   return positional;
 }
 
+function unknownFlag(message: string, arg: string, options: Options): UsageError {
+  const names = options.list.map(({ name }) => name);
+  return new UsageError(message, flagSuggestion(arg.replace(/=.*/s, ""), names));
+}
+
 function longOption(arg: string, options: Options, next: (what: string) => string): void {
   const equals = arg.indexOf("=");
   const name = equals < 0 ? arg.slice(2).trimEnd() : arg.slice(2, equals);
   if (name === "" || name.startsWith("-")) throw new UsageError(`bad flag syntax: ${arg}`);
   const option = options.find(name);
-  if (option === undefined) throw new UsageError(`unknown flag: --${name}`);
+  if (option === undefined) throw unknownFlag(`unknown flag: --${name}`, arg, options);
   const shown = option.letter === undefined ? `--${name}` : `-${option.letter}, --${name}`;
   if (equals >= 0) options.give(option, shown, arg.slice(equals + 1));
   else if (option.kind === "bool") options.give(option, shown, "true");
@@ -166,7 +179,7 @@ function letters(arg: string, options: Options, next: (what: string) => string):
   for (let i = 1; i < arg.length; i++) {
     const letter = arg[i] as string;
     const option = options.list.find((candidate) => candidate.letter === letter);
-    if (option === undefined) throw new UsageError(`unknown shorthand flag: '${letter}' in ${arg}`);
+    if (option === undefined) throw unknownFlag(`unknown shorthand flag: '${letter}' in ${arg}`, arg, options);
     const shown = `-${letter}, --${option.name}`;
     const rest = arg.slice(i + 1);
     if (rest.startsWith("=")) {

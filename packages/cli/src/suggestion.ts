@@ -1,5 +1,6 @@
-/** Finds the command that a user has meant, in all three programs. */
+/** Finds the command or the flag that a user has meant, in all three programs. */
 import { distance } from "fastest-levenshtein";
+import { helpHint } from "./help-output.ts";
 
 /** What the other programs may suggest. A test compares it with their commands. */
 export const wellKnown: readonly string[] = Object.entries({
@@ -60,12 +61,31 @@ export function suggestionFor(
   return named ?? rated.sort((a, b) => a.cost - b.cost)[0]?.text;
 }
 
+const didYouMean = (meant: string | undefined): string => (meant === undefined ? "" : `Did you mean \`${meant}\`?\n`);
+
+/**
+ * Returns the line that suggests a flag. It is empty if the flag exists, or if none is like it.
+ *
+ * @param flag as it was typed, with its dashes and without its value.
+ * @param names of the valid flags, without dashes.
+ */
+export function flagSuggestion(flag: string, names: readonly string[]): string {
+  if (names.some((name) => flag === `--${name}`)) return "";
+  const typed = flag.replace(/^-+/, "").toLowerCase().replaceAll("_", "-");
+  const [alike] = names
+    .filter((name) => unlikeness(typed, name) < Infinity)
+    .sort((a, b) => unlikeness(typed, a) - unlikeness(typed, b));
+  const meant = alike ?? names.find((name) => typed.length >= 3 && name.startsWith(typed));
+  return didYouMean(meant === undefined ? undefined : `--${meant}`);
+}
+
 /** The whole error. Its first and last lines are those of etcd's tools. */
 export function unknownCommandText(...[program, words, unknownAt, paths]: Parameters<typeof suggestionFor>): string {
   const group = [program, ...words.slice(0, unknownAt)].join(" ");
   const suggestion = suggestionFor(program, words, unknownAt, paths);
   return (
     `Error: unknown command ${JSON.stringify(words[unknownAt])} for "${group}"\n` +
-    `${suggestion === undefined ? "" : `Did you mean \`${suggestion}\`?\n`}Run '${group} --help' for usage.\n`
+    didYouMean(suggestion) +
+    helpHint(group)
   );
 }

@@ -2,11 +2,19 @@ import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/ve
 import type { Option } from "./pflag.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
 
+export interface HelpPage {
+  /** The words in front of `--help`. */
+  readonly command: string;
+  readonly text: string;
+  /** Ends with the commands, or with the usage of one command. */
+  readonly inTerminal: string;
+}
+
 /** What the command line selects. */
 export type Found<T> =
   | { readonly kind: "command"; readonly command: T; readonly args: readonly string[] }
   /** `options`: the only valid ones, if the command line names no complete command. */
-  | { readonly kind: "help"; readonly text: string; readonly options?: readonly Option[] }
+  | { readonly kind: "help"; readonly page: HelpPage; readonly options?: readonly Option[] }
   | { readonly kind: "unknown"; readonly words: readonly string[]; readonly at: number };
 
 /** Tells whether the next argument is the value of this flag. */
@@ -70,43 +78,66 @@ export function findCommand<T extends CommandShape>(args: readonly string[], too
     depth += 1;
     const command = left[0] as T;
     if (left.length > 1 || command.path.length !== depth) continue;
-    if (asked) return { kind: "help", text: helpFor(command, tool) };
+    if (asked) return { kind: "help", page: helpFor(command, tool) };
     const used = new Set(words.slice(0, depth));
     return { kind: "command", command, args: args.filter((_, at) => !used.has(at)) };
   }
   const options = depth === 0 ? tool.options : [...tool.options, ...left.flatMap((command) => command.options)];
-  return { kind: "help", text: overview(tool, left), options };
+  return { kind: "help", page: overview(tool, left, depth), options };
+}
+
+function helpTable(rows: readonly (readonly [name: string, description: string])[]): string {
+  const column = Math.max(...rows.map(([name]) => name.length)) + 2;
+  return rows.map(([name, description]) => `  ${name.padEnd(column)}${description}\n`).join("");
 }
 
 function optionLines(options: readonly Option[]): string {
-  const left = options.map((option) => {
+  const rows = options.map((option) => {
     const letter = option.letter === undefined ? "    " : `-${option.letter}, `;
     const fallback =
       option.kind === "string" || option.kind === "list" ? JSON.stringify(option.fallback) : option.fallback;
-    return `${letter}--${option.name}${option.kind === "bool" ? `[=${fallback}]` : `=${fallback}`}`;
+    const value = option.kind === "bool" ? `[=${fallback}]` : `=${fallback}`;
+    return [`${letter}--${option.name}${value}`, option.help] as const;
   });
-  const column = left.reduce((most, text) => Math.max(most, text.length), 0) + 2;
-  return options.map((option, at) => `  ${(left[at] as string).padEnd(column)}${option.help}\n`).join("");
+  return helpTable(rows);
 }
 
 /** Returns the help of one command. */
-export function helpFor<T extends CommandShape>(command: CommandShape, tool: ToolShape<T>): string {
+export function helpFor<T extends CommandShape>(command: CommandShape, tool: ToolShape<T>): HelpPage {
   const name = command.path.join(" ");
   const options = command.options.length === 0 ? "" : `OPTIONS:\n${optionLines(command.options)}\n`;
-  return (
-    `NAME:\n  ${name} - ${command.help}\n\nUSAGE:\n  ${tool.name} ${`${name} ${command.usage}`.trim()}\n\n` +
-    `${options}GLOBAL OPTIONS:\n${optionLines(tool.options)}\n`
-  );
+  const head = `NAME:\n  ${name} - ${command.help}\n\nUSAGE:\n  ${tool.name} ${`${name} ${command.usage}`.trim()}\n\n`;
+  const global = `GLOBAL OPTIONS:\n${optionLines(tool.options)}\n`;
+  return { command: `${tool.name} ${name}`, text: head + options + global, inTerminal: global + options + head };
 }
 
-function overview<T extends CommandShape>(tool: ToolShape<T>, commands: readonly T[]): string {
-  const names = commands.map((command) => command.path.join(" "));
-  const column = names.reduce((most, name) => Math.max(most, name.length), 0) + 2;
-  const lines = commands.map((command, at) => `  ${(names[at] as string).padEnd(column)}${command.help}\n`).join("");
-  return (
+/** More commands than these do not fit a screen of 24 lines, because many descriptions wrap. */
+const describedCommandsMax = 10;
+
+/** Lists only the names: the commands of one word, and then a row for each group. */
+function commandIndex(commands: readonly CommandShape[], depth: number): string {
+  const groups = new Map<string, string[]>();
+  for (const { path } of commands) {
+    const group = path.slice(depth, -1).join(" ");
+    groups.set(group, [...(groups.get(group) ?? []), ...path.slice(-1)]);
+  }
+  const single = groups.get("");
+  groups.delete("");
+  const rows = [...groups].map(([group, names]) => [group, names.join(", ")] as const);
+  return `COMMANDS IN SHORT:\n${single === undefined ? "" : `  ${single.join(", ")}\n\n`}${helpTable(rows)}`;
+}
+
+/** @param depth the number of words that the command line has given of these commands. */
+function overview<T extends CommandShape>(tool: ToolShape<T>, commands: readonly T[], depth: number): HelpPage {
+  const head =
     `NAME:\n  ${tool.name} - ${tool.summary}\n\nUSAGE:\n  ${tool.name} [flags] <command>\n\n` +
-    `VERSION:\n  ${etcdVersion}\n\nAPI VERSION:\n  ${etcdVersionLine}\n\nQUORATE VERSION:\n  ${quorateVersion}\n\n` +
-    `COMMANDS:\n${lines}\n` +
-    `GLOBAL OPTIONS:\n${optionLines(tool.options)}\n${tool.note}`
-  );
+    `VERSION:\n  ${etcdVersion}\n\nAPI VERSION:\n  ${etcdVersionLine}\n\nQUORATE VERSION:\n  ${quorateVersion}\n\n`;
+  const list = `COMMANDS:\n${helpTable(commands.map(({ path, help }) => [path.join(" "), help]))}\n`;
+  const global = `GLOBAL OPTIONS:\n${optionLines(tool.options)}\n${tool.note}`;
+  const index = commands.length > describedCommandsMax ? commandIndex(commands, depth) : "";
+  return {
+    command: [tool.name, ...(commands[0]?.path.slice(0, depth) ?? [])].join(" "),
+    text: head + list + global,
+    inTerminal: `${head}${global.trimEnd()}\n\n${list}${index}`,
+  };
 }

@@ -3,11 +3,12 @@
  */
 import { DiskError, splitListAdvice, splitListIn } from "@quorate/base";
 import { completionRequest, completions } from "./completion.ts";
+import { helpHint, printHelp } from "./help-output.ts";
 import { CommandError, Exit, type Io } from "./io.ts";
 import { type Option, Options, parseOptions, UsageError, warnOfStrayCharacters } from "./pflag.ts";
 import { unknownCommandText } from "./suggestion.ts";
 import { diskText } from "./system-words.ts";
-import { findCommand, helpFor } from "./tool-help.ts";
+import { findCommand, helpFor, type HelpPage } from "./tool-help.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
 
 /** One command of a tool. */
@@ -34,14 +35,26 @@ const help: Option = {
 };
 
 /** Returns what is wrong with the flags. Undefined if they are valid. */
-function usageProblem(args: readonly string[], options: readonly Option[]): string | undefined {
+function usageProblem(args: readonly string[], options: readonly Option[]): UsageError | undefined {
   try {
     parseOptions(args, new Options(options));
     return undefined;
   } catch (error) {
-    if (error instanceof UsageError) return error.message;
+    if (error instanceof UsageError) return error;
     throw error;
   }
+}
+
+function showHelp(page: HelpPage, io: Io): number {
+  printHelp(io, page.text, page.inTerminal);
+  return Exit.success;
+}
+
+/** A pipe gets the whole help on stdout, as from etcd's tools. */
+function refuseUsage(error: UsageError, page: HelpPage, io: Io): number {
+  if (!io.isOutputTerminal) io.out(page.text);
+  io.err(error.lines + (io.isOutputTerminal ? helpHint(page.command) : "\n"));
+  return Exit.error;
 }
 
 async function runCommand<C>(tool: Tool<C>, command: Command<C>, args: readonly string[], io: Io): Promise<number> {
@@ -51,20 +64,13 @@ async function runCommand<C>(tool: Tool<C>, command: Command<C>, args: readonly 
     words = parseOptions(args, options);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    io.out(helpFor(command, tool));
-    io.err(`Error: ${error.message}\n\n`);
-    return Exit.error;
+    return refuseUsage(error, helpFor(command, tool), io);
   }
-  if (options.bool("help")) {
-    io.out(helpFor(command, tool));
-    return Exit.success;
-  }
+  if (options.bool("help")) return showHelp(helpFor(command, tool), io);
   const missing = command.options.filter((option) => option.required === true && !options.given(option.name));
   if (missing.length > 0) {
     const names = missing.map((option) => JSON.stringify(option.name)).join(", ");
-    io.out(helpFor(command, tool));
-    io.err(`Error: required flag(s) ${names} not set\n\n`);
-    return Exit.error;
+    return refuseUsage(new UsageError(`required flag(s) ${names} not set`), helpFor(command, tool), io);
   }
   const context = await tool.prepare(io, options, words, command);
   for (const { name, kind } of options.list.filter(({ isExact }) => isExact === true)) {
@@ -96,11 +102,8 @@ export async function runTool<C>(tool: Tool<C>, args: readonly string[], io: Io)
     }
     const found = findCommand(args, { ...tool, options: [...tool.options, help] });
     if (found.kind === "help") {
-      io.out(found.text);
       const problem = found.options === undefined ? undefined : usageProblem(args, found.options);
-      if (problem === undefined) return Exit.success;
-      io.err(`Error: ${problem}\n\n`);
-      return Exit.error;
+      return problem === undefined ? showHelp(found.page, io) : refuseUsage(problem, found.page, io);
     }
     if (found.kind === "unknown") {
       io.err(

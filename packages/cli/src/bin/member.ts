@@ -3,6 +3,7 @@ import { delayV8Settings } from "@quorate/platform";
 import { runServer } from "@quorate/server";
 import { runJoin } from "../join.ts";
 import { runStart } from "../lifecycle/start.ts";
+import { memberUsage } from "../member-usage.ts";
 
 /** By then, a member has run the code of its start. It may never end by itself, so the cache cannot wait for that. */
 const saveAfterMs = 2000;
@@ -13,5 +14,5 @@ export function runMember(args: readonly string[], saveCache: (() => void) | und
   if (saveCache !== undefined) delayV8Settings(saveAfterMs, saveCache);
   if (args[0] === "start") return runStart(args.slice(1));
   if (args[0] === "join") return runJoin(args.slice(1));
-  return runServer(args, process.env);
+  return runServer(args, process.env, memberUsage("quorate"));
 }

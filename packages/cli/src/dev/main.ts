@@ -6,9 +6,11 @@ import { resolve } from "node:path";
 import { devTokenPrefix } from "@quorate/api";
 import { Asker, deadlinesFor } from "@quorate/base";
 import { Client, grpcConnect } from "@quorate/client";
+import { printHelp, printUsageError } from "../help-output.ts";
 import { CommandError, Exit } from "../io.ts";
-import { sizeOf, systemText } from "../node-io.ts";
+import { systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
+import { processStreams, sizeOf } from "../process-streams.ts";
 import { createDevFolder } from "./folder.ts";
 import { DevMembers } from "./members.ts";
 import { clientUrl, type DevMember, type DevPlan, devEndpoints, makeDevPlan, memberArgs, parsePlan } from "./plan.ts";
@@ -34,7 +36,7 @@ const options: readonly Option[] = [
 
 const help = `Starts a test cluster of three members on this machine and shows their state.
 
-  quorate dev [--data-dir DIRECTORY] [--allow-changes]     (default: .quorate-dev)
+  quorate dev [--data-dir DIRECTORY] [--allow-changes] (default: .quorate-dev)
   quorate dev [--members N] -- COMMAND [ARGUMENTS]
 
 Clients connect to the ports 2379, 22379 and 32379, or to the next free ones. The directory keeps data and
@@ -221,7 +223,7 @@ export async function runDev(args: readonly string[]): Promise<number> {
     const dashes = args.indexOf("--");
     const words = parseOptions(dashes < 0 ? args : args.slice(0, dashes), given);
     if (given.bool("help")) {
-      process.stdout.write(help);
+      printHelp(processStreams, help);
       return Exit.success;
     }
     if (words.length > 0)
@@ -235,7 +237,8 @@ export async function runDev(args: readonly string[]): Promise<number> {
     return Exit.success;
   } catch (error) {
     if (!(error instanceof UsageError) && !(error instanceof CommandError)) throw error;
-    process.stderr.write(`Error: ${error.message}\n${error instanceof UsageError ? `\n${help}` : ""}`);
+    if (error instanceof UsageError) printUsageError(processStreams, "quorate dev", error.lines, `\n${help}`);
+    else process.stderr.write(`Error: ${error.message}\n`);
     return error instanceof CommandError ? error.exitCode : Exit.error;
   }
 }

@@ -1,14 +1,17 @@
 /** The command `quorate start`. */
 import { runServer } from "@quorate/server";
 import { startHooks, withWholePeers } from "@quorate/server/start";
+import { printHelp } from "../help-output.ts";
+import { memberUsage } from "../member-usage.ts";
+import { processStreams } from "../process-streams.ts";
 
 const usage = `Usage: quorate start --peers HOST[,HOST...] --data-dir DIR (--cluster-key FILE | --insecure | etcd's TLS flags) [flags]
 
 Runs a member. The command line is the same on each machine, for its whole life. With data, the member starts as usual.
 Without data, it joins the cluster of its seed peers, or waits for 'quorate init'. It never bootstraps a cluster by itself.
 
-  --peers LIST         Seed peers: hosts, host:port or peer URLs. One DNS name may stand for many machines. The list may
-                       include this machine, and may be out of date. Several lists add up. Also QUORATE_PEERS.
+  --peers LIST         Seed peers: hosts, host:port or peer URLs. One DNS name may stand for many machines.
+                       The list may include this machine, and be out of date. Several lists add up. Also QUORATE_PEERS.
   --cluster-key FILE   The file from 'quorateutl cluster-key new'. Also QUORATE_CLUSTER_KEY.
   --insecure           Use no TLS between the members. Also QUORATE_INSECURE=true.
   --data-dir DIR       The directory for the data of this member. Also ETCD_DATA_DIR.
@@ -30,7 +33,7 @@ The other flags of 'quorate --help' apply too, but not --initial-cluster. These 
 /** @param args the arguments after `start`. Returns the exit code. */
 export async function runStart(args: readonly string[]): Promise<number> {
   if (!args.some((arg) => /^--?h(elp)?$/.test(arg)))
-    return await runServer(withWholePeers(args), process.env, startHooks());
-  process.stdout.write(usage);
+    return await runServer(withWholePeers(args), process.env, memberUsage("quorate start"), startHooks());
+  printHelp(processStreams, usage);
   return 0;
 }

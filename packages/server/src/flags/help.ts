@@ -3,25 +3,28 @@ import { serverFlags } from "./table.ts";
 import { hasNoEffect } from "./unsupported.ts";
 import { quorateVersion } from "./version.ts";
 
-/** Opens `--help`, and follows the error of an invalid command line. */
+/** Is part of `--help`, and follows the error of an invalid command line. */
 export const usageText = `Usage:
 
-  quorate start --peers a,b,c --cluster-key FILE     Run a member. The same command on each machine.
-  quorate init --peers a,b,c --cluster-key FILE      Bootstrap a cluster on the waiting machines, or restore a backup.
-  quorate recover --peers a,b,c --cluster-key FILE   Continue a cluster that has lost its quorum for good.
-  quorate console --peers a,b,c --cluster-key FILE   Show a cluster in the browser.
-  quorate dev                                        Start a test cluster of three members on this machine.
-  quorate help COMMAND                               Explain one command.
-  quorate version                                    Print the version.
+  quorate start          Run a member. The same command on each machine.
+  quorate init           Bootstrap the waiting machines, or restore a backup.
+  quorate recover        Continue a cluster that has lost its quorum for good.
+  quorate console        Show a cluster in the browser.
+                         These four take --peers a,b,c --cluster-key FILE.
+  quorate dev            Start a test cluster of three members on this machine.
+  quorate help COMMAND   Explain one command.
+  quorate version        Print the version.
 
   With etcd's flags:
 
-  quorate [flags]                                    Start a member.
-  quorate --config-file FILE                         Start a member with the settings of a YAML file.
-  quorate join CLIENT_URL --name NAME [flags]        Start a new member of a running cluster.
-  quorate grpc-proxy start, quorate gateway start    Run a proxy.
+  quorate [flags]              Start a member.
+  quorate --config-file FILE   Start a member with the settings of a YAML file.
+  quorate join CLIENT_URL      Start a new member of a running cluster.
+  quorate grpc-proxy start     Run a gRPC proxy.
+  quorate gateway start        Run a TCP proxy.
 
-  quoratectl sends requests to a cluster. quorateutl makes the cluster key, and works on the files of stopped members.
+  quoratectl   Send requests to a cluster.
+  quorateutl   Make the cluster key, and work on the files of stopped members.
 `;
 
 const closingText = `Each flag can also be set with an environment variable, for example --data-dir with ETCD_DATA_DIR.
@@ -51,10 +54,11 @@ function entry(flag: FlagDefinition): string {
 }
 
 /** Returns the text of `--help`: all flags with their defaults, by group, without flags of older etcd versions. */
-export function helpText(): string {
+export function helpText(commands: "first" | "last" = "first"): string {
   const parts = groups.map((group) => {
     const flags = serverFlags.filter((flag) => flag.group === group);
     return `${group}:\n${flags.map(entry).join("\n")}\n`;
   });
-  return [`Quorate ${quorateVersion}\n`, usageText, ...parts, closingText].join("\n");
+  const body = commands === "first" ? [usageText, ...parts, closingText] : [...parts, closingText, usageText];
+  return [`Quorate ${quorateVersion}\n`, ...body].join("\n");
 }

@@ -1,7 +1,8 @@
 export * from "./config.ts";
 export { isSelfSigned, listensWithTls, unenforcedNotices } from "./enforceable.ts";
 export { findMember } from "./earlier-location.ts";
-export { variableOf } from "./table.ts";
+export { helpText, usageText } from "./help.ts";
+export { serverFlags, variableOf } from "./table.ts";
 export { ownFlags } from "./table-own.ts";
 export { featureGates, stageGates } from "./table-service.ts";
 export { ValueError } from "./go-values.ts";

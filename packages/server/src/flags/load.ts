@@ -3,7 +3,7 @@ import { errorText, invariant, quoteSetting, splitListAdvice, splitListIn } from
 import { buildConfig } from "./build.ts";
 import { parseConfigFile, type YamlParser } from "./config-file.ts";
 import { type FindMember, keepEarlierLocation } from "./earlier-location.ts";
-import { helpText, usageText } from "./help.ts";
+import { helpText } from "./help.ts";
 import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "./outcome.ts";
 import { configFilePath, HelpAsked, parseFlags, parseOwnVariables, parseVariables } from "./parse.ts";
 import { findFlag, serverFlags, variableOf } from "./table.ts";
@@ -66,8 +66,7 @@ function complete(values: FlagValues, completeFlags: CompleteFlags, notices: Not
 
 function refused(problems: readonly FlagProblem[], notices: readonly Notice[]): ServerCommand {
   const first = problems[0] as FlagProblem;
-  if (first.stage !== "usage") return { kind: "refused", problems, notices, stderr: "", exitCode: 1 };
-  return { kind: "refused", problems, notices, stderr: `${first.message}\n${usageText}\n`, exitCode: 2 };
+  return { kind: "refused", problems, notices, exitCode: first.stage === "usage" ? 2 : 1 };
 }
 
 function readConfigFile(path: string, values: FlagValues, env: FlagEnvironment): Notice[] {

@@ -35,8 +35,6 @@ export type ServerCommand =
       /** At least one problem. The first one is the one that etcd reports. */
       readonly problems: readonly FlagProblem[];
       readonly notices: readonly Notice[];
-      /** Text for stderr before any log line. Empty unless the command line is invalid. */
-      readonly stderr: string;
       readonly exitCode: 1 | 2;
     };
 

@@ -84,12 +84,8 @@ describe("Go's flag syntax", () => {
     expect(flagRefusal(["--pre-vote", "false"])).toEqual(['"false" is not a valid flag', 1, "false"]);
   });
 
-  test.each(unreadable)("the invalid command line %j exits with 2 and prints the usage", (args, message) => {
-    const command = load(args);
+  test.each(unreadable)("the invalid command line %j exits with 2", (args, message) => {
     expect(flagRefusal(args).slice(0, 2)).toEqual([message, 2]);
-    expect(command.kind === "refused" && command.stderr.startsWith(`${message}\nUsage:\n\n  quorate start `)).toBe(
-      true,
-    );
   });
 
   test.skipIf(!existsSync(real))("real etcd 3.6 refuses the same command lines with the same texts", () => {

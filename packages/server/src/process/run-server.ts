@@ -9,8 +9,11 @@ import type { StartHooks } from "../boot/start-hooks.ts";
 import {
   type CompleteFlags,
   type FlagProblem,
+  helpText,
   type ServerCommand,
   type ServerConfig,
+  serverFlags,
+  usageText,
   versionText,
   withoutStart,
 } from "../flags/index.ts";
@@ -21,13 +24,26 @@ import { logFlags, TerminalLog } from "./terminal-log.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** Prints the texts that depend on the command and on its terminal. */
+export interface UsageOutput {
+  /** @param inTerminal the same text, with the commands last. */
+  help(text: string, inTerminal: string): void;
+  /** Reports an invalid command line. `flags` has the names of the valid flags. */
+  error(problem: FlagProblem, usage: string, flags: readonly string[]): void;
+}
+
 /**
  * Runs a server until it stops. For `--help`, `--version` and invalid flags, it prints the same as etcd.
  *
  * @param args the command line without the program's name.
  * @returns the exit code. After a signal, the process ends with that signal instead.
  */
-export async function runServer(args: readonly string[], env: Environment, hooks?: StartHooks): Promise<number> {
+export async function runServer(
+  args: readonly string[],
+  env: Environment,
+  usage: UsageOutput,
+  hooks?: StartHooks,
+): Promise<number> {
   // The YAML library takes time to load, so it is loaded only when needed.
   const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
   const parseYaml = namesFile ? (await import("../flags/yaml.ts")).parseYaml : undefined;
@@ -48,17 +64,19 @@ export async function runServer(args: readonly string[], env: Environment, hooks
       );
       return 0;
     case "help":
-      process.stdout.write(command.stdout);
+      usage.help(command.stdout, helpText("last"));
       return 0;
     case "refused": {
-      process.stderr.write(command.stderr);
+      const invalid = command.problems.find(({ stage }) => stage === "usage");
+      const names = serverFlags.map(({ name }) => name);
+      if (invalid !== undefined) usage.error(invalid, `${usageText}\n`, names);
       const logger = new ZapLogger(
         terminal ?? new LogOutputs(["stderr"]),
         { level: "info", format: "json" },
         "etcdmain/etcd.go:1",
       );
       for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
-      if (command.stderr === "") reportProblems(logger, command.problems, hooks);
+      if (invalid === undefined) reportProblems(logger, command.problems, hooks);
       return command.exitCode;
     }
     case "serve": {

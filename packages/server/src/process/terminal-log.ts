@@ -1,7 +1,7 @@
 /** The log of `quorate start` in a terminal: a few readable lines instead of JSON. */
 import { resolve } from "node:path";
 import { ctlAdvice } from "@quorate/api";
-import { escapeControls, hexId, type MemberId } from "@quorate/base";
+import { escapeControls, hexId, type MemberId, wrapWords } from "@quorate/base";
 import { type MemberUrl, quorateVersion, type ServerConfig } from "../flags/index.ts";
 import { unknownHost } from "../network/url-defaults.ts";
 import { type JsonLogEntry, type TerminalEvent, terminalEventOf } from "./terminal-events.ts";
@@ -34,17 +34,6 @@ export interface ShownServer {
 const repeatMs = 60_000;
 /** As wide as the time before a title. */
 const indent = " ".repeat(10);
-
-/** Breaks a text at its spaces. A command in back quotes stays in one line, so that it can be copied. */
-function wrap(text: string, width: number): string[] {
-  const lines: string[] = [];
-  for (const word of escapeControls(text).match(/(?:`[^`]*`|\S)+/g) ?? []) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + 1 + word.length > width) lines.push(word);
-    else lines[lines.length - 1] = `${last} ${word}`;
-  }
-  return lines;
-}
 
 const urlsText = (urls: readonly MemberUrl[]): string =>
   urls.some(({ host }) => host === unknownHost) ? "not known yet" : urls.map(({ text }) => text).join(", ");
@@ -139,7 +128,7 @@ export class TerminalLog {
 
   #show(title: string, details: readonly string[] = []): void {
     const width = this.#ports.columns() - indent.length;
-    const text = [title, ...details].flatMap((part) => wrap(part, width)).join(`\n${indent}`);
+    const text = [title, ...details].flatMap((part) => wrapWords(escapeControls(part), width)).join(`\n${indent}`);
     const atMs = this.#ports.wallMs();
     if (text === this.#last.text && Math.abs(atMs - this.#last.atMs) < repeatMs) return;
     this.#last = { text, atMs };
