@@ -3,7 +3,7 @@ import { becomeProgram } from "./lib/program.mjs";
 import { setup } from "./setup.mjs";
 
 const usage = `usage: npm run bench -- [--quick] [options]
-       npm run bench -- --bounds | --light | --overload | --turns | --growth | --sizes | --proxy | --backup | --agent | --replace | --large | --export | --standby | --lifecycle | --access | --library [options]
+       npm run bench -- --bounds | --light | --overload | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --large | --export | --standby | --lifecycle | --usage | --library [options]
 
 docs/internals/benchmarks.md describes the method, and what each of these measures.
 
@@ -11,7 +11,7 @@ docs/internals/benchmarks.md describes the method, and what each of these measur
   --only put,txn              only these workloads
   --servers etcd-3.7,quorate  only these servers. A path such as ../old/node_modules/.bin/quorate is another build
   --clients 1,1000            numbers of clients for --proxy
-  --keys N, --overwrites N, --kills N, --points 10000,100000
+  --keys N, --kills N, --points 10000,100000
                               smaller or larger measurements
   --flags --pre-vote=true     flags for all servers
   --node-options=--max-semi-space-size=8
@@ -48,16 +48,12 @@ With --overload, compared with etcd 3.7:
   handshakes        the CPU for a new connection with mutual TLS
   ceiling           the leader's CPU for a request of 1,000 clients: Quorate's main thread, and all threads of etcd
 
-Watches and leases, if --only names them. The results also show the longest turn of Quorate's event loop, in
+Leases, if --only names them. The results also show the longest turn of Quorate's event loop, in
 milliseconds of CPU time:
 
-  watch-keys        100,000 watches of one key each on 100 streams, with 1,000 puts per second
-  watch-idle        memory for 150,000 more idle watches
-  watch-catch-up    10,000 watches start 100,000 revisions in the past while other clients write
   lease-grant       500 clients grant leases
   lease-expiry      50,000 leases with one key each end within a second while other clients write
   lease-leader      a new leader with 100,000 leases and a million attached keys answers its first renewal
-  lease-revocation  a lease with 100,000 keys is revoked
 `;
 
 const argv = process.argv.slice(2);

@@ -239,7 +239,7 @@ test("events of a Watch stream are counted even if the messages arrive in parts"
   }
 });
 
-test("the table of watches and leases shows whether each ratio meets its target, compared with the best etcd", () => {
+test("the table of leases shows whether each ratio meets its target, compared with the best etcd", () => {
   const one = (server: string, what: string, value: number, target: Target) => ({
     round: 1,
     server,

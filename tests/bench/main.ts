@@ -3,7 +3,6 @@
 import { errorText } from "@quorate/base";
 import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
-import { runAccess } from "./access.ts";
 import { runAged } from "./aged.ts";
 import { runAgentBench } from "./agent.ts";
 import { runBackup } from "./backup.ts";
@@ -67,9 +66,6 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["large"] === true) return () => runLarge(readLargeOptions(values));
   if (values["lifecycle"] === true) return () => runLifecycle(Number(values["rounds"] ?? 5));
   if (values["standby"] === true) return () => runStandby(Number(values["rounds"] ?? 5));
-  if (values["access"] === true)
-    return () =>
-      runAccess({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 3000 : 10_000 });
   if (values["library"] === true)
     return () =>
       runLibrary({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 2000 : 10_000 });
@@ -80,7 +76,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   return undefined;
 }
 
-/** Runs the standard workloads, and those for watches and leases that `--only` names. */
+/** Runs the standard workloads, and those for leases that `--only` names. */
 async function runWorkloads(values: Values): Promise<object> {
   const options = readStandardOptions(values);
   const standard = await runStandard(options);

@@ -40,7 +40,6 @@ export function readValues(): Values {
       large: { type: "boolean", default: false },
       lifecycle: { type: "boolean", default: false },
       standby: { type: "boolean", default: false },
-      access: { type: "boolean", default: false },
       library: { type: "boolean", default: false },
       light: { type: "boolean", default: false },
       overload: { type: "boolean", default: false },
@@ -48,7 +47,6 @@ export function readValues(): Values {
       growth: { type: "boolean", default: false },
       points: { type: "string" },
       keys: { type: "string" },
-      overwrites: { type: "string" },
       kills: { type: "string" },
       "node-options": { type: "string" },
       quick: { type: "boolean", default: false },
@@ -76,7 +74,6 @@ export function readSizeOptions(values: Values): SizeOptions {
     servers: (list(textOf(values["servers"])) ?? allServers).filter(isInstalled),
     parts,
     keys: Number(values["keys"] ?? (values["quick"] === true ? 50_000 : 1_000_000)),
-    overwrites: Number(values["overwrites"] ?? (values["quick"] === true ? 100_000 : 10_000_000)),
     kills: Number(values["kills"] ?? (values["quick"] === true ? 3 : 20)),
     flags: list(textOf(values["flags"])) ?? [],
     nodeOptions: list(textOf(values["node-options"])) ?? [],
@@ -165,7 +162,7 @@ function chosen<T extends string>(all: readonly T[], values: Values): readonly T
   return all.filter((one) => wanted.some((name) => one === name || one.startsWith(`${name}-`)));
 }
 
-/** Reads the options of the workloads for watches and leases. They run only if `--only` names them. */
+/** Reads the options of the workloads for leases. They run only if `--only` names them. */
 export function readOwnClientsOptions(values: Values): OwnClientsOptions {
   const quick = values["quick"] === true;
   return {

@@ -1,7 +1,5 @@
 // `npm run bench -- --sizes`: memory, restart, first start, database size and failover. These need no idle machine. The
 // servers run one after the other. docs/internals/benchmarks.md describes the method.
-import { statSync } from "node:fs";
-import { join } from "node:path";
 import { pause, realBinary, runProgram, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { decodeKeyValue } from "@quorate/api";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
@@ -11,7 +9,7 @@ import { lockCount, silenceLeader } from "./silent-leader.ts";
 import { type Measurement, formatSizes } from "./sizes-table.ts";
 
 /** The parts in the order of their measurement. */
-export const sizeParts = ["memory", "overwrites", "start", "failover"] as const;
+export const sizeParts = ["memory", "start", "failover"] as const;
 export type SizePart = (typeof sizeParts)[number];
 
 export interface SizeOptions {
@@ -20,8 +18,6 @@ export interface SizeOptions {
   readonly parts: readonly SizePart[];
   /** The number of keys before memory and restart are measured. */
   readonly keys: number;
-  /** The number of writes to a hundred thousand keys, with a compaction after each twentieth part. */
-  readonly overwrites: number;
   /** How often the leader of three members is killed. It falls silent a quarter as often. */
   readonly kills: number;
   readonly flags: readonly string[];
@@ -29,8 +25,6 @@ export interface SizeOptions {
 }
 
 const sizes = ["--key-size=32", "--val-size=256"];
-const overwrittenKeys = 100_000;
-const compactions = 20;
 /** The memory of a member is measured after this time without requests. */
 const settleMs = 10_000;
 const freshStarts = 5;
@@ -41,16 +35,16 @@ const anyKey: Uint8Array = Buffer.from("a key");
 
 type Sink = (what: string, value: number, detail?: string) => void;
 
-/** Writes `total` times to `keySpace` keys in their order, with 100 clients on 10 connections. */
-async function load(member: ServerMember, keySpace: number, total: number): Promise<void> {
+/** Writes `keys` keys in their order, with 100 clients on 10 connections. */
+async function load(member: ServerMember, keys: number): Promise<void> {
   const generator = realBinary("benchmark");
   if (generator === undefined) throw new Error('benchmark is missing; "npm run peers" builds it');
   const args = [
     "put",
     ...sizes,
     "--sequential-keys",
-    `--key-space-size=${keySpace}`,
-    `--total=${total}`,
+    `--key-space-size=${keys}`,
+    `--total=${keys}`,
     "--clients=100",
     "--conns=10",
     `--endpoints=${member.clientUrl.replace("http://", "")}`,
@@ -104,7 +98,7 @@ async function measureMemory(server: string, options: SizeOptions, sink: Sink): 
     const member = await newMember(scope, server, options);
     member.start();
     await member.ready();
-    await load(member, options.keys, options.keys);
+    await load(member, options.keys);
     await pause(settleMs);
     recordMemory(member, "after the load", options.keys, sink);
     const { sizeMegabytes } = await databaseStatus(member.clientUrl);
@@ -118,29 +112,6 @@ async function measureMemory(server: string, options: SizeOptions, sink: Sink): 
     recordMemory(member, "after the restart", options.keys, sink);
     await rangeAll(member, options.keys);
     recordMemory(member, "after ranging all keys", options.keys, sink);
-    await member.stop(60_000);
-  } finally {
-    await scope.close();
-  }
-}
-
-async function measureOverwrites(server: string, options: SizeOptions, sink: Sink): Promise<void> {
-  const scope = new Scope();
-  try {
-    const member = await newMember(scope, server, options);
-    member.start();
-    await member.ready();
-    for (let i = 0; i < compactions; i++) {
-      await load(member, overwrittenKeys, Math.round(options.overwrites / compactions));
-      const { revision } = await databaseStatus(member.clientUrl);
-      await withClient(member.clientUrl, (client) => client.compact({ revision, physical: true }));
-    }
-    await pause(settleMs);
-    const { sizeMegabytes, usedMegabytes } = await databaseStatus(member.clientUrl);
-    const onDisk = statSync(join(member.dataDir, "member/snap/db")).blocks / 2048;
-    const detail = `in use ${usedMegabytes.toFixed(0)}, blocks of the file ${onDisk.toFixed(0)}`;
-    sink("database after the overwrites, MB", sizeMegabytes, detail);
-    recordMemory(member, "after the overwrites", overwrittenKeys, sink);
     await member.stop(60_000);
   } finally {
     await scope.close();
@@ -206,7 +177,6 @@ async function measureFailover(server: string, options: SizeOptions, sink: Sink)
 
 const measures: Readonly<Record<SizePart, (server: string, options: SizeOptions, sink: Sink) => Promise<void>>> = {
   memory: measureMemory,
-  overwrites: measureOverwrites,
   start: measureStart,
   failover: measureFailover,
 };
@@ -224,9 +194,7 @@ export async function runSizes(options: SizeOptions): Promise<readonly Measureme
       }
     }
   }
-  console.log(
-    `one member each, ${options.keys} keys, ${options.overwrites} overwrites, ${options.rounds} round(s), medians`,
-  );
+  console.log(`one member each, ${options.keys} keys, ${options.rounds} round(s), medians`);
   console.log(formatSizes(measured, options.servers));
   return measured;
 }

@@ -102,21 +102,9 @@ async function measureLeaderChange(bench: Bench): Promise<void> {
   bench.record(what, value, { atMost: 1 });
 }
 
-/** A lease with 100,000 keys is revoked. The result is the longest turn of the event loop. */
-async function measureRevocation(bench: Bench): Promise<void> {
-  const count = bench.quick ? 10_000 : 100_000;
-  const { id } = await bench.client.leaseGrant(longTtl);
-  await attachAll(bench.client, { count, prefix: "one/", leaseAt: () => id });
-  await bench.forgetTurns();
-  const startedMs = performance.now();
-  await bench.client.leaseRevoke(id);
-  bench.record(`a lease with ${grouped(count)} keys: ms of its revocation`, performance.now() - startedMs);
-}
-
 /** The workloads for leases by name, for `--only`. */
 export const leaseWorkloads: Readonly<Record<string, Workload>> = {
   "lease-grant": { members: 1, run: measureGrants },
   "lease-expiry": { members: 1, run: measureExpiry },
   "lease-leader": { members: 3, run: measureLeaderChange },
-  "lease-revocation": { members: 1, run: measureRevocation },
 };

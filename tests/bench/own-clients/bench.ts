@@ -1,4 +1,4 @@
-/** What the workloads for watches and leases get. Their clients run in this process. */
+/** What the workloads for leases get. Their clients run in this process. */
 import type { Client } from "@quorate/client";
 import type { ServerMember } from "../../support/index.ts";
 import { usageOf } from "../usage.ts";

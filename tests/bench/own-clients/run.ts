@@ -5,15 +5,10 @@ import { withClient } from "../member-calls.ts";
 import { probeEnvironment, TurnRecord } from "../turn-record.ts";
 import type { Measurement } from "./table.ts";
 import { leaseWorkloads } from "../leases/workloads.ts";
-import { watchWorkloads } from "../watch/workloads.ts";
 import type { Workload } from "./bench.ts";
 
-const workloads: ReadonlyMap<string, Workload> = new Map([
-  ...Object.entries(watchWorkloads),
-  ...Object.entries(leaseWorkloads),
-]);
 /** The names for `--only`. */
-export const ownClientsWorkloads: readonly string[] = [...workloads.keys()];
+export const ownClientsWorkloads: readonly string[] = Object.keys(leaseWorkloads);
 
 export interface OwnClientsOptions {
   readonly rounds: number;
@@ -33,7 +28,7 @@ async function measureOne(
   sink: (one: Measurement) => void,
 ): Promise<void> {
   const scope = new Scope();
-  const shape = workloads.get(workload) as Workload;
+  const shape = leaseWorkloads[workload] as Workload;
   try {
     const cluster = await ServerCluster.start(scope, {
       program: server,

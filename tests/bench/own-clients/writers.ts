@@ -1,4 +1,4 @@
-/** Puts keys, at a constant rate or one after the other. */
+/** Puts keys at a constant rate. */
 import type { Client } from "@quorate/client";
 import { pause } from "../../support/index.ts";
 
@@ -9,18 +9,6 @@ const groupMs = 10;
 /** Returns a key of 32 bytes, as everywhere in the benchmark. */
 export function keyOf(prefix: string, i: number): Uint8Array {
   return Buffer.from(prefix + String(i).padStart(32 - prefix.length, "0"));
-}
-
-/** Puts the keys `keyAt(0)` to `keyAt(count - 1)`, `clients` at the same time. */
-export async function putAll(
-  client: Client,
-  { count, clients, keyAt }: { count: number; clients: number; keyAt: (i: number) => Uint8Array },
-): Promise<void> {
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < count) await client.put({ key: keyAt(next++), value });
-  };
-  await Promise.all(Array.from({ length: clients }, work));
 }
 
 /**
