@@ -13,6 +13,9 @@ const onError = (error: Error): void => console.error(`keeping the last valid li
 const config = etcd.keyspace("config/", json(Limits)).follow({ prefix: "limits", onError });
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void etcd.close());
 
+// If the cluster is not up yet, `ready` rejects, but the copy goes on. The loop then waits for the cluster.
+await config.ready.catch(() => undefined);
+
 // A request handler would just read `config.current`. The loop is for work that a change causes.
 for await (const _ of config) {
   const { requestsPerSecond } = config.current.get("limits")?.value ?? defaults;

@@ -9,10 +9,10 @@ await once(server, "listening");
 const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
 
 const etcd = connect(); // ETCDCTL_ENDPOINTS, or 127.0.0.1:2379
-for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void etcd.close());
 
-// The registration returns by itself, for example after a long outage.
-await etcd.services.register("services/hello", { address }, { ttlSeconds: 5 });
+// This waits until the cluster is up. The registration returns by itself, for example after a long outage.
+await etcd.services.register("services/hello", { address }, { ttlSeconds: 5, timeoutMs: Infinity });
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void etcd.close());
 
 for await (const instances of etcd.services.follow("services/hello")) {
   console.log(`${instances.length} instances: ${instances.map((instance) => instance.address).join(" ")}`);
