@@ -5,6 +5,7 @@ import {
   bySeverity,
   type Diagnosis,
   type Finding,
+  isSlowToHash,
   type Observation,
   type ObservedMember,
   quotaOf,
@@ -76,7 +77,9 @@ export class Monitor {
   }
 
   async #examine(): Promise<Health> {
-    const compares = this.observation !== undefined && performance.now() >= this.#compareAtMs;
+    // With a large database, the page would stand still meanwhile, and keep all members busy.
+    const isCheap = this.observation !== undefined && !isSlowToHash(this.observation);
+    const compares = (isCheap || this.#differences.length > 0) && performance.now() >= this.#compareAtMs;
     const { observation, report, isSettled, suspected } = await this.#diagnosis.next(
       compares ? this.#hashTimeoutMs : undefined,
     );

@@ -1,5 +1,5 @@
 import { newClusterStatusResponse } from "@quorate/api";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { critical, warning } from "./finding.ts";
 import { reportText } from "./print.ts";
 import {
@@ -76,6 +76,19 @@ test.each([
   });
   expect([slept, codesOf(report.findings)]).toEqual([pausesMs, codes]);
   expect(prober.calls).toContain("hash http://m1:2379 at 50 within 700");
+});
+
+test.each([
+  ["once if all are equal", {}, 1],
+  ["again if one differs", { m2: { hash: 8 } }, 3],
+])("an examination gives the hashes of large databases more time, and asks %s", async (_, facts, count) => {
+  const prober = new FakeProber({ ...dead, ...facts, m1: { dbSize: 1e9, dbSizeInUse: 1e9 } });
+  const hash = vi.spyOn(prober, "hash");
+  await diagnosisWith(prober).examine(700, async () => undefined);
+  const asked = hash.mock.calls.flatMap(([{ endpoint }, , timeoutMs]) =>
+    endpoint.text.includes("m1") ? timeoutMs : [],
+  );
+  expect(asked).toEqual(Array.from({ length: count }, () => 100_700));
 });
 
 const cluster = (rest) => `Cluster c1 has ${rest}.`;

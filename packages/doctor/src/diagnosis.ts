@@ -12,7 +12,7 @@ import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations
 import { blockedFindings, deletedFileFindings } from "./disk-rules.ts";
 import { bySeverity, counted, type Finding, needsAction, type DoctorReport, warning } from "./finding.ts";
 import { keyFindings } from "./key-rules.ts";
-import { type Observation, observeCluster } from "./observation.ts";
+import { isSlowToHash, type Observation, observeCluster } from "./observation.ts";
 import { memberFindings } from "./member-rules.ts";
 import type { EndpointProber } from "./prober.ts";
 import { certificateFinding, setupFindings } from "./setup-rules.ts";
@@ -138,6 +138,11 @@ export interface Examination {
   readonly isSettled: boolean;
 }
 
+/** Whether all running members have sent a hash, and none differs. */
+const hasEqualData = ({ observation, suspected }: Examination): boolean =>
+  observation.members.every(({ view, hash }) => view?.status === undefined || hash !== undefined) &&
+  !suspected.some(({ code }) => code === "data-differs");
+
 /** Keeps the last observations, so that it can tell lasting faults from passing ones. */
 export class Diagnosis {
   readonly #prober: EndpointProber;
@@ -204,13 +209,14 @@ export class Diagnosis {
   /** Observes a healthy cluster once, and another one up to three times. */
   async examine(hashTimeoutMs: number, sleep: (ms: number) => Promise<void>): Promise<DoctorReport> {
     let last = await this.next(hashTimeoutMs);
+    const isCompared = isSlowToHash(last.observation) && hasEqualData(last);
     // A fault that has only just appeared needs one more observation.
     for (const pauseMs of [...pausesMs, pausesMs[0] ?? 0]) {
       const isConfirmed =
         this.#observations.length > pausesMs.length && last.report.findings.length === last.suspected.length;
       if (last.isSettled || isConfirmed) break;
       await sleep(pauseMs);
-      last = await this.next(hashTimeoutMs);
+      last = await this.next(isCompared ? undefined : hashTimeoutMs);
     }
     // A fault in the last observation counts also if each observation has seen another one.
     const isUnconfirmed = !last.report.findings.some(needsAction);

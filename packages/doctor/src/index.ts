@@ -17,7 +17,7 @@ export {
   topCells,
   topColumns,
 } from "./finding.ts";
-export { type Observation, type ObservedMember, startOf } from "./observation.ts";
+export { isSlowToHash, type Observation, type ObservedMember, startOf } from "./observation.ts";
 export { reportText } from "./print.ts";
 export { EndpointProber } from "./prober.ts";
 export { alarmsIn, quotaOf } from "./space-rules.ts";

@@ -117,6 +117,17 @@ async function viewsOf(prober: EndpointProber): Promise<Pick<Observation, "given
   return { given, views, own: views.filter(isOwn) };
 }
 
+/** A member reads all its old revisions for a hash. Above this size, that takes seconds. */
+const largeBytes = 256 * 2 ** 20;
+/** Even a busy machine with a slow disk hashes this fast. */
+const hashedBytesPerMs = 10_000;
+
+/** Returns the time that the hash of a large database gets in addition to the timeout, or 0. */
+const extraHashMs = ({ status }: EndpointView): number =>
+  status !== undefined && status.dbSizeInUse > largeBytes ? Math.ceil(status.dbSizeInUse / hashedBytesPerMs) : 0;
+
+export const isSlowToHash = ({ own }: Observation): boolean => own.some((view) => extraHashMs(view) > 0);
+
 /** @param hashTimeoutMs undefined compares no data. */
 export async function observeCluster(prober: EndpointProber, hashTimeoutMs?: number): Promise<Observation> {
   const { given, views, own } = await viewsOf(prober);
@@ -144,7 +155,7 @@ export async function observeCluster(prober: EndpointProber, hashTimeoutMs?: num
             ...(await prober.knock(endpoint)),
           })),
         ),
-        isHashed ? prober.hash(view, Math.min(...revisions), hashTimeoutMs) : undefined,
+        isHashed ? prober.hash(view, Math.min(...revisions), hashTimeoutMs + extraHashMs(view)) : undefined,
       ]);
       const trust = secure && peers.some(({ late }) => late === undefined) ? await prober.trust(secure) : undefined;
       const lag = {
