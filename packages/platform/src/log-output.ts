@@ -1,4 +1,4 @@
-/** One target of log lines. The audit thread imports only this module. */
+/** One target of log lines. The audit thread imports it without the rest of the package. */
 import { constants, openSync, statSync } from "node:fs";
 import { RotatingFile, type Rotation } from "./rotating-file.ts";
 import { Appender } from "./small-files.ts";

@@ -1,7 +1,7 @@
 /** The main module of the thread that writes the audit log. Only this thread waits for the target. */
 import { parentPort, workerData } from "node:worker_threads";
 import type { LogOutput, Rotation } from "@quorate/platform/log-output";
-import { openFollowed } from "./followed-file.ts";
+import { openFollowed } from "@quorate/platform/followed-file";
 
 /** The bundle has this module in a file of its own. */
 export const auditThreadFile: string = import.meta.filename;

@@ -1,6 +1,6 @@
 /** Writes to a path, even after another program, such as logrotate, has renamed or deleted its file. */
 import { type BigIntStats, closeSync, fstatSync, openSync, statSync } from "node:fs";
-import { type LogOutput, openNonBlocking, type Rotation } from "@quorate/platform/log-output";
+import { type LogOutput, openNonBlocking, type Rotation } from "./log-output.ts";
 
 class FollowedFile implements LogOutput {
   readonly #path: string;
