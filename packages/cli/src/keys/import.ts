@@ -1,4 +1,5 @@
 import { statSync } from "node:fs";
+import { alarmName, alarmsOfStatuses, AlarmType } from "@quorate/api";
 import { errorText, escapeControls } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import {
@@ -131,6 +132,18 @@ function checkPrune(c: Context, request: ImportRequest, plan: ImportPlan): void 
     );
 }
 
+/** A dry run must not pass if the real one would fail. `NOSPACE` still allows deletions. */
+async function checkAlarms(client: Client, { transactions }: ImportPlan): Promise<void> {
+  if (transactions.length === 0) return;
+  // Some versions of etcd tell their status only to root.
+  const status = await client.status().catch(() => ({ errors: [] }));
+  const puts = transactions.flat().some(({ wanted }) => wanted !== undefined);
+  const blocking = alarmsOfStatuses([status]).find(({ alarm }) => puts || alarm === AlarmType.CORRUPT);
+  if (blocking === undefined) return;
+  const message = `the import would fail, because the alarm ${alarmName(blocking.alarm)} is active`;
+  throw new CommandError(Exit.error, message, "`quoratectl doctor` prints the steps that end it.");
+}
+
 const undoScope = (prefix: Uint8Array): string[] => (prefix.length === 0 ? [] : [`--prefix ${keyWord(prefix)}`]);
 
 async function askAndApply(c: Context, client: Client, prefix: Uint8Array, plan: ImportPlan): Promise<Applied> {
@@ -212,6 +225,7 @@ export async function importFile(c: Context): Promise<number> {
   const differing = plan.transactions.flat().length + skipped;
   if (options.bool("check") && differing > 0)
     throw new CommandError(Exit.error, `the cluster differs from the file in ${keyCountText(differing)}`);
+  if (options.bool("dry-run")) await checkAlarms(client, plan);
   if (skipped === 0 || options.bool("dry-run")) return Exit.success;
   throw new CommandError(
     Exit.incomplete,
