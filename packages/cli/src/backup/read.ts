@@ -10,6 +10,7 @@ import {
   verifyTarget,
 } from "@quorate/backup";
 import { cleanSetting, escapeControls, typedVariableName } from "@quorate/base";
+import { NodeDisk } from "@quorate/platform";
 import { hasOtherBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
@@ -63,9 +64,9 @@ export async function verifyBackupTarget(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = writeOutOf(c, "json");
   const client = await c.statusClient();
-  const [disk, { contentObstacles }] = await Promise.all([c.io.openDisk(), import("../utl/restorable.ts")]);
+  const { contentObstacles } = await import("../utl/restorable.ts");
   const checks = await withTarget(c, name, (target, work) =>
-    verifyTarget(target, client, work, (path) => contentObstacles(disk, path)),
+    verifyTarget(target, client, work, (path) => contentObstacles(new NodeDisk(), path)),
   );
   const isUncompared = checks.some((check) => check.isUncompared);
   if (isUncompared)
