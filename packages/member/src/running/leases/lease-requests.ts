@@ -34,7 +34,7 @@ import type { Requests } from "../requests/requests.ts";
 import { Retries } from "../requests/retries.ts";
 
 const leaderWithoutLeases = (leader: MemberRecord, localId: MemberId): string =>
-  "The leader runs the release f625f28 of Quorate, which neither renews nor ends leases. Upgrade it, or run " +
+  "The leader runs the first build of Quorate 0.1.0, which neither renews nor ends leases. Upgrade it, or run " +
   `${ctlAdvice(leader.clientUrls.slice(0, 1), "move-leader", hexId(localId))}.`;
 
 /** Maximum number of lists of keys that other members wait for. */

@@ -29,7 +29,7 @@ const refusal = ({ name }: Node, reason: string): object => ({
 });
 
 test.each([
-  ["f625f28", f625f28, "runs the release f625f28"],
+  ["f625f28", f625f28, "runs the first build of Quorate 0.1.0"],
   ["etcd 3.4", { server: "3.4.23" }, "runs version 3.4.23"],
   ["a release that announces other features", { server: "3.6.14", features: ["other"] }, "runs a release of Quorate"],
 ])("a downgrade does not reach the log until a member with %s is upgraded", async (_name, program, reason) => {
@@ -86,7 +86,7 @@ test("a request of 10 MiB is refused next to f625f28, whose log cannot take it, 
   const { cluster, leader, other } = await start();
   const put = (bytes: number): Promise<ApplyResult> => cluster.settle(cluster.put(leader, "k", "x".repeat(bytes)));
   other.program = f625f28;
-  await expect(put(10 * 1024 * 1024)).rejects.toMatchObject(refusal(other, "runs the release f625f28"));
+  await expect(put(10 * 1024 * 1024)).rejects.toMatchObject(refusal(other, "runs the first build of Quorate 0.1.0"));
   expect((await put(10 * 1024 * 1024 - 2048)).kind).toBe("put");
   cluster.kill(other.name);
   expect((await put(10 * 1024 * 1024)).kind).toBe("put");

@@ -87,7 +87,7 @@ export class FeatureCheck {
     const { onceMs } = machines.whileClientWaits;
     const renewal = await directory.lease(peerUrls, leasePaths.renew, emptyBytes, onceMs).catch(() => undefined);
     if (renewal === undefined) return silent;
-    return lacksLeases(renewal) ? { isCertain: true, reason: "runs the release f625f28 of Quorate" } : undefined;
+    return lacksLeases(renewal) ? { isCertain: true, reason: "runs the first build of Quorate 0.1.0" } : undefined;
   }
 
   #refusal(feature: Feature, reasons: readonly string[]): KvError {
