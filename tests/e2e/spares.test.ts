@@ -11,7 +11,7 @@ import {
   serverCommand,
   waitFor,
 } from "../support/index.ts";
-import { blocksOf } from "./support/machines.ts";
+import { blocksOf, read } from "./support/machines.ts";
 import { Writers } from "./support/writers.ts";
 
 const long = { timeout: 240_000 };
@@ -166,3 +166,14 @@ test(
     expect((await clientAt(m1).keyspace("").get("k"))?.value).toBe("last");
   },
 );
+
+test("after the planned shutdown of the guide, the voters have a quorum without the spares", long, async () => {
+  const { members, ctl, follow, voters } = await found(5, () => []);
+  await expect.poll(voters, patience).toBe("m1 m2 m3 m4 m5");
+  await follow(blocksOf("reference/membership.md", "Fewer voters")[0]);
+  await follow(/planned shutdown.*?`(.*?)`/.exec(read("members.md"))[1]);
+  for (const member of members) await member.stop();
+  for (const member of members.slice(0, 3)) member.start();
+  await expect.poll(voters, patience).toBe("m1 m2 m3");
+  expect(await ctl("put k v")).toContain("OK");
+});

@@ -41,3 +41,39 @@ test("the programs in examples/ wait for a cluster that starts after them", { ti
     config.waitForOutput(/^10 requests/m),
   ]);
 });
+
+const exampleOf = (page: string) => /^```ts\n(.*?)^```/ms.exec(read(page))[1];
+
+test("the example of the README prints what its comment says", async () => {
+  await start(exampleOf("README.md"), (await clusterOfTest()).endpoints).waitForOutput(/^first\n$/);
+});
+
+test("the timer of the client's guide runs in one of three processes at a time", { timeout: 120_000 }, async () => {
+  const cluster = await clusterOfTest();
+  const etcd = cluster.client();
+  const replicas = [1, 2, 3].map(() => start(exampleOf("docs/client.md"), cluster.endpoints));
+  const patience = { timeout: 30_000 };
+  const untilWaiting = (count: number) =>
+    expect.poll(async () => (await etcd.lockStatus("elections/cron")).waiters.length, patience).toBe(count);
+  const ticks = () => replicas.map(({ output }) => output.split("tick in term").length);
+  const onlyTicker = async () => {
+    const before = ticks();
+    const since = () => ticks().map((count, at) => count - before[at]);
+    await expect.poll(() => Math.max(...since()), patience).toBeGreaterThan(2);
+    const ticking = replicas.filter((_, at) => since()[at] > 0);
+    expect(ticking.length).toBe(1);
+    return ticking[0];
+  };
+
+  await untilWaiting(2);
+  const first = await onlyTicker();
+
+  const { token } = await etcd.leader("elections/cron");
+  const keys = await etcd.keyspace("elections/cron/").list().toArray();
+  await cluster.expire(BigInt(`0x${keys.find(({ createRevision }) => createRevision === token).key}`));
+  await untilWaiting(2);
+  const second = await onlyTicker();
+
+  expect((await second.stop()).code).toBe(0);
+  expect(new Set([first, second, await onlyTicker()]).size).toBe(3);
+});

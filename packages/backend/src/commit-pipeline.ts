@@ -199,7 +199,7 @@ export class CommitPipeline {
     this.cancelTimer();
   }
 
-  /** Resolves when no commit is running, also if the last one failed. */
+  /** Resolves when no commit is running, even if the last one failed. */
   async waitUntilIdle(): Promise<void> {
     await this.#next?.catch(() => undefined);
     await this.#running?.catch(() => undefined);

@@ -38,7 +38,7 @@ export class StoreSnapshot implements BackendSnapshot {
     this.#pin = store.pin(meta.txid);
     this.size = meta.highWaterMark * meta.pageSize;
     this.txid = meta.txid;
-    // In a copy, the first meta page always has the higher transaction ID, also if it is odd.
+    // In a copy, the first meta page always has the higher transaction ID, even if it is odd.
     this.#head = new Uint8Array(2 * meta.pageSize);
     this.#head.set(encodeMeta(meta, 0));
     this.#head.set(encodeMeta({ ...meta, txid: Math.max(0, meta.txid - 1) }, 1), meta.pageSize);

@@ -113,7 +113,7 @@ function isReadOnly(txn: Partial<TxnRequest>): boolean {
  * when the caller's signal fires.
  */
 export class Client {
-  /** Plans and executes changes of members. */
+  /** Plans and executes membership changes. */
   readonly membership: Membership;
   /** Manages users and roles. */
   readonly auth: Auth;

@@ -145,7 +145,7 @@ async function quorateStatusAt(
   return status?.header?.clusterId === clusterId ? status : undefined;
 }
 
-/** A linearizable read proves a quorum, also if this machine reaches only one member. */
+/** A linearizable read proves a quorum, even if this machine reaches only one member. */
 async function tryRead(calls: StatusCalls, from: Endpoint): Promise<Asked<boolean>> {
   const request = encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
   const timeoutMs = calls.probeMs;

@@ -29,7 +29,7 @@ export function foundNoLeader({ message }: Failure): boolean {
 /** The facts about a call that decide what follows a failed attempt. */
 export interface CallFacts {
   readonly repeat: Repeat;
-  /** The call is repeated after "no leader", also if it is a write. */
+  /** The call is repeated after "no leader", even if it is a write. */
   readonly waitsForLeader: boolean;
   /** The call may have waited for other clients, for example for a lock, and its member answers other calls. */
   readonly waitsForOthers: boolean;

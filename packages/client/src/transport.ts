@@ -130,7 +130,7 @@ export interface ConnectionLimits {
  *
  * @param tls undefined for connections without TLS.
  * @param limits a function whose transports have no streams may take `limits.dialTimeoutMs` here, as a number.
- * @param onLost called when the server ends an established connection, also if no call is running.
+ * @param onLost called when the server ends an established connection, even if no call is running.
  */
 export type Connect = (
   endpoint: Endpoint,

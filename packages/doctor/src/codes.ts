@@ -45,7 +45,7 @@ export const findingCodes = {
     "different-versions": "The members run different versions.",
     "directory-in-use": "A member is running in the directory, so doctor cannot read it.",
     "copy-refused": "A directory does not start, because its member has also run with another one.",
-    "disk-nearly-full": "A disk has no room for a second copy of the database and 512 MiB more.",
+    "disk-nearly-full": "A disk has no space for a second copy of the database and 512 MiB more.",
     "endpoint-unreachable": "A given endpoint does not answer, and no member advertises it.",
     "even-voters": "The number of voters is even. The cluster survives no more failures than with one voter fewer.",
     "files-aside": "A data directory holds the files of a former member.",
@@ -67,7 +67,7 @@ export const findingCodes = {
       "A voter was added, but has never started or cannot be reached. It already counts for the quorum.",
     "name-unresolved": "The host name in a peer URL does not resolve.",
     "no-access": "This user may not read the directory.",
-    "memory-nearly-full": "Keys and old revisions nearly fill their memory budget, and no compaction keeps room.",
+    "memory-nearly-full": "Keys and old revisions nearly fill their memory budget, and no compaction frees it.",
     "no-compaction": "Many old revisions were never compacted, so the database grows until it is full.",
     "peer-certificate-refused": "New connections between members fail because of a certificate.",
     "peer-port-weaker":

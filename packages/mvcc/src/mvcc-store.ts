@@ -354,7 +354,7 @@ export class MvccStore implements TxnHost, CursorHost {
    * Computes HashKV at `revision`, or at the newest revision if it is 0. Compactions wait until the job is done or
    * closed.
    *
-   * If a compaction to exactly this revision has stored a hash, the job returns that one, also if the revision is
+   * If a compaction to exactly this revision has stored a hash, the job returns that one, even if the revision is
    * compacted by now. Its compact revision is then the one before this compaction, as in etcd.
    */
   hashByRev(revision: number): HashJob | RevisionRefusal {

@@ -28,7 +28,7 @@ class FollowedFile implements LogOutput {
     return statSync(this.#path, { bigint: true, throwIfNoEntry: false });
   }
 
-  /** @throws the system's error, also if the path cannot be opened again. The next line then tries again. */
+  /** @throws the system's error, even if the path cannot be opened again. The next line then tries again. */
   write(text: string | Uint8Array): number {
     const found = this.#atPath();
     if (found?.ino !== this.#file.ino || found.dev !== this.#file.dev) {

@@ -58,7 +58,7 @@ export class RotatingFile {
   }
 
   #rotate(): void {
-    // Each name is used once, also if the clock goes back.
+    // Each name is used once, even if the clock goes back.
     this.#renamedMs = Math.max(this.#renamedMs + 1, this.#wallMs());
     const offsetMs = this.#rotation.isLocalTime ? new Date(this.#renamedMs).getTimezoneOffset() * 60_000 : 0;
     const stamp = new Date(this.#renamedMs - offsetMs).toISOString().slice(0, -1).replaceAll(":", "-");

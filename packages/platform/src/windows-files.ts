@@ -32,7 +32,7 @@ function renamePatiently(from: string, to: string): void {
   }
 }
 
-/** Renames a file or a directory. Replaces a file `to`, also if it is open. */
+/** Renames a file or a directory. Replaces a file `to`, even if it is open. */
 export function renameOnWindows(from: string, to: string): void {
   finishReplacing(to);
   try {

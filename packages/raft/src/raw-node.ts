@@ -217,7 +217,7 @@ export class RawNode {
     this.#report(MessageType.unreachable, id, false);
   }
 
-  /** Call this after each sent snapshot, also if it failed. Before, the leader sends no entries to the member `id`. */
+  /** Call this after each sent snapshot, even if it failed. Before, the leader sends no entries to the member `id`. */
   reportSnapshot(id: MemberId, ok: boolean): void {
     this.#report(MessageType.snapStatus, id, !ok);
   }

@@ -57,7 +57,7 @@ export class Shipper {
     let bytes = 0;
     for (const recorded of this.#waiting) {
       if (bytes > 0 && bytes + revisionMemory(recorded) > segmentBytesMax) break;
-      // The name of a segment has its earliest and its latest time, also if the clock is set back.
+      // The name of a segment has its earliest and its latest time, even if the clock is set back.
       if (recorded.atMs < (revisions.at(-1)?.atMs ?? 0)) break;
       revisions.push(recorded);
       bytes += revisionMemory(recorded);

@@ -87,7 +87,7 @@ const set: CtlCommand = {
     const settings = c.args.map(toSetting);
     const client = await c.client();
     c.io.out(form(await client.membership.setSettings(settings).catch(explain)));
-    // The settings are stored, also if the status fails.
+    // The settings are stored, even if the status fails.
     const { policy } = (await client.clusterStatus().catch(() => undefined)) ?? {};
     const hasNews = policy !== undefined && (policy.next !== "" || policy.notes.length > 0);
     if (hasNews) c.io.err(`${policyLines(policy).map(escapeControls).join("\n")}\n`);

@@ -152,7 +152,7 @@ async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
 const plan: CtlCommand = {
   path: ["member", "plan"],
   usage: "<edits>",
-  help: "Shows the steps of a change of members, and what the cluster survives after each; changes nothing",
+  help: "Shows the steps of a membership change, and what the cluster survives after each; changes nothing",
   options: editOptions,
   async run(c) {
     const form = formOf(c);
@@ -183,7 +183,7 @@ const replace: CtlCommand = {
 const cancel: CtlCommand = {
   path: ["member", "cancel"],
   usage: "[operation ID]",
-  help: "Ends the running change of members, and removes its learners",
+  help: "Ends the running membership change, and removes its learners",
   options: [],
   async run(c) {
     const form = formOf(c);
@@ -200,7 +200,7 @@ const cancel: CtlCommand = {
 const history: CtlCommand = {
   path: ["member", "history"],
   usage: "",
-  help: "Shows the last changes of members: when, who asked, and what the cluster could lose before and after",
+  help: "Shows the last membership changes: when, who asked, and what the cluster could lose before and after",
   options: [],
   async run(c) {
     const form = formOf(c);

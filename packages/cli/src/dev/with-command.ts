@@ -15,7 +15,7 @@ const signalled = 128;
 const isForOtherCluster = (name: string): boolean =>
   /^ETCDCTL_(ENDPOINTS|USER|PASSWORD|CACERT|CERT|KEY|DISCOVERY_SRV\w*|AUTH_JWT_TOKEN)$/.test(name.trim());
 
-/** Tells whether this process has a terminal, also if its input is redirected. */
+/** Tells whether this process has a terminal, even if its input is redirected. */
 function hasTerminal(): boolean {
   try {
     closeSync(openSync("/dev/tty", "r"));

@@ -1,4 +1,4 @@
-/** Plans, executes and follows changes of members. */
+/** Plans, executes and follows membership changes. */
 import {
   type ApplyRequest,
   decodeHistoryResponse,
@@ -61,7 +61,7 @@ const randomId = (): string =>
     .toString(16)
     .padStart(12, "0");
 
-/** Tells whether a call failed because members run etcd or an earlier release of Quorate. */
+/** Tells whether a call failed because members run etcd or a version of Quorate that lacks it. */
 export function isUnsupported(error: unknown): boolean {
   if (error instanceof KvError) return error.reason === "OPERATIONS_UNSUPPORTED";
   return error instanceof ClientError && error.status === Status.unimplemented;

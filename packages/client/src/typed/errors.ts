@@ -82,7 +82,7 @@ export class NameConflictError extends Error {
   }
 }
 
-/** A change of members has failed or was cancelled. */
+/** A membership change has failed or was cancelled. */
 export class OperationError extends Error {
   override readonly name = "OperationError";
   readonly operation: Operation;

@@ -201,7 +201,7 @@ export class Keyspace<Value, Input = Value> implements Space<Value, Input> {
   }
 
   /**
-   * Yields each revision that changes the keyspace, once and in order, also if members fail.
+   * Yields each revision that changes the keyspace, once and in order, even if members fail.
    *
    * @throws (from the loop) CompactedError or RestoredError if the history is gone, and InvalidValueError.
    */

@@ -1,5 +1,5 @@
 /**
- * How `quorate init` bootstraps one cluster, also if it is interrupted or runs twice (ADR 14). It is a two-phase commit:
+ * How `quorate init` bootstraps one cluster, even if it is interrupted or runs twice (ADR 14). It is a two-phase commit:
  *
  * ```
  *   empty ── reservation ─▶ reserved ── bootstrap, or it sees that cluster ─▶ decided ── files are written ─▶ member

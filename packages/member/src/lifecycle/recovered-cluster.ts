@@ -50,7 +50,7 @@ export async function recoverLog(
   const index = 1 + (opened.entries.at(-1)?.index ?? opened.snapshot?.metadata.index ?? 0);
   const floor = { key: revisionFloorKey, value: String(Math.max(0, ...dropped.map(({ revision }) => revision))) };
   const rows: OwnRow[] = [
-    // The new timeline begins here, also if nobody is removed.
+    // The new timeline begins here, even if nobody is removed.
     { key: forcedKey(noMember), value: String(index) },
     recoveryRow({ at: index, wallMs: Math.max(0, Math.floor(clock.wallMs())), by: self.id, survivors }),
     ...(dropped.length === 0 ? [] : [dropsRow(machine.own, dropped, index), floor]),

@@ -94,13 +94,13 @@ export const ownFlags: readonly FlagDefinition[] = [
       "audit-log",
       "string",
       "",
-      "A file, stdout or stderr. It gets a JSON line with time and author for each change of keys, users and roles that this member receives, and for each change of members.",
+      "A file, stdout or stderr. It gets a JSON line with time and author for each change of keys, users and roles that this member receives, and for each membership change.",
     ],
     [
       "auto-defrag",
       "bool",
       "false",
-      "Defragment the database when much of it is unused, one member at a time, and end the alarm NOSPACE when all members have room. quorate start turns it on by default.",
+      "Defragment the database when much of it is unused, one member at a time, and end the alarm NOSPACE when all members have free space. quorate start turns it on by default.",
     ],
     [
       "certificate-hosts",

@@ -84,7 +84,7 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
   },
   I8: {
     statement:
-      "A member that asks for votes has applied all changes of members that it knows to be committed. At most one more is in its log.",
+      "A member that asks for votes has applied all membership changes that it knows to be committed. At most one more is in its log.",
     source: "etcd's Raft library",
     files: ["invariants/config-lag.ts"],
   },
@@ -95,7 +95,7 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
     files: ["invariants/config-overlap.ts"],
   },
   I10: {
-    statement: "A log holds at most one uncommitted change of members.",
+    statement: "A log holds at most one uncommitted membership change.",
     source: "§4.1",
     files: ["invariants/one-change.ts"],
   },

@@ -68,7 +68,7 @@ export class MembershipChanges {
     this.#queue = queue;
   }
 
-  /** etcd's `MemberAdd`. Returns the new member as the caller asked for it, also if it is a pending voter. */
+  /** etcd's `MemberAdd`. Returns the new member as the caller asked for it, even if it is a pending voter. */
   async add(urls: readonly string[], isLearner: boolean, signal?: Signal): Promise<MemberRecord> {
     const peerUrls = this.#checkUrls(urls);
     refuseChange(checkRemovedCount(this.#context.membership.removedCount));

@@ -4,7 +4,7 @@ import { decodeV2StoreInParts, txnBytesAtOnce, type V2Limits } from "@quorate/st
 import { entriesFault, type EntryContext } from "./entry-checks.ts";
 import { clusterFault, snapshotMembersMax } from "../../records/membership-entries.ts";
 
-/** Limits for the v2 store of a snapshot. Each member has a name in it, also if it was removed. */
+/** Limits for the v2 store of a snapshot. Each member has a name in it, even if it was removed. */
 const v2Limits: V2Limits = { membersMax: snapshotMembersMax + 1, namesMax: 50_000, nodeBytesMax: 128 * 1024 };
 
 /**
