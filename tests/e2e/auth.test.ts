@@ -140,7 +140,7 @@ test("a change of members needs root and is recorded with the user; --rejoin nee
   );
 }, 120_000);
 
-test("a follower passes a promotion to the leader only for root (M20)", async () => {
+test("a follower passes a promotion to the leader only for root", async () => {
   const [cluster] = await start(3, "--strict-reconfig-check=false");
   const leader = await waitFor("the leader", async () => {
     const status = await clientAs(scope, cluster.endpoints, app).clusterStatus();

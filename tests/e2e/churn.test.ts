@@ -32,7 +32,7 @@ async function storedAt(member: ServerMember, prefix: string): Promise<Map<strin
 describe.skipIf(realBinary("etcdctl-3.4") === undefined)("membership changes under load", () => {
   const flags = ["--snapshot-count=200", "--snapshot-catchup-entries=50"];
 
-  test("all three members are replaced one by one under load, the last one after a crash, and no acknowledged write is lost (M44)", {
+  test("all three members are replaced one by one under load, the last one after a crash, and no acknowledged write is lost", {
     timeout: 120_000,
   }, async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", flags });
@@ -104,7 +104,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("membership changes und
     await cluster.stop();
   });
 
-  test("a member without its data cannot start under its old ID, but can be removed and added again (M24, M25)", async () => {
+  test("a member without its data cannot start under its old ID, but can be removed and added again", async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", flags });
     const [contact, , lost] = cluster.members as [ServerMember, ServerMember, ServerMember];
     const id = await idOf(contact, lost);

@@ -35,7 +35,7 @@ async function expectRefused(cluster: ServerCluster, copy: ServerMember, id: str
 }
 
 describe.skipIf(realBinary("etcdctl-3.4") === undefined)("a copy of a member's data directory", () => {
-  test("a copy of a data directory does not start while its original runs, also if the original has moved", async () => {
+  test("a copy of a data directory does not start while its original runs, even if the original has moved", async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate" });
     const [original, other] = cluster.members as [ServerMember, ServerMember];
     const id = await idOf(other, original);

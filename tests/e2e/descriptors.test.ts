@@ -11,7 +11,7 @@ afterEach(() => scope.close());
 const limited = (files: number): string[] => ["-c", `ulimit -n ${files}; exec "$0" "$@"`, ownBinary("quorate")];
 
 test.each(["client", "peer"])(
-  "a member with very many connections to its %s port still has file descriptors for clients, log and snapshots (D30)",
+  "a member with very many connections to its %s port still has file descriptors for clients, log and snapshots",
   async (port) => {
     const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
     const dir = scope.dir("descriptors");

@@ -74,7 +74,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("three members under lo
     expect(running.missingFrom(await storedAt(leader, "kill/", true))).toEqual([]);
   });
 
-  test("after all members are killed at once and restarted, no acknowledged write is lost (P03)", async () => {
+  test("after all members are killed at once and restarted, no acknowledged write is lost", async () => {
     const running = await load("all/");
     await Promise.all(cluster.members.map((member) => member.kill()));
     await running.stop();
@@ -94,7 +94,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("three members under lo
     await cluster.ready();
   });
 
-  test("a leader that gets SIGTERM first transfers its leadership, and then ends with the signal (P04)", async () => {
+  test("a leader that gets SIGTERM first transfers its leadership, and then ends with the signal", async () => {
     const leader = await cluster.leader();
     const [before] = await statuses({ endpoints: [leader.clientUrl] });
     const running = await load("term/");

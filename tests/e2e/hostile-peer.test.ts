@@ -41,7 +41,7 @@ async function startRefusing(): Promise<{ url: string; asked: () => number }> {
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, asked: () => asked };
 }
 
-test("a member survives forged and expensive messages to its peer port and metrics port (S14, X15)", async () => {
+test("a member survives forged and expensive messages to its peer port and metrics port", async () => {
   const [port] = await freePorts(1);
   const metricsUrl = `http://127.0.0.1:${port}`;
   const flags = [`--listen-metrics-urls=${metricsUrl}`, "--enable-v2"];

@@ -84,7 +84,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("large responses and va
     client.close();
   });
 
-  test("writing, replicating and reading values of 1.5 MB causes no election (P08)", async () => {
+  test("writing, replicating and reading values of 1.5 MB causes no election", async () => {
     const value = "x".repeat(1_500_000);
     const endpoints = cluster.endpoints;
     for (const [i, endpoint] of endpoints.entries()) {

@@ -79,7 +79,7 @@ describe.skipIf(missing)("one member", () => {
     first = cluster.members[0] as ServerMember;
   });
 
-  test("a single member cannot be removed, and a second member cannot be added before the first new one has started (M38)", async () => {
+  test("a single member cannot be removed, and a second member cannot be added before the first new one has started", async () => {
     const id = await idOf(first, first);
     const tooFew = "etcdserver: re-configuration failed due to not enough started members";
     expect(await refusal(["member", "remove", id], first)).toBe(tooFew);
@@ -160,7 +160,7 @@ describe.skipIf(missing)("three members with short logs", () => {
     }
   });
 
-  test("a learner serves no requests until it is promoted, which needs a complete log (M17)", async () => {
+  test("a learner serves no requests until it is promoted, which needs a complete log", async () => {
     const learner = await cluster.join("m5");
     const added = await onceHealthy(["member", "add", "m5", "--learner", `--peer-urls=${learner.peerUrl}`], at);
     const id = await idOf(at, learner);
@@ -235,7 +235,7 @@ describe.skipIf(missing)("three members with short logs", () => {
     expect(notLeader.stderr).toContain("no leader endpoint given at");
   });
 
-  test("a removed follower exits with 80, also after a restart (M14)", async () => {
+  test("a removed follower exits with 80, also after a restart", async () => {
     const leader = await cluster.leader();
     const follower = cluster.members.find((member) => member !== leader && member !== at) as ServerMember;
     const id = await idOf(at, follower);
@@ -247,7 +247,7 @@ describe.skipIf(missing)("three members with short logs", () => {
     cluster.members.splice(cluster.members.indexOf(follower), 1);
   });
 
-  test("a leader that removes itself exits with 80, and another member becomes leader (M10)", async () => {
+  test("a leader that removes itself exits with 80, and another member becomes leader", async () => {
     const leader = await cluster.leader();
     const other = cluster.members.find((member) => member !== leader) as ServerMember;
     const id = await idOf(other, leader);
@@ -302,7 +302,7 @@ describe.skipIf(missing)("three members with short logs", () => {
     expect(dead.process.output).toMatch(/the member has been permanently removed from the cluster/);
   });
 
-  test("while one of three members is dead, adding a member and removing a live one are refused (M39)", async () => {
+  test("while one of three members is dead, adding a member and removing a live one are refused", async () => {
     const dead = cluster.members.find((member) => member !== at) as ServerMember;
     const alive = cluster.members.find((member) => member !== at && member !== dead) as ServerMember;
     await dead.kill();

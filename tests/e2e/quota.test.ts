@@ -77,7 +77,7 @@ describe.skipIf(realBinary("etcd-3.6") === undefined)("the quota of the database
     },
   );
 
-  test("compact, defrag and alarm disarm make a full member accept writes again, as in etcd 3.6, also the second time (D19)", async () => {
+  test("compact, defrag and alarm disarm make a full member accept writes again, as in etcd 3.6, also the second time", async () => {
     const [real, ours] = await Promise.all([recoverTwice("etcd-3.6"), recoverTwice("quorate")]);
     expect(ours).toEqual(real);
     const lines = (start: string): string[] => ours.filter((line) => line.startsWith(start));

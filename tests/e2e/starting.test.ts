@@ -190,7 +190,7 @@ const wrong: readonly (readonly [string, () => string[], RegExp, number])[] = [
 
 describe("a server with invalid settings", () => {
   test.each(wrong)(
-    "the server refuses to start with %s, in one line that names the problem (P12)",
+    "the server refuses to start with %s, in one line that names the problem",
     async (_what, args, named, code) => {
       const outcome = await refusedStart(args());
       expect(outcome.errors).toHaveLength(1);
@@ -199,7 +199,7 @@ describe("a server with invalid settings", () => {
     },
   );
 
-  test("the server refuses a data directory that it cannot write, and names it (D29)", async () => {
+  test("the server refuses a data directory that it cannot write, and names it", async () => {
     const file = join(scope.dir("file"), "not-a-folder");
     writeFileSync(file, "");
     // Root may read everything, but not a link to itself.

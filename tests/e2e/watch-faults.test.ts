@@ -62,7 +62,7 @@ describe.skipIf(realBinary("etcdctl-3.7") === undefined)("watches of a follower"
       Array.from({ length: count }, () => ({ key: "f/", rangeEnd: "f0" })),
     );
 
-  test("T06 a thousand watches of a paused follower that needs a snapshot lose and repeat no event", async () => {
+  test("a thousand watches of a paused follower that needs a snapshot lose and repeat no event", async () => {
     const watches = await open(1_000);
     const revisions = await write(50);
     follower.process.signal("SIGSTOP");

@@ -42,7 +42,7 @@ test("a member keeps its data and its users across a restart, and logs only to i
   expect((await again.client().keyspace("").get("a"))?.value).toBe("1");
 });
 
-test("the first member resolves without the others, also if its log rejects", async () => {
+test("the first member resolves without the others, even if its log rejects", async () => {
   const [first] = (await settingsOf("a", "b", "c")) as [MemberSettings];
   const member = await start({ ...first, log: () => Promise.reject(new Error("a broken logger")) });
   await member.close();

@@ -249,7 +249,7 @@ test("a follower reports a lost permission once, and is current again when it re
   expect(errors).toMatchObject([{ code: "permissionDenied" }]);
 });
 
-test("lead never runs its work twice at once, also if the work is slow to stop", async () => {
+test("lead never runs its work twice at once, even if the work is slow to stop", async () => {
   const cluster = await clusterOfTest();
   const etcd = cluster.client();
   let running = 0;

@@ -137,7 +137,7 @@ test("expire ends a session before it resolves, and compact drops the history", 
 });
 
 test.each([false, true])(
-  "reset ends all faults, and leaves only the seed, also if most members are wiped: %s",
+  "reset ends all faults, and leaves only the seed, even if most members are wiped: %s",
   async (wipes) => {
     const cluster = await clusterOfTest({ members: 3, auth: true, seed: new Map([["a", { n: 1 }]]) });
     const etcd = cluster.client();
@@ -158,7 +158,7 @@ test.each([false, true])(
   },
 );
 
-test("reset removes alarms, leases and roles, also if a follower has just received them", async () => {
+test("reset removes alarms, leases and roles, even if a follower has just received them", async () => {
   const cluster = await clusterOfTest({ members: 3 });
   const leader = await cluster.leader();
   const { client } = (cluster.members.find((member) => member !== leader) ?? leader).client();

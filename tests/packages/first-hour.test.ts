@@ -97,7 +97,7 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     await drop("-D");
   });
 
-  test("a health check with the variables fails while the member of its machine is down, also if they do not list it", async () => {
+  test("a health check with the variables fails while the member of its machine is down, even if they do not list it", async () => {
     const refuse = (verb: string) =>
       machines["a"].run("sh", "-c", `iptables ${verb} INPUT -p tcp --dport 2379 -j REJECT`);
     await refuse("-A");

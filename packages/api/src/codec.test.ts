@@ -146,7 +146,7 @@ describe("generated encoders", () => {
 });
 
 describe("wire format", () => {
-  test("IDs keep all 64 bits in messages (M42)", () => {
+  test("IDs keep all 64 bits in messages", () => {
     for (const id of [1n, 2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 63n - 1n, 2n ** 63n, 2n ** 64n - 1n]) {
       const encoded = rpc.encodeMemberRemoveRequest({ id: id as rpc.MemberRemoveRequest["id"] });
       expect(rpc.decodeMemberRemoveRequest(encoded).id).toBe(id);

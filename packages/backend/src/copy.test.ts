@@ -35,7 +35,7 @@ async function diskWithLateWrites() {
 }
 
 describe("snapshots", () => {
-  test("a snapshot is a valid database with the state of its start, also if rows change meanwhile", async () => {
+  test("a snapshot is a valid database with the state of its start, even if rows change meanwhile", async () => {
     const disk = await newDisk();
     const backend = await filled(disk, 2000);
     const expected = rowsOf(backend.batch);
@@ -267,7 +267,7 @@ describe("defragmentation", () => {
     await backend.close();
   });
 
-  test("a defragmentation is refused after endWrites, and has no effect (M34)", async () => {
+  test("a defragmentation is refused after endWrites, and has no effect", async () => {
     const disk = await newDisk();
     const backend = await filled(disk, 100);
     const ended = backend.endWrites();

@@ -42,7 +42,7 @@ describe("opening a database", () => {
     await backend.close();
   });
 
-  test("a file name that a killed process did not fsync is made durable before the database changes (D09)", async () => {
+  test("a file name that a killed process did not fsync is made durable before the database changes", async () => {
     let killed = false;
     const disk = await newDisk(undefined, {
       before: ({ operation, path: name }) => {
@@ -66,7 +66,7 @@ describe("opening a database", () => {
     await third.close();
   });
 
-  test("either meta page is enough to open the newest state after an unfinished commit (D13)", async () => {
+  test("either meta page is enough to open the newest state after an unfinished commit", async () => {
     const disk = await newDisk();
     let backend = await Backend.open(disk, path, testOptions());
     backend.batch.createBucket(key);

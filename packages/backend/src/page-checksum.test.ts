@@ -56,7 +56,7 @@ describe("page checksums", () => {
     if (haveBbolt) expect(bboltCheck(image)).toContain("OK");
   });
 
-  test("a flipped bit after the meta pages is detected, or changes no row (D14)", async () => {
+  test("a flipped bit after the meta pages is detected, or changes no row", async () => {
     const whole = await rowsOf(image);
     let refused = 0;
     for (let bit = 2 * pageSize * 8; bit < image.length * 8; bit += 3) {
@@ -74,7 +74,7 @@ describe("page checksums", () => {
   });
 });
 
-test("a page without its checksum is refused, unless bbolt wrote the file last (D14)", async () => {
+test("a page without its checksum is refused, unless bbolt wrote the file last", async () => {
   let refused = 0;
   for (let end = 3 * pageSize; end <= image.length; end += pageSize) {
     const damaged = image.slice();

@@ -195,7 +195,7 @@ describe("the page cache", () => {
     expect(cache.get(299)?.id).toBe(299);
   });
 
-  test("pages that are used all the time stay in the cache, also if they nearly fill it", () => {
+  test("pages that are used all the time stay in the cache, even if they nearly fill it", () => {
     const cache = new PageCache(limit, 4096);
     const used = Array.from({ length: 60 }, (_, i) => i + 2);
     for (let id = 100; id < 300; id++) {

@@ -3,7 +3,7 @@ import type { Logger } from "./index.ts";
 import { LogLimit } from "./index.ts";
 import { VirtualClock } from "./testing/index.ts";
 
-test("a flood of messages causes only some log lines per second, and the number of missing ones is logged (X15)", async () => {
+test("a flood of messages causes only some log lines per second, and the number of missing ones is logged", async () => {
   const lines: string[] = [];
   const logger: Logger = { log: (_level, message, fields) => void lines.push(`${message} ${JSON.stringify(fields)}`) };
   const clock = new VirtualClock();

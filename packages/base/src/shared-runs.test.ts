@@ -3,7 +3,7 @@ import { newScheduler } from "./scheduler.ts";
 import { SharedRuns } from "./shared-runs.ts";
 import { TurnCounter, VirtualClock } from "./testing/index.ts";
 
-test("any number of equal requests for a hash cause one run at a time, and each run starts after its requests (X15)", async () => {
+test("any number of equal requests for a hash cause one run at a time, and each run starts after its requests", async () => {
   const clock = new VirtualClock();
   const runs = new SharedRuns<number>(newScheduler(clock));
   let started = 0;

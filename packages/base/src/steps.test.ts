@@ -3,7 +3,7 @@ import { Lane } from "./scheduler.ts";
 import { inGroups, PartMeter, runAtOnce, type Steps } from "./steps.ts";
 import { VirtualClock } from "./testing/index.ts";
 
-test("a part ends after enough work, also if most of it was counted where the work could not pause", () => {
+test("a part ends after enough work, even if most of it was counted where the work could not pause", () => {
   const meter = new PartMeter(10);
   expect(Array.from({ length: 20 }, () => meter.add()).filter(Boolean)).toHaveLength(2);
   meter.count(1000);

@@ -171,7 +171,7 @@ describe("slow answers", () => {
   );
 
   test(
-    "a voter without a leader reports the lost quorum at the first call, also if the others are silent",
+    "a voter without a leader reports the lost quorum at the first call, even if the others are silent",
     withMembers(3, async (members) => {
       for (const name of ["m2", "m3"]) members.kill(name);
       members.statusDelayMs = 60_000;

@@ -15,7 +15,6 @@ const put = (key: string, value: string): LogCommand => ({ kind: "put", key, val
  */
 const stopped: CrashRun = {
   name: "at-rest",
-  scenarios: "D04 D14",
   about: "a member that has stopped",
   setting: { snapshotCount: 12, walSegmentBytes: 4096, backendBatchMs: 5 },
   act: async (harness) => {
@@ -41,7 +40,6 @@ const stopped: CrashRun = {
 /** A WAL whose last 10 KiB contain entries that the database does not have yet. The process was killed. */
 const longTail: CrashRun = {
   name: "long-tail",
-  scenarios: "D01",
   about: "a member that was killed with a long tail of its WAL",
   setting: { walSegmentBytes: 32 * 1024, backendBatchMs: 1_000_000_000 },
   prepare: async (harness) => {
@@ -62,7 +60,6 @@ const longTail: CrashRun = {
  */
 export const lastBatch: CrashRun = {
   name: "last-batch",
-  scenarios: "D02 D03 M05",
   about: "a member that was killed while its last batch was written",
   setting: { walSegmentBytes: 32 * 1024, backendBatchMs: 1_000_000_000 },
   prepare: async (harness) => {

@@ -20,7 +20,7 @@ describe.each(runs)("$name", (run) => {
     return recording;
   };
 
-  test(`${run.scenarios} a member recovers exactly the acknowledged data after a crash at any disk operation: ${run.about}`, async () => {
+  test(`a member recovers exactly the acknowledged data after a crash at any disk operation: ${run.about}`, async () => {
     const { images, failures } = await explore(await recorded(), {
       bounds: defaultBounds,
       seed,
@@ -30,7 +30,7 @@ describe.each(runs)("$name", (run) => {
     expect(images).toBeGreaterThan(50);
   });
 
-  test(`${run.scenarios} a restarted member recovers from a second crash: ${run.name}`, async () => {
+  test(`a restarted member recovers from a second crash: ${run.name}`, async () => {
     const options = { bounds: secondCrashBounds, seed, restartsMax: 16, imagesMax: 12 };
     const { images, failures } = await exploreSecondCrashes(await recorded(), options);
     expect(failures.slice(0, 3), `TEST_SEED=${seed}`).toEqual([]);

@@ -53,13 +53,13 @@ describe("the tail of the WAL", () => {
     places = recordsOf(baseline.image);
   });
 
-  test("D15 a member whose database is older than its WAL applies the missing entries from the WAL", async () => {
+  test("a member whose database is older than its WAL applies the missing entries from the WAL", async () => {
     const facts = await inspect(baseline.image.fork(), baseline.reference, baseline.setting, true);
     expect(facts.fault ?? facts.refused).toBeUndefined();
     expect(facts.applied).toBeLessThan(facts.log.index);
   });
 
-  test("D04 a member refuses a WAL tail with a flipped bit and names file and offset, or loses nothing", async () => {
+  test("a member refuses a WAL tail with a flipped bit and names file and offset, or loses nothing", async () => {
     const last = places.at(-1)?.offset ?? 0;
     for (const bit of bitsOf(baseline.image, 37, 2)) {
       if (!bit.path.endsWith(".wal")) continue;
@@ -70,7 +70,7 @@ describe("the tail of the WAL", () => {
     }
   });
 
-  test("D01 a member whose WAL is cut off or zero from any byte of its last 8 KiB on starts with all entries before that byte", async () => {
+  test("a member whose WAL is cut off or zero from any byte of its last 8 KiB on starts with all entries before that byte", async () => {
     const tail = lastSegmentOf(baseline.image);
     let repaired = 0;
     for (const cut of tailCuts(baseline.image, 9)) {
@@ -103,7 +103,7 @@ describe("the last batch", () => {
     expect(points.sectors(batch)).toBeGreaterThanOrEqual(8);
   });
 
-  test("D02 a member that lost any sectors of its last batch starts with all acknowledged entries", async () => {
+  test("a member that lost any sectors of its last batch starts with all acknowledged entries", async () => {
     const points = pointsAt(recording, at);
     const subsets = 2 ** points.sectors(batch);
     expect(subsets).toBeLessThanOrEqual(2048);
@@ -114,7 +114,7 @@ describe("the last batch", () => {
     }
   });
 
-  test("D03 M05 a member that lost its commit index infers it from two changes of members in its WAL", async () => {
+  test("a member that lost its commit index infers it from two changes of members in its WAL", async () => {
     const points = pointsAt(recording, at);
     const last = points.sectors(batch) - 1;
     const disk = new RecordingDisk(
@@ -148,7 +148,7 @@ describe("the directory of a stopped member", () => {
     return verdict === "refused" ? about : `${verdict}: ${about}`;
   };
 
-  test("D04 a member refuses a WAL with a flipped bit and names file and offset, or loses nothing", async () => {
+  test("a member refuses a WAL with a flipped bit and names file and offset, or loses nothing", async () => {
     let refused = 0;
     let bits = 0;
     for (const bit of bitsOf(baseline.image, 13, 4)) {
@@ -164,7 +164,7 @@ describe("the directory of a stopped member", () => {
     expect(refused).toBeGreaterThan(bits * 0.8);
   });
 
-  test("D14 a member refuses a database or snapshot file with a flipped bit and names file and place, or loses nothing", async () => {
+  test("a member refuses a database or snapshot file with a flipped bit and names file and place, or loses nothing", async () => {
     const counts: Record<string, number> = {};
     for (const bit of bitsOf(baseline.image, 97, 7)) {
       if (bit.path.endsWith(".wal")) continue;
@@ -176,7 +176,7 @@ describe("the directory of a stopped member", () => {
     expect(counts["refused"] ?? 0).toBeGreaterThan(1000);
   });
 
-  test("D05 a member refuses a record whose length field exceeds the file or the memory, and loses nothing", async () => {
+  test("a member refuses a record whose length field exceeds the file or the memory, and loses nothing", async () => {
     for (const { file, offset } of places) {
       for (const size of [2n ** 55n, 2n ** 40n, 2n ** 32n + 5n, 65_536n]) {
         const field = new Uint8Array(8);
@@ -188,7 +188,7 @@ describe("the directory of a stopped member", () => {
     }
   });
 
-  test("D06 a member refuses a WAL with a gap in its indexes and names file and offset", async () => {
+  test("a member refuses a WAL with a gap in its indexes and names file and offset", async () => {
     for (const index of [13_038_096_702_221_461_993n, 2n ** 53n, 10_000n, 0n]) {
       const image = baseline.image.fork();
       const disk = new RecordingDisk(image, { record: false });
@@ -201,7 +201,7 @@ describe("the directory of a stopped member", () => {
     }
   });
 
-  test("D13 a member with one torn meta page uses the other one and its WAL, and refuses a database with two torn ones", async () => {
+  test("a member with one torn meta page uses the other one and its WAL, and refuses a database with two torn ones", async () => {
     const meta = (page: number): CrashImage => overwrite(baseline.image, databasePath, page * 4096, zeros(512));
     for (const page of [0, 1]) {
       const facts = await inspect(meta(page), baseline.reference, baseline.setting, true);
@@ -213,7 +213,7 @@ describe("the directory of a stopped member", () => {
     expect(await refusal(both)).toContain(`${databasePath}: both meta pages are damaged`);
   });
 
-  test("D13 a member whose meta page was torn by a crash uses the older tree and applies the rest from its WAL", async () => {
+  test("a member whose meta page was torn by a crash uses the older tree and applies the rest from its WAL", async () => {
     const recording = await record(runNamed("db-commit"));
     let torn = 0;
     for (let at = 0; at <= recording.journal.length; at++) {
@@ -231,14 +231,14 @@ describe("the directory of a stopped member", () => {
     expect(torn).toBeGreaterThan(10);
   });
 
-  test("D15 a member refuses a database that is ahead of its WAL and names both indexes", async () => {
+  test("a member refuses a database that is ahead of its WAL and names both indexes", async () => {
     const entries = places.filter(({ index }) => index > 0);
     const last = entries.at(-2) as Place;
     const about = await refusal(withCut(baseline.image, { how: "cut", at: last.offset }));
     expect(about).toContain(`has index ${baseline.lastIndex}, but the log ends at ${last.index - 1}`);
   });
 
-  test("D10 a member renames a truncated raft snapshot and reads its WAL from the start", async () => {
+  test("a member renames a truncated raft snapshot and reads its WAL from the start", async () => {
     const path = named(baseline.image, ".snap");
     const size = baseline.image.fileAt(path)?.size ?? 0;
     expect(size).toBeGreaterThan(1000);
@@ -268,7 +268,7 @@ describe("a directory without its oldest segments", () => {
   };
   const nameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 
-  test("D07 a member refuses a WAL with a missing, duplicate or renumbered segment and names the number", async () => {
+  test("a member refuses a WAL with a missing, duplicate or renumbered segment and names the number", async () => {
     const disk = (): RecordingDisk => new RecordingDisk(baseline.image.fork(), { record: false });
     const all = [...segments];
     const last = all.at(-1) as string;
@@ -284,7 +284,7 @@ describe("a directory without its oldest segments", () => {
     expect((await refused(twice.image)).about).toContain(`two segments have the sequence number ${hex(sequence)}`);
   });
 
-  test("D10 a member without a readable raft snapshot starts from the record in its WAL, and loses nothing", async () => {
+  test("a member without a readable raft snapshot starts from the record in its WAL, and loses nothing", async () => {
     const snapshots = baseline.image.files().filter((path) => path.startsWith(snapDir) && path.endsWith(".snap"));
     expect(snapshots.length).toBeGreaterThan(0);
     for (const at of [0, 1, 7, 100]) {

@@ -39,7 +39,7 @@ const usage = (): string =>
     `  --images N      without --full, about so many images of a run, and as many after restarts (${imagesDefault})`,
     "  --image TEXT    one image of the run again, as a failure names it",
     "",
-    ...runs.map(({ name, about, scenarios }) => `  ${name.padEnd(18)}${about} (${scenarios})`),
+    ...runs.map(({ name, about }) => `  ${name.padEnd(18)}${about}`),
     ...Object.entries(damages).map(([name, about]) => `  ${name.padEnd(18)}${about}`),
   ].join("\n");
 

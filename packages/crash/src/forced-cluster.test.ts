@@ -48,7 +48,7 @@ describe.each([
   ["a killed member with unapplied entries", longTailBaseline, lonely],
   ["a killed member, with --jump-revision", longTailBaseline, { ...lonely, jumpRevision: true }],
 ])("--force-new-cluster on %s", (_what, baseline, options) => {
-  test("D25 a crash at any disk operation loses no key, and a second start with the flag completes the work", async () => {
+  test("a crash at any disk operation loses no key, and a second start with the flag completes the work", async () => {
     const { image: base } = await baseline();
     const disk = new RecordingDisk(base.fork());
     const { keys } = await goOnAlone(disk, options);

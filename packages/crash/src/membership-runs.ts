@@ -21,7 +21,6 @@ async function missed(harness: MemberHarness): Promise<void> {
 
 export const snapshotInstall: CrashRun = {
   name: "snapshot-install",
-  scenarios: "D09 D11 D12",
   about: "the member installs two snapshots of the leader, each followed by entries",
   setting: { backendBatchMs: 4, walSegmentBytes: 8192, walThreadBytesMin: 0 },
   prepare: prepared,
@@ -43,7 +42,6 @@ export const snapshotInstall: CrashRun = {
 
 export const joinRun: CrashRun = {
   name: "join",
-  scenarios: "D11 D12",
   about: "a member joins an existing cluster: an empty log, a snapshot, then entries",
   setting: { joins: true, backendBatchMs: 4 },
   act: async (harness) => {
@@ -60,7 +58,6 @@ export const joinRun: CrashRun = {
 
 export const membership: CrashRun = {
   name: "membership",
-  scenarios: "D17 M23",
   about:
     "a learner is added, promoted, updated and removed, with a snapshot in between; then the member itself is removed",
   setting: { backendBatchMs: 3, snapshotCount: 6 },
@@ -87,7 +84,6 @@ export const membership: CrashRun = {
 
 export const jointChange: CrashRun = {
   name: "joint-change",
-  scenarios: "D17 M41",
   about: "one joint change replaces a member, and a second one demotes this member and reaches it in a snapshot",
   setting: { backendBatchMs: 3, snapshotCount: 5 },
   prepare: prepared,
@@ -121,7 +117,6 @@ export const jointChange: CrashRun = {
 
 export const lostState: CrashRun = {
   name: "lost-state",
-  scenarios: "M05 D03",
   about: "batches contain a new term and two changes of members, and the hard state after them can be lost",
   setting: { backendBatchMs: 3 },
   prepare: prepared,

@@ -10,8 +10,6 @@ import type { RunSetting } from "./setting.ts";
 /** A run to record. */
 export interface CrashRun {
   readonly name: string;
-  /** Scenarios of the fault catalogue that its crashes cover. */
-  readonly scenarios: string;
   /** A description in one line. */
   readonly about: string;
   readonly setting: RunSetting;

@@ -90,7 +90,7 @@ const complete = `${hexId(self.id)} of ${hexId(cluster.clusterId)} with a,b at 1
 
 describe("a restore of a backup", () => {
   test.each([undefined, "/new/wal"])(
-    "D12 a power cut at any disk operation leaves a complete member, or one that refuses to start (WAL in %s)",
+    "a power cut at any disk operation leaves a complete member, or one that refuses to start (WAL in %s)",
     async (walDir) => {
       const clock = new VirtualClock();
       const base = CrashImage.empty();
@@ -123,36 +123,31 @@ describe("a restore of a backup", () => {
     },
   );
 
-  test.each([undefined, "/new/wal"])(
-    "D12 a failed disk operation leaves nothing behind (WAL in %s)",
-    async (walDir) => {
-      const clock = new VirtualClock();
-      let count = 0;
-      let failing = Number.POSITIVE_INFINITY;
-      const disk = new MemoryDisk({
-        before: ({ operation, path }) => {
-          count += 1;
-          if (count === failing) throw new DiskError(operation, path, "ENOSPC");
-        },
-      });
-      addBackup(disk);
-      for (let next = 1; ; next++) {
-        count = 0;
-        failing = next;
-        const error = await clock.finish(
-          restoreBackup(options(walDir), portsFor(disk, clock)).catch((e: unknown) => e),
-        );
-        if (error === undefined) break;
-        expect(error).toBeInstanceOf(DiskError);
-        expect(disk.list("/new")).toEqual([]);
-      }
-      expect(count).toBeGreaterThan(20);
-      failing = Number.POSITIVE_INFINITY;
-      expect(await start(disk, walDir)).toContain(complete);
-    },
-  );
+  test.each([undefined, "/new/wal"])("a failed disk operation leaves nothing behind (WAL in %s)", async (walDir) => {
+    const clock = new VirtualClock();
+    let count = 0;
+    let failing = Number.POSITIVE_INFINITY;
+    const disk = new MemoryDisk({
+      before: ({ operation, path }) => {
+        count += 1;
+        if (count === failing) throw new DiskError(operation, path, "ENOSPC");
+      },
+    });
+    addBackup(disk);
+    for (let next = 1; ; next++) {
+      count = 0;
+      failing = next;
+      const error = await clock.finish(restoreBackup(options(walDir), portsFor(disk, clock)).catch((e: unknown) => e));
+      if (error === undefined) break;
+      expect(error).toBeInstanceOf(DiskError);
+      expect(disk.list("/new")).toEqual([]);
+    }
+    expect(count).toBeGreaterThan(20);
+    failing = Number.POSITIVE_INFINITY;
+    expect(await start(disk, walDir)).toContain(complete);
+  });
 
-  test("D12 a failed read of the backup leaves nothing behind", async () => {
+  test("a failed read of the backup leaves nothing behind", async () => {
     const clock = new VirtualClock();
     const disk = new MemoryDisk();
     addBackup(disk);

@@ -11,7 +11,6 @@ import { self, third } from "./setting.ts";
 
 const firstStart: CrashRun = {
   name: "first-start",
-  scenarios: "D09 D25",
   about:
     "a member of a new cluster of three creates its directory, WAL and database, votes, and receives its first entries",
   setting: {},
@@ -23,7 +22,6 @@ const firstStart: CrashRun = {
 
 const walBatch: CrashRun = {
   name: "wal-batch",
-  scenarios: "D02 D25",
   about: "batches of all sizes, also during an fsync; votes, terms, and entries that a new leader replaces",
   setting: { backendBatchMs: 1_000_000 },
   prepare: prepared,
@@ -52,7 +50,6 @@ const walBatch: CrashRun = {
 
 const segmentCut: CrashRun = {
   name: "segment-cut",
-  scenarios: "D08 D09 D25",
   about: "the WAL continues in new segments, one of them during an fsync",
   setting: { walSegmentBytes: 4096, walThreadBytesMin: 500, backendBatchMs: 1_000_000 },
   prepare: prepared,
@@ -77,7 +74,6 @@ const segmentCut: CrashRun = {
 
 const dbCommit: CrashRun = {
   name: "db-commit",
-  scenarios: "D13 D16 D17 D25",
   about: "the database is committed repeatedly while entries of all kinds are applied",
   setting: { backendBatchMs: 2 },
   prepare: prepared,
@@ -130,7 +126,6 @@ function checkUnchanged(openSnapshot: ReturnType<MemberHarness["member"]["storag
 
 const compaction: CrashRun = {
   name: "compaction",
-  scenarios: "D16 D17 D28",
   about: "compactions delete rows in steps between commits, including the last rows of some keys",
   setting: { backendBatchMs: 2, backendBatchLimit: 40 },
   prepare: (harness) =>
@@ -175,7 +170,6 @@ const manyPuts = (seed: number): LogCommand => ({
 
 const defrag: CrashRun = {
   name: "defrag",
-  scenarios: "D25 D27",
   about: "the database is defragmented while entries are applied",
   setting: { backendBatchMs: 2 },
   prepare: (harness) =>
@@ -210,7 +204,6 @@ const defrag: CrashRun = {
 
 const busyDefrag: CrashRun = {
   name: "busy-defrag",
-  scenarios: "D25 D27",
   about: "rows are appended and compacted while a defragmentation copies the database",
   setting: { backendBatchMs: 2 },
   prepare: (harness) => prepared(harness, ...Array.from({ length: 21 }, (_, i) => manyPuts(i))),
@@ -238,7 +231,6 @@ const busyDefrag: CrashRun = {
 
 const purge: CrashRun = {
   name: "purge",
-  scenarios: "D08 D09 D25",
   about: "the member creates snapshots, and removes old segments and snapshots",
   setting: {
     snapshotCount: 8,

@@ -127,7 +127,7 @@ test("an interrupted first start is not completed with other members", async () 
   await expectOneCluster(cluster);
 });
 
-test("directories of a first start that was killed are fsynced before the next start acknowledges anything (D09)", async () => {
+test("directories of a first start that was killed are fsynced before the next start acknowledges anything", async () => {
   for (let at = 1; ; at++) {
     const cluster = new MemoryCluster();
     const watched = new WatchedDisk();
@@ -187,7 +187,7 @@ test("a member can join after a power cut at any step of an earlier join", async
   }
 }, 60_000);
 
-test("a joining member that is restarted before it has received any entry knows the other members (S14)", async () => {
+test("a joining member that is restarted before it has received any entry knows the other members", async () => {
   const cluster = await MemoryCluster.start(2);
   const leader = cluster.leader() as Member;
   await cluster.clock.advance(6000);

@@ -212,7 +212,7 @@ describe.each(versions)("damaged data directories of %s", (version) => {
     await it.expectRefusal(/snap\/db/);
   });
 
-  test("temporary files of a crash are removed at the start (D11)", async () => {
+  test("temporary files of a crash are removed at the start", async () => {
     const it = await damaged();
     const leftover = join(it.dir, "member/snap/tmp123456789");
     copyFileSync(it.snap, leftover);

@@ -34,39 +34,36 @@ describe("disk errors", () => {
     ["a full disk during a write to the database", "write", "/db", "ENOSPC"],
     ["a failed fsync of the database", "sync", "/db", "EIO"],
   ] as const;
-  test.each(cases)(
-    "%s stops the member, and no acknowledged write is lost (D18, D20)",
-    async (_what, operation, suffix, code) => {
-      const { cluster, watched, member } = await oneMember();
-      let failed = false;
-      watched.onStep = (step) => {
-        if (step.operation !== operation || !step.path.endsWith(suffix)) return;
-        failed = true;
-        throw new DiskError(operation, step.path, code);
-      };
-      const acknowledged: string[] = [];
-      for (let i = 0; i < 20; i++) {
-        if ((await codeOf(cluster, cluster.put(member, `k${i}`, "v"))) === "accepted") acknowledged.push(`k${i}`);
-        await cluster.clock.advance(50);
-      }
-      expect(failed).toBe(true);
-      expect(cluster.node("m1").stopped).toMatchObject({ kind: "fatal", error: { code } });
-      expect(acknowledged.length).toBeLessThan(10);
-      await cluster.settle(
-        member.stop().catch(() => undefined),
-        1000,
-      );
-      watched.onStep = () => undefined;
-      watched.crash();
-      const again = await cluster.boot("m1", "new", ["m1"]);
-      await cluster.clock.until(() => again.isLeader);
-      await cluster.clock.advance(500);
-      for (const key of acknowledged) {
-        const found = again.machine.store.range({ key: utf8Encode(key) });
-        expect(found.kind === "ok" && found.count, key).toBe(1);
-      }
-    },
-  );
+  test.each(cases)("%s stops the member, and no acknowledged write is lost", async (_what, operation, suffix, code) => {
+    const { cluster, watched, member } = await oneMember();
+    let failed = false;
+    watched.onStep = (step) => {
+      if (step.operation !== operation || !step.path.endsWith(suffix)) return;
+      failed = true;
+      throw new DiskError(operation, step.path, code);
+    };
+    const acknowledged: string[] = [];
+    for (let i = 0; i < 20; i++) {
+      if ((await codeOf(cluster, cluster.put(member, `k${i}`, "v"))) === "accepted") acknowledged.push(`k${i}`);
+      await cluster.clock.advance(50);
+    }
+    expect(failed).toBe(true);
+    expect(cluster.node("m1").stopped).toMatchObject({ kind: "fatal", error: { code } });
+    expect(acknowledged.length).toBeLessThan(10);
+    await cluster.settle(
+      member.stop().catch(() => undefined),
+      1000,
+    );
+    watched.onStep = () => undefined;
+    watched.crash();
+    const again = await cluster.boot("m1", "new", ["m1"]);
+    await cluster.clock.until(() => again.isLeader);
+    await cluster.clock.advance(500);
+    for (const key of acknowledged) {
+      const found = again.machine.store.range({ key: utf8Encode(key) });
+      expect(found.kind === "ok" && found.count, key).toBe(1);
+    }
+  });
 });
 
 test("after a snapshot could not be saved, the next attempt follows after a pause and not at the next write", async () => {

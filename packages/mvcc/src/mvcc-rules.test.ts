@@ -309,7 +309,7 @@ describe("ranges", () => {
     expect(values(store, { ...byValue, sortOrder: 1 })).toEqual(["d=0"]);
   });
 
-  test("a walk over states returns the existing keys of a range, also if the store changes meanwhile", () => {
+  test("a walk over states returns the existing keys of a range, even if the store changes meanwhile", () => {
     const store = fresh();
     put(store, ["a", "1"], ["b", "1"], ["c", "1"]);
     remove(store, "b");

@@ -41,7 +41,7 @@ test("a message for another member or from a removed one does not reach Raft", (
   expect(host.received.length).toBe(1);
 });
 
-test("a member at any URL cannot use up all terms with its streams, and real elections continue (S14)", async () => {
+test("a member at any URL cannot use up all terms with its streams, and real elections continue", async () => {
   const host = new FakeHost(0xa1n);
   host.onStep = ({ term }) => void (host.term = term);
   const clock = new VirtualClock();

@@ -99,7 +99,7 @@ test("a member refuses a client without a certificate, or with one of another CA
   await expect(asks(url, certificates.policy("good"))).resolves.toHaveProperty("kind", "answer");
 });
 
-test("TLS handshakes with many clients at a time are spread over several turns (X25)", async () => {
+test("TLS handshakes with many clients at a time are spread over several turns", async () => {
   const nextTurn = vi.spyOn(processClock, "nextTurn");
   const { url } = await start(0xa1n, certificates.policy("good"));
   const hello = await new Promise<Buffer>((resolve) => {

@@ -128,7 +128,7 @@ describe("changes of members", () => {
     await untilStreaming([a, b]);
   });
 
-  test("new URLs of a member are used for the next connection (N17)", async () => {
+  test("new URLs of a member are used for the next connection", async () => {
     const a = await scope.start(0xa1n);
     const b = await scope.start(0xb2n);
     a.transport.addPeer(b.host.memberId, ["http://127.0.0.1:1"]);

@@ -36,6 +36,6 @@ test("a process that may open only a few files is told how to raise the limit", 
   expect(() => new ConnectionBudget(() => undefined, undefined)).not.toThrow();
 });
 
-test("connections to the peer port leave file descriptors for clients and for the WAL (D30)", () => {
+test("connections to the peer port leave file descriptors for clients and for the WAL", () => {
   expect([160, 1024, 65_536, 1_000_000].map((files) => peerConnectionsMax(files))).toEqual([100, 100, 4096, 4096]);
 });

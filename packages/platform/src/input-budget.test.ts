@@ -45,7 +45,7 @@ class FakeSocket extends EventEmitter {
   }
 }
 
-test("a member processes a large input in several turns, and runs its own turns first (X15)", async () => {
+test("a member processes a large input in several turns, and runs its own turns first", async () => {
   const { events, receive, clock } = connection(() => undefined);
   receive();
   expect(events).toEqual(["1024", "2048", "4096", "8192", "turn", "pause"]);
@@ -70,7 +70,7 @@ test("a member divides no input during an upload, and divides it again afterward
   expect(events).toEqual(["65536", "1024", "2048", "4096", "turn", "pause"]);
 });
 
-test("requests after the end of a connection are not processed (X15)", () => {
+test("requests after the end of a connection are not processed", () => {
   const { events, receive } = connection((bytes, socket) => {
     if (bytes === 2048) socket.destroyed = true;
   });
@@ -78,7 +78,7 @@ test("requests after the end of a connection are not processed (X15)", () => {
   expect(events).toEqual(["1024", "2048"]);
 });
 
-test("a client that sends many requests without reading the responses loses its connection, and nothing else happens (X15)", async () => {
+test("a client that sends many requests without reading the responses loses its connection, and nothing else happens", async () => {
   const http = createHttpServer((request, response) => {
     request.resume();
     response.end("x".repeat(8192));

@@ -71,7 +71,7 @@ describe("leader election (§3.4)", () => {
 });
 
 describe("pre-vote (§9.6)", () => {
-  test("with pre-votes, a member that returns after a long disconnection does not disturb the leader (M37)", () => {
+  test("with pre-votes, a member that returns after a long disconnection does not disturb the leader", () => {
     const cluster = new Cluster([1, 2, 3]);
     cluster.elect(1);
     cluster.partition([1, 2]);
@@ -156,7 +156,7 @@ describe("votes and logs (§3.6.1)", () => {
     expect(answers).toEqual([[{ reject: true, commit: 3, logTerm: 5 }], [{ reject: true, commit: 0, logTerm: 0 }]]);
   });
 
-  test("a candidate gives up if it learns that an unapplied change of members is committed (M04)", () => {
+  test("a candidate gives up if it learns that an unapplied change of members is committed", () => {
     for (const preVote of [true, false]) {
       const cluster = new Cluster([1, 2, 3], { preVote, tellsCommitToCandidates: true });
       const node = cluster.node(3);
@@ -204,7 +204,7 @@ describe("votes and logs (§3.6.1)", () => {
     expect(cluster.node(2).raw.role).toBe("leader");
   });
 
-  test("a learner does not start elections, but votes for candidates that already see it as a voter (M16)", () => {
+  test("a learner does not start elections, but votes for candidates that already see it as a voter", () => {
     const cluster = new Cluster([1, 2], {}, [3]);
     const { raw } = cluster.node(3);
     raw.campaign();
@@ -219,7 +219,7 @@ describe("votes and logs (§3.6.1)", () => {
 });
 
 describe("the leader's lease (§6.2, §4.2.3)", () => {
-  test("a leader without answers from a quorum steps down (M36)", () => {
+  test("a leader without answers from a quorum steps down", () => {
     const cluster = new Cluster([1, 2, 3]);
     cluster.elect(1);
     cluster.passes = ({ to }) => to !== member(1);
@@ -240,7 +240,7 @@ describe("the leader's lease (§6.2, §4.2.3)", () => {
     expect(cluster.node(2).raw.term).toBe(9);
   });
 
-  test("a removed member cannot depose the leader (M13)", () => {
+  test("a removed member cannot depose the leader", () => {
     const cluster = new Cluster([1, 2, 3, 4], { preVote: false });
     cluster.elect(1);
     cluster.partition([1, 2, 3]);

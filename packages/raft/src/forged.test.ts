@@ -48,7 +48,7 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom("tick" as const, "campaign" as const, "propose" as const) },
 );
 
-test("a message in the name of its receiver does not make the member follow itself (S14)", () => {
+test("a message in the name of its receiver does not make the member follow itself", () => {
   const node = new Cluster([1, 2, 3]).node(1);
   for (const type of [MessageType.heartbeat, MessageType.app, MessageType.vote]) {
     node.raw.step(newMessage(type, member(1), member(1), 7));
@@ -56,7 +56,7 @@ test("a message in the name of its receiver does not make the member follow itse
   expect([node.raw.term, node.raw.lead]).toEqual([1, 0n]);
 });
 
-test("an append or snapshot is ignored if it has a later term than its leader (S14)", () => {
+test("an append or snapshot is ignored if it has a later term than its leader", () => {
   const node = new Cluster([1, 2, 3]).node(1);
   const { lastIndex } = node.raw;
   const entries = [newEntry(0, 8, lastIndex + 1, new Uint8Array(0))];
@@ -67,7 +67,7 @@ test("an append or snapshot is ignored if it has a later term than its leader (S
   expect([node.raw.term, node.raw.lastIndex]).toEqual([7, lastIndex]);
 });
 
-test("forged reports of lost entries cause neither snapshots nor many entries, and writes continue (S14)", () => {
+test("forged reports of lost entries cause neither snapshots nor many entries, and writes continue", () => {
   const cluster = new Cluster([1, 2, 3]);
   cluster.elect(1);
   cluster.propose(1, "a", "b", "c");
@@ -87,7 +87,7 @@ test("forged reports of lost entries cause neither snapshots nor many entries, a
   for (const applied of cluster.applied.values()) expect(applied).toEqual(["a", "b", "c", "d"]);
 });
 
-test("random messages from the network do not stop a member (M27, M35)", () => {
+test("random messages from the network do not stop a member", () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), fc.boolean(), (actions, lead) => {
       const cluster = new Cluster([1, 2, 3]);

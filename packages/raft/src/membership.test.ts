@@ -54,7 +54,7 @@ describe("changes of members (§4)", () => {
     expect(votersAt(cluster, 1)).toEqual([1, 2, 3]);
   });
 
-  test("a second change of members becomes an empty entry while the first is not applied (M07)", () => {
+  test("a second change of members becomes an empty entry while the first is not applied", () => {
     const cluster = clusterWithLeader([1, 2, 3]);
     const { raw } = cluster.node(1);
     expect(raw.proposeConfChange(one(addNode, 4))).toMatchObject({ kind: "accepted", replaced: undefined });
@@ -104,7 +104,7 @@ describe("changes of members (§4)", () => {
     expect(cluster.node(1).raw.applyConfChange("none")).toEqual(confOf([1, 2, 3]));
   });
 
-  test("a removed leader commits its removal with the new majority, and accepts no more proposals (M10, §4.2.2)", () => {
+  test("a removed leader commits its removal with the new majority, and accepts no more proposals (§4.2.2)", () => {
     const cluster = clusterWithLeader([1, 2, 3]);
     cluster.node(1).raw.proposeConfChange(one(removeNode, 1));
     cluster.settle();
@@ -223,7 +223,7 @@ describe("joint consensus (§4.3)", () => {
 });
 
 describe("cases that elected two leaders in older algorithms", () => {
-  test("an addition and a removal by different leaders do not lead to two leaders (M01)", () => {
+  test("an addition and a removal by different leaders do not lead to two leaders", () => {
     const cluster = clusterWithLeader([1, 2, 3, 4]);
     cluster.partition([1], [2, 3, 4]);
     cluster.join(5);
@@ -247,7 +247,7 @@ describe("cases that elected two leaders in older algorithms", () => {
     expect(votersAt(cluster, 3)).toEqual([2, 3, 4]);
   });
 
-  test("a member with unapplied committed changes of members does not start an election (M04)", () => {
+  test("a member with unapplied committed changes of members does not start an election", () => {
     const cluster = clusterWithLeader([1, 2, 3]);
     const slow = cluster.node(3);
     for (const id of [4, 5]) cluster.join(id);
@@ -277,7 +277,7 @@ describe("cases that elected two leaders in older algorithms", () => {
     expect(slow.raw.role).toBe("preCandidate");
   });
 
-  test("a member with unapplied changes starts no election after a torn write has lost its hard state (M05)", () => {
+  test("a member with unapplied changes starts no election after a torn write has lost its hard state", () => {
     const cluster = clusterWithLeader([1, 2, 3]);
     for (const id of [4, 5]) cluster.join(id);
     const before = cluster.node(3).disk.hardState;

@@ -4,7 +4,7 @@ import { scaled } from "../../../tests/support/scale.ts";
 import { EntryType, MessageType, newEntry, newMessage, RawNode } from "./index.ts";
 import { confOf, member } from "./testing/node.ts";
 
-test("very many batches can become durable together, as after the installation of a large snapshot (D23)", () => {
+test("very many batches can become durable together, as after the installation of a large snapshot", () => {
   const node = new RawNode(
     {
       id: member(2),

@@ -65,7 +65,7 @@ describe("linearizable reads (§6.4)", () => {
     expect(answers(cluster, 1)).toEqual([[2, "r"]]);
   });
 
-  test("a new leader answers reads only after it has committed an entry of its term (M31)", () => {
+  test("a new leader answers reads only after it has committed an entry of its term", () => {
     const cluster = new Cluster([1, 2, 3]);
     cluster.passes = ({ type }) => type !== MessageType.app;
     cluster.elect(1);
@@ -100,7 +100,7 @@ describe("linearizable reads (§6.4)", () => {
     ]);
   });
 
-  test("heartbeat responses for an earlier read do not confirm a later read with the same context (M30)", () => {
+  test("heartbeat responses for an earlier read do not confirm a later read with the same context", () => {
     const cluster = clusterWithLeader();
     read(cluster, 1, "same");
     cluster.settle();

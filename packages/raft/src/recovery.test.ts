@@ -17,7 +17,7 @@ const start = (entries: Entry[], hardState: HardState, applied = 10) =>
 
 const state = (commit: number, term = 3): HardState => ({ term, vote: member(2), commit });
 
-describe("recovery of a lost hard state (M05, D03)", () => {
+describe("recovery of a lost hard state", () => {
   test("if a log has several changes of members, all except the last are recovered as committed", () => {
     expect(start(logOf("..c..c."), state(11)).hardState.commit).toBe(13);
     expect(start(logOf("c.c.c.."), state(10)).hardState.commit).toBe(13);

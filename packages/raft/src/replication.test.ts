@@ -40,7 +40,7 @@ describe("log replication (§3.5)", () => {
     expect(cluster.sentOf(MessageType.appResp)).toHaveLength(1);
   });
 
-  test("an entry is committed when it is durable on a majority, also if it is not durable on the leader (§10.2.1)", () => {
+  test("an entry is committed when it is durable on a majority, even if it is not durable on the leader (§10.2.1)", () => {
     const cluster = clusterWithLeader();
     const { raw } = cluster.node(1);
     const before = raw.commit;
@@ -256,7 +256,7 @@ describe("snapshots (§5)", () => {
     expect(cluster.sentOf(MessageType.snap)).toEqual([]);
   });
 
-  test("a snapshot is ignored if it is old or does not contain the receiver (M35)", () => {
+  test("a snapshot is ignored if it is old or does not contain the receiver", () => {
     const cluster = clusterWithLeader();
     const { raw } = cluster.node(2);
     const offer = (confState = confOf([1, 2, 3]), index = 50): void => {
@@ -271,7 +271,7 @@ describe("snapshots (§5)", () => {
     expect(raw.status()).toMatchObject({ lastIndex: 50, commit: 50, config: confOf([1, 3], [2]) });
   });
 
-  test("if two snapshots arrive shortly after each other, the later one is installed (M33)", () => {
+  test("if two snapshots arrive shortly after each other, the later one is installed", () => {
     const cluster = new Cluster([1, 2, 3]);
     const node = cluster.node(2);
     for (const index of [50, 60]) {
@@ -298,7 +298,7 @@ describe("snapshots (§5)", () => {
   });
 });
 
-describe("a follower that lost its log (M27)", () => {
+describe("a follower that lost its log", () => {
   test("a follower that lost its log reports its last index, and receives the entries again", () => {
     const cluster = clusterWithLeader();
     cluster.propose(1, "a", "b");

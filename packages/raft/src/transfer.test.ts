@@ -39,7 +39,7 @@ describe("leadership transfer (§3.10)", () => {
     expect(cluster.leaders()).toEqual([2]);
   });
 
-  test("proposals are refused during a transfer, and accepted again if it fails (M12)", () => {
+  test("proposals are refused during a transfer, and accepted again if it fails", () => {
     const cluster = clusterWithLeader();
     cluster.partition([1, 3]);
     cluster.node(1).raw.transferLeader(member(2));
@@ -52,7 +52,7 @@ describe("leadership transfer (§3.10)", () => {
     expect(cluster.applied.get(member(3))).toEqual(["b"]);
   });
 
-  test("the removal of the target ends a transfer (M11)", () => {
+  test("the removal of the target ends a transfer", () => {
     const cluster = clusterWithLeader();
     const { raw } = cluster.node(1);
     raw.proposeConfChange({ id: 1n, type: 1, nodeId: member(2), context: new Uint8Array(0) });

@@ -230,7 +230,7 @@ describe("applied state", () => {
     },
   );
 
-  test("the JSON of a configuration keeps all 64 bits of the IDs (M42)", () => {
+  test("the JSON of a configuration keeps all 64 bits of the IDs", () => {
     const text = '{"voters":[18446744073709551615,3],"auto_leave":false}';
     expect(confStateJson(parseConfState(text))).toBe('{"voters":[3,18446744073709551615],"auto_leave":false}');
   });

@@ -11,7 +11,7 @@ function nested(depth: number): TxnRequest {
   return txn;
 }
 
-test("transactions can be nested up to the limit of operations, but never more than 256 levels (P11)", () => {
+test("transactions can be nested up to the limit of operations, but never more than 256 levels", () => {
   expect(runAtOnce(checkTxn(nested(128), 128))).toBeUndefined();
   expect(runAtOnce(checkTxn(nested(129), 128))).toBe("tooManyOps");
   expect(runAtOnce(checkTxn(nested(256), 100_000))).toBeUndefined();

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { scaled } from "../../../tests/support/scale.ts";
 import { decodeV2Store, decodeV2StoreInParts } from "./v2-store.ts";
 
-test("a snapshot with very many tiny objects is decoded without parsing them (X15)", () => {
+test("a snapshot with very many tiny objects is decoded without parsing them", () => {
   const id = '"1":{"Children":{"raftAttributes":{"Value":"{\\"peerURLs\\":[\\"http://a:1\\"]}"}}}';
   const objects = `[${"{},".repeat(scaled(100_000, 5_000_000))}{}]`;
   const data = utf8Encode(

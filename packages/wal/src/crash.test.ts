@@ -153,7 +153,7 @@ async function cutTwice(step: number, second: number): Promise<{ finished: boole
   return { finished, started };
 }
 
-describe("power cuts at each step (D08, D09)", () => {
+describe("power cuts at each step", () => {
   for (const [writer, how] of Object.entries(writers)) {
     for (const survival of Object.keys(survivals)) {
       test(`after a power cut at any step, a WAL with ${writer} has all acknowledged entries if ${survival}`, async () => {
@@ -177,11 +177,11 @@ describe("power cuts at each step (D08, D09)", () => {
   });
 });
 
-test("no entry is lost if the WAL changes to new segments during a slow fsync (D08, D23)", async () => {
+test("no entry is lost if the WAL changes to new segments during a slow fsync", async () => {
   for (const how of Object.values(writers)) await changeSegmentsDuringSync(how, 60);
 });
 
-test("no entry is lost if the disk is full for a moment while the WAL changes to new segments during a slow fsync (D08, D18, D23)", async () => {
+test("no entry is lost if the disk is full for a moment while the WAL changes to new segments during a slow fsync", async () => {
   let failures = 0;
   const before = ({ operation, path }: DiskStep): void => {
     // The WAL already continues in 0.tmp, which has no final name before the fsync ends.
@@ -226,7 +226,7 @@ async function changeSegmentsDuringSync(
   expect(entries.map(bare)).toEqual(Array.from({ length: count }, (_, i) => bare(entryAt(i + 1, 1, 700))));
 }
 
-test("an fsync that is requested at the end of another one does not run at the same time as a waiting one (D08)", async () => {
+test("an fsync that is requested at the end of another one does not run at the same time as a waiting one", async () => {
   let running = 0;
   let runningMax = 0;
   const disk = new MemoryDisk({
@@ -285,7 +285,7 @@ test("a WAL opens if the last segment has lost its beginning", async () => {
   }
 });
 
-test("file names that a killed process did not fsync are made durable before the WAL is used (D09)", async () => {
+test("file names that a killed process did not fsync are made durable before the WAL is used", async () => {
   // The process is killed between a rename and the fsync of the directory, for the WAL itself or for a segment.
   for (const killAt of [1, 2, 3]) {
     let renames = 0;

@@ -92,7 +92,7 @@ describe("incomplete writes", () => {
     expect(sample.end - from).toBeGreaterThan(5000);
   });
 
-  test("a WAL that is truncated at any byte loses only the truncated records (D01)", () => {
+  test("a WAL that is truncated at any byte loses only the truncated records", () => {
     for (let cut = from; cut <= sample.end; cut++) {
       const image = sample.image.subarray(0, cut);
       const content = readWal(diskWith(image), directory, logStart);
@@ -103,7 +103,7 @@ describe("incomplete writes", () => {
     }
   });
 
-  test("a WAL that is zero from any byte on loses only the changed records (D01)", () => {
+  test("a WAL that is zero from any byte on loses only the changed records", () => {
     for (let cut = from; cut <= sample.end; cut++) {
       const image = sample.image.slice().fill(0, cut);
       const content = readWal(diskWith(image), directory, logStart);
@@ -146,7 +146,7 @@ describe("incomplete writes", () => {
     }
   });
 
-  test("a WAL with any zero sectors in the last batch ends before the first changed record (D02)", async () => {
+  test("a WAL with any zero sectors in the last batch ends before the first changed record", async () => {
     // One batch covers ten sectors. Earlier data was fsynced.
     const disk = emptyDisk();
     const wal = await Wal.create(disk, directory, metadata, { segmentBytes });
@@ -192,7 +192,7 @@ function readRecordEnd(disk: MemoryDisk): number {
 }
 
 describe("damaged WALs", () => {
-  test("a WAL with any flipped bit before its last record is refused with file and offset (D04)", async () => {
+  test("a WAL with any flipped bit before its last record is refused with file and offset", async () => {
     const sample = await makeSample([20, 0, 300, 0, 0, 90, 200, 5, 0, 40]);
     const last = sample.records.at(-1)?.offset as number;
     const image = sample.image.slice();
@@ -224,7 +224,7 @@ describe("damaged WALs", () => {
     }
   });
 
-  test("a WAL with a flipped bit in the header of a record is refused for any position of the record (D04)", async () => {
+  test("a WAL with a flipped bit in the header of a record is refused for any position of the record", async () => {
     // One case looks like a lost sector: a length of 16 in the last eight bytes of a sector that became 0.
     let undetected = 0;
     for (let shift = 0; shift < 512; shift += 8) {
@@ -267,7 +267,7 @@ describe("damaged WALs", () => {
     expect(await disk.lock(disk.open(path, "write"))).toBeDefined();
   });
 
-  test("a WAL is refused if a length field is larger than the file (D05)", async () => {
+  test("a WAL is refused if a length field is larger than the file", async () => {
     const sample = await makeSample([20, 300, 40]);
     const { offset } = sample.records.at(-1) as WalRecord;
     for (const [low, high] of [
@@ -284,7 +284,7 @@ describe("damaged WALs", () => {
     }
   });
 
-  test("a WAL with a gap between two entries is refused (D06)", () => {
+  test("a WAL with a gap between two entries is refused", () => {
     const frames = new FrameBuffer();
     frames.addCrc();
     frames.addData(RecordType.metadata, metadata);

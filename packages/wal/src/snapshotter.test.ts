@@ -131,7 +131,7 @@ describe("received databases", () => {
     expect(disk.list("/snap")).toEqual(["0000000000000191.snap.db"]);
   });
 
-  test("a received database is written outside the event loop, and its sender waits for a slow disk (D24)", async () => {
+  test("a received database is written outside the event loop, and its sender waits for a slow disk", async () => {
     const steps: string[] = [];
     let endWrite: () => void = () => undefined;
     disk = new MemoryDisk({
@@ -167,7 +167,7 @@ describe("received databases", () => {
     await written; // A write to a closed file would fail.
   });
 
-  test("a database that never ends does not take the space that the WAL needs (S14, D18)", async () => {
+  test("a database that never ends does not take the space that the WAL needs", async () => {
     let freeBytes = 100_000_000;
     Object.assign(disk, { freeBytes: () => freeBytes });
     const receiver = snapshotter.receiveDb(401);

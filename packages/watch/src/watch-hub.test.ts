@@ -116,7 +116,7 @@ test("a watcher gets the changes that a snapshot contains before those that foll
   expect(client.events.get(id)).toEqual(world.history);
 });
 
-test("all changes of one transaction are in one message, also if there are very many", () => {
+test("all changes of one transaction are in one message, even if there are very many", () => {
   const world = new WatchWorld();
   const client = new TestClient(world.hub);
   const { id } = createWatcher(world, client, everything);

@@ -32,7 +32,7 @@ test("watched keys above 16 KiB and of the same length get their events, and are
   expect(set.mock.calls.filter(([text]) => typeof text === "string" && text.length > hashedTextMax).length).toBe(0);
 });
 
-test("very many watchers of one client are stored in small maps, also if the client chooses similar keys", () => {
+test("very many watchers of one client are stored in small maps, even if the client chooses similar keys", () => {
   const world = new WatchWorld();
   const client = new TestClient(world.hub);
   const count = 40_000;

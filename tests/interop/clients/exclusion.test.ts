@@ -98,7 +98,7 @@ async function replay(client: Client, { lock, journals }: Contest): Promise<Held
 }
 
 test.skipIf(realBinary("lock-client") === undefined || realBinary("etcdctl-3.6") === undefined)(
-  "four kinds of clients never hold a lock at the same time, also if the leader fails",
+  "four kinds of clients never hold a lock at the same time, even if the leader fails",
   { timeout: 240_000 },
   async () => {
     const cluster = await ServerCluster.create(scope, { program });

@@ -98,7 +98,7 @@ class Load {
     }
   }
 
-  /** Ends the load, also if the test has failed. */
+  /** Ends the load, even if the test has failed. */
   async close(): Promise<void> {
     this.#isOver = true;
     await this.client.close();

@@ -217,7 +217,7 @@ describe.skipIf(realBinary(oracle) === undefined)(`the peer port answers HTTP re
   const hash = (body: string, headers: Record<string, string> = {}): Ask =>
     peer({ path: "/members/hashkv", body, headers: { "Content-Length": String(body.length), ...headers } });
 
-  test("invalid requests for Raft messages, snapshots and streams are refused as in etcd (N14)", async () => {
+  test("invalid requests for Raft messages, snapshots and streams are refused as in etcd", async () => {
     const old = { ...ids, "X-Server-Version": "2.3.0" };
     const ahead = { ...ids, "X-Min-Cluster-Version": "4.0.0" };
     const foreign = { ...ids, "X-Etcd-Cluster-ID": "1234" };

@@ -56,16 +56,13 @@ describe.skipIf(realVersions.length === 0)("the Lease service answers like etcd 
       expect(answers[1]).toEqual(["extreme"]);
     });
 
-    test.each([0, -1, 1, 2, "-9223372036854775808"])(
-      "a lease TTL of %s is raised to the minimum (T09)",
-      async (ttl) => {
-        const id = newId();
-        const answer = await versions.agreed((server) => grant(server, id, ttl));
-        expect(answer).toMatchObject({ code: 0, body: { ttl: 2 } });
-      },
-    );
+    test.each([0, -1, 1, 2, "-9223372036854775808"])("a lease TTL of %s is raised to the minimum", async (ttl) => {
+      const id = newId();
+      const answer = await versions.agreed((server) => grant(server, id, ttl));
+      expect(answer).toMatchObject({ code: 0, body: { ttl: 2 } });
+    });
 
-    test("the longest lease TTL is 9,000,000,000 s, and a longer one is refused before the ID is checked (T09)", async () => {
+    test("the longest lease TTL is 9,000,000,000 s, and a longer one is refused before the ID is checked", async () => {
       const id = newId();
       const answers = await versions.agreed(async (server) => [
         await grant(server, id, "9000000000"),

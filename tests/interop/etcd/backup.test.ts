@@ -106,15 +106,12 @@ describe.skipIf(!haveCtl || !haveAllEtcds)("a backup of one program starts a clu
     await expectRestored(cluster, backup, backup.revision);
   });
 
-  test.each(["etcd-3.4", "etcd-3.7"])(
-    "saved from %s, restored by quorateutl, started by Quorate (M45)",
-    async (program) => {
-      const backup = await backupOf(program, ownBinary("quoratectl"));
-      const cluster = await ServerCluster.create(scope, { program: "quorate", members: 3 });
-      await restoreOurs(backup, cluster);
-      await expectRestored(cluster, backup, backup.revision + 1_000_000_000);
-    },
-  );
+  test.each(["etcd-3.4", "etcd-3.7"])("saved from %s, restored by quorateutl, started by Quorate", async (program) => {
+    const backup = await backupOf(program, ownBinary("quoratectl"));
+    const cluster = await ServerCluster.create(scope, { program: "quorate", members: 3 });
+    await restoreOurs(backup, cluster);
+    await expectRestored(cluster, backup, backup.revision + 1_000_000_000);
+  });
 });
 
 describe.skipIf(!haveCtl || !haveAllEtcds)("a downgrade", () => {

@@ -149,6 +149,6 @@ describe.skipIf(!haveCtl || !haveAllEtcds)("data directories of several programs
     }
   });
 
-  test("a data directory moves between Quorate and etcd 3.6 and 3.7 (D31)", () =>
+  test("a data directory moves between Quorate and etcd 3.6 and 3.7", () =>
     runPrograms(["quorate", "etcd-3.6", "quorate", "etcd-3.7", "quorate", "etcd-3.7"]));
 });

@@ -37,7 +37,7 @@ async function expectRefused(member: ServerMember, code: number, message: string
 
 describe.skipIf(!haveCtl || !haveAllEtcds)("after the loss of two of three members", () => {
   test.each(["quorate", "etcd-3.5", "etcd-3.7"])(
-    "a member of a cluster of %s continues alone with all acknowledged writes, and the cluster can grow again (O14)",
+    "a member of a cluster of %s continues alone with all acknowledged writes, and the cluster can grow again",
     async (program) => {
       const cluster = await ServerCluster.start(scope, { program, flags: [quickMemberChanges] });
       const [left, lost, other] = cluster.members as [ServerMember, ServerMember, ServerMember];

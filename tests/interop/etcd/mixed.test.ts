@@ -30,7 +30,7 @@ describe.skipIf(!haveCtl).each(etcds)("a cluster of Quorate and %s", (etcd) => {
   });
   afterAll(() => scope.close());
 
-  test("a mixed cluster starts, accepts writes through every member under every leader, and its members agree (N16)", async () => {
+  test("a mixed cluster starts, accepts writes through every member under every leader, and its members agree", async () => {
     for (const leader of cluster.members) {
       await transferLeadership(cluster, leader);
       for (const asked of cluster.members) {

@@ -94,7 +94,7 @@ test("a member that tells etcd's flags gets their steps among members with quora
   expect(rows.map((one) => machineIn(rows, one, "", "").startMode)).toEqual(["flags", "start", "start"]);
 });
 
-test("the last resort for quorate start is no forced start, also if recover is not possible", () => {
+test("the last resort for quorate start is no forced start, even if recover is not possible", () => {
   const lost = [2n, 3n].map((id) => row(id, { state: "unreachable" }));
   expect(lastResortOf([row(1n), ...lost], () => "m1")).toContain("--force-new-cluster");
   expect(lastResortOf([row(1n, { contacts: "m" }), ...lost], () => "m1")).toMatch(/doctor`, which prints the steps$/);

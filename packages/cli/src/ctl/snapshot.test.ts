@@ -85,7 +85,7 @@ describe("snapshot save", () => {
     expect(files).toEqual([]);
   });
 
-  test("D18 leaves no incomplete file if any disk operation fails", async () => {
+  test("leaves no incomplete file if any disk operation fails", async () => {
     for (let failing = 1; ; failing++) {
       let count = 0;
       const { code, io, files } = await save(whole, ({ operation, path }) => {

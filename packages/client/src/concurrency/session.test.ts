@@ -5,7 +5,7 @@ import { Client } from "../client.ts";
 import { failed, fakeConnect } from "../testing/index.ts";
 import { Session, SessionLostError } from "./session.ts";
 
-test("a session that cannot renew its lease is lost before the lease can end, also if the grant was slow", async () => {
+test("a session that cannot renew its lease is lost before the lease can end, even if the grant was slow", async () => {
   let nowMs = 0;
   const connect = fakeConnect({
     unary: ({ path }) => {

@@ -45,7 +45,7 @@ test.each([
 );
 
 test(
-  "a client that finds another member is never disconnected, also if it may not read the status",
+  "a client that finds another member is never disconnected, even if it may not read the status",
   inNetwork(async (net) => {
     net.serve("m1 m2 m3", () => refusal("permissionDenied"));
     const states = statesOf(net.etcd());

@@ -168,7 +168,7 @@ describe("keys", () => {
   );
 
   test(
-    "bytes are stored as they were at the call, also if the program reuses its array",
+    "bytes are stored as they were at the call, even if the program reuses its array",
     withMember(async ({ etcd }) => {
       const keys = etcd.keyspace("k/", bytes());
       const value = Uint8Array.of(0xff, 1);
@@ -602,7 +602,7 @@ describe("atomically", () => {
   );
 
   test(
-    "atomically ends with its signal, its deadline or its client, also if the work hangs",
+    "atomically ends with its signal, its deadline or its client, even if the work hangs",
     withMember(async ({ etcd, net }) => {
       const controller = new AbortController();
       const { signal } = controller;

@@ -829,7 +829,7 @@ test(
 );
 
 test(
-  "a watch announces its start once for each stream, also if a slow reader has paused it",
+  "a watch announces its start once for each stream, even if a slow reader has paused it",
   inNetwork(async (net) => {
     const streams = serveWatches(net);
     const watch = net.client().watch({ key }, { announcesStarts: true, joinsBatches: true });

@@ -296,7 +296,7 @@ describe("connections of a client", () => {
     expect(attempt((socket) => socket.destroy(new Error("refused")))).toMatch(/: refused"$/);
   });
 
-  test("each waiting call is sent once, also if one of them ends another while it begins", () => {
+  test("each waiting call is sent once, even if one of them ends another while it begins", () => {
     const setup = new ClientSetup();
     const stream = setup.client.stream("/test.Echo/Stream");
     stream.write(Buffer.alloc(70_000));

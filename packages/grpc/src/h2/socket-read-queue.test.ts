@@ -130,7 +130,7 @@ test("a connection can put back the rest of its data when the turn has taken too
   expect(paused).toBe(false);
 });
 
-test("a client with very many requests does not delay those of others, also if other work uses up each turn", () => {
+test("a client with very many requests does not delay those of others, even if other work uses up each turn", () => {
   const clock = Object.assign(new VirtualClock(), { turnStartedMs: -1000 });
   const queue = new SocketReadQueue(clock);
   const read: string[] = [];

@@ -249,7 +249,7 @@ describe("floods", () => {
     expect(refused.map((one) => one.streamId)).toEqual([13, 15, 17, 19]);
   });
 
-  test("a complete request counts as incomplete until its stream has ended, also if the handler holds it", () => {
+  test("a complete request counts as incomplete until its stream has ended, even if the handler holds it", () => {
     const setup = new ServerSetup({ heldBytesMax: 100_000 });
     setup.server.stream("/test.Echo/Hold", (stream) => stream.onMessage(({ length }) => stream.holdRequest(length)));
     const peer = setup.open();
@@ -541,7 +541,7 @@ test("compressed messages that end their streams are also processed over several
   expect(countsBeforeTurns[0]).toBeLessThanOrEqual(4);
 });
 
-test("a header block must be completed in time, also if its client sends a byte now and then", () => {
+test("a header block must be completed in time, even if its client sends a byte now and then", () => {
   const setup = new ServerSetup({ handshakeTimeoutMs: 10_000 });
   const peer = setup.open();
   peer.send(peer.headers(1, [":method", "POST"], 0));

@@ -82,7 +82,7 @@ test("requests for a defragmentation during another one share the next run", asy
   expect(messages.filter((message) => message === finished).length).toBe(3);
 });
 
-test("a defragmentation fails if the disk has too little space, and the member continues (D18)", async () => {
+test("a defragmentation fails if the disk has too little space, and the member continues", async () => {
   const { cluster, member, disk } = await startFragmented();
   disk.free = 1_000_000;
   await expect(cluster.settle(member.storage.defragmentation.run())).rejects.toThrow("the disk has 1000000 free");

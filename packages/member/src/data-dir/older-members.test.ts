@@ -17,7 +17,7 @@ function removal(index: number, id: bigint): Entry {
   return newEntry(EntryType.confChange, 1, index, encodeConfChange(change));
 }
 
-test("the removal of the last voter has no effect in a replay either, because Raft has refused it (X15)", () => {
+test("the removal of the last voter has no effect in a replay either, because Raft has refused it", () => {
   const start = {
     members: [member(1n, false), member(2n, true), member(3n, false)],
     removed: [],

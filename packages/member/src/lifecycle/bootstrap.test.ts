@@ -84,13 +84,13 @@ describe("joining an existing cluster", () => {
     }
   });
 
-  test("a joining member is refused if any member knows that it has already started (M24)", async () => {
+  test("a joining member is refused if any member knows that it has already started", async () => {
     const known = view(["m1", "m2", "m3"], ["m1", "m2", "m3"]);
     const { plan } = await join({ m1: { afterMs: 1, says: current }, m2: { afterMs: 500, says: known } });
     expect(messageOf(plan)).toContain("member 3 already started in this cluster; its data is lost");
   });
 
-  test("a member that replaces one with the same URL can join, also if another member does not know the removal yet", async () => {
+  test("a member that replaces one with the same URL can join, even if another member does not know the removal yet", async () => {
     const [first, second, third] = current.members as [RemoteMember, RemoteMember, RemoteMember];
     const replaced: RemoteCluster = { clusterId: 7n, members: [first, second, { ...third, id: toMemberId(4n) }] };
     const known = view(["m1", "m2", "m3"], ["m1", "m2", "m3"]);

@@ -105,7 +105,7 @@ test("writes and linearizable reads time out without a quorum", async () => {
   expect(await refusalOf(cluster, read)).toBe("timeout");
 });
 
-test("a disconnected leader answers no linearizable read (N01)", async () => {
+test("a disconnected leader answers no linearizable read", async () => {
   const cluster = await MemoryCluster.start(3);
   const old = await leaderOf(cluster);
   cluster.isolate(cluster.nameOf(old));
@@ -174,7 +174,7 @@ test("a learner does not count for the quorum, and can be promoted once, after i
   expect(await refusalOf(cluster, leader.changes.promote(added.id))).toBe("memberNotLearner");
 });
 
-test("changes of members with a second learner, a known URL or an unknown member are refused with etcd's codes (M40)", async () => {
+test("changes of members with a second learner, a known URL or an unknown member are refused with etcd's codes", async () => {
   const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   await cluster.clock.advance(5000);
@@ -241,7 +241,7 @@ test("leadership moves to the requested member, and invalid requests are refused
   expect(target.isLeader).toBe(true);
 });
 
-test("a member that has lost its data cannot start again, neither as new nor as existing (M24, M25)", async () => {
+test("a member that has lost its data cannot start again, neither as new nor as existing", async () => {
   const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const wiped = cluster.nameOf(others(cluster, leader)[0] as Member);
@@ -251,7 +251,7 @@ test("a member that has lost its data cannot start again, neither as new nor as 
   await expect(cluster.boot(wiped, "new")).rejects.toThrow("has already been bootstrapped");
 });
 
-test("a member that has lost its data cannot start again, although the first member that it asks is still joining (M25)", async () => {
+test("a member that has lost its data cannot start again, although the first member that it asks is still joining", async () => {
   const cluster = await MemoryCluster.start(3);
   await leaderOf(cluster);
   cluster.kill("m2");
@@ -282,7 +282,7 @@ test("a start with a database but without a WAL is refused", async () => {
   await expect(refusal).rejects.toThrow("/data/member/wal has no log");
 });
 
-test("a member that was isolated for long neither raises the term nor disturbs the leader (M37)", async () => {
+test("a member that was isolated for long neither raises the term nor disturbs the leader", async () => {
   const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const name = cluster.nameOf(others(cluster, leader)[0] as Member);

@@ -161,7 +161,7 @@ describe("the msgapp stream", () => {
     expect(() => decoder().push(fromHex("02 ffffffffffffffff"))).toThrow("53 bits");
   });
 
-  test("the message stream refuses a frame over 512 MiB (N15)", () => {
+  test("the message stream refuses a frame over 512 MiB", () => {
     expect(() => new MessageDecoder(() => undefined).push(fromHex("0000000020000001"))).toThrow("limit exceeded");
   });
 });

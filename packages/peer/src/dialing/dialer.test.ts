@@ -23,7 +23,7 @@ test("attempts to reach a member share one lookup of its name while DNS does not
   dialer.close();
 });
 
-test("a request fails if the response changes to another protocol (N10)", async () => {
+test("a request fails if the response changes to another protocol", async () => {
   const server = createServer((socket) => {
     socket.on("error", () => undefined);
     socket.once("data", () =>

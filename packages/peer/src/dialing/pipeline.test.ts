@@ -44,7 +44,7 @@ describe("members without streams", () => {
     }
   });
 
-  test("large messages for a sender that does not answer are dropped and reported (X15)", async () => {
+  test("large messages for a sender that does not answer are dropped and reported", async () => {
     const a = await scope.start(0xa1n, { limits: { queuedBytesMax: 300_000 } });
     const silent = createServer();
     await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
@@ -92,7 +92,7 @@ describe("members without streams", () => {
     expect([sinceMs > 0, a.transport.activeSince(memberId)]).toEqual([true, sinceMs]);
   });
 
-  test("only a known member can report that this member was removed (S14)", async () => {
+  test("only a known member can report that this member was removed", async () => {
     const a = await scope.start(0xa1n);
     const posts: string[] = [];
     const refusing = createHttpServer((request, response) => {
@@ -137,7 +137,7 @@ describe("members without streams", () => {
     expect(senders[0]?.host.received).toEqual([]);
   });
 
-  test("forged URLs for a member that is not known yet do not keep it from getting responses (S14)", async () => {
+  test("forged URLs for a member that is not known yet do not keep it from getting responses", async () => {
     const a = await scope.start(0xa1n);
     const b = await scope.start(0xb2n);
     const { memberId } = b.host;
@@ -146,7 +146,7 @@ describe("members without streams", () => {
     await b.host.until(() => b.host.received.length === 1);
   });
 
-  test("responses to unknown senders leave no open connections, because each sender can name other URLs (D30)", async () => {
+  test("responses to unknown senders leave no open connections, because each sender can name other URLs", async () => {
     const a = await scope.start(0xa1n);
     const open = new Set<Socket>();
     // No side may close a connection only because it is idle.
@@ -172,7 +172,7 @@ describe("members without streams", () => {
     await expect.poll(() => open.size, { timeout: 20_000 }).toBe(0);
   });
 
-  test("slow unknown senders cannot use up the file descriptors (D30)", async () => {
+  test("slow unknown senders cannot use up the file descriptors", async () => {
     const a = await scope.start(0xa1n);
     const open = new Set<Socket>();
     const silent = createServer((socket) => void open.add(socket.on("error", () => undefined)));

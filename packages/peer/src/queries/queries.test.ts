@@ -47,7 +47,7 @@ describe("queries to members", () => {
     });
   });
 
-  test("a member cannot keep others busy with long responses, but lists of members can be long (X15)", async () => {
+  test("a member cannot keep others busy with long responses, but lists of members can be long", async () => {
     member.host.serverVersion = `3.6.0${" ".repeat(100_000)}`;
     expect((await fetchVersions([member.url], options)).value).toBeUndefined();
     member.host.urls = ["x".repeat(60_000)];

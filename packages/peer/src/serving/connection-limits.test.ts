@@ -47,7 +47,7 @@ function membersStatus(member: TransportMember): Promise<number> {
   });
 }
 
-test("a connection is closed if it sends the headers of its request one byte at a time (N12, X25)", async () => {
+test("a connection is closed if it sends the headers of its request one byte at a time", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, idleTimeoutMs: 400 } });
   const first = await open(member);
   first.resume().write("GET /members HTTP/1.1\r\nHost: a\r\nX: ");
@@ -59,7 +59,7 @@ test("a connection is closed if it sends the headers of its request one byte at 
   await Promise.all([closed(first), closed(second)]);
 });
 
-test("silent connections do not keep out other members (X25)", async () => {
+test("silent connections do not keep out other members", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, connectionsMax: 4 } });
   const silent: Socket[] = [];
   for (let i = 0; i < 6; i++) silent.push((await open(member)).resume());
@@ -69,7 +69,7 @@ test("silent connections do not keep out other members (X25)", async () => {
   expect(silent.map(({ destroyed }) => destroyed)).toEqual([true, true, true, false, false, false]);
 });
 
-test("connections that post one byte at a time do not keep out other members, and fast uploads continue (X25, N12)", async () => {
+test("connections that post one byte at a time do not keep out other members, and fast uploads continue", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, connectionsMax: 5 } });
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   const posting = async (bytes: number): Promise<Socket> => {
@@ -86,7 +86,7 @@ test("connections that post one byte at a time do not keep out other members, an
   expect(fast.destroyed).toBe(false);
 });
 
-test("a stream that is requested together with something else does not keep its connection for ever (X25)", async () => {
+test("a stream that is requested together with something else does not keep its connection for ever", async () => {
   const member = await scope.start(0xa1n, { limits: patient });
   member.transport.addPeer(toMemberId(0xb2n), ["http://127.0.0.1:1"]);
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
@@ -96,7 +96,7 @@ test("a stream that is requested together with something else does not keep its 
   await closed(socket);
 });
 
-test("connections that wait for a response do not keep out other members (X25)", async () => {
+test("connections that wait for a response do not keep out other members", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, connectionsMax: 4 } });
   member.host.hashKv = () => new Promise(() => undefined);
   const ask = async (): Promise<Socket> => {
@@ -112,7 +112,7 @@ test("connections that wait for a response do not keep out other members (X25)",
   expect(waiting.slice(1).some(({ destroyed }) => destroyed)).toBe(false);
 });
 
-test("a connection is closed if its client does not read the responses (N12)", async () => {
+test("a connection is closed if its client does not read the responses", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, slowBodyMs: 300, bodyBytesPerSecondMin: 2 ** 28 } });
   member.host.urls = ["x".repeat(16 * 1024 * 1024)];
   const socket = await open(member);
@@ -122,7 +122,7 @@ test("a connection is closed if its client does not read the responses (N12)", a
   await closed(socket);
 });
 
-test("if posted messages need too much memory, the largest one is refused, and small ones pass (N15)", async () => {
+test("if posted messages need too much memory, the largest one is refused, and small ones pass", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, postBytesMax: 3_000_000 } });
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   const post = async (announced: number, sent: Uint8Array): Promise<Socket> => {
@@ -142,7 +142,7 @@ test("if posted messages need too much memory, the largest one is refused, and s
   expect(member.host.received).toHaveLength(1);
 });
 
-test("a posted message or snapshot that arrives too slowly is refused (N12)", async () => {
+test("a posted message or snapshot that arrives too slowly is refused", async () => {
   const limits = { ...patient, slowBodyMs: 300, bodyBytesPerSecondMin: 1000 };
   const member = await scope.start(0xa1n, { limits });
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
@@ -155,7 +155,7 @@ test("a posted message or snapshot that arrives too slowly is refused (N12)", as
   }
 });
 
-test("a client that sends many requests without waiting for the responses is disconnected (X15)", async () => {
+test("a client that sends many requests without waiting for the responses is disconnected", async () => {
   const member = await scope.start(0xa1n, { limits: patient });
   let answered = 0;
   member.host.hashKv = async () => {
@@ -170,7 +170,7 @@ test("a client that sends many requests without waiting for the responses is dis
   expect(await membersStatus(member)).toBe(200);
 });
 
-test("a posted message in chunks of one byte is refused before it needs much memory (X15)", async () => {
+test("a posted message in chunks of one byte is refused before it needs much memory", async () => {
   const member = await scope.start(0xa1n, { limits: patient });
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   const socket = await open(member);
@@ -185,7 +185,7 @@ test("a posted message in chunks of one byte is refused before it needs much mem
   expect(member.host.received).toEqual([]);
 });
 
-test("if unread responses about leases need too much memory, the oldest one is aborted (N12)", async () => {
+test("if unread responses about leases need too much memory, the oldest one is aborted", async () => {
   const member = await scope.start(0xa1n, { limits: { ...patient, leaseAnswerBytesMax: 40_000_000 } });
   member.host.leases = () => Promise.resolve({ status: 200, body: new Uint8Array(16_000_000) });
   const ask = async (): Promise<Socket> => {

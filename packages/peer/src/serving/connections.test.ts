@@ -62,7 +62,7 @@ describe("connections that fail", () => {
     expect(b.host.gone).toEqual([]);
   });
 
-  test("a connection without data is closed after the read timeout (N10)", async () => {
+  test("a connection without data is closed after the read timeout", async () => {
     const { a, b, toA, toB } = await relayed({ readTimeoutMs: 300, streamHeartbeatMs: 50 });
     toA.freeze();
     toB.freeze();
@@ -74,7 +74,7 @@ describe("connections that fail", () => {
     await untilStreaming([a, b]);
   });
 
-  test("a peer whose first URL accepts connections but never responds is reached at its second URL (N10)", async () => {
+  test("a peer whose first URL accepts connections but never responds is reached at its second URL", async () => {
     const a = await scope.start(0xa1n, { limits: { readTimeoutMs: 300 } });
     const b = await scope.start(0xb2n);
     const silent = await relayTo(Number(new URL(b.url).port), scope);
@@ -186,7 +186,7 @@ describe("connections to the listener", () => {
     expect(a.transport.activeSince(peer)).toBeGreaterThan(0);
   });
 
-  test("the connection of a replaced stream is closed even if the peer keeps it open (X25)", async () => {
+  test("the connection of a replaced stream is closed even if the peer keeps it open", async () => {
     // No other timeout may close the connection.
     const hourMs = 3_600_000;
     const a = await scope.start(0xa1n, {

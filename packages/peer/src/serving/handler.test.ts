@@ -456,7 +456,7 @@ describe("forged messages", () => {
     member.host.term = 0;
   });
 
-  test("a posted message cannot raise the term so far that elections become impossible (S14)", async () => {
+  test("a posted message cannot raise the term so far that elections become impossible", async () => {
     const last = Number.MAX_SAFE_INTEGER;
     // A member that joins a cluster has no term yet.
     const first = [await heartbeat(2 ** 52), await heartbeat(1 + 2 ** 20), await heartbeat(2 ** 20)];
@@ -471,7 +471,7 @@ describe("forged messages", () => {
   test.each([
     ["higher terms", MessageType.heartbeat],
     ["requests to start an election", MessageType.timeoutNow],
-  ])("posted messages cannot fill the log with %s (S14)", async (_what, type) => {
+  ])("posted messages cannot fill the log with %s", async (_what, type) => {
     const other = await startTransportMember(self);
     other.host.onStep = ({ term }) => void (other.host.term = term);
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -492,7 +492,7 @@ describe("forged messages", () => {
     expect(statuses.filter((status) => status === 500).length).toBeGreaterThan(50);
   });
 
-  test("an append or snapshot with a later term than its leader is refused (S14)", async () => {
+  test("an append or snapshot with a later term than its leader is refused", async () => {
     const entries = [newEntry(0, 3, 1, emptyBytes), newEntry(0, Number.MAX_SAFE_INTEGER, 2, emptyBytes)];
     expect(await post({ type: MessageType.app, term: 3, entries })).toBe(500);
     expect(await post({ type: MessageType.app, term: 3, entries: entries.slice(0, 1) })).toBe(204);
@@ -501,7 +501,7 @@ describe("forged messages", () => {
     expect(await post({ type: MessageType.snap, term: 3, snapshot })).toBe(500);
   });
 
-  test("an error that quotes a posted message is shortened in the log (S14, X15)", async () => {
+  test("an error that quotes a posted message is shortened in the log", async () => {
     member.host.onStep = () => {
       throw new Error(`no such version: ${"9".repeat(100_000)}`);
     };

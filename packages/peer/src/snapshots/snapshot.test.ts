@@ -138,7 +138,7 @@ describe("snapshots between members", () => {
     expect(state.closed).toBe(1);
   });
 
-  test("a snapshot whose sender stops during the upload is not kept (N11, D11)", async () => {
+  test("a snapshot whose sender stops during the upload is not kept", async () => {
     const limits = { readTimeoutMs: 300 };
     const a = await scope.start(0xa1n);
     const b = await scope.start(0xb2n, { limits });
@@ -157,7 +157,7 @@ describe("snapshots between members", () => {
   test.each([
     ["reads the snapshot too slowly", { snapshotCheckMs: 300 }, (socket: Socket): void => void socket.pause()],
     ["does not end its response", { snapshotAnswerTimeoutMs: 300 }, (): void => undefined],
-  ])("a snapshot upload ends if the receiver %s (N10)", async (_what, limits, onUpload) => {
+  ])("a snapshot upload ends if the receiver %s", async (_what, limits, onUpload) => {
     const a = await scope.start(0xa1n, { limits });
     const server = createServer((socket) => {
       socket.on("error", () => undefined).once("data", () => onUpload(socket));

@@ -6,7 +6,7 @@ const uploadsTo =
   (aborted: string[]) =>
   (name: string, receivedBytes: number, from = "") => ({ from, receivedBytes, abort: () => void aborted.push(name) });
 
-test("an address with several uploads of snapshots replaces only its own (X15)", async () => {
+test("an address with several uploads of snapshots replaces only its own", async () => {
   const clock = new VirtualClock();
   const slots = new UploadSlots(clock, 2);
   const aborted: string[] = [];
@@ -21,7 +21,7 @@ test("an address with several uploads of snapshots replaces only its own (X15)",
   expect(aborted).toEqual(["a", "b"]);
 });
 
-test("uploads of snapshots that never end do not keep out the snapshot of the leader (X15, D24)", async () => {
+test("uploads of snapshots that never end do not keep out the snapshot of the leader", async () => {
   const clock = new VirtualClock();
   const slots = new UploadSlots(clock, 2);
   const aborted: string[] = [];

@@ -180,7 +180,7 @@ test("a watcher whose permission the cluster does not tell joins no shared watch
   expect([taken(client), client.failure?.status]).toEqual([[], Status.unavailable]);
 });
 
-test("a proxy forgets a user when the last stream has ended, also if an end is reported twice", () => {
+test("a proxy forgets a user when the last stream has ended, even if an end is reported twice", () => {
   const world = new Watching();
   const users = new UserWatches(world.context);
   const open = () => users.open(world.client({ token: "t" }).atProxy);

@@ -250,7 +250,7 @@ describe("entries", () => {
         const decoded = codec.decodeEntry(around);
         expect([decoded.type, decoded.term, decoded.index]).toEqual([type, term, index]);
         expect(decoded.data.length).toBe(size);
-        // The data was not overwritten, also if an entry uses only a part of it.
+        // The data was not overwritten, even if an entry uses only a part of it.
         expect(data.every((byte) => byte === 7)).toBe(true);
         const whole = codec.entryData(size).fill(9);
         const part = codec.encodeEntry(newEntry(0, term, index, whole.subarray(1)));
@@ -363,7 +363,7 @@ describe("decoders", () => {
     expect(state.learners).toEqual([5n]);
   });
 
-  test("decoders refuse counters above the safe integers, and accept IDs with 64 bits (M42)", () => {
+  test("decoders refuse counters above the safe integers, and accept IDs with 64 bits", () => {
     const tooLarge = "8080808080808010"; // 2^53
     expect(() => codec.decodeEntry(fromHex(`18${tooLarge}`))).toThrow("a counter is out of range");
     expect(() => codec.decodeHardState(fromHex(`18${tooLarge}`))).toThrow(CorruptError);
@@ -414,7 +414,7 @@ describe("decoders", () => {
     expect(() => codec.decodeInParts(divided).next()).toThrow("other fields are between the entries");
   });
 
-  test("a message with more entries or fields than etcd sends is refused early (X15)", () => {
+  test("a message with more entries or fields than etcd sends is refused early", () => {
     const mib = 1024 * 1024;
     /** Returns about `bytes` bytes with copies of one field. */
     const repeated = (field: string, bytes: number): Uint8Array => {

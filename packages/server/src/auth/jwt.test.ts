@@ -59,7 +59,7 @@ test("a JWT has the claims of etcd, and its user name is UTF-8", async () => {
   expect([tokens.known(token, {}), await userOf(token), tokens.known(token, {})]).toEqual([undefined, who, who]);
 });
 
-test("a JWT ends after its time to live, also if it was used before", async () => {
+test("a JWT ends after its time to live, even if it was used before", async () => {
   const { tokens, time, userOf } = await open("sign-method=HS256,priv-key=secret,ttl=10s");
   const used = await tokens.sign(ann);
   const unused = await tokens.sign({ ...ann, username: "bob" });

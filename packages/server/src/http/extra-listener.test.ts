@@ -43,7 +43,7 @@ describe("a listener for metrics", () => {
     metrics.close();
   });
 
-  test("the metrics port refuses a request that would remove a member, also if its path contains `..` or backslashes", async () => {
+  test("the metrics port refuses a request that would remove a member, even if its path contains `..` or backslashes", async () => {
     const id = toMemberId(0xabn);
     const removed: bigint[] = [];
     const member = {

@@ -13,7 +13,7 @@ function linesOf(metrics: RequestMetrics, start: string): string[] {
     .filter((line) => line.startsWith(start));
 }
 
-test("requests are counted by client version, also if versions alternate", () => {
+test("requests are counted by client version, even if versions alternate", () => {
   const metrics = new RequestMetrics(new ApplyMetrics(100));
   for (const version of ["3.6", "3.6", undefined, "3.6", "\xc3\xa9", undefined]) metrics.onRequest("unary", version);
   expect(linesOf(metrics, "etcd_server_client_requests_total")).toEqual([

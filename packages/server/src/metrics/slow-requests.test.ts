@@ -3,7 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { slowRequestLog } from "./slow-requests.ts";
 
-test("slow requests are logged with their duration, and a flood of them causes only some log lines (X15)", () => {
+test("slow requests are logged with their duration, and a flood of them causes only some log lines", () => {
   const lines: [string, LogFields | undefined][] = [];
   const logger = { log: (_level: string, message: string, fields?: LogFields) => void lines.push([message, fields]) };
   const onSlow = slowRequestLog(logger, new VirtualClock(), 100);

@@ -116,7 +116,7 @@ test("the keys of a large lease and the list of many leases are encoded in sever
   expect(new Set(decodeLeaseLeasesResponse(leases).leases.map((lease) => lease.id)).size).toBe(count + 1);
 });
 
-test("thousands of requests for lists of leases or keys share a few lists, also if their clients cancel them", async () => {
+test("thousands of requests for lists of leases or keys share a few lists, even if their clients cancel them", async () => {
   const served = await ServedMember.start();
   const { id } = await grant(served, 600);
   await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode("k"), lease: id }));

@@ -47,7 +47,7 @@ test("a heartbeat after twice its interval counts as late once for each other me
   ]);
 });
 
-test("a flood of leader changes causes only some log lines, and all of them count (X15)", async () => {
+test("a flood of leader changes causes only some log lines, and all of them count", async () => {
   const { warnings, monitor } = monitorOfThree();
   for (let term = 1; term <= 2000; term++) monitor.onLeadChanged(BigInt(term) as MemberId, term);
   expect([warnings.length, monitor.leaderChanges]).toEqual([1000, 2000]);

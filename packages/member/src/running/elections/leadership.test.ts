@@ -121,7 +121,7 @@ describe("a leader with a slow disk", () => {
     return { clock, transfers, leadership: new Leadership(context) };
   }
 
-  test("a leader with a slow disk hands over to the voter with the most entries on disk, once per election timeout (D23)", async () => {
+  test("a leader with a slow disk hands over to the voter with the most entries on disk, once per election timeout", async () => {
     const { clock, transfers, leadership } = slowLeader([5, 7, 9, 11]);
     leadership.onTick(1_000);
     expect(transfers).toEqual([]);

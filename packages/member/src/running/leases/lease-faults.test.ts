@@ -20,7 +20,7 @@ function leaderOf(cluster: MemoryCluster): Member {
   return leader;
 }
 
-test("a new leader with 100,000 leases ends none of them before its full time (T08)", async () => {
+test("a new leader with 100,000 leases ends none of them before its full time", async () => {
   const cluster = await MemoryCluster.start(3);
   const ids = leaseIds(100_000);
   // Directly in the state of each member: 100,000 entries would take much longer.
@@ -35,7 +35,7 @@ test("a new leader with 100,000 leases ends none of them before its full time (T
   await cluster.clock.until(() => leader.machine.leases.size < 100_000, 3000);
 });
 
-test("renewals through any member find a lease that was just granted, and do not undo its revocation (T11)", async () => {
+test("renewals through any member find a lease that was just granted, and do not undo its revocation", async () => {
   const cluster = await MemoryCluster.start(3);
   const members = cluster.up();
   /** Returns the new time to live from each member. 0 means that the lease does not exist. */

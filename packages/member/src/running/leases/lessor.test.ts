@@ -85,7 +85,7 @@ describe("leases", () => {
     expect(leader.lessor.scheduled).toBe(1);
   });
 
-  test("a lease gets its full time again from a new leader (T10)", async () => {
+  test("a lease gets its full time again from a new leader", async () => {
     const cluster = await MemoryCluster.start(3);
     await grant(cluster, leaderOf(cluster), 10);
     await cluster.clock.advance(8000);
@@ -98,7 +98,7 @@ describe("leases", () => {
     expect(leaderOf(cluster).machine.leases.has(id)).toBe(false);
   });
 
-  test("a lease is not ended by a leader that was replaced (T10)", async () => {
+  test("a lease is not ended by a leader that was replaced", async () => {
     const cluster = await MemoryCluster.start(3);
     await grant(cluster, leaderOf(cluster), 5);
     await cluster.clock.advance(4800);
@@ -154,7 +154,7 @@ describe("leases", () => {
     expect(leaderOf(cluster).machine.leases.get(id)?.remainingTtlSeconds).toBe(0);
   });
 
-  test("a renewed lease has its full time on the next leader, also if a checkpoint was not applied yet at the renewal", async () => {
+  test("a renewed lease has its full time on the next leader, even if a checkpoint was not applied yet at the renewal", async () => {
     const cluster = await MemoryCluster.start(3, { overrides: { leaseCheckpoints: true, leaseCheckpointMs: 1000 } });
     const leader = leaderOf(cluster);
     await grant(cluster, leader, 10);

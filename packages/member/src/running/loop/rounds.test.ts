@@ -101,7 +101,7 @@ test("a member compacts its log again after it could not save snapshots for some
   expect(logLength(member)).toBeLessThanOrEqual(logLengthMax);
 });
 
-test("a member keeps a constant number of WAL segments and snapshot files, also if some could not be removed at first", async () => {
+test("a member keeps a constant number of WAL segments and snapshot files, even if some could not be removed at first", async () => {
   const { cluster, member, watched } = await single();
   let failures = 0;
   watched.onStep = ({ operation, path }) => {
@@ -154,7 +154,7 @@ test("a member that needs a second snapshot during the installation of the first
   expect(new Set(await cluster.hashes()).size).toBe(1);
 });
 
-test("the database of a snapshot stays until it is installed, also if a newer one arrives and only one file is kept (D11)", async () => {
+test("the database of a snapshot stays until it is installed, even if a newer one arrives and only one file is kept", async () => {
   const { cluster, leader, watched, missRows } = await startBeforeLag({
     overrides: { ...overrides, snapshotFilesMax: 1 },
   });
@@ -211,7 +211,7 @@ test("a request for the hash of the database waits while the member installs a s
   expect(valueAt(m3.running, "k59")).toBe("v");
 });
 
-test("the last Raft snapshot stays until the WAL names the next one, also if only one file is kept (D10)", async () => {
+test("the last Raft snapshot stays until the WAL names the next one, even if only one file is kept", async () => {
   const cluster = new MemoryCluster({ overrides: { ...overrides, snapshotFilesMax: 1, walFilesMax: 1 } });
   const watched = new WatchedDisk(cluster.clock);
   cluster.nodes.set("m1", new Node("m1", watched));

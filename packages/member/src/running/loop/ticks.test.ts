@@ -61,7 +61,7 @@ test.each([1, 3])("a cluster with %i members answers requests without waiting fo
   expect(slow).toEqual([]);
 });
 
-test("linearizable reads are answered without waiting for a tick, also if they arrive while others are being confirmed", async () => {
+test("linearizable reads are answered without waiting for a tick, even if they arrive while others are being confirmed", async () => {
   const cluster = await MemoryCluster.start(3, { overrides: { heartbeatMs: 1000, electionMs: 10_000 } });
   for (const member of cluster.up()) {
     for (let round = 0; round < 5; round++) {

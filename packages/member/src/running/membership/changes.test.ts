@@ -229,7 +229,7 @@ test("a change of members that could never get into the log is refused at once, 
   }
 });
 
-test("the error for an invalid URL is short, also if the URL is not", async () => {
+test("the error for an invalid URL is short, even if the URL is not", async () => {
   const cluster = await MemoryCluster.start(1);
   const adding = (cluster.leader() as Member).changes.add(["x".repeat(100_000)], true);
   const error = await adding.catch((thrown: unknown) => thrown);

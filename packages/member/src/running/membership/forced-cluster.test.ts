@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { Node, MemoryCluster } from "../../testing/cluster.ts";
 import { valueAt } from "../../testing/lagging.ts";
 
-test("a forced new cluster accepts another member if a torn write had lost the term of the last entry (D03)", async () => {
+test("a forced new cluster accepts another member if a torn write had lost the term of the last entry", async () => {
   const old = await MemoryCluster.start(3);
   const before = old.node("m1").running;
   await old.settle(old.put(before, "k", "v"));

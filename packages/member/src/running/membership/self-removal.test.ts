@@ -56,7 +56,7 @@ async function expectAlone({ cluster, leader, otherName }: TwoMembers): Promise<
   await cluster.settle(cluster.put(member() as Member, "after", "1"));
 }
 
-describe("removal of the leader of two members (M10)", () => {
+describe("removal of the leader of two members", () => {
   test("a leader that is removed from two members stops within 2 s after the other member applied the removal", async () => {
     const { cluster, leader, leaderName } = await startTwo();
     await cluster.settle(leader.changes.remove(leader.id));
@@ -95,7 +95,7 @@ describe("removal of the leader of two members (M10)", () => {
     expect(cluster.node(leaderName).stopped).toEqual({ kind: "removed", known: true });
   });
 
-  test("a removed leader tells the other member the commit index, also if its log is too new to vote for that member", async () => {
+  test("a removed leader tells the other member the commit index, even if its log is too new to vote for that member", async () => {
     const found = await startWithUnnoticedRemoval(true);
     const { cluster, leader, leaderName, other } = found;
     expect(leader.raftStatus().lastIndex).toBeGreaterThan(leader.committed);
@@ -132,7 +132,7 @@ test("a member that has applied a removal still knows it after a power cut", asy
   await expectAlone(found);
 });
 
-test("a member ignores a report of its removal that another voter contradicts (S14)", async () => {
+test("a member ignores a report of its removal that another voter contradicts", async () => {
   const { cluster, leader, leaderName, other, otherName } = await startTwo();
   let retired = false;
   other.onRetired = () => {
@@ -151,7 +151,7 @@ test("a member ignores a report of its removal that another voter contradicts (S
   await cluster.settle(cluster.put(cluster.node(leaderName).running, "without", "1"));
 });
 
-test("a member ignores a voter that alone claims its removal, because clients can add voters (S14)", async () => {
+test("a member ignores a voter that alone claims its removal, because clients can add voters", async () => {
   const cluster = await MemoryCluster.start(3);
   await cluster.clock.advance(5000);
   const [member, liar] = cluster.up() as [Member, Member];
@@ -163,7 +163,7 @@ test("a member ignores a voter that alone claims its removal, because clients ca
   await cluster.settle(cluster.put(member, "still-a-member", "1"));
 });
 
-test("a removed member that was not running stops after another voter has confirmed its removal (M13)", async () => {
+test("a removed member that was not running stops after another voter has confirmed its removal", async () => {
   const cluster = await MemoryCluster.start(3);
   await cluster.clock.advance(5000);
   const leader = cluster.leader() as Member;

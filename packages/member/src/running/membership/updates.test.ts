@@ -142,7 +142,7 @@ test("a member with --addresses-changed and an outdated list records nothing, an
   expect(aboutFlags()).toEqual(["warn: the stored peer URLs of this member differ from its flags"]);
 });
 
-test("two members that swap their addresses record both, also if one of them starts much later", async () => {
+test("two members that swap their addresses record both, even if one of them starts much later", async () => {
   const { cluster, overrides } = await start(3);
   const m1 = cluster.node("m1");
   const m2 = cluster.node("m2");

@@ -113,7 +113,7 @@ const unappliable: Readonly<Record<string, Entry>> = {
   "a put of 11 MiB": request(RequestKind.put, `\n\u0001a\u0012\x80\x80\xc0\u0005${"a".repeat(11 * 1024 * 1024)}`),
 };
 
-test("a forged proposal that no member could apply does not get into the log (S14)", async () => {
+test("a forged proposal that no member could apply does not get into the log", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.committed;
@@ -127,7 +127,7 @@ test("a forged proposal that no member could apply does not get into the log (S1
   await expectRestart(cluster);
 });
 
-test("posted alarms cannot fill the memory, but alarms can still be deactivated (S14)", async () => {
+test("posted alarms cannot fill the memory, but alarms can still be deactivated", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const alarm = (action: string, id: number): Entry =>
@@ -158,7 +158,7 @@ function append(to: Member, { type, data }: Entry): Message {
   };
 }
 
-test("a posted append with an entry that no member could apply does not get into the log (S14)", async () => {
+test("a posted append with an entry that no member could apply does not get into the log", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.term;
@@ -169,7 +169,7 @@ test("a posted append with an entry that no member could apply does not get into
   await expectRestart(cluster);
 });
 
-test("a posted joint entry must be well-formed, and its run ID counts only with a handshake (S14)", async () => {
+test("a posted joint entry must be well-formed, and its run ID counts only with a handshake", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.term;
@@ -185,7 +185,7 @@ test("a posted joint entry must be well-formed, and its run ID counts only with 
   await expectRestart(cluster);
 });
 
-test("posted appends that are never committed cannot fill the memory, and the leader's appends are accepted (S14)", async () => {
+test("posted appends that are never committed cannot fill the memory, and the leader's appends are accepted", async () => {
   const cluster = await MemoryCluster.start(3, { overrides: { memory: { ...largestLimits, log: 100_000 } } });
   const member = cluster.up().find(({ isLeader }) => !isLeader) as Member;
   const { committed, term } = member;
@@ -208,7 +208,7 @@ test("posted appends that are never committed cannot fill the memory, and the le
   await cluster.clock.until(() => cluster.up().every(({ applied }) => applied === cluster.leader()?.applied));
 });
 
-test("a forged change of members that is impossible has no effect when it is applied (S14)", async () => {
+test("a forged change of members that is impossible has no effect when it is applied", async () => {
   for (const impossible of ["removal", "joint"] as const) {
     const cluster = await MemoryCluster.start(1);
     const member = cluster.node("m1").running;
@@ -222,7 +222,7 @@ test("a forged change of members that is impossible has no effect when it is app
   }
 });
 
-test("a downgrade to a higher version does not change the cluster version, because no member could start again (S14)", async () => {
+test("a downgrade to a higher version does not change the cluster version, because no member could start again", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const downgrade = request(RequestKind.downgradeInfoSet, "\b\u0001\u0012\u00053.9.0");
@@ -233,7 +233,7 @@ test("a downgrade to a higher version does not change the cluster version, becau
   await expectRestart(cluster);
 });
 
-test("a forwarded proposal of any kind is either refused or applied, and never stops a member (S14)", async () => {
+test("a forwarded proposal of any kind is either refused or applied, and never stops a member", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const put = encodePutRequest({ ...newPutRequest(), key: utf8Encode("a"), value: utf8Encode("1") });
@@ -245,7 +245,7 @@ test("a forwarded proposal of any kind is either refused or applied, and never s
   expect(cluster.node("m1").running.machine.store.revision).toBeGreaterThan(2);
 });
 
-test("a message with a large context is refused, because its receiver would store it and send it back (S14, X15)", async () => {
+test("a message with a large context is refused, because its receiver would store it and send it back", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const context = new Uint8Array(10_000);
@@ -256,7 +256,7 @@ test("a message with a large context is refused, because its receiver would stor
   }
 });
 
-test("a snapshot message without its database does not change a member (S14)", async () => {
+test("a snapshot message without its database does not change a member", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const { term } = member;
@@ -282,7 +282,7 @@ function snapshotFor(to: Member, index: number, voters: readonly MemberId[]): Me
   return { ...newMessage(MessageType.snap, to.id, attacker, to.term + 1), snapshot };
 }
 
-test("the database of a snapshot that is refused or ignored is removed (S14, D18)", async () => {
+test("the database of a snapshot that is refused or ignored is removed", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const whole = await databaseOf(cluster);
@@ -301,7 +301,7 @@ test("the database of a snapshot that is refused or ignored is removed (S14, D18
   await expectRestart(cluster);
 });
 
-test("the database of a snapshot that is ignored during the installation of another one is removed afterwards (S14, D18)", async () => {
+test("the database of a snapshot that is ignored during the installation of another one is removed afterwards", async () => {
   const cluster = new MemoryCluster();
   const watched = new WatchedDisk(cluster.clock);
   cluster.nodes.set("m1", new Node("m1", watched));
@@ -326,7 +326,7 @@ test("the database of a snapshot that is ignored during the installation of anot
   await expectRestart(cluster);
 });
 
-test("a member starts after a power cut if the database of its last snapshot had a lower index (S14, D12)", async () => {
+test("a member starts after a power cut if the database of its last snapshot had a lower index", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   await cluster.settle(receive(member, await databaseOf(cluster), 1000));
@@ -335,7 +335,7 @@ test("a member starts after a power cut if the database of its last snapshot had
   await expectRestart(cluster);
 });
 
-test("a snapshot with an older database than that of the member is refused, because clients would see old data (S14)", async () => {
+test("a snapshot with an older database than that of the member is refused, because clients would see old data", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const whole = await databaseOf(cluster);
@@ -349,7 +349,7 @@ test("a snapshot with an older database than that of the member is refused, beca
   await expectRestart(cluster);
 });
 
-test("a received file that is not the complete database of its snapshot is refused (S14, D11)", async () => {
+test("a received file that is not the complete database of its snapshot is refused", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   await cluster.settle(cluster.put(member, "a", "x".repeat(20_000)));
@@ -369,7 +369,7 @@ test("a received file that is not the complete database of its snapshot is refus
   expect(cluster.node("m1").disk.list("/data/member/snap")).toEqual(["00000000000003e8.snap.db", "db"]);
 });
 
-test("a member starts again after a forged append whose entry has a term that is too low (S14)", async () => {
+test("a member starts again after a forged append whose entry has a term that is too low", async () => {
   const put = encodePutRequest({ ...newPutRequest(), key: utf8Encode("a"), value: utf8Encode("1") });
   const data = encodeRaftRequest(RequestKind.put, put, by);
   for (const term of [0, 1]) {
@@ -384,7 +384,7 @@ test("a member starts again after a forged append whose entry has a term that is
   }
 });
 
-test("a member starts again after a forged snapshot with a lower term than its own one (S14, D12)", async () => {
+test("a member starts again after a forged snapshot with a lower term than its own one", async () => {
   const cluster = await MemoryCluster.start(1, { overrides: { snapshotCount: 5 } });
   const member = cluster.node("m1").running;
   for (let i = 0; i < 12; i++) await cluster.settle(cluster.put(member, "a", "x"));
@@ -419,7 +419,7 @@ const unusable: Readonly<Record<string, (batch: BatchTx) => void>> = {
   },
 };
 
-test("a received database that this member could not use is refused before Raft gets its snapshot (S14, D11)", async () => {
+test("a received database that this member could not use is refused before Raft gets its snapshot", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
   const whole = await databaseOf(cluster);

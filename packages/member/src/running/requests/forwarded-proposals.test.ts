@@ -40,7 +40,7 @@ const emptyEntries: Message = {
   entries: new Array(65_536).fill(newEntry(0, 0, 0, emptyBytes)),
 };
 
-test("empty proposals that wait for a new leader count as memory (S14)", () => {
+test("empty proposals that wait for a new leader count as memory", () => {
   let passed = 0;
   const node = { id: toMemberId(1n), role: "follower", lastIndex: 5, applied: 5, isTransferring: true } as const;
   const changing = { ...node, isTransferring: true, step: () => void (passed += 1) };
@@ -68,7 +68,7 @@ test("a proposal that was kept for hours, because the member was suspended, has 
   expect(passed).toBe(1);
 });
 
-test("a leader drops proposals of other members while a million entries are not applied (S14)", () => {
+test("a leader drops proposals of other members while a million entries are not applied", () => {
   const node = { id: toMemberId(1n), role: "leader", applied: 5, isTransferring: false } as const;
   const changing = { ...node, lastIndex: 5, step: () => undefined };
   const proposals = new ForwardedProposals(changing, new VirtualClock(), 7000, () => true);

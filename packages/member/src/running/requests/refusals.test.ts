@@ -25,7 +25,7 @@ async function refusalAfter(change: (backend: Backend) => void): Promise<unknown
   return await cluster.boot("m1").catch((error: unknown) => error);
 }
 
-test("a start with a damaged row in the database is refused with the name of the file (D14)", async () => {
+test("a start with a damaged row in the database is refused with the name of the file", async () => {
   const rows: readonly (readonly [bucket: string, key: string, reason: RegExp])[] = [
     [
       "key",
@@ -45,7 +45,7 @@ test("a start with a damaged row in the database is refused with the name of the
   }
 });
 
-test("a start with a missing WAL segment is refused with one line that names the segment (D07)", async () => {
+test("a start with a missing WAL segment is refused with one line that names the segment", async () => {
   const cluster = new MemoryCluster({ overrides: { walSegmentBytes: 2048 } });
   cluster.nodes.set("m1", new Node("m1"));
   const member = await cluster.boot("m1");
@@ -64,7 +64,7 @@ test("a start with a missing WAL segment is refused with one line that names the
   );
 });
 
-test("a start that the disk refuses says what to do for each usual cause (D18, D29)", () => {
+test("a start that the disk refuses says what to do for each usual cause", () => {
   const refusals = ["EACCES", "ENOSPC", "EBUSY", "EROFS"].map(
     (code) => toBootError({ dataDir: "/data" }, new DiskError("open", "/wal", code)).message,
   );

@@ -8,7 +8,7 @@ import { lagging, valueAt } from "../../testing/lagging.ts";
 const a = toMemberId(1n);
 const b = toMemberId(2n);
 
-test("the log is compacted while a follower fails to receive each snapshot, and the follower can still catch up (D11)", async () => {
+test("the log is compacted while a follower fails to receive each snapshot, and the follower can still catch up", async () => {
   const { cluster, leader } = await lagging();
   const m3 = cluster.node("m3").running;
   const receive = m3.receiveDatabase.bind(m3);
@@ -56,7 +56,7 @@ test("entries after a sent snapshot are not kept if its receiver already gets th
   expect(sent.lowestIndex(0)).toBe(15);
 });
 
-test("a follower that refuses each snapshot at once does not keep the leader from applying entries (N10)", async () => {
+test("a follower that refuses each snapshot at once does not keep the leader from applying entries", async () => {
   const { cluster, leader } = await lagging();
   const m3 = cluster.node("m3").running;
   let attempts = 0;

@@ -55,7 +55,7 @@ describe("installation of a snapshot", () => {
     await cluster.clock.until(() => m3.counters().snapshotsInstalling === 0);
   });
 
-  test("during a long installation of a snapshot, its receiver acknowledges entries and votes (D23)", async () => {
+  test("during a long installation of a snapshot, its receiver acknowledges entries and votes", async () => {
     const { cluster, leader, watched } = await lagging();
     const other = cluster.up().find((m) => m !== leader && m.options.name !== "m3") as Member;
     const m3 = cluster.node("m3").running;

@@ -127,7 +127,7 @@ describe("readers of a database that a snapshot replaces", () => {
     }
   });
 
-  test("a defragmentation does not delay the installation of a snapshot, and the member can stop afterwards (M34)", async () => {
+  test("a defragmentation does not delay the installation of a snapshot, and the member can stop afterwards", async () => {
     const lag = await lagging(smallCache);
     const { cluster, watched } = lag;
     const m3 = cluster.node("m3").running;
