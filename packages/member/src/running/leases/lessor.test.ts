@@ -246,7 +246,7 @@ test("a lease does not count as unknown while the leader runs f625f28, which has
   const leader = cluster.node(cluster.nameOf(leaderOf(cluster)));
   const { program } = leader;
   leader.program = { server: "3.6.14", hasLeases: false };
-  const refusal = { code: "timeout", explanation: expect.stringContaining("f625f28") as unknown };
+  const refusal = { code: "timeout", explanation: expect.stringContaining("Quorate 0.1.0") as unknown };
   await expect(cluster.settle(follower.leases.keepAlive(id))).rejects.toMatchObject(refusal);
   await expect(cluster.settle(follower.leases.timeToLive(id, false))).rejects.toMatchObject(refusal);
   const renewed = follower.leases.keepAlive(id);
