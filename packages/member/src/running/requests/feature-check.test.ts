@@ -59,7 +59,7 @@ test("an earlier answer does not count after a member has started with an older 
   const { cluster, leader, other } = await start();
   await cluster.settle(leader.features.require("downgrade"));
   other.program = f625f28;
-  await expect(setDowngrade(cluster, leader, true)).rejects.toMatchObject(refusal(other, "Quorate 0.1.0"));
+  await expect(setDowngrade(cluster, leader, true)).rejects.toMatchObject(refusal(other, "runs the first build"));
 });
 
 test("a member that is down prevents the start of a downgrade, but not its end", async () => {
