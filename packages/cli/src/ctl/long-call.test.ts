@@ -14,8 +14,9 @@ describe.each(["defrag", "endpoint hashkv", "compaction --physical 5"])("%s", (l
   ])(`${line} waits for %s for %i ms`, async (_, waitMs, answers, flags) => {
     vi.useFakeTimers();
     const unary = (path, _message, { timeoutMs }, done) => {
-      if (answers && path === MaintenanceMethods.status) setTimeout(done, 1, { ok: true, message: new Uint8Array() });
-      else setTimeout(done, timeoutMs, failed(Status.deadlineExceeded, "context deadline exceeded"));
+      if (answers && path === MaintenanceMethods.status)
+        setTimeout(() => done({ ok: true, message: new Uint8Array() }), 1);
+      else setTimeout(() => done(failed(Status.deadlineExceeded, "context deadline exceeded")), timeoutMs);
     };
     const connect = (...args) => Object.assign(fakeConnect({})(...args), { unary });
     const onEnd = vi.fn();
