@@ -57,7 +57,7 @@ async function measureHistory(subject: Subject, { rewrites }: Age): Promise<void
   await ageStore(etcd.client, { rewrites, shortLivedKeys: 0 });
   await config.put("a", "second");
   const { revision, sizeMegabytes } = await databaseStatus(member.clientUrl);
-  report("database: MB", sizeMegabytes);
+  report("database: MiB", sizeMegabytes);
   await timeCommand(subject, "history of a key with two versions", /first/, "history", "config/a");
 
   const target = join(subject.dir, "target");
