@@ -8,7 +8,7 @@ import { Leases } from "./leases.ts";
 import { memoryTables } from "./testing/memory-tables.ts";
 import { PathChooser } from "./txn-path.ts";
 
-test("a compare of a range with very many deleted keys takes several parts", () => {
+test("a compare of a range takes several parts for very many keys, and one after their deletion", () => {
   const store = new MvccStore(new MemoryRows(), new MemoryMeta(), { logger: silentLogger });
   while (!store.restore().step(10));
   const kv = new KvMachine(store, new Leases(memoryTables().lease, store.index, 1), 1000);
@@ -28,12 +28,13 @@ test("a compare of a range with very many deleted keys takes several parts", () 
     while (steps.next().done !== true) parts += 1;
     return [parts, runAtOnce(chooser.choose({ ...newTxnRequest(), compare: [request] })).succeeded];
   };
+  expect(compare(1)).toEqual([6, true]);
   remove("k0001");
-  expect(compare(1)).toEqual([5, true]);
+  expect(compare(1)).toEqual([1, true]);
   remove("k0000");
   // A missing key has version 0.
   expect([compare(0), compare(1)]).toEqual([
-    [5, true],
-    [5, false],
+    [1, true],
+    [1, false],
   ]);
 });
