@@ -3,8 +3,14 @@ import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
-import { afterAll, expect, vi } from "vitest";
+import { afterAll, afterEach, expect, vi } from "vitest";
+import { noteOwnWarnings, throwOnWarnings } from "./support/node-warnings.ts";
 import { testSeed } from "./support/scale.ts";
+
+// Hooks run in reverse order, so these come after a file has stopped its programs.
+afterEach(throwOnWarnings);
+afterAll(throwOnWarnings);
+afterAll(noteOwnWarnings());
 
 // By default, fast-check takes its seed from the clock, and creates lists of at most ten elements.
 fc.configureGlobal({ seed: testSeed, defaultSizeToMaxWhenMaxSpecified: true });

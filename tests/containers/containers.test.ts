@@ -11,7 +11,7 @@ import { scaled } from "../support/scale.ts";
 import { firstChart, installAsSubchart, leaveBitnami, syncRestoredNamespace, upgradeFirstChart } from "./arrivals.ts";
 import { commandsOf, patient, read, refusalOf } from "./commands.ts";
 import { cacheNames, plainNode, startKubernetes } from "./control-plane.ts";
-import { allowsContainers, Host } from "./host.ts";
+import { allowsContainers, Host, printWarnings } from "./host.ts";
 import { buildImage } from "./image.ts";
 import { expectNamespaceUndone } from "./namespace-undo.ts";
 import type { Stored } from "./programs/objects.ts";
@@ -147,7 +147,8 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
   test("Compose bootstraps three members on Node 24, and keeps their data and that of 0.1.0", inTurn, async () => {
     const socket = "unix:///run/podman.sock";
     host.spawn("podman", "podman", "system", "service", "--time=0", socket);
-    const compose = (words: string) => host.run(`DOCKER_HOST=${socket} docker-compose -f deploy/compose.yaml ${words}`);
+    const compose = (words: string) =>
+      host.run(`${printWarnings}\nDOCKER_HOST=${socket} docker-compose -f deploy/compose.yaml ${words}`);
     await host.run(
       `podman tag ${image} ${["m1", "m2", "m3", "init"].map((name) => `docker.io/library/quorate-${name}`).join(" ")}`,
     );

@@ -28,6 +28,10 @@ const boot = `
   mount --bind resolv.conf /etc/resolv.conf
   echo booted; sleep 3600 & wait`;
 
+/** Prints the warnings of Node from the logs of containers, pods and units. That output fails the test. */
+export const printWarnings = `
+  { podman ps --all --quiet | xargs -rn1 podman logs; cat ~/logs/* ~/root/var/*.log; } 2>&1 | grep -a '(node:' || true`;
+
 const filesIn = (dir: string): Record<string, string> => ({
   "resolv.conf": `nameserver ${hostAddress}\nsearch cluster.local\noptions ndots:5\n`,
   "storage.conf": `[storage]\ndriver = "overlay"\ngraphroot = "${dir}/storage"\nrunroot = "/run/storage"\n`,
@@ -72,6 +76,7 @@ export class Host {
     await first.waitForOutput(/booted/);
     const host = new Host(cwd, first.pid);
     scope.defer(async () => {
+      await host.try(printWarnings);
       // This removes their control groups.
       await host.try("podman rm --all --force --time=0");
       await first.kill();

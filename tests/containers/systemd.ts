@@ -45,7 +45,7 @@ export const write = (path: string, text: string): string => `cat > ${path} <<'E
 export const until = (command: string): string => `timeout 120 sh -c 'until ${command}; do sleep 0.2; done'`;
 export const logs = (unit: string, text: string): string => until(`grep -q "${text}" /var/${unit}.log`);
 export const restart = (unit: string, text: string): string =>
-  `systemctl stop ${unit}; : > /var/${unit}.log; systemctl start ${unit}; ${logs(unit, text)}`;
+  `systemctl stop ${unit}; cat /var/${unit}.log >> /var/earlier.log || true; : > /var/${unit}.log; systemctl start ${unit}; ${logs(unit, text)}`;
 export const serves = "ready to serve client";
 export const waits = "waits for its cluster";
 export const follows = "following the cluster";

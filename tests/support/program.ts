@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { spawnable } from "./binaries.ts";
+import { noteWarningsOfStream } from "./node-warnings.ts";
 import { waitFor } from "./wait.ts";
 
 /** How a program ended: with an exit code, or by a signal. */
@@ -72,7 +73,9 @@ export class Program {
     });
     running.add(this.#child);
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
-      stream?.setEncoding("utf8").on("data", (text: string) => {
+      if (stream === null) continue;
+      noteWarningsOfStream(name, stream);
+      stream.setEncoding("utf8").on("data", (text: string) => {
         this.#output += text;
         if (this.#output.length > outputCharactersMax) this.#output = this.#output.slice(-outputCharactersMax / 2);
       });
@@ -197,6 +200,8 @@ export async function runProgram(
     stdio: ["pipe", "pipe", "pipe"],
   });
   running.add(child);
+  // The warnings of npm and of the tools that it runs say nothing about Quorate.
+  if (command !== "npm") for (const stream of [child.stdout, child.stderr]) noteWarningsOfStream(command, stream);
   let stdout = "";
   let stderr = "";
   let late = false;

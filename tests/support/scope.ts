@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { noteWarningsOfLogs } from "./node-warnings.ts";
 import { Program, type ProgramOptions } from "./program.ts";
 
 /**
@@ -20,6 +21,7 @@ export class Scope {
   dir(label = "test"): string {
     const path = mkdtempSync(join(tmpdir(), `quorate-${label}-`));
     this.defer(() => {
+      noteWarningsOfLogs(path);
       if (process.env["KEEP"] === undefined) rmSync(path, { recursive: true, force: true, maxRetries: 3 });
       else process.stderr.write(`kept ${path}\n`);
     });
