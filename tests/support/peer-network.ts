@@ -3,6 +3,9 @@ import { once } from "node:events";
 import type { ServerCluster, ServerMember } from "./cluster.ts";
 import { freePort } from "./ports.ts";
 import type { Scope } from "./scope.ts";
+import { openerOf } from "./sockets.ts";
+
+const tlsHandshake = 0x16;
 
 /** A connection between two members, with both its sockets. */
 interface Link {
@@ -17,7 +20,8 @@ interface Link {
  *
  * Members advertise the URLs of proxies. While a member is cut off, the proxies drop its data in both directions, as in
  * a real partition: connections stay open, and no member gets an error. The requests of a connection tell which
- * member sends them. Those about leases and the status do not, so they still arrive from a cut-off member.
+ * member sends them. Those about leases and the status do not, so they still arrive from a cut-off member. TLS
+ * hides the requests, so Linux is asked for the sender then.
  */
 export class PeerNetwork {
   readonly #advertised = new Map<ServerMember, string>();
@@ -51,6 +55,22 @@ export class PeerNetwork {
     });
   }
 
+  /** Returns the URL at which the other members reach this one. */
+  urlOf(member: ServerMember): string {
+    return this.#translate(member.peerUrl);
+  }
+
+  /** Returns the URL of the member that has opened a connection, or a text that matches no member. */
+  #senderOf(incoming: Socket): string {
+    const members = [...this.#advertised.keys()].filter(({ started }) => started);
+    const pid = openerOf(
+      incoming,
+      members.map(({ process }) => process.pid),
+    );
+    const sender = members.find(({ process }) => process.pid === pid);
+    return sender === undefined ? "no member" : this.urlOf(sender);
+  }
+
   #translate(flag: string): string {
     let translated = flag;
     for (const [{ peerUrl }, url] of this.#advertised) translated = translated.replace(peerUrl, url);
@@ -77,6 +97,9 @@ export class PeerNetwork {
       from.pause();
       to.once("drain", () => from.resume());
     };
+    incoming.once("data", (bytes) => {
+      if (bytes[0] === tlsHandshake) link.from = this.#senderOf(incoming);
+    });
     incoming.on("data", (bytes) => {
       // Raft's requests name their sender in a header, and those about identities in the body.
       link.from ||= /(?:^x-peerurls: |"peerUrls":\[")([^,"\r]+)/im.exec(bytes.toString("latin1"))?.[1] ?? "";
