@@ -3,7 +3,7 @@
 //
 //   npm test [-- ARGUMENTS OF VITEST]
 //   npm run test:long [-- PATH… --gate]
-//   npm run soak [-- PATH… --minutes N --part K/N --seed N --new]
+//   npm run soak [-- PATH… --minutes N --part K/N --seed N --new --duration 2h]
 import { importProgram } from "./lib/program.mjs";
 import { fail, parseArgs, root, run } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
@@ -20,7 +20,7 @@ try {
     const { options, rest } = parseArgs(args, [], ["gate"]);
     process.exitCode = await gate.testLong(onShippedNode(), rest, options);
   } else if (command === "--soak") {
-    const { options, rest } = parseArgs(args, ["minutes", "part", "seed"], ["new"]);
+    const { options, rest } = parseArgs(args, ["duration", "minutes", "part", "seed"], ["new"]);
     process.exitCode = await gate.soak(onShippedNode(), rest, options);
   } else {
     process.exitCode = await gate.test({ root, run, node: process.execPath }, process.argv.slice(2));

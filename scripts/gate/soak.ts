@@ -7,8 +7,9 @@
 import { randomInt } from "node:crypto";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { enduranceJob } from "./endurance.ts";
 import { conclude, type Result, summary, sumOf } from "./results.ts";
-import { matching, needsWholeMachine, testFiles } from "./tiers.ts";
+import { enduranceFile, matching, needsWholeMachine, testFiles } from "./tiers.ts";
 import { type Checkout, fastRun, runVitest, type VitestRun } from "./vitest.ts";
 
 interface Job extends VitestRun {
@@ -16,6 +17,8 @@ interface Job extends VitestRun {
 }
 
 export interface SoakOptions {
+  /** Of the endurance test. */
+  readonly duration?: string;
   readonly minutes?: string;
   /** `K/N` */
   readonly part?: string;
@@ -39,7 +42,8 @@ const slicedFiles = new Map([
   ["tests/seeds/stories.test.ts", 40],
 ]);
 
-function jobsOfFile(path: string): Job[] {
+function jobsOfFile(path: string, { duration }: SoakOptions): Job[] {
+  if (path === enduranceFile) return [enduranceJob(duration)];
   const job = { name: path, files: [path], args: [path] };
   const slices = slicedFiles.get(path);
   if (slices === undefined) return [job];
@@ -49,13 +53,14 @@ function jobsOfFile(path: string): Job[] {
   });
 }
 
-function jobsOf(root: string, filters: readonly string[]): Job[] {
-  if (filters.length > 0) return matching(testFiles(root, "fast", "gate", "long"), filters).flatMap(jobsOfFile);
+function jobsOf(root: string, filters: readonly string[], options: SoakOptions): Job[] {
+  const toJobs = (path: string): Job[] => jobsOfFile(path, options);
+  if (filters.length > 0) return matching(testFiles(root, "fast", "gate", "long"), filters).flatMap(toJobs);
   const slow = testFiles(root, "gate", "long");
   return [
-    ...slow.filter((path) => slicedFiles.has(path)).flatMap(jobsOfFile),
+    ...slow.filter((path) => slicedFiles.has(path)).flatMap(toJobs),
     { name: "the fast files", ...fastRun(root) },
-    ...slow.filter((path) => !slicedFiles.has(path)).flatMap(jobsOfFile),
+    ...slow.filter((path) => !slicedFiles.has(path)).flatMap(toJobs),
   ];
 }
 
@@ -92,7 +97,7 @@ function readProgress(path: string): Progress | undefined {
 function progressOf(root: string, options: SoakOptions): Progress {
   const seed = options.seed === undefined ? undefined : seedOf(options.seed);
   const stored = options.new === true ? undefined : readProgress(join(root, progressFile));
-  if (stored === undefined || jobsOf(root, []).every((job) => hasPassed(stored, job)))
+  if (stored === undefined || jobsOf(root, [], options).every((job) => hasPassed(stored, job)))
     return { seed: seed ?? randomInt(seedLimit), results: {} };
   if (seed === undefined || seed === stored.seed) return stored;
   throw new RangeError(`the soak with seed ${stored.seed} is unfinished; add --new to give it up`);
@@ -114,7 +119,10 @@ async function runJobs(jobs: readonly Job[], minutes: number, run: (job: Job) =>
 /** @returns the exit code: 0 if all chosen jobs have passed, 1 if one has failed, and 3 if some are left. */
 export async function soak(checkout: Checkout, filters: readonly string[], options: SoakOptions): Promise<number> {
   const { root, run } = checkout;
-  const jobs = partOf(jobsOf(root, filters), options.part);
+  const chosen = jobsOf(root, filters, options);
+  if (options.duration !== undefined && !chosen.some(({ files }) => files.includes(enduranceFile)))
+    throw new RangeError(`--duration has no effect without ${enduranceFile}`);
+  const jobs = partOf(chosen, options.part);
   const minutes = minutesOf(options.minutes);
   const progress = progressOf(root, options);
   const commit = (await run("git", ["rev-parse", "HEAD"], { capture: true })).output.trim();
@@ -124,7 +132,7 @@ export async function soak(checkout: Checkout, filters: readonly string[], optio
   console.log(`soak with seed ${progress.seed}: ${open.length} of ${jobs.length} jobs to run`);
   const path = join(root, progressFile);
   const left = await runJobs(open, minutes, async (job) => {
-    const { result, output } = await runVitest(checkout, { ...job, capture: true });
+    const { result, output } = await runVitest(checkout, { capture: true, ...job });
     const line = `${job.name}: ${summary(result)}`;
     console.log(result.failures.length === 0 ? `ok   ${line}` : `FAIL ${line}\n${output}`);
     progress.results[job.name] = { ...result, commit };

@@ -10,12 +10,14 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "packages/",
     "tests/console/server.test.ts",
     "tests/e2e/other-cluster.test.ts",
+    "tests/endurance/judges.test.ts",
     "tests/gate/",
     "tests/interop/clients/server-name.test.ts",
     "tests/library/etcd3.test.ts",
     "tests/mutants/",
     "tests/releases/exports.test.ts",
     "tests/robustness/",
+    "tests/support/node-warnings.test.ts",
   ],
   gate: [
     "packages/backend/src/copy.test.ts",
@@ -116,8 +118,11 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
   ],
 };
 
-/** These files start Kubernetes or systemd, so no other file may run next to them. */
-export const needsWholeMachine = (file: string): boolean => file.startsWith("tests/containers/");
+export const enduranceFile = "tests/endurance/endurance.test.ts";
+
+/** These files start Kubernetes or systemd, or allow no call to time out. So no other file may run next to them. */
+export const needsWholeMachine = (file: string): boolean =>
+  file.startsWith("tests/containers/") || file === enduranceFile;
 
 function tierOf(file: string): string | undefined {
   const rows = Object.entries(tiers).flatMap(([tier, paths]) => paths.map((path) => ({ tier, path })));

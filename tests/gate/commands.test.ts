@@ -3,6 +3,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import * as gate from "../../scripts/gate/index.ts";
+import { enduranceFile } from "../../scripts/gate/tiers.ts";
 import { run as runReally } from "../../scripts/lib/run.mjs";
 import { repositoryRoot, Scope } from "../support/index.ts";
 
@@ -85,14 +86,31 @@ test("the parts of a soak run each file and each slice of the stories once", asy
   expect([names.length, new Set(names).size]).toEqual([43, 43]);
 });
 
+test("the endurance test gets its duration, and enough time for it", async () => {
+  const checkout = checkoutWith({}, [a, enduranceFile]);
+  const run = vi.spyOn(checkout, "run");
+  for (const [duration, minutes] of [
+    [undefined, 120],
+    ["1h30m", 90],
+    ["0.5h", 30],
+    ["24d", 34_560],
+  ]) {
+    expect(await gate.soak(checkout, ["endurance"], { duration })).toBe(0);
+    const { env, timeoutMs } = run.mock.lastCall[2];
+    expect([env.TEST_MINUTES, timeoutMs > minutes * 60_000, timeoutMs < 2 ** 31]).toEqual([`${minutes}`, true, true]);
+  }
+});
+
 test.each([
   [["tests/c"], {}, 'has "tests/c" in its path'],
   [[], { part: "3/2" }, "--part needs"],
   [[], { part: "2" }, "--part needs"],
   [[], { minutes: "1h" }, "--minutes needs"],
+  [[a], { duration: "2h" }, "--duration has no effect"],
+  ...["2", "", "0m", "2 hours", "1..5h", "25d"].map((duration) => [[], { duration }, "--duration needs"]),
   [[], { seed: "-1" }, "--seed needs"],
 ])("a soak refuses %j with %j", async (filters, options, text) => {
-  await expect(gate.soak(checkoutWith(), filters, options)).rejects.toThrow(text);
+  await expect(gate.soak(checkoutWith({}, [a, enduranceFile]), filters, options)).rejects.toThrow(text);
 });
 
 test("in CI, each way in which vitest skips a test is a failure", async () => {

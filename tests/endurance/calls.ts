@@ -1,0 +1,63 @@
+/** Counts and times the calls of the clients. A call may fail only if it overlaps a planned fault. */
+import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
+
+export type CallKind = "write" | "lock" | "lease" | "list" | "connection" | "scrape" | "event";
+
+export class Calls {
+  readonly succeeded: Partial<Record<CallKind, number>> = {};
+  /** For each kind of fault, how often and for how long it lasted, and the calls that failed meanwhile. */
+  readonly faults: Record<string, { count: number; seconds: number; failedCalls: number }> = {};
+  readonly #fail: (problem: string) => void;
+  readonly #nowMs: () => number;
+  readonly #latenciesMicros: Map<CallKind, RecordableHistogram> = new Map();
+  #lastFault = { endMs: Number.NEGATIVE_INFINITY, totals: { failedCalls: 0 } };
+
+  constructor(fail: (problem: string) => void, nowMs: () => number = () => performance.now()) {
+    this.#fail = fail;
+    this.#nowMs = nowMs;
+  }
+
+  /** The fault lasts until `act` ends. */
+  async duringFault(name: string, act: () => Promise<void>): Promise<void> {
+    const startMs = this.#nowMs();
+    const totals = (this.faults[name] ??= { count: 0, seconds: 0, failedCalls: 0 });
+    this.#lastFault = { endMs: Number.POSITIVE_INFINITY, totals };
+    await act();
+    this.#lastFault.endMs = this.#nowMs();
+    totals.count += 1;
+    totals.seconds += Math.ceil((this.#nowMs() - startMs) / 1000);
+  }
+
+  count(kind: CallKind, count = 1): void {
+    this.succeeded[kind] = (this.succeeded[kind] ?? 0) + count;
+  }
+
+  onFailure(kind: CallKind, error: unknown, startMs: number = this.#nowMs()): void {
+    if (startMs <= this.#lastFault.endMs) this.#lastFault.totals.failedCalls += 1;
+    else this.#fail(`a call failed outside a fault (${kind}): ${String(error)}`);
+  }
+
+  /** Never throws. */
+  async make(kind: CallKind, call: () => Promise<unknown>): Promise<void> {
+    const startMs = this.#nowMs();
+    try {
+      await call();
+    } catch (error) {
+      return this.onFailure(kind, error, startMs);
+    }
+    this.count(kind);
+    if (startMs <= this.#lastFault.endMs) return;
+    const histogram = this.#latenciesMicros.get(kind) ?? createHistogram();
+    this.#latenciesMicros.set(kind, histogram);
+    histogram.record(Math.max(1, Math.round((this.#nowMs() - startMs) * 1000)));
+  }
+
+  /** Returns the latencies outside of faults since the last time, in milliseconds. */
+  takeLatencies(): Record<string, number> {
+    const entries = [...this.#latenciesMicros].flatMap(([kind, histogram]) =>
+      (kind === "write" ? [50, 99] : [50]).map((share) => [`${kind} p${share}`, histogram.percentile(share) / 1000]),
+    );
+    this.#latenciesMicros.clear();
+    return Object.fromEntries(entries);
+  }
+}

@@ -1,0 +1,43 @@
+/** Decides whether the second half of a run is level. It compares the last quarter with the third one. */
+
+/** The values of one moment by their names, and its `minute`. A value may be missing, as during a fault. */
+export type Sample = Readonly<Record<string, number>> & { readonly minute: number };
+
+export interface Trend {
+  readonly name: string;
+  readonly before: number;
+  readonly after: number;
+  readonly isLevel: boolean;
+}
+
+/** In the first hour, the workload still replaces the history of the ageing, and the backup fills its period. */
+export const levelMinutesMin = 120;
+
+const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1] as number;
+const peak = (values: readonly number[]): number => Math.max(...values);
+
+/** A value may rise by `share` of itself, or by `amount` if that is more. The members m2 and m3 never get old. */
+const bounds = [
+  { names: ["m1 memory", "agent memory"], of: median, share: 0.05, amount: 0 },
+  { names: ["m1 heap", "agent heap"], of: median, share: 0, amount: 1 },
+  { names: ["m1 buffers", "agent buffers"], of: median, share: 0.05, amount: 4 },
+  { names: ["m1 descriptors", "agent descriptors"], of: median, share: 0, amount: 3 },
+  { names: ["m1 disk", "m2 disk", "m3 disk"], of: median, share: 0.05, amount: 0 },
+  // It falls only at a pruning, which happens about once in each quarter of the shortest run.
+  { names: ["backup size"], of: peak, share: 0.2, amount: 0 },
+  { names: ["write p50", "write p99", "lock p50", "list p50", "connection p50"], of: median, share: 0.5, amount: 0 },
+] as const;
+
+/** A value without samples is not level. */
+export function trendsOf(samples: readonly Sample[], minutes: number): Trend[] {
+  return bounds.flatMap(({ names, of, share, amount }) =>
+    names.map((name) => {
+      const [before, after] = [3, 4].map((quarter) => {
+        const inQuarter = samples.filter(({ minute }) => Math.ceil((4 * minute) / minutes) === quarter);
+        const values = inQuarter.flatMap((sample) => sample[name] ?? []);
+        return values.length === 0 ? Number.NaN : of(values);
+      }) as [number, number];
+      return { name, before, after, isLevel: after - before <= Math.max(share * before, amount) };
+    }),
+  );
+}

@@ -1,0 +1,173 @@
+/** The clients. Each keeps a fixed pace, so that a faster machine does the same work. */
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { get } from "node:https";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { SeededRandom } from "@quorate/base";
+import { secured } from "../e2e/support/key-cluster.ts";
+import { agedKey, agedLock } from "../support/aging.ts";
+import { pause, type ServerMember, testSeed } from "../support/index.ts";
+import type { CallKind, Calls } from "./calls.ts";
+import { type Deployment, type Etcd, login } from "./deployment.ts";
+import { dataPrefix, type Ledger, type StoredKey } from "./ledger.ts";
+
+const keyCount = 1000;
+const ttlSeconds = 5;
+const writersPerMember = 4;
+
+/** For each member. At this pace, the writes replace the whole history of a full database in under an hour. */
+const callsPerSecond = { write: 50, lock: 3, lease: 3, connection: 1, list: 0.1, scrape: 0.2 } as const;
+
+/** A size is drawn from one of these rows, up to its bytes. The mean is 4.5 kB. */
+const sizes: readonly number[] = [
+  { perMille: 450, bytes: 200 },
+  { perMille: 350, bytes: 3000 },
+  { perMille: 165, bytes: 20_000 },
+  { perMille: 34, bytes: 100_000 },
+  { perMille: 1, bytes: 1_000_000 },
+].flatMap(({ perMille, bytes }) => Array.from({ length: perMille }, () => bytes));
+
+export async function listKeys(etcd: Etcd, prefix = ""): Promise<{ revision: number; keys: StoredKey[] }> {
+  const listing = etcd.keyspace("").list({ prefix });
+  const keys = await listing.toArray();
+  return { keys, revision: listing.revision };
+}
+
+export class Workload {
+  readonly #deployment: Deployment;
+  readonly #ledger: Ledger;
+  readonly #calls: Calls;
+  readonly #random: SeededRandom = new SeededRandom(testSeed);
+  readonly #clients: Etcd[] = [];
+  readonly #callers: Promise<void>[] = [];
+  readonly #watchers: Promise<void>[];
+  readonly #endOfWatches: AbortController = new AbortController();
+  #isCalling = true;
+  #serial = 0;
+
+  constructor(deployment: Deployment, ledger: Ledger, calls: Calls) {
+    this.#deployment = deployment;
+    this.#ledger = ledger;
+    this.#calls = calls;
+    this.#watchers = deployment.members.map((member) => this.#watch(member));
+    for (const member of deployment.members) {
+      // The first client stays with its member, so that each member keeps getting writes. The second one fails over.
+      const fixed = deployment.connect("app", [member]);
+      const roaming = deployment.connect("app", [...new Set([member, ...deployment.members])]);
+      this.#clients.push(fixed, roaming);
+      for (let writer = 0; writer < writersPerMember; writer++)
+        this.#repeat("write", () => this.#write(writer === 0 ? fixed : roaming), 1 / writersPerMember);
+      this.#repeat("lock", () => this.#lock(roaming));
+      this.#repeat("lease", () => this.#putWithLease(roaming));
+      this.#repeat("list", () => ledger.list(() => listKeys(fixed, dataPrefix)));
+      this.#repeat("connection", () => this.#visit(member));
+      this.#repeat("scrape", () => this.#scrape(member));
+    }
+  }
+
+  #repeat(kind: Exclude<CallKind, "event">, call: () => Promise<unknown>, share = 1): void {
+    const periodMs = Math.round(1000 / (callsPerSecond[kind] * share));
+    const loop = async (): Promise<void> => {
+      while (this.#isCalling)
+        await Promise.all([this.#calls.make(kind, call), pause(periodMs / 2 + this.#random.below(periodMs))]);
+    };
+    this.#callers.push(loop());
+  }
+
+  /** A quarter of it is random, so that it compresses about as well as JSON. */
+  #newValue(bytes = 0): string {
+    return `${++this.#serial} ${randomBytes(bytes >> 3).toString("hex")}`.padEnd(bytes, " all is well;");
+  }
+
+  #write(etcd: Etcd): Promise<void> {
+    const key = `${dataPrefix}keys/${this.#random.below(keyCount)}`;
+    if (this.#random.below(20) === 0) {
+      return this.#ledger.write({ key }, async () => {
+        const { header, deleted } = await etcd.client.deleteRange({ key: Buffer.from(key) });
+        return deleted > 0 ? header?.revision : undefined;
+      });
+    }
+    const value = this.#newValue(this.#random.below(sizes[this.#random.below(sizes.length)] as number));
+    return this.#ledger.write({ key, value }, async () => (await etcd.keyspace("").put(key, value)).revision);
+  }
+
+  #putWithLease(etcd: Etcd): Promise<void> {
+    const value = this.#newValue();
+    const key = `${dataPrefix}leased/${this.#serial}`;
+    this.#ledger.willExpire(key, performance.now() + ttlSeconds * 1000);
+    const put = async (): Promise<number> => (await etcd.keyspace("").put(key, value, { ttlSeconds })).revision;
+    return this.#ledger.write({ key, value }, put);
+  }
+
+  /** Writes under the lock, on the condition that the cluster knows this holder too. */
+  #lock(etcd: Etcd): Promise<void> {
+    const change = { key: `${dataPrefix}guarded`, value: this.#newValue() };
+    const then = [etcd.keyspace("").op.put(change.key, change.value)];
+    return etcd.withLock(
+      agedLock,
+      (lock) =>
+        this.#ledger.hold(lock, () =>
+          this.#ledger.write(change, async () => {
+            const { succeeded, revision } = await etcd.txn({ if: [lock.held], then });
+            if (!succeeded) throw new Error(`the holder ${lock.token} has lost the lock`);
+            return revision;
+          }),
+        ),
+      { timeoutMs: 120_000 },
+    );
+  }
+
+  /** Connects, reads, and leaves while a watch is open. Some visitors log in with a password. */
+  async #visit(member: ServerMember): Promise<void> {
+    const etcd = this.#deployment.connect("app", [member], this.#random.below(20) === 0 ? login : undefined);
+    try {
+      const key = agedKey(this.#serial);
+      if ((await etcd.keyspace("").get(key)) === undefined) throw new Error(`${key} is missing`);
+      const options = { announcesStarts: true, signal: AbortSignal.timeout(5000) };
+      await etcd.client.watch({ key: Buffer.from(key) }, options).next();
+    } finally {
+      await etcd.close();
+    }
+  }
+
+  async #scrape({ clientUrl }: ServerMember): Promise<void> {
+    const pem = (name: string): Buffer => readFileSync(join(this.#deployment.folder, "app", `${name}.pem`));
+    const options = { ca: pem("ca"), cert: pem("cert"), key: pem("key"), signal: AbortSignal.timeout(5000) };
+    const request = get(`${secured(clientUrl)}/metrics`, options).on("error", () => undefined); // Both waits report it.
+    const [response] = (await once(request, "response")) as [IncomingMessage];
+    if (!(await text(response)).includes("\netcd_server_has_leader 1\n")) throw new Error("the metrics show no leader");
+  }
+
+  async #watch(member: ServerMember): Promise<void> {
+    const etcd = this.#deployment.connect("app", [member]);
+    const { signal } = this.#endOfWatches;
+    while (!signal.aborted) {
+      try {
+        const from = this.#ledger.nextRevisionOf(member.name);
+        for await (const { revision, changes } of etcd.keyspace("").watch({ from, signal })) {
+          this.#ledger.onEvents(member.name, revision, changes, performance.now());
+          this.#calls.count("event", changes.length);
+        }
+      } catch (error) {
+        if (!signal.aborted) this.#calls.onFailure("event", error);
+      }
+      await pause(100);
+    }
+    await etcd.close();
+  }
+
+  /** The watchers go on, so that they see the last leases expire. */
+  async stopCalls(): Promise<void> {
+    this.#isCalling = false;
+    await Promise.all(this.#callers);
+    await Promise.all(this.#clients.map((etcd) => etcd.close()));
+  }
+
+  async stop(): Promise<void> {
+    this.#endOfWatches.abort();
+    await Promise.all([this.stopCalls(), ...this.#watchers]);
+  }
+}
