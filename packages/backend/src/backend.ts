@@ -200,6 +200,12 @@ export class Backend {
     return this.size() - this.#store.unusedPages() * this.#store.pageSize;
   }
 
+  /** Size of the pages that the newest tree needs. */
+  sizeOfTree(): number {
+    const { freelist, pageSize } = this.#store;
+    return this.size() - (freelist.freePages + freelist.pendingPages) * pageSize;
+  }
+
   /** Number of open read transactions and snapshots. */
   openReads(): number {
     let open = this.#store.pinned;

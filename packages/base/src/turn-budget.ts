@@ -29,6 +29,8 @@ export const budgets = {
   reads: { ms: 5 },
   watchers: { ms: 2 },
   compaction: { ms: 2 },
+  /** The search for the revision of an automatic compaction. */
+  compactionSearch: { ms: 2, leastMs: 2 },
   defragmentation: { ms: 2 },
   restore: { ms: 4 },
   peerStream: { ms: 2 },

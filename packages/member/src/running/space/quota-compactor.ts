@@ -1,5 +1,5 @@
 import { encodeCompactionRequest, KvError } from "@quorate/api";
-import { RepeatFilter } from "@quorate/base";
+import { budgets, RepeatFilter, TurnBudget } from "@quorate/base";
 import { decodeKeyValue, mainOf, revisionBound } from "@quorate/mvcc";
 import { anonymous, RequestKind } from "@quorate/state";
 import { rowsOf } from "../../data-dir/database.ts";
@@ -12,6 +12,8 @@ import { marginBytes } from "./verdict.ts";
 /** The newest revisions stay for watchers for at least this time. */
 const recentMs = 300_000;
 const slice = { rows: 500, bytes: 1024 * 1024 } as const;
+/** However long that takes, the search reads so many bytes for each one that is written meanwhile. */
+const readPerWritten = 4;
 /** Shares of the margin. */
 const share = { spared: 0.25, freedMin: 0.1, freedGoal: 0.5, growth: 0.1 } as const;
 
@@ -86,7 +88,11 @@ export class QuotaCompactor {
     return false;
   }
 
-  /** Yields a mark for each slice of the revisions. A large revision gets several, of which the last one is complete. */
+  /**
+   * Yields a mark for each slice of the revisions. A large revision gets several, of which the last one is complete.
+   *
+   * The oldest rows often come from the disk. A slice of them could fill the turn, and leave no time to apply writes.
+   */
   *#marks(last: number, bytesMax: number): Generator<Mark, void> {
     const { backend, machine } = this.#context.storage;
     // The last compaction has left the tombstones of its own revision.
@@ -94,7 +100,10 @@ export class QuotaCompactor {
     let revision = 0;
     let writtenBytes = 0;
     let freedBytes = 0;
+    const usedBefore = this.#resource.usedBytes();
     for (;;) {
+      const budget = new TurnBudget(this.#context.clock, budgets.compactionSearch);
+      const dueBytes = readPerWritten * (this.#resource.usedBytes() - usedBefore);
       let leftBytes = bytesMax;
       const visit = (key: Uint8Array, row: Uint8Array): boolean => {
         revision = mainOf(key);
@@ -103,7 +112,7 @@ export class QuotaCompactor {
         writtenBytes += cost.writtenBytes;
         freedBytes += cost.freedBytes;
         leftBytes -= row.length + cost.freedBytes;
-        return leftBytes > 0;
+        return leftBytes > 0 && (writtenBytes < dueBytes || !budget.isOver);
       };
       if (rowsOf(backend).range(from, revisionBound(last + 1), visit, slice.rows) === 0) return;
       yield { revision, writtenBytes, freedBytes };

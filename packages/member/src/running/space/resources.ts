@@ -21,7 +21,8 @@ export const resourcesOf = ({ options, storage }: MemberContext): SpaceResource[
   {
     shortage: "the database is near its quota",
     bytesMax: options.quotaBytes,
-    usedBytes: () => storage.backend.sizeInUse(),
+    // No compaction frees the pages that an open snapshot holds.
+    usedBytes: () => storage.backend.sizeOfTree(),
     costOf: (key, revision, rowBytes) => ({
       writtenBytes: rowBytes,
       freedBytes: storage.machine.store.previousRow(key, revision)?.length ?? 0,

@@ -157,6 +157,39 @@ test("near its quota, a cluster from quorate init compacts its oldest revisions 
   expect(store.compactRevision).toBeGreaterThan(80);
 });
 
+test("an open snapshot does not make a cluster near its quota compact more of its history", async () => {
+  const compactedAfterWrites = async (hasSnapshot) => {
+    const { write, store, leader } = await compactingCluster({ quotaBytes: 4 * mebibyte });
+    const snapshot = hasSnapshot ? leader.storage.backend.snapshot() : undefined;
+    await write(130, () => "k");
+    snapshot?.close();
+    return store.compactRevision;
+  };
+  const usual = await compactedAfterWrites(false);
+  expect(usual).toBeGreaterThan(1);
+  expect(await compactedAfterWrites(true)).toBe(usual);
+});
+
+test.each([
+  ["reads one slow row in a turn", 0, 1],
+  ["reads whole slices if the writes would outrun it", 100_000, 3],
+])("the search for the revision to compact %s", async (_what, growthPerRow, rowsPerTurn) => {
+  const { cluster, write, store, leader } = await compactingCluster({ quotaBytes: 4 * mebibyte });
+  const { backend } = leader.storage;
+  const [nowMs, size] = [cluster.clock.nowMs.bind(cluster.clock), backend.sizeOfTree.bind(backend)];
+  const reads = vi.spyOn(store, "previousRow").mock.calls;
+  vi.spyOn(cluster.clock, "nowMs").mockImplementation(() => nowMs() + 3 * reads.length);
+  // Each slice begins with a look at the size.
+  const readsBeforeSlices = [];
+  vi.spyOn(backend, "sizeOfTree").mockImplementation(() => {
+    readsBeforeSlices.push(reads.length);
+    return size() + growthPerRow * reads.length;
+  });
+  await write(110, () => "k");
+  expect(store.compactRevision).toBeGreaterThan(1);
+  expect(Math.max(...readsBeforeSlices.slice(1).map((count, at) => count - readsBeforeSlices[at]))).toBe(rowsPerTurn);
+});
+
 test.each([
   ["on", 0, [bootstrapRow]],
   ["off", 1, []],
