@@ -1,13 +1,25 @@
 /** Three members and a backup agent from the installed package, with a cluster key, users and the shipped settings. */
-import { rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type * as Library from "@quorate/client";
 import { secured } from "../e2e/support/key-cluster.ts";
 import { installPacked, pack, run } from "../packages/install.ts";
-import { PeerNetwork, type Program, type Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
+import {
+  PeerNetwork,
+  type Program,
+  repositoryRoot,
+  type Scope,
+  ServerCluster,
+  type ServerMember,
+  waitFor,
+} from "../support/index.ts";
 import { heapProbe } from "./heap-probe.ts";
 import { memoryLimiter } from "./memory-limit.ts";
+
+export const recordFolder: string = join(repositoryRoot, ".endurance");
+/** The temporary folder of the system may be in memory, where the data would count against the limit. */
+const dataFolder = join(recordFolder, "data");
 
 export const memoryLimitMiB = 512;
 export const login = { name: "visitor", password: "of-the-visitor" };
@@ -33,7 +45,7 @@ const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 export class Deployment {
   /** Has the installation, the key, and a folder with credentials for the users `root` and `app`. */
   readonly folder: string;
-  readonly target: string;
+  readonly target: string = join(dataFolder, "backup");
   readonly members: readonly ServerMember[];
   /** The member that never restarts. */
   readonly veteran: ServerMember;
@@ -47,7 +59,6 @@ export class Deployment {
   private constructor(scope: Scope, folder: string, members: readonly ServerMember[], network: PeerNetwork) {
     this.#scope = scope;
     this.folder = folder;
-    this.target = join(folder, "backup");
     this.members = members;
     this.veteran = members[0] as ServerMember;
     this.network = network;
@@ -60,8 +71,13 @@ export class Deployment {
   }
 
   static async start(scope: Scope): Promise<Deployment> {
+    rmSync(recordFolder, { recursive: true, force: true });
+    mkdirSync(dataFolder, { recursive: true });
+    scope.defer(() => {
+      if (process.env["KEEP"] === undefined) rmSync(dataFolder, { recursive: true });
+    });
     const folder = await installPacked(scope, await pack(scope));
-    const servers = await ServerCluster.create(scope, { program: "quorate" });
+    const servers = await ServerCluster.create(scope, { program: "quorate", dir: dataFolder });
     const deployment = new Deployment(scope, folder, servers.members, await PeerNetwork.between(scope, servers));
     await deployment.shell("quorateutl cluster-key new cluster.pem");
     for (const user of ["root", "app"])
@@ -95,6 +111,8 @@ export class Deployment {
     return {
       ETCDCTL_ENDPOINTS: this.members.map(({ clientUrl }) => secured(clientUrl)).join(),
       ETCDCTL_CREDENTIALS: join(this.folder, "root"),
+      BACKUP_TARGET: this.target,
+      TMPDIR: dataFolder,
     };
   }
 
@@ -136,9 +154,10 @@ export class Deployment {
     await waitFor("three healthy voters", check, patient);
   }
 
-  /** With the default `--keep` of two weeks, the agent would never prune. */
+  /** With its default periods, the agent would prune nothing in the first two weeks. */
   async startAgent(): Promise<Program> {
-    const args = [...heapProbe, this.#bin("quoratectl"), "backup", "run", this.target, "--keep=15m"];
+    const periods = ["--keep=5m", "--snapshot-interval=15m"];
+    const args = [...heapProbe, this.#bin("quoratectl"), "backup", "run", this.target, ...periods];
     const agent = this.#scope.spawn({ name: "agent", command: process.execPath, args, env: this.#operator });
     await agent.waitForOutput(/following the cluster/, patient.timeoutMs);
     return agent;

@@ -3,10 +3,10 @@ import { afterAll, expect, test } from "vitest";
 import { ageStore } from "../support/aging.ts";
 import { scaled, Scope, waitFor } from "../support/index.ts";
 import { isLinux } from "../support/system.ts";
-import { Deployment, memoryLimitMiB } from "./deployment.ts";
+import { Deployment, memoryLimitMiB, recordFolder } from "./deployment.ts";
 import { Ledger } from "./ledger.ts";
 import { levelMinutesMin, trendsOf } from "./level.ts";
-import { recordFolder, Run, say } from "./run.ts";
+import { Run, say } from "./run.ts";
 import { listKeys, Workload } from "./workload.ts";
 
 const minutes = Number(process.env["TEST_MINUTES"] || scaled(1, levelMinutesMin));
@@ -36,7 +36,7 @@ async function expectFinalState(deployment, workload, ledger) {
   await workload.stop();
   await expectModel(deployment, ledger);
   expect((await deployment.status()).alarms).toEqual([]);
-  await deployment.shell("quoratectl backup verify backup");
+  await deployment.shell('quoratectl backup verify "$BACKUP_TARGET"');
 }
 
 // Each wait has its own limit.
@@ -80,6 +80,6 @@ test.runIf(isLinux)(`an aged cluster endures ${minutes} minutes of load and faul
 
   if (minutes < levelMinutesMin) return say(`growth is not judged in a run of less than ${levelMinutesMin} minutes`);
   const trends = trendsOf(run.samples, minutes);
-  for (const { name, before, after } of trends) say(`${name}: ${before} in the third quarter, ${after} in the last`);
+  for (const { name, before, after } of trends) say(`${name}: ${after} in the last quarter, ${before} before`);
   expect(trends.filter(({ isLevel }) => !isLevel)).toEqual([]);
 });

@@ -16,25 +16,34 @@ export const levelMinutesMin = 120;
 const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1] as number;
 const peak = (values: readonly number[]): number => Math.max(...values);
 
-/** A value may rise by `share` of itself, or by `amount` if that is more. The members m2 and m3 never get old. */
-const bounds = [
+/** A value may rise by `share` of itself, or by `amount` if that is more. */
+interface Bound {
+  readonly names: readonly string[];
+  readonly of: (values: readonly number[]) => number;
+  readonly share: number;
+  readonly amount: number;
+  readonly earlier?: readonly number[];
+}
+
+/** The processes of m2 and m3 never get old. */
+const bounds: readonly Bound[] = [
   { names: ["m1 memory", "agent memory"], of: median, share: 0.05, amount: 0 },
   { names: ["m1 heap", "agent heap"], of: median, share: 0, amount: 1 },
   { names: ["m1 buffers", "agent buffers"], of: median, share: 0.05, amount: 4 },
   { names: ["m1 descriptors", "agent descriptors"], of: median, share: 0, amount: 3 },
   { names: ["m1 disk", "m2 disk", "m3 disk"], of: median, share: 0.05, amount: 0 },
-  // It falls only at a pruning, which happens about once in each quarter of the shortest run.
-  { names: ["backup size"], of: peak, share: 0.2, amount: 0 },
+  // It falls only at a pruning, and faults shift these. So its peak is compared with that of all earlier quarters.
+  { names: ["backup size"], of: peak, share: 0.2, amount: 0, earlier: [1, 2, 3] },
   { names: ["write p50", "write p99", "lock p50", "list p50", "connection p50"], of: median, share: 0.5, amount: 0 },
-] as const;
+];
 
 /** A value without samples is not level. */
 export function trendsOf(samples: readonly Sample[], minutes: number): Trend[] {
-  return bounds.flatMap(({ names, of, share, amount }) =>
+  return bounds.flatMap(({ names, of, share, amount, earlier = [3] }) =>
     names.map((name) => {
-      const [before, after] = [3, 4].map((quarter) => {
-        const inQuarter = samples.filter(({ minute }) => Math.ceil((4 * minute) / minutes) === quarter);
-        const values = inQuarter.flatMap((sample) => sample[name] ?? []);
+      const [before, after] = [earlier, [4]].map((quarters) => {
+        const chosen = samples.filter(({ minute }) => quarters.includes(Math.ceil((4 * minute) / minutes)));
+        const values = chosen.flatMap((sample) => sample[name] ?? []);
         return values.length === 0 ? Number.NaN : of(values);
       }) as [number, number];
       return { name, before, after, isLevel: after - before <= Math.max(share * before, amount) };

@@ -1,17 +1,15 @@
 /** One run of the endurance test: its clients, its schedule of faults and samples, and its record. */
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Program, repositoryRoot, testSeed, waitFor } from "../support/index.ts";
+import { type Program, testSeed, waitFor } from "../support/index.ts";
 import { Calls } from "./calls.ts";
-import { type Deployment, patient } from "./deployment.ts";
+import { type Deployment, patient, recordFolder } from "./deployment.ts";
 import { faultsOfRound } from "./faults.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Sample } from "./level.ts";
 import { Monitor } from "./monitor.ts";
 import { endurancePlot, type Report, reportText } from "./report.ts";
-
-export const recordFolder: string = join(repositoryRoot, ".endurance");
 
 const roundMinutes = 15;
 const failedCallsMax = 500;
@@ -44,8 +42,6 @@ export class Run {
     });
     this.monitor = new Monitor(deployment);
     this.#failed = new Promise((resolve) => this.#failure.signal.addEventListener("abort", resolve));
-    rmSync(recordFolder, { recursive: true, force: true });
-    mkdirSync(recordFolder);
   }
 
   /** The first problem ends the run, so that the logs still show its cause. */

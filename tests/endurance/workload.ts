@@ -19,14 +19,14 @@ const ttlSeconds = 5;
 const writersPerMember = 4;
 
 /** For each member. At this pace, the writes replace the whole history of a full database in under an hour. */
-const callsPerSecond = { write: 50, lock: 3, lease: 3, connection: 1, list: 0.1, scrape: 0.2 } as const;
+const callsPerSecond = { write: 36, lock: 2, lease: 2, connection: 1, list: 0.05, scrape: 0.2 } as const;
 
-/** A size is drawn from one of these rows, up to its bytes. The mean is 4.5 kB. */
+/** A size is drawn from one of these rows, up to its bytes. The mean is 5.3 kB. */
 const sizes: readonly number[] = [
-  { perMille: 450, bytes: 200 },
+  { perMille: 400, bytes: 200 },
   { perMille: 350, bytes: 3000 },
-  { perMille: 165, bytes: 20_000 },
-  { perMille: 34, bytes: 100_000 },
+  { perMille: 204, bytes: 20_000 },
+  { perMille: 45, bytes: 100_000 },
   { perMille: 1, bytes: 1_000_000 },
 ].flatMap(({ perMille, bytes }) => Array.from({ length: perMille }, () => bytes));
 
