@@ -12,3 +12,15 @@ test("a merged segment has the TTLs of the leases of all its segments, and a kno
     { 1: 10, 2: 20, 3: 30 },
   ]);
 });
+
+test.each([
+  ["minute", 60_000, 1],
+  ["hour", 3_600_000, 0],
+])("with a write each %s, segments are merged only if none is older than a day", async (_, pauseMs, merges) => {
+  const writeEvents = vi.fn();
+  const merger = new Merger({ writeEvents }, "timeline", expect.unreachable);
+  for (let at = 0; at <= mergedSegmentsMax; at++)
+    merger.add({ snapshotMs: 0, leases: new Map(), revisions: [{ atMs: at * pauseMs, changes: [] }] }, `segment-${at}`);
+  await merger.whenIdle();
+  expect(writeEvents).toHaveBeenCalledTimes(merges);
+});

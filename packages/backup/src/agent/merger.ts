@@ -1,5 +1,6 @@
 import type { Events, Recorded } from "../format/events.ts";
 import type { BackupTarget } from "../target.ts";
+import { dayMs } from "../times.ts";
 
 /** The size of a segment. Only a single revision can be larger. */
 export const segmentBytesMax: number = 8 * 1024 * 1024;
@@ -31,18 +32,25 @@ export class Merger {
   /** Takes the segment that was written next. A merge runs in the background, and is left out while another one runs. */
   add(events: Events, path: string): void {
     const bytes = events.revisions.reduce((sum, one) => sum + revisionMemory(one), 0);
-    const isSetBack = (events.revisions[0]?.atMs ?? 0) < (this.#small.at(-1)?.revisions.at(-1)?.atMs ?? 0);
+    const atMs = events.revisions[0]?.atMs ?? 0;
+    // With rare writes, a merge would bring back revisions that were pruned. These few segments stay as they are.
+    if (atMs - (this.#small[0]?.revisions[0]?.atMs ?? atMs) > dayMs) this.#forgetSmall();
+    const isSetBack = atMs < (this.#small.at(-1)?.revisions.at(-1)?.atMs ?? 0);
     if (isSetBack || this.#small.length >= mergedSegmentsMax || this.#bytes + bytes > segmentBytesMax) {
       this.#running ??= this.#merge(this.#small)
         .catch(this.#onError)
         .finally(() => {
           this.#running = undefined;
         });
-      this.#small = [];
-      this.#bytes = 0;
+      this.#forgetSmall();
     }
     this.#small.push({ ...events, path });
     this.#bytes += bytes;
+  }
+
+  #forgetSmall(): void {
+    this.#small = [];
+    this.#bytes = 0;
   }
 
   async #merge(small: readonly (Events & { readonly path: string })[]): Promise<void> {
