@@ -1,5 +1,8 @@
 /** Durations as Go writes them, such as `1h30m`. */
 
+/** The longest delay of Node's timers, 24.8 days. A longer timer fires at once. */
+export const timerMsMax: number = 2 ** 31 - 1;
+
 const unitNs: ReadonlyMap<string, number> = new Map([
   ["ns", 1],
   ["us", 1e3],

@@ -1,5 +1,13 @@
 /** Parses flags in GNU style. Errors have the texts of pflag, the library of etcd's tools. */
-import { cleanSetting, durationMs, errorText, settingItems, strayCharacters, typedVariableName } from "@quorate/base";
+import {
+  cleanSetting,
+  durationMs,
+  errorText,
+  settingItems,
+  strayCharacters,
+  typedVariableName,
+  timerMsMax,
+} from "@quorate/base";
 import { CommandError, Exit } from "./io.ts";
 import { toCounter } from "./numbers.ts";
 import { flagSuggestion } from "./suggestion.ts";
@@ -38,9 +46,6 @@ const words: ReadonlyMap<string, boolean> = new Map([
   ...["1", "t", "T", "true", "TRUE", "True"].map((word) => [word, true] as const),
   ...["0", "f", "F", "false", "FALSE", "False"].map((word) => [word, false] as const),
 ]);
-
-/** The longest time of a timer in Node: 24 days. A longer one would fire at once. */
-const timerMsMax = 2 ** 31 - 1;
 
 /** Parses an integer like Go: `0x1f`, `0b11`, `0o17` and `017` are not decimal. */
 function integer(text: string): number {

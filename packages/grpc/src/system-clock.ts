@@ -1,15 +1,12 @@
-/** The default clock. Its timers do not keep the process alive. */
-import type { Clock, Timer } from "@quorate/base";
+/** The default clock. Its timers do not keep the process alive, and fire after `timerMsMax` at the latest. */
+import { type Clock, type Timer, timerMsMax } from "@quorate/base";
 import { realTimers } from "./real-timers.ts";
-
-/** The longest delay of `setTimeout`, about 25 days. Longer timers of this clock fire then. */
-const delayMsMax = 2 ** 31 - 1;
 
 class SystemTimer implements Timer {
   readonly #handle: NodeJS.Timeout;
 
   constructor(delayMs: number, fire: () => void) {
-    this.#handle = realTimers.setTimeout(fire, Math.min(delayMs, delayMsMax));
+    this.#handle = realTimers.setTimeout(fire, Math.min(delayMs, timerMsMax));
     this.#handle.unref();
   }
 

@@ -1,8 +1,5 @@
 import { performance } from "node:perf_hooks";
-import type { Clock, Timer } from "@quorate/base";
-
-/** The longest delay of `setTimeout`, about 25 days. It does not wait at all if the delay is longer. */
-const delayMsMax = 2 ** 31 - 1;
+import { type Clock, type Timer, timerMsMax } from "@quorate/base";
 
 /** The running timers. */
 class Timers {
@@ -50,10 +47,10 @@ class NodeTimer implements Timer {
 
   #wait(delayMs: number): NodeJS.Timeout {
     // Node rounds delays down to whole milliseconds, but the port promises the full delay.
-    if (delayMs <= delayMsMax) return setTimeout(() => this.fireNow(), Math.ceil(delayMs));
+    if (delayMs <= timerMsMax) return setTimeout(() => this.fireNow(), Math.ceil(delayMs));
     return setTimeout(() => {
-      this.#handle = this.#wait(delayMs - delayMsMax);
-    }, delayMsMax);
+      this.#handle = this.#wait(delayMs - timerMsMax);
+    }, timerMsMax);
   }
 
   fireNow(): void {

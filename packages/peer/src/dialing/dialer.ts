@@ -7,7 +7,7 @@ import {
 } from "node:http";
 import { request as secureRequest } from "node:https";
 import { connect, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
-import { deadlinesFor } from "@quorate/base";
+import { deadlinesFor, timerMsMax } from "@quorate/base";
 import { connectSecurely, type HostLookups, hostLookups, type TlsPolicy } from "@quorate/platform";
 import type { ResponseSplitter } from "../streams/response-splitter.ts";
 import { SecureAgent } from "./secure-agent.ts";
@@ -213,11 +213,12 @@ export class Dialer {
       const name = this.#lookups.forSocket();
       const request = this.start(url, method, path, { ...options.headers, ...length }, "kept", name);
       options.onRequest?.(request);
+      const timeoutMs = Math.min(options.timeoutMs, timerMsMax);
       const timer = setTimeout(() => {
         const error = new DeadlineError(`${method} ${url}${path}: timeout`, name.whyLate());
         reject(error);
         request.destroy(error);
-      }, options.timeoutMs);
+      }, timeoutMs);
       const fail = (cause: Error): void => {
         clearTimeout(timer);
         const code = (cause as NodeJS.ErrnoException).code;

@@ -45,3 +45,9 @@ test("a question that has waited for a kept connection knows that the port is op
   const [, broken] = await Promise.all([ask({ kept }), ask({ kept }, "/broken")]);
   expect(broken).toMatchObject({ kind: "unknown", isOpen: true });
 });
+
+test("a question with a deadline of 50 days waits for its answer", async () => {
+  const { server, ask } = await serve();
+  server.on("request", (_, response) => setTimeout(() => response.end(), 10));
+  expect((await ask({ timeoutMs: 50 * 24 * 3_600_000 }, "/slow")).kind).toBe("answer");
+});

@@ -1,14 +1,11 @@
 /** Forwards TCP connections to the members of a cluster. It does not read the bytes, so TLS works through it. */
-import { type Clock, errorText, listenHost, type Logger, type Random, type Timer } from "@quorate/base";
+import { type Clock, errorText, listenHost, type Logger, type Random, type Timer, timerMsMax } from "@quorate/base";
 import { Port } from "@quorate/platform";
 import type { Socket } from "node:net";
 import type { Address, GivenEndpoint } from "../addresses/address.ts";
 import { dial, keepAliveMs, type StartConnection } from "./dial.ts";
 import { type GatewayEndpoint, Endpoints, type MemberAddresses } from "./endpoints.ts";
 import { forwardBytes } from "./forward.ts";
-
-/** The longest delay of Node's timers, about 25 days. */
-const timerMsMax = 2 ** 31 - 1;
 
 export interface GatewayOptions {
   /** At least one. */
