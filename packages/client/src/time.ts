@@ -1,5 +1,5 @@
 /** The clock and the timers of a client. */
-import type { Timer } from "@quorate/base";
+import { type Timer, timerMsMax } from "@quorate/base";
 import { realTimers, type Timers } from "@quorate/grpc";
 
 export interface Time {
@@ -13,16 +13,21 @@ export interface Time {
   every(ms: number, fire: () => void): Timer;
 }
 
-/** The longest delay of Node's timers, about 25 days. */
-const delayMsMax = 2 ** 31 - 1;
-
 function timeOf(timers: Timers): Time {
-  const start = (ms: number, fire: () => void): NodeJS.Timeout => timers.setTimeout(fire, Math.min(ms, delayMsMax));
-  const toTimer = (handle: NodeJS.Timeout): Timer => ({ cancel: () => timers.clearTimeout(handle) });
+  const start = (ms: number, fire: () => void, keepsProcess: boolean): Timer => {
+    let handle: NodeJS.Timeout;
+    const wait = (leftMs: number): void => {
+      const onDue = leftMs > timerMsMax ? (): void => wait(leftMs - timerMsMax) : fire;
+      handle = timers.setTimeout(onDue, Math.min(leftMs, timerMsMax));
+      if (!keepsProcess) handle.unref();
+    };
+    wait(ms);
+    return { cancel: () => timers.clearTimeout(handle) };
+  };
   return {
     nowMs: () => timers.performance.now(),
-    after: (ms, fire) => toTimer(start(ms, fire)),
-    later: (ms, fire) => toTimer(start(ms, fire).unref()),
+    after: (ms, fire) => start(ms, fire, true),
+    later: (ms, fire) => start(ms, fire, false),
     every: (ms, fire) => {
       const handle = timers.setInterval(fire, ms).unref();
       return { cancel: () => timers.clearInterval(handle) };
