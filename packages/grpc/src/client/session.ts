@@ -36,7 +36,7 @@ export class ClientSession extends Http2Session {
   readonly responseMemory: ResponseMemory | undefined;
   readonly #owner: SessionOwner;
   readonly #keepalive: ClientKeepaliveOptions;
-  #nextStream = 1;
+  protected nextStream = 1;
   #peerStreamsMax = Number.POSITIVE_INFINITY;
   #ready = false;
   #timer: Timer | undefined = undefined;
@@ -78,12 +78,12 @@ export class ClientSession extends Http2Session {
 
   /** Opens a stream and sends these request headers. */
   open(fields: FieldPairs, sink: AttemptSink): ClientStream {
-    const stream = new ClientStream(this, this.#nextStream, sink);
-    this.#nextStream += 2;
+    const stream = new ClientStream(this, this.nextStream, sink);
+    this.nextStream += 2;
     this.streams.set(stream.id, stream);
     this.sender.headers(stream, fields, false);
     if (this.responseMemory !== undefined && sink.reserve === undefined) stream.receiveLarge();
-    if (this.#nextStream > streamIdMax - 2) this.#drain("the connection has used all stream IDs");
+    if (this.nextStream > streamIdMax - 2) this.#drain("the connection has used all stream IDs");
     return stream;
   }
 
@@ -133,7 +133,7 @@ export class ClientSession extends Http2Session {
   }
 
   protected isIdle(streamId: number): boolean {
-    return streamId >= this.#nextStream || streamId % 2 === 0;
+    return streamId >= this.nextStream || streamId % 2 === 0;
   }
 
   protected isNewInChunk(_stream: Http2Stream): boolean {

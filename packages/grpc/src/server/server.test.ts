@@ -20,6 +20,17 @@ describe("unary calls", () => {
     expect(end?.flags).toBe(Flag.endStream | Flag.endHeaders);
   });
 
+  test("a server answers the last stream ID of a connection, and then a call that has waited since the first", () => {
+    const setup = new ServerSetup();
+    const waiting: ServerCall[] = [];
+    setup.server.unary("/test.Echo/Wait", (call) => void waiting.push(call));
+    const peer = setup.open();
+    peer.send(peer.unary(1, "/test.Echo/Wait", hello), peer.unary(2 ** 31 - 1, "/test.Echo/Say", hello));
+    expect(peer.receive().at(-1)).toMatchObject({ streamId: 2 ** 31 - 1, fields: { "grpc-status": "0" } });
+    waiting[0]?.respond(hello);
+    expect(peer.receive().at(-1)).toMatchObject({ streamId: 1, fields: { "grpc-status": "0" } });
+  });
+
   test("all responses of a turn on one connection are sent in one write", () => {
     const setup = new ServerSetup();
     const waiting: ServerCall[] = [];
