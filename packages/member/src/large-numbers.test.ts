@@ -48,31 +48,34 @@ async function raiseNumbers(cluster: MemoryCluster, member: Member, count: numbe
   await cluster.settle(backend.close());
 }
 
-test("no data is lost in restarts and snapshots when index, term and revision exceed 2^32", async () => {
-  const start = 2 ** 32 - 5;
-  const overrides = { snapshotCount: 10, snapshotCatchUpEntries: 5 };
-  const cluster = await MemoryCluster.start(1, { overrides });
-  await raiseNumbers(cluster, cluster.node("m1").running, start);
-  let leader = await cluster.boot("m1");
-  for (let restart = 0; restart < 8; restart++) {
+test.each([31, 32])(
+  "no data is lost in restarts and snapshots when index, term and revision exceed 2^%i",
+  async (bits) => {
+    const start = 2 ** bits - 5;
+    const overrides = { snapshotCount: 10, snapshotCatchUpEntries: 5 };
+    const cluster = await MemoryCluster.start(1, { overrides });
+    await raiseNumbers(cluster, cluster.node("m1").running, start);
+    let leader = await cluster.boot("m1");
+    for (let restart = 0; restart < 8; restart++) {
+      await cluster.clock.until(() => leader.isLeader && leader.publisher.isPublished);
+      expect(leader.term).toBe(start + restart + 1);
+      const outcome = await cluster.settle(cluster.put(leader, `k${restart}`, "v"));
+      expect(outcome).toMatchObject({ kind: "put", revision: start + restart + 1 });
+      cluster.kill("m1");
+      leader = await cluster.boot("m1");
+    }
     await cluster.clock.until(() => leader.isLeader && leader.publisher.isPublished);
-    expect(leader.term).toBe(start + restart + 1);
-    const outcome = await cluster.settle(cluster.put(leader, `k${restart}`, "v"));
-    expect(outcome).toMatchObject({ kind: "put", revision: start + restart + 1 });
-    cluster.kill("m1");
-    leader = await cluster.boot("m1");
-  }
-  await cluster.clock.until(() => leader.isLeader && leader.publisher.isPublished);
-  for (let i = 0; i < 30; i++) await cluster.settle(cluster.put(leader, `more${i}`, "v"));
-  expect(leader.raftStatus().firstIndex).toBeGreaterThan(2 ** 32);
-  cluster.nodes.set("m2", new Node("m2"));
-  const added = await cluster.settle(leader.changes.add([cluster.node("m2").url], true));
-  const second = await cluster.boot("m2", "existing");
-  await cluster.clock.until(() => second.publisher.isPublished);
-  await cluster.settle(leader.changes.promote(added.id));
-  await cluster.settle(cluster.put(second, "last", "v"));
-  await cluster.clock.until(() => valueAt(leader, "last") === "v" && valueAt(second, "last") === "v");
-  for (const key of ["k0", "k7", "more29"]) expect(valueAt(second, key)).toBe("v");
-  await cluster.settle(new Promise<void>((resolve, reject) => second.linearizable({ ready: resolve, fail: reject })));
-  expect(new Set(await cluster.hashes()).size).toBe(1);
-});
+    for (let i = 0; i < 30; i++) await cluster.settle(cluster.put(leader, `more${i}`, "v"));
+    expect(leader.raftStatus().firstIndex).toBeGreaterThan(2 ** bits);
+    cluster.nodes.set("m2", new Node("m2"));
+    const added = await cluster.settle(leader.changes.add([cluster.node("m2").url], true));
+    const second = await cluster.boot("m2", "existing");
+    await cluster.clock.until(() => second.publisher.isPublished);
+    await cluster.settle(leader.changes.promote(added.id));
+    await cluster.settle(cluster.put(second, "last", "v"));
+    await cluster.clock.until(() => valueAt(leader, "last") === "v" && valueAt(second, "last") === "v");
+    for (const key of ["k0", "k7", "more29"]) expect(valueAt(second, key)).toBe("v");
+    await cluster.settle(new Promise<void>((resolve, reject) => second.linearizable({ ready: resolve, fail: reject })));
+    expect(new Set(await cluster.hashes()).size).toBe(1);
+  },
+);
