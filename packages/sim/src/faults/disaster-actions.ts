@@ -199,7 +199,11 @@ const wrongUpdate: FaultAction = (context) => {
       const id = node.data.owner?.id;
       if (member === undefined || id === undefined) return;
       const url = wrongUrl(context, node);
-      operators.follow(`update ${node.name} to ${url} at ${member.options.name}`, member.changes.update(id, [url]));
+      // The voters can change before the response, and the member can crash without one.
+      const noteVoters = (): void => operators.mistypedUrls.onUpdate(url, member);
+      noteVoters();
+      const updated = member.changes.update(id, [url]).then(noteVoters);
+      operators.follow(`update ${node.name} to ${url} at ${member.options.name}`, updated);
     });
   }
   return { text: nodeNames(victims) };

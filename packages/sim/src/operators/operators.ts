@@ -5,6 +5,7 @@ import { EventKind } from "../time/scheduler.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { OperatorKind } from "../plan.ts";
 import { MaintenanceOperator } from "./maintenance.ts";
+import { MistypedUrls } from "./mistyped-urls.ts";
 import { Reconfigurations } from "./reconfigurations.ts";
 import type { World } from "../world.ts";
 
@@ -21,6 +22,7 @@ export class Operators {
   failed = 0;
   /** Operators start nothing new. */
   finishing = false;
+  readonly mistypedUrls: MistypedUrls = new MistypedUrls();
   readonly #random: RandomStream;
   /** New machines. Their member may not have been added yet. */
   readonly #joining: Set<SimNode> = new Set();

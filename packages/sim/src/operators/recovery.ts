@@ -112,6 +112,8 @@ export class RecoveryOperator {
 
   #withoutLeader(): void {
     const world = this.#world;
+    const { mistypedUrls } = this.#operators;
+    world.network.reachesCallers ||= world.runningMembers().some((member) => mistypedUrls.haveVotersChanged(member));
     const waitedUs = world.scheduler.nowUs - this.#leaderSeenUs;
     if (waitedUs < patienceUs) return;
     const reason = whyLeaderIsDue(world);

@@ -1,5 +1,7 @@
 import type { MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
+import { ConfChangeType, decodeConfChange, decodeConfChangeV2, EntryType } from "@quorate/raft";
+import { isChange } from "../invariants/global-log.ts";
 import { type DataFacts, isLaterDisk } from "../timelines/data-facts.ts";
 import { isBehind } from "../timelines/timeline-tree.ts";
 import type { SimNode } from "../machine/node.ts";
@@ -12,6 +14,32 @@ function awaitsDiscardedEntry({ member }: SimNode, nodes: readonly SimNode[]): b
   const hasIt = ({ data: { last } }: { readonly data: DataFacts }): boolean =>
     last !== undefined && !isBehind(last, awaited);
   return !nodes.some(hasIt) && nodes.some(({ formerData }) => formerData.some(hasIt));
+}
+
+/** Returns the members that get a vote by the entries that a machine has written and not applied. */
+function unappliedVoters({ log, member }: SimNode): MemberId[] {
+  const ids: MemberId[] = [];
+  for (let index = (member?.applied ?? log.last) + 1; index <= log.last; index++) {
+    const entry = log.entryAt(index);
+    if (entry === undefined || !isChange(entry)) continue;
+    const changes =
+      entry.type === EntryType.confChange ? [decodeConfChange(entry.data)] : decodeConfChangeV2(entry.data).changes;
+    for (const { type, nodeId } of changes) if (type === ConfChangeType.addNode) ids.push(nodeId);
+  }
+  return ids;
+}
+
+/**
+ * Whether a fenced copy must wait for an absent voter that only the newest log names. The original of the copy may have
+ * committed that addition, and then further writes together with the new voter.
+ */
+function awaitsAddedVoter(present: readonly SimNode[]): boolean {
+  const isFencedCopy = ({ data, member }: SimNode): boolean =>
+    data.rollback !== undefined && member?.identity.fence !== undefined;
+  const ends = present.flatMap(({ data }) => data.last ?? []);
+  const newest = present.filter(({ data: { last } }) => last !== undefined && !ends.some((end) => isBehind(last, end)));
+  const isAbsent = (id: MemberId): boolean => !present.some(({ data }) => data.owner?.id === id);
+  return present.some(isFencedCopy) && newest.flatMap(unappliedVoters).some(isAbsent);
 }
 
 /**
@@ -46,8 +74,9 @@ export function whyLeaderIsDue(world: World): string | undefined {
     const { voters: incoming, votersOutgoing } = membership.confState();
     const isSound = (half: readonly MemberId[]): boolean =>
       half.length === 0 || found.filter(({ id, isIntact }) => isIntact && half.includes(id)).length > half.length / 2;
+    if (listed.length > 0 && isSound(incoming) && isSound(votersOutgoing)) return true;
     // A copy may wait for all other voters.
-    return (listed.length > 0 && isSound(incoming) && isSound(votersOutgoing)) || found.length === listed.length;
+    return found.length === listed.length && !awaitsAddedVoter(present);
   };
   const members = present.flatMap(({ member }) => (member !== undefined && voters.includes(member.id) ? [member] : []));
   return members.length > 0 && members.every(hasQuorum) ? "a quorum of the voters has its data" : undefined;

@@ -186,6 +186,38 @@ test("a copy among four voters votes again when two members without a leader hav
   await put("after");
 });
 
+test("a copy awaits a voter whose addition looks uncommitted, because only that voter may have a write", async () => {
+  const cluster = await MemoryCluster.start(2, {
+    overrides: { walSegmentBytes: 64 * 1024, memberAddPolicy: "immediate" },
+  });
+  await cluster.clock.advance(6000);
+  const leader = cluster.leader() as Member;
+  const follower = cluster.up().find((member) => member !== leader) as Member;
+  const copied = cluster.node(cluster.nameOf(leader));
+  const rollBack = imageOf(copied.disk);
+  const { lastIndex } = follower;
+  cluster.nodes.set("m3", new Node("m3"));
+  const added = leader.changes.add([cluster.node("m3").url], false);
+  while (follower.lastIndex === lastIndex) await cluster.clock.advance(1);
+  for (const from of [copied.name, "m3"]) cluster.cut(from, cluster.nameOf(follower));
+  await cluster.settle(added);
+  await cluster.settle((await cluster.boot("m3", "existing")).whenReady());
+  await cluster.settle(cluster.put(leader, "acknowledged", "1"));
+  const { revision } = leader.machine.store;
+
+  for (const name of [copied.name, "m3"]) cluster.kill(name);
+  await rollBack();
+  cluster.heal();
+  copied.overrides = { restored: true };
+  await cluster.boot(copied.name);
+  await cluster.clock.advance(20_000);
+  expect([follower.committed, cluster.leader()?.id]).toEqual([lastIndex, undefined]);
+
+  await cluster.boot("m3");
+  await cluster.clock.advance(20_000);
+  expect(cluster.up().map(({ machine }) => machine.store.revision)).toEqual([revision, revision, revision]);
+});
+
 test("a member that never published starts again with an empty directory", async () => {
   const { cluster, put, has, wipe, leader, a } = await started();
   const node = new Node("m4");
