@@ -1,6 +1,7 @@
 /** Programs that were written for earlier releases of the libraries keep working. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePort, Scope, ServerCluster } from "../support/index.ts";
+import { runBootstrap, run as runFourth } from "./client-52c47564.ts";
 import { runEmbedded, runTestCluster, run as runThird } from "./client-7aa57b88.ts";
 import { run as runSecond } from "./client-b358a180.ts";
 import { run as runFirst } from "./client-f625f28.ts";
@@ -17,6 +18,7 @@ test.each([
   ["f625f28", runFirst],
   ["b358a180", runSecond],
   ["7aa57b88", runThird],
+  ["52c47564", runFourth],
 ])("a program for the client of %s works with today's client", async (_release, run) => {
   await expect(run(address)).resolves.toBeUndefined();
 });
@@ -27,4 +29,8 @@ test("a program for quorate/testing of 7aa57b88 works with today's test cluster"
 
 test("a program for quorate/embed of 7aa57b88 works with today's embedded member", async () => {
   await expect(runEmbedded(scope.dir("embedded"), `http://127.0.0.1:${await freePort()}`)).resolves.toBeUndefined();
+});
+
+test("a program for quorate/embed of 52c47564 bootstraps today's embedded member", async () => {
+  await expect(runBootstrap(scope.dir("bootstrap"), `127.0.0.1:${await freePort()}`)).resolves.toBeUndefined();
 });

@@ -124,7 +124,9 @@ async function started(member: ServerMember): Promise<KvClient> {
 }
 
 test("there is a data directory of each release", () => {
-  expect(releases).toEqual(expect.arrayContaining(["7aa57b88", "911ef1ac", "b358a180", "b8a1d962", "f625f28"]));
+  expect(releases).toEqual(
+    expect.arrayContaining(["52c47564", "7aa57b88", "911ef1ac", "b358a180", "b8a1d962", "f625f28"]),
+  );
 });
 
 test.each(releases)("a data directory of %s serves all its data, takes writes, and starts again", async (release) => {

@@ -39,16 +39,16 @@ const client = compile(Object.values(ofClient));
 // These two files list their exports by name. Their imports would lead through the whole server.
 const server = compile(Object.values(ofServer), { noResolve: true });
 
-/** Each paragraph of the file has the name of a library, and then its exports. Never remove one. */
-const paragraphs = readFileSync(join(import.meta.dirname, "exports-7aa57b88.txt"), "utf8")
-  .split("\n\n")
+/** Each paragraph has the name of a library, and then the exports that earlier files lack. Never remove one. */
+const paragraphs = ["7aa57b88", "52c47564"]
+  .flatMap((release) => readFileSync(join(import.meta.dirname, `exports-${release}.txt`), "utf8").split("\n\n"))
   .map((paragraph) => paragraph.trim().split(/\s+/));
 
 test.each([
   ...Object.entries(ofClient).map(([library, file]) => [library, client.exportsOf(file)] as const),
   ...Object.entries(ofServer).map(([library, file]) => [library, server.exportsOf(file)] as const),
-])("%s exports every value and type that it exported in 7aa57b88", (library, symbols) => {
-  const [, ...earlier] = paragraphs.find(([name]) => name === library) ?? [];
+])("%s exports every value and type that it exported in an earlier release", (library, symbols) => {
+  const earlier = paragraphs.flatMap(([name, ...exported]) => (name === library ? exported : []));
   const present = new Set(symbols.map(({ name }) => name));
   expect(earlier).not.toEqual([]);
   expect(earlier.filter((name) => !present.has(name))).toEqual([]);

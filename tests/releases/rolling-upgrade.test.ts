@@ -1,4 +1,4 @@
-/** Follows docs/upgrade.md with two releases: 7aa57b88, and b358a180 without zones and identities. */
+/** Follows docs/upgrade.md with 52c47564 and 7aa57b88, and with b358a180, which lacks zones and identities. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { addUsers, clientAs } from "../e2e/support/users.ts";
 import { Writers } from "../e2e/support/writers.ts";
@@ -19,7 +19,6 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 const release = "b358a180";
-const lastRelease = "7aa57b88";
 
 /** Replaces the program of each member under writes, and checks the cluster after each one. */
 async function roll(
@@ -91,33 +90,37 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
   }, 120_000);
 });
 
-describe.skipIf(!haveCtl || !hasRelease(lastRelease))(`a cluster of ${lastRelease}`, () => {
-  test(`a rolling upgrade from ${lastRelease} and a step back keep writes, zones and the operations of both releases`, async () => {
-    const old = await buildRelease(scope, lastRelease);
-    const cluster = await ServerCluster.create(scope, { program: old, flags: quickElections });
-    const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
-    assignZones(cluster, "zone");
-    for (const member of cluster.members) member.start();
-    for (const member of cluster.members) await member.ready();
-    const change = async (leader: ServerMember, action: "demote" | "promote"): Promise<void> => {
-      await transferLeadership(cluster, leader);
-      const request = { id: action, edits: [{ action, member: m2.name }], allowLowerTolerance: true };
-      for await (const { state } of clientAs(scope, [leader.clientUrl]).membership.change(request)) {
-        expect(["running", "succeeded"]).toContain(state);
-      }
-    };
+describe.each(["7aa57b88", "52c47564"])("a cluster of %s", (commit) => {
+  test.skipIf(!haveCtl || !hasRelease(commit))(
+    `a rolling upgrade from ${commit} and a step back keep writes, zones and the operations of both releases`,
+    async () => {
+      const old = await buildRelease(scope, commit);
+      const cluster = await ServerCluster.create(scope, { program: old, flags: quickElections });
+      const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
+      assignZones(cluster, "zone");
+      for (const member of cluster.members) member.start();
+      for (const member of cluster.members) await member.ready();
+      const change = async (leader: ServerMember, action: "demote" | "promote"): Promise<void> => {
+        await transferLeadership(cluster, leader);
+        const request = { id: action, edits: [{ action, member: m2.name }], allowLowerTolerance: true };
+        for await (const { state } of clientAs(scope, [leader.clientUrl]).membership.change(request)) {
+          expect(["running", "succeeded"]).toContain(state);
+        }
+      };
 
-    await roll(cluster, [m1], "quorate", "stop", true);
-    // Each release leads one operation, and the other one applies its entries.
-    await change(m3, "demote");
-    await change(m1, "promote");
-    await roll(cluster, [m2, m3], "quorate", "kill", true);
-    await roll(cluster, [m1], old, "stop", true);
+      await roll(cluster, [m1], "quorate", "stop", true);
+      // Each release leads one operation, and the other one applies its entries.
+      await change(m3, "demote");
+      await change(m1, "promote");
+      await roll(cluster, [m2, m3], "quorate", "kill", true);
+      await roll(cluster, [m1], old, "stop", true);
 
-    const [first, ...others] = await Promise.all(
-      cluster.members.map(({ clientUrl }) => clientAs(scope, [clientUrl]).membership.history()),
-    );
-    expect(first?.map(({ id, state }) => `${id} ${state}`).sort()).toEqual(["demote succeeded", "promote succeeded"]);
-    expect(others).toEqual([first, first]);
-  }, 180_000);
+      const [first, ...others] = await Promise.all(
+        cluster.members.map(({ clientUrl }) => clientAs(scope, [clientUrl]).membership.history()),
+      );
+      expect(first?.map(({ id, state }) => `${id} ${state}`).sort()).toEqual(["demote succeeded", "promote succeeded"]);
+      expect(others).toEqual([first, first]);
+    },
+    180_000,
+  );
 });

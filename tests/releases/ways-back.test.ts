@@ -1,25 +1,29 @@
-/** Follows docs/reference/downgrade.md, from `quorate start` with a key and users. */
+/** Follows the rollback of docs/upgrade.md and docs/reference/downgrade.md, from `quorate start` with a key and users. */
 import { afterAll, expect, test } from "vitest";
 import { blocksOf, canPlayMachines, forMember, Machines, names } from "../e2e/support/machines.ts";
-import { realBinary, Scope, waitFor } from "../support/index.ts";
+import { ownBinary, realBinary, Scope, waitFor } from "../support/index.ts";
 import { buildRelease, hasRelease } from "./program.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
 
 const release = "7aa57b88";
+const lastRelease = "52c47564";
 const [etcd35 = "", etcd36 = "", etcdctl = "", curl = ""] = ["etcd-3.5", "etcd-3.6", "etcdctl-3.6", "curl"].map(
   (name) => realBinary(name),
 );
 const patient = { timeoutMs: 120_000, intervalMs: 500 };
 
-test.skipIf(!canPlayMachines || !hasRelease(release) || [etcd35, etcd36, etcdctl, curl].includes(""))(
-  `a cluster with a key goes back to ${release}, returns, and goes back to etcd, with its writes and credentials`,
+test.skipIf(
+  !canPlayMachines || ![lastRelease, release].every(hasRelease) || [etcd35, etcd36, etcdctl, curl].includes(""),
+)(
+  `a cluster with a key goes back to ${lastRelease} and ${release}, returns, and goes back to etcd, with its writes and credentials`,
   { timeout: 600_000 },
   async () => {
     const [credentials, leave, comeBack] = blocksOf("reference/downgrade.md", "Switch to etcd's flags");
     const [version, health, downgrade] = blocksOf("reference/downgrade.md", "Back to etcd");
     const old = await buildRelease(scope, release);
+    const last = await buildRelease(scope, lastRelease);
     const machines = await Machines.found(scope, 1000);
     const run = (block: string): Promise<string> => machines.run(block.replaceAll(/\betcdctl /g, `'${etcdctl}' `));
     const until = (block: string, wanted = /^/): Promise<boolean> =>
@@ -45,6 +49,10 @@ test.skipIf(!canPlayMachines || !hasRelease(release) || [etcd35, etcd36, etcdctl
       await until(`${app} get --prefix app/ --print-value-only`, new RegExp(`^(v\\n){${writes}}$`));
       await until(`! ${app} get other 2>&1`, /permission denied/);
     }
+
+    for (const name of names) await replace(name, last);
+    await machines.healthy();
+    for (const name of names) await replace(name, ownBinary("quorate"));
 
     await machines.onEach(leave);
     for (const name of names) await replace(name, old);
