@@ -184,7 +184,7 @@ async function upgrade(release, backupKind) {
     [`${target} --to-revision ${before.revision}`, before],
     [`${folder}/old-backup --to-revision ${upgraded.revision}`, upgraded],
     [target, after],
-  ]) {
+  ] as const) {
     await machines.onEach("systemctl stop quorate\nrm -r /var/lib/quorate/*");
     await machines.onEach("systemctl start quorate");
     const peers = "--peers 10.0.0.1,10.0.0.2,10.0.0.3 --cluster-key /etc/quorate/cluster.pem";
