@@ -1,10 +1,10 @@
 /** A connection has 2^30 stream IDs, which last 12 days at 1,000 calls a second. Here, each one has only its last 20. */
 import { proxyMemoryLimits, silentLogger } from "@quorate/base";
 import { grpcConnect } from "@quorate/client";
+import { ClientSession } from "@quorate/grpc/testing";
 import { NodeClock } from "@quorate/platform";
 import { startGrpcProxy } from "@quorate/proxy";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { ClientSession } from "../../packages/grpc/src/client/session.ts";
 import { closePortsAfterTest } from "../../packages/proxy/src/testing/sockets.ts";
 import { put, runAgentHere } from "../backup/support.ts";
 import { clientOf } from "../e2e/support/operations.ts";
@@ -70,7 +70,7 @@ test.each([
   for (const value of values.slice(0, 100)) await keys.put("k", value);
   // These wait for several connections in a row.
   await Promise.all(values.slice(100).map((value) => keys.put("k", value)));
-  expect((await take(watch, 200)).map(({ changes }) => changes[0].value).sort()).toEqual(values.toSorted());
+  expect(new Set((await take(watch, 200)).map(({ changes }) => changes[0].value))).toEqual(new Set(values));
   expect(await etcd.client.leaseKeepAliveOnce(session.leaseId)).toMatchObject({ ttl: 60 });
   expect(session.signal.aborted).toBe(false);
   expect(exhausted().length).toBeGreaterThanOrEqual(10);

@@ -1,4 +1,5 @@
 export { generateIdentity, identityToRecipient } from "age-encryption";
+export { Retention } from "../agent/retention.ts";
 export { StoreError } from "../errors.ts";
 export { liveKeys, withDatabase } from "../format/database.ts";
 export { timelineName, noMark, pathOf } from "../format/names.ts";

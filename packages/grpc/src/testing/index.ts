@@ -1,4 +1,5 @@
 /** The parsers of this package and fake connections, for tests of other packages. */
+export { ClientSession } from "../client/session.ts";
 export { ConnectionError, clientPreface } from "../h2/frames.ts";
 export { FrameReader } from "../h2/frame-reader.ts";
 export { HpackDecoder } from "../h2/hpack-decoder.ts";
