@@ -7,7 +7,7 @@ import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
 import { buildRelease, hasRelease } from "../releases/program.ts";
 import { ownBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
-import { Operator, patient, put, restart } from "./support.ts";
+import { Operator, patient, put, restart, runAgentHere } from "./support.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -95,3 +95,21 @@ test.each(["plain", "encrypted"])(
     expect(await operator.ctl("get a z")).toBe("overwritten\nlost\n");
   },
 );
+
+test("the events from before a lost connection count towards the next snapshot", slow, async () => {
+  const { member, client, operator } = await setUp("plain");
+  const { metrics, lines } = await runAgentHere(scope, client, operator.target);
+  const count = (text) => lines.filter((line) => line.includes(text)).length;
+  const ship = async (mebibytes) => {
+    let revision = 0;
+    for (let at = 0; at < mebibytes; at++) revision = await put(client, "k", Buffer.alloc(2 ** 20));
+    await waitFor("the events", () => metrics.revision === revision, patient);
+  };
+  await waitFor("the agent", () => count("following the cluster") === 1, patient);
+  await ship(40);
+  await restart(member, client);
+  await waitFor("the return of the agent", () => count("following the cluster") > 1, patient);
+  expect(count("saved a snapshot")).toBe(1);
+  await ship(30);
+  await waitFor("the second snapshot", () => count("many events were shipped") === 1, patient);
+});

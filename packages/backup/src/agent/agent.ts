@@ -59,8 +59,7 @@ class Agent {
       const startedMs = performance.now();
       const last = this.#recording;
       try {
-        const recording = new Recording(this.#context, await this.#findPosition());
-        recording.needsSnapshot = last?.needsSnapshot ?? false;
+        const recording = new Recording(this.#context, await this.#findPosition(), last);
         await this.#retention.storeGivenKeep();
         this.#recording = recording;
         this.#retention.isDue ||= recording.position.timeline !== last?.position.timeline;

@@ -30,7 +30,7 @@ export class StalledError extends Error {}
 export class Recording {
   readonly position: RecordingStart;
   /** The target lacks a segment or the TTL of a lease, and no snapshot was saved since. */
-  needsSnapshot = false;
+  needsSnapshot: boolean;
   /** By the monotonic clock. */
   endedMs: number | undefined;
   readonly #ended: AbortController = new AbortController();
@@ -41,9 +41,19 @@ export class Recording {
   #followedMs: number = performance.now();
   /** The time of the snapshot for which the target has a note `overdue`. */
   #notedMs: number | undefined;
+  #base: BaseSnapshot | undefined;
+  /** The shipper's count at `#base`. It is negative if earlier recordings have shipped events since then. */
+  #bytesAtBase = 0;
 
-  constructor(context: AgentContext, position: RecordingStart) {
+  /** @param last the recording before this one. A lost connection must not change when the next snapshot is due. */
+  constructor(context: AgentContext, position: RecordingStart, last?: Recording) {
     this.position = position;
+    this.needsSnapshot = last?.needsSnapshot ?? false;
+    this.#base = position.base;
+    if (last?.position.timeline === position.timeline && last.#base?.lastMs === position.base?.lastMs) {
+      this.#base = last.#base;
+      this.#bytesAtBase = last.#bytesAtBase - last.#shipper.shippedBytes;
+    }
     this.#context = { ...context, signal: AbortSignal.any([context.signal, this.#ended.signal]) };
     const leases = new LeaseTimes(context.client, () => {
       this.needsSnapshot = true;
@@ -158,21 +168,19 @@ export class Recording {
     const shipper = this.#shipper;
     const { signal, clock, snapshotIntervalMs: intervalMs } = context;
     const failures = new Failures(context, "keep the snapshot current");
-    let { base } = this.position;
-    let bytesAtBase = 0;
     while (!signal.aborted) {
       const startedMs = performance.now();
       try {
         const { shippedBytes } = shipper;
-        const needs = { setup: await readSetup(context), eventBytes: shippedBytes - bytesAtBase, intervalMs };
+        const needs = { setup: await readSetup(context), eventBytes: shippedBytes - this.#bytesAtBase, intervalMs };
         const { needsSnapshot } = this;
         const time = clock.read();
-        const usable = needsSnapshot || context.metrics.snapshot_overdue > 0 ? undefined : base;
+        const usable = needsSnapshot || context.metrics.snapshot_overdue > 0 ? undefined : this.#base;
         const reason = snapshotReason({ ...needs, base: usable, nowMs: time.latestMs });
         if (reason !== undefined && !isInDoubt(time)) {
-          base = await this.#replaceSnapshot(base, reason);
-          shipper.snapshotMs = base.lastMs;
-          bytesAtBase = shippedBytes;
+          this.#base = await this.#replaceSnapshot(this.#base, reason);
+          shipper.snapshotMs = this.#base.lastMs;
+          this.#bytesAtBase = shippedBytes;
           if (needsSnapshot) this.needsSnapshot = false;
         }
         failures.clear();
