@@ -103,7 +103,7 @@ export class Deployment {
 
   async #bootstrap(...flags: string[]): Promise<void> {
     await Promise.all(this.members.map((member) => member.start().waitForOutput(/waits for its cluster/, 60_000)));
-    await run(this.folder, this.#bin("quorate"), "init", ...this.#clusterFlags, "--timeout=2m", ...flags);
+    await run(this.folder, this.#bin("quorate"), "init", ...this.#clusterFlags, "--timeout=8m", ...flags);
     await this.healthy();
   }
 

@@ -1,4 +1,4 @@
-/** docs/internals/testing.md describes this test. `npm run soak -- endurance --duration 8h` sets TEST_MINUTES. */
+/** docs/internals/endurance.md describes this test. `npm run soak -- endurance --duration 8h` sets TEST_MINUTES. */
 import { afterAll, expect, test } from "vitest";
 import { ageStore } from "../support/aging.ts";
 import { scaled, Scope, waitFor } from "../support/index.ts";

@@ -18,8 +18,11 @@ const keyCount = 1000;
 const ttlSeconds = 5;
 const writersPerMember = 4;
 
-/** For each member. At this pace, the writes replace the whole history of a full database in under an hour. */
-const callsPerSecond = { write: 36, lock: 2, lease: 2, connection: 1, list: 0.05, scrape: 0.2 } as const;
+/**
+ * For each member. At this pace, the writes replace the history of a full database in about an hour. Two slow cores
+ * still have idle time, without which the latency would only show the speed of the machine.
+ */
+const callsPerSecond = { write: 25, lock: 1, lease: 1, connection: 0.5, list: 0.03, scrape: 0.1 } as const;
 
 /** A size is drawn from one of these rows, up to its bytes. The mean is 5.3 kB. */
 const sizes: readonly number[] = [
