@@ -1,6 +1,8 @@
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { transformSync } from "esbuild";
 import { expect, test } from "vitest";
-import { v8Settings } from "./v8-settings.ts";
+import { semiSpaceBound, v8Settings } from "./v8-settings.ts";
 
 const gib = 1024 ** 3;
 
@@ -15,4 +17,26 @@ test("a member with little memory keeps the heap small, and the options of the o
   expect(v8Settings(gib / 2, "v22.1.0", [])).toEqual([]);
   expect(v8Settings(gib / 2, "v24.1.0", [])).toEqual(["--scavenger-max-new-space-capacity-mb=4"]);
   expect(v8Settings(gib, "v20.19.0", ["--heap_growing_percent=30"])).toEqual(["--interrupt-budget=12000"]);
+});
+
+test.each([
+  [gib / 2, [""], 8 * 1024 ** 2],
+  [gib / 2, ["--max-old-space-size=64"], 8 * 1024 ** 2],
+  [gib / 2, ["--max_semi_space_size=32"], undefined],
+  [4 * gib, [""], undefined],
+])("with %d bytes and the options %j, a semi-space may have %s bytes", (limit, given, bytes) => {
+  expect(semiSpaceBound(limit, given)).toBe(bytes);
+});
+
+test("the young generation of the running Node stops growing at the bound", () => {
+  const { code } = transformSync(readFileSync(new URL("v8-settings.ts", import.meta.url), "utf8"), { loader: "ts" });
+  const program = `${code}
+    let check = () => {};
+    globalThis.setInterval = (callback) => ({ unref: () => (check = callback) });
+    tuneV8(${gib / 4});
+    for (const kept = []; kept.length < 300; check()) kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
+    const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
+    process.stdout.write(String(Math.round((space.space_used_size + space.space_available_size) / 2 ** 20)));`;
+  const mebibytes = execFileSync(process.execPath, ["--input-type=module"], { input: program, encoding: "utf8" });
+  expect(mebibytes).toMatch(/^[1-4]$/);
 });

@@ -2,9 +2,12 @@
  * Settings of V8 for a process that only runs a member or a backup agent. V8 reads these each time it needs them. Most
  * others cannot change once it runs, and some then crash it.
  */
-import { setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
 const roomyBytes = 1024 ** 3;
+/** What Node 24 allows on a large machine. The young generation takes up to three times the size of a semi-space. */
+const semiSpaceBytesMax = 64 * 1024 ** 2;
+const semiSpaceCheckMs = 100;
 
 /** @param given the options of Node. They take precedence. */
 export function v8Settings(memoryLimitBytes: number, nodeVersion: string, given: readonly string[]): string[] {
@@ -12,7 +15,7 @@ export function v8Settings(memoryLimitBytes: number, nodeVersion: string, given:
   // Node 20 has no compiler between the baseline and the optimizing one, and starts the latter too late for light loads.
   if (nodeVersion.startsWith("v20.")) settings.push("--interrupt-budget=12000");
   // V8 frees young buffers when they reach a multiple of this size. With the default of Node 24, a full collection
-  // always comes first. The size of the young generation itself is fixed by now.
+  // always comes first. The maximum of the young generation itself is fixed by now.
   if (nodeVersion.startsWith("v24.")) settings.push("--scavenger-max-new-space-capacity-mb=4");
   // Buffers count against the limit of the small heap. By default, they would cause a full collection every 20 MB.
   if (memoryLimitBytes >= roomyBytes) settings.push("--heap-growing-percent=200");
@@ -20,22 +23,49 @@ export function v8Settings(memoryLimitBytes: number, nodeVersion: string, given:
   return settings.filter((setting) => !given.some((option) => nameOf(option) === nameOf(setting)));
 }
 
+/**
+ * Node sizes its young generation for the machine or the container, and knows nothing of `--memory-limit`.
+ *
+ * @returns the largest semi-space that fits the limit. Undefined if Node's own maximum fits, or the user has set one.
+ */
+export function semiSpaceBound(memoryLimitBytes: number, given: readonly string[]): number | undefined {
+  const bytes = memoryLimitBytes / 64;
+  return bytes >= semiSpaceBytesMax || given.some((option) => /semi.space/.test(option)) ? undefined : bytes;
+}
+
+/** Only the factor of growth can still change. V8 shrinks the space in quiet times, so the check never ends. */
+function boundSemiSpace(bytesMax: number): void {
+  let factor = 2;
+  setInterval(() => {
+    const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
+    const bytes = space === undefined ? 0 : space.space_used_size + space.space_available_size;
+    const wanted = 2 * bytes <= bytesMax ? 2 : 1;
+    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
+    factor = wanted;
+  }, semiSpaceCheckMs).unref();
+}
+
 /** Defined during `delayV8Settings`. */
-let delayed: string[] | undefined;
+let delayed: { memoryLimitBytes?: number } | undefined;
 
 export function tuneV8(memoryLimitBytes: number): void {
-  const settings = v8Settings(memoryLimitBytes, process.version, process.execArgv);
-  if (delayed !== undefined) delayed = settings;
-  else for (const setting of settings) setFlagsFromString(setting);
+  if (delayed !== undefined) {
+    delayed.memoryLimitBytes = memoryLimitBytes;
+    return;
+  }
+  for (const setting of v8Settings(memoryLimitBytes, process.version, process.execArgv)) setFlagsFromString(setting);
+  const bound = semiSpaceBound(memoryLimitBytes, [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""]);
+  if (bound !== undefined) boundSemiSpace(bound);
 }
 
 /** Lets `tuneV8` take effect only after `ms`, and calls `before` just before that. It does not keep the process alive. */
 export function delayV8Settings(ms: number, before: () => void): void {
-  delayed = [];
+  delayed = {};
   setTimeout(() => {
     before();
-    for (const setting of delayed ?? []) setFlagsFromString(setting);
+    const bytes = delayed?.memoryLimitBytes;
     delayed = undefined;
+    if (bytes !== undefined) tuneV8(bytes);
   }, ms).unref();
 }
 
