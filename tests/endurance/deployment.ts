@@ -135,7 +135,11 @@ export class Deployment {
 
   async asRoot<Result>(member: ServerMember, work: (etcd: Etcd) => Promise<Result>): Promise<Result> {
     const etcd = this.connect("root", [member]);
-    return await work(etcd).finally(() => etcd.close());
+    try {
+      return await work(etcd);
+    } finally {
+      await etcd.close();
+    }
   }
 
   status(): Promise<Library.ClusterStatusResponse> {
