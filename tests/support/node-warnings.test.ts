@@ -18,6 +18,7 @@ test.each([
   ],
   ["a finished program", () => runProgram(process.execPath, ["-e", overflow])],
   ["a thread", () => once(new Worker(overflow, { eval: true, execArgv: [], stderr: true }).stderr, "end")],
+  ["the test's process", () => new Promise((resolve) => setTimeout(resolve, 2 ** 31))],
   ["a log file", (scope) => writeFileSync(join(scope.dir(), "m1.log"), line)],
   [
     "a line that arrives in two parts",

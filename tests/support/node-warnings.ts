@@ -40,7 +40,10 @@ export function noteWarningsOfLogs(folder: string): void {
 
 /** For members and agents that run in this process, or in its threads. @returns a function that ends it. */
 export function noteOwnWarnings(): () => void {
-  const onWarning = (warning: Error): void => noteWarning("the test's process", warning.stack ?? warning.message);
+  // A client without `onError` reports its errors as warnings. Node's own have names such as DeprecationWarning.
+  const onWarning = ({ name, stack }: Error): void => {
+    if (/.Warning$/.test(name)) noteWarning("the test's process", stack ?? name);
+  };
   const onWorker = (worker: Worker): void => noteWarningsOfStream("a thread", worker.stderr);
   process.on("warning", onWarning).on("worker", onWorker);
   return () => void process.off("warning", onWarning).off("worker", onWorker);
