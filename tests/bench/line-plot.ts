@@ -6,7 +6,6 @@ const left = 70;
 const right = 190;
 const top = 40;
 const bottom = 50;
-const ticksMax = 12;
 const colours: readonly string[] = ["#1f77b4", "#d62728", "#2ca02c", "#ff7f0e", "#9467bd", "#8c564b"];
 
 export interface Place {
@@ -67,9 +66,7 @@ export function linePlot({ title, xTitle, lines, linearX }: LinePlot): string {
     parts.push(`<line x1="${left}" y1="${y}" x2="${width - right}" y2="${y}" stroke="#ddd"/>`);
     parts.push(`<text x="${left - 8}" y="${y}" dy="4" text-anchor="end">${label(tick)}</text>`);
   }
-  // Many samples get a tick for only some of them, and no dots.
-  const step = Math.ceil(xs.length / ticksMax);
-  for (const tick of xs.filter((_x, i) => (i + 1) % step === 0)) {
+  for (const tick of xs) {
     const x = xAt(tick).toFixed(1);
     parts.push(`<line x1="${x}" y1="${top}" x2="${x}" y2="${height - bottom}" stroke="#eee"/>`);
     parts.push(`<text x="${x}" y="${height - bottom + 18}" text-anchor="middle">${label(tick)}</text>`);
@@ -79,7 +76,7 @@ export function linePlot({ title, xTitle, lines, linearX }: LinePlot): string {
   lines.forEach(({ name, points }, i) => {
     const colour = colours[i % colours.length];
     parts.push(`<polyline points="${points.map(at).join(" ")}" fill="none" stroke="${colour}" stroke-width="2"/>`);
-    for (const place of step === 1 ? points : []) {
+    for (const place of points) {
       const [x, y] = at(place).split(",");
       const text = `${name}: ${label(place.y)} at ${label(place.x)}`;
       parts.push(`<circle cx="${x}" cy="${y}" r="3" fill="${colour}"><title>${escape(text)}</title></circle>`);

@@ -9,7 +9,8 @@ import { faultsOfRound } from "./faults.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Sample } from "./level.ts";
 import { Monitor } from "./monitor.ts";
-import { endurancePlot, type Report, reportText } from "./report.ts";
+import { endurancePlot } from "./plot.ts";
+import { type Report, reportText } from "./report.ts";
 
 const roundMinutes = 15;
 const failedCallsMax = 500;
