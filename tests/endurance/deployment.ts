@@ -17,7 +17,8 @@ import {
 import { heapProbe } from "./heap-probe.ts";
 import { memoryLimiter } from "./memory-limit.ts";
 
-export const recordFolder: string = join(repositoryRoot, ".endurance");
+/** Each run has its own, so that it removes neither the data of a running one nor the report of an earlier one. */
+export const recordFolder: string = join(repositoryRoot, ".endurance", new Date().toISOString().replaceAll(":", "-"));
 /** The temporary folder of the system may be in memory, where the data would count against the limit. */
 const dataFolder = join(recordFolder, "data");
 
@@ -71,7 +72,6 @@ export class Deployment {
   }
 
   static async start(scope: Scope): Promise<Deployment> {
-    rmSync(recordFolder, { recursive: true, force: true });
     mkdirSync(dataFolder, { recursive: true });
     scope.defer(() => {
       if (process.env["KEEP"] === undefined) rmSync(dataFolder, { recursive: true });
