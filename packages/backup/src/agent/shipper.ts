@@ -70,6 +70,7 @@ export class Shipper {
     this.shippedBytes += bytes;
     metrics.waiting_bytes -= bytes;
     metrics.revision = segment.last;
+    this.#leases.onShipped(segment.lastMs);
     this.#merger.add(events, segment.path);
     if (target.recipients.length > 0) await this.#extendSample(revisions);
   }
