@@ -9,6 +9,7 @@ import { build } from "esbuild";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { clusterOfTest, scopeOfTest } from "../library/support.ts";
 import { freePort, planDevCluster, repositoryRoot, Scope } from "../support/index.ts";
+import { takeWarnings } from "../support/node-warnings.ts";
 import { installPacked, newProject, pack, type Packed, run, timeoutMs } from "./install.ts";
 
 const scope = new Scope();
@@ -247,6 +248,10 @@ test("the programs in examples/ do what they say", { timeout: 120_000 }, async (
   expect((await Promise.all([second, config, one].map((program) => program.stop()))).map(({ code }) => code)).toEqual([
     0, 0, 0,
   ]);
+  // The reset has ended their sessions, which a client without `onError` reports as a warning.
+  expect(new Set(takeWarnings().map((warning) => warning.replace(/\(node:\d+\) (\w+).*/, "$1")))).toEqual(
+    new Set(["one-replica-job: SessionLostError", "service-discovery: SessionLostError"]),
+  );
 });
 
 /** Returns the files below a folder with their contents. Leaves out the code cache of Node. */

@@ -49,8 +49,11 @@ export function noteOwnWarnings(): () => void {
   return () => void process.off("warning", onWarning).off("worker", onWorker);
 }
 
+/** For a test that provokes warnings, and judges them itself. */
+export const takeWarnings = (): string[] => found.splice(0);
+
 /** @throws Error with the warnings since the last call. */
 export function throwOnWarnings(): void {
-  const warnings = new Set(found.splice(0));
+  const warnings = new Set(takeWarnings());
   if (warnings.size > 0) throw new Error(`Node has warned:\n${[...warnings].join("\n")}`);
 }
