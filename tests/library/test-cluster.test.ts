@@ -43,10 +43,10 @@ test("a cluster with TLS and a user serves other clients, and refuses strangers"
     }),
   ).toBe('b\n{"n":1}\na\n');
   const other = new Etcd3({
-    hosts: endpoints,
+    // grpc-js would send an IP address as the server name, and Node warns about that.
+    hosts: endpoints.map((url) => url.replace("127.0.0.1", "localhost")),
     credentials: { rootCertificate: Buffer.from(tls?.ca ?? "") },
     auth: { username: "root", password: user?.password ?? "" },
-    grpcOptions: { "grpc.ssl_target_name_override": "localhost" },
   });
   expect(
     await other
