@@ -97,12 +97,14 @@ test.each(seeds(1, 10))(
     });
     const problems: unknown[] = [];
     // A cluster that has just started, and has writers already, may answer the first list too late.
-    const follow = (etcd: Etcd) =>
-      waitFor("the first list of a follower", async () => {
-        const follower = etcd.keyspace("data/").follow({ onError: (error) => problems.push(error) });
-        await follower.ready;
-        return follower;
-      });
+    // The follower reports that error, and goes on.
+    const lateLists = new Set<unknown>();
+    const follow = async (etcd: Etcd) => {
+      const follower = etcd.keyspace("data/").follow({ onError: (error) => problems.push(error) });
+      await follower.ready.catch((error: unknown) => lateLists.add(error));
+      await waitFor("the first list of a follower", () => !follower.isStale);
+      return follower;
+    };
     const followers = await Promise.all([0, 1, 2].map((at) => follow(client(at))));
 
     const held = new Set<{ readonly signal: AbortSignal }>();
@@ -186,6 +188,6 @@ test.each(seeds(1, 10))(
       }
     }
     expect(tokens.size).toBeGreaterThan(5);
-    expect(problems).toEqual([]);
+    expect(problems.filter((problem) => !lateLists.has(problem))).toEqual([]);
   },
 );
