@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildSync } from "esbuild";
 import { expect, test } from "vitest";
-import { pause, repositoryRoot } from "../support/index.ts";
+import { repositoryRoot } from "../support/index.ts";
+import { takeWarnings } from "../support/node-warnings.ts";
 import { clusterOfTest, scopeOfTest } from "./support.ts";
 
 const read = (path: string) => readFileSync(join(repositoryRoot, path), "utf8");
@@ -21,6 +22,10 @@ function start(source: string, [endpoint]: readonly string[]) {
   });
 }
 
+/** A client without `onError` reports its errors as warnings. */
+const takeReportedErrors = () =>
+  new Set(takeWarnings().map((warning) => warning.replace(/.*\(node:\d+\) (\w+).*/, "$1")));
+
 test("the programs in examples/ wait for a cluster that starts after them", { timeout: 120_000 }, async () => {
   const cluster = await clusterOfTest();
   await cluster.members[0].kill();
@@ -31,8 +36,7 @@ test("the programs in examples/ wait for a cluster that starts after them", { ti
     "reloading-config",
   ].map((name) => start(read(`examples/${name}.mts`), cluster.endpoints));
   await Promise.all([config, stopped].map((one) => one.waitForOutput(/keeping the last valid limits/)));
-  // By now, the default timeout has passed for the other programs too.
-  await pause(2000);
+  await Promise.all([job, service].map((one) => one.waitForOutput(/ClientError: context deadline exceeded/)));
   expect((await stopped.stop()).code, stopped.output).toBe(0);
   await cluster.members[0].restart();
   await Promise.all([
@@ -40,6 +44,7 @@ test("the programs in examples/ wait for a cluster that starts after them", { ti
     service.waitForOutput(/1 instances/),
     config.waitForOutput(/^10 requests/m),
   ]);
+  expect(takeReportedErrors()).toEqual(new Set(["ClientError"]));
 });
 
 const exampleOf = (page: string) => /^```ts\n(.*?)^```/ms.exec(read(page))[1];
@@ -76,4 +81,5 @@ test("the timer of the client's guide runs in one of three processes at a time",
 
   expect((await second.stop()).code).toBe(0);
   expect(new Set([first, second, await onlyTicker()]).size).toBe(3);
+  expect(takeReportedErrors()).toEqual(new Set(["SessionLostError"]));
 });
