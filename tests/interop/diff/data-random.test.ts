@@ -85,14 +85,15 @@ function step(dice: Dice): Step {
 async function eventsFrom(server: TestServer, request: Tree, startRevision: number, now: number): Promise<unknown> {
   const stream = server.open();
   const events: unknown[] = [];
-  stream.create({ ...request, startRevision });
+  // etcd holds events back until it has confirmed their watch, and an earlier progress response can overtake them.
+  expect(await stream.created({ ...request, startRevision })).toMatchObject({ created: true, canceled: false });
   for (;;) {
     stream.requestProgress();
     const answer = await stream.nextWithin(20);
     if (answer === undefined) continue;
-    const { canceled, compactRevision, watchId, created, header } = answer;
+    const { canceled, compactRevision, watchId, header } = answer;
     events.push(...answer.events);
-    if (!canceled && (watchId !== -1 || created || (header?.revision ?? 0) < now)) continue;
+    if (!canceled && (watchId !== -1 || (header?.revision ?? 0) < now)) continue;
     stream.cancel();
     return { events, compactRevision };
   }
