@@ -208,10 +208,9 @@ export class Timelines implements LossWorld {
   afterEvent(node: SimNode): void {
     const { member, data, name } = node;
     if (member === undefined) return;
-    if (member.isLeader) {
-      this.#losses.noticeLeader(node);
-      this.#losses.onCommit(node, member);
-    }
+    // A handshake can tell of an election before the member writes an entry or calls itself the leader.
+    this.#losses.noticeLeader(node);
+    if (member.isLeader) this.#losses.onCommit(node, member);
     if (member.identity.fencedCount > 0) checkFence(node, member, this.nodes, this.#network);
     if (member.applied === (data.applied?.index ?? 0) || data.last === undefined) return;
     const applied = data.last.at(member.applied);
