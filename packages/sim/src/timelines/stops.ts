@@ -45,6 +45,15 @@ function ranksHigh({ last, applied }: DataFacts): boolean {
   return wasForced || (root.index > 0 && (applied?.revision ?? 0) > (root.revision ?? Number.POSITIVE_INFINITY));
 }
 
+const hasWrites = ({ applied }: DataFacts): boolean => (applied?.revision ?? 1) > 1;
+
+/** Whether a rival with writes lists one of its members, and no directory of its own cluster has applied a write. */
+function losesToWrites({ clusterId, machine }: Member, rival: SimNode, nodes: readonly SimNode[]): boolean {
+  if (nodes.some(({ data }) => data.owner?.clusterId === clusterId && hasWrites(data))) return false;
+  const listed = rival.member?.machine.membership.list() ?? [];
+  return hasWrites(rival.data) && listed.some(({ id }) => machine.membership.get(id) !== undefined);
+}
+
 /** Whether faults have given the member a reason to stay out of its cluster. */
 function mayStayOut(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): boolean {
   const { data } = node;
@@ -54,7 +63,7 @@ function mayStayOut(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   const rivals = rivalsOf(node, nodes);
   if (rivals.length === 0) return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
-  if (rivals.some((rival) => isClaimedByName(member, rival))) return true;
+  if (rivals.some((rival) => isClaimedByName(member, rival) || losesToWrites(member, rival, nodes))) return true;
   const voters = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
   const isVoter = (rival: SimNode): boolean => voters.some(({ id }) => id === rival.data.owner?.id);
   if (rivals.some((rival) => isVoter(rival) && ranksHigh(rival.data))) return true;
@@ -86,7 +95,7 @@ export function checkStop(node: SimNode, member: Member, nodes: readonly SimNode
 
 /** `--rejoin` discards a directory. */
 export function checkDiscard({ name, data }: SimNode): void {
-  check((data.applied?.revision ?? 1) <= 1, "I22", () => `${name} discards a directory with writes of clients`);
+  check(!hasWrites(data), "I22", () => `${name} discards a directory with writes of clients`);
 }
 
 /** A member starts. A copy must wait until it is safe, unless the operator forces it. */
