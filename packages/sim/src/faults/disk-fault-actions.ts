@@ -33,6 +33,8 @@ function corruptUntilRepaired({ victim, random, world }: FaultContext, kind: Cor
   if (kind === corruptions.sector) victim.mayForget = true;
   victim.data.isDamaged = true;
   const { starts, data } = victim;
+  // Without a log, the damage is in the leftovers of an interrupted first start, which no later start reads.
+  const hasLog = victim.disk.names.files().some(({ path }) => path.startsWith(logDirectory));
   // After a disaster, an operator replaces members that cannot start.
   const isRepaired = !world.plan.hasDisasters || random.chance(700);
   return {
@@ -40,7 +42,7 @@ function corruptUntilRepaired({ victim, random, world }: FaultContext, kind: Cor
     end: () => {
       // The process may be reading its disk now, and may still refuse it.
       if (victim.starts !== starts || victim.data !== data) return;
-      const says = victim.downReason !== "refused" || victim.startError.includes("/data");
+      const says = !hasLog || victim.downReason !== "refused" || victim.startError.includes("/data");
       if (!says && victim.nextStart.forceNewCluster !== true && world.timelines.splitReason === undefined) {
         world.fail(new Violation("D04", `${victim.name} does not say what is damaged: ${victim.startError}`));
       }

@@ -106,6 +106,11 @@ export class Timelines implements LossWorld {
   onBoot(node: SimNode, member: Member): void {
     const { data } = node;
     data.owner ??= this.#newOwner(node, member);
+    if (data.rollback === "silent") {
+      // A disk that lies about its syncs can lose the entries of a forced start.
+      const logged = forcedRemovals(member);
+      data.forcedOut = data.forcedOut.filter((id) => logged.includes(id) || member.machine.membership.isRemoved(id));
+    }
     if (member.options.forceNewCluster === true) {
       this.onForce(node);
       data.forcedOut = [...data.forcedOut, ...forcedRemovals(member)];
