@@ -126,10 +126,11 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
   let storage: T | undefined;
   try {
     // From here on, no other process uses the directory.
-    if (plan === undefined) opened = await steps.afterLog(opened);
-    await snapshotter.removeTemporary();
-    state = await openState(options, ports, databasePath, () => storage?.events ?? {});
     const files = { options, ports, snapshotter, databasePath, events: () => storage?.events ?? {} };
+    if (plan === undefined)
+      opened = await steps.afterLog(opened).catch((error: unknown) => refuseLog(files, opened, error));
+    await snapshotter.removeTemporary();
+    state = await openState(options, ports, databasePath, files.events);
     state = await reconcile(files, opened, state);
     let { machine } = state;
     alignOlderMembers(machine, opened.snapshot, opened.entries, options.learnersMax);
@@ -173,6 +174,23 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     await closeAll(state, opened);
     throw error;
   }
+}
+
+/**
+ * Damage at the beginning of a log looks like an interrupted first start, and the advice for that would lose data. So
+ * this throws the mismatch with the database if there is one, and `error` otherwise.
+ */
+async function refuseLog(files: DatabaseFiles, opened: OpenedLog, error: unknown): Promise<never> {
+  const { options, ports, databasePath, events } = files;
+  if (error instanceof BootError && (ports.disk.info(databasePath)?.size ?? 0) > 0) {
+    const state = await openState(options, ports, databasePath, events);
+    try {
+      await reconcile(files, opened, state);
+    } finally {
+      await state.backend.close();
+    }
+  }
+  throw error;
 }
 
 async function closeAll(state: State | undefined, { wal }: OpenedLog): Promise<void> {
