@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 /** Counters of the proxy, with the names of etcd's proxy. */
 export class ProxyMetrics {
   cacheHits = 0;

@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { invariant, type Logger, type LogIndex, type MemberId, type Random, type Term } from "@quorate/base";
 import type { Snapshot } from "./types.ts";
 

@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { emptyBytes, equalBytes, hexId, noMember, type Term, utf8Encode } from "@quorate/base";
 import { voterIds } from "./configuration.ts";
 import { type MessageDraft, messageTypeName } from "./message.ts";

@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { hexId, type LogIndex, noMember, type Term } from "@quorate/base";
 import { configurationFault, fromConfState } from "./configuration.ts";
 import { campaignIfAllowed, onVoteRequest, onVoteResponse } from "./election.ts";

@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import { onVoteRequest } from "./election.ts";
 import type { Handler, Handlers } from "./handler.ts";

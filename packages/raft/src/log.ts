@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { invariant, type LogIndex, type Term } from "@quorate/base";
 import { entrySize } from "./codec/entry.ts";
 import { messageEntriesMax } from "./codec/message.ts";

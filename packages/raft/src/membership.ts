@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { invariant, type LogIndex, noMember } from "@quorate/base";
 import { type ConfChangeOutcome, changeConfiguration, toConfState } from "./configuration.ts";
 import { answerRead, servePostponedReads } from "./leader.ts";

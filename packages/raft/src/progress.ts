@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { type LogIndex, type MemberId, unreachable } from "@quorate/base";
 import { Inflights } from "./inflights.ts";
 

@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { CorruptError, noMember } from "@quorate/base";
 import { decodeConfChange, decodeConfChangeV2 } from "./codec/conf.ts";
 import { messageEntriesMax } from "./codec/message.ts";

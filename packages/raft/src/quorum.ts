@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 /**
  * Majorities in one set of voters, and in both sets of a joint configuration.
  *

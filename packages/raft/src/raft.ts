@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { hexId, type LogIndex, type LogLevel, type MemberId, noMember, type Term } from "@quorate/base";
 import { checkConfig, type RaftConfig } from "./config.ts";
 import { type Configuration, describeConfiguration, fromConfState, memberIds, voterIds } from "./configuration.ts";

@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { Fifo, invariant, type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
 import { encodeConfChange, encodeConfChangeV2 } from "./codec/conf.ts";
 import type { RaftConfig } from "./config.ts";

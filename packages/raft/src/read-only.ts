@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { emptyBytes, type LogIndex, type MemberId } from "@quorate/base";
 import type { Tracker } from "./tracker.ts";
 import type { Entry } from "./types.ts";

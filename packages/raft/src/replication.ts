@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { hexId, type MemberId, type Term } from "@quorate/base";
 import { noEntries } from "./message.ts";
 import type { Progress } from "./progress.ts";

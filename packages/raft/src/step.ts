@@ -1,3 +1,4 @@
+// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
 import { hexId, noMember } from "@quorate/base";
 import { campaignAfterTimeout, isInLease, isTransferVote, refuseOldPreVote } from "./election.ts";
 import { candidateHandlers, followerHandlers } from "./follower.ts";

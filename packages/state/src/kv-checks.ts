@@ -1,3 +1,4 @@
+// `checkTxnLevel` is derived from etcd. Copyright The etcd Authors, Apache License 2.0. See NOTICE.
 import {
   type DeleteRangeRequest,
   type KvErrorCode,

@@ -1,3 +1,4 @@
+// `splitWords` is derived from etcd. Copyright The etcd Authors, Apache License 2.0. See NOTICE.
 /** Parses the input of `txn`: one comparison or operation per line. */
 import { type Compare, CompareResult, CompareTarget, type RequestOp } from "@quorate/api";
 import { goQuoteBytes, toLeaseId } from "@quorate/base";

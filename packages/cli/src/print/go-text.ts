@@ -1,3 +1,4 @@
+// `humanBytes` is derived from go-humanize. Copyright Dustin Sallings, MIT License. See NOTICE.
 /** Formats text like Go's formatting verbs. */
 import { concatBytes, goQuoteBytes } from "@quorate/base";
 import { textToBytes } from "../byte-text.ts";

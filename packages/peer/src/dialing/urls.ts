@@ -1,3 +1,4 @@
+// `UrlPicker` is derived from etcd. Copyright The etcd Authors, Apache License 2.0. See NOTICE.
 /** The URLs of one peer. All its connections use the same URL until it fails. */
 export class UrlPicker {
   #urls: readonly string[];

@@ -1,3 +1,4 @@
+// `parseFlags` is derived from Go's package flag. Copyright The Go Authors, BSD 3-Clause License. See NOTICE.
 /** Reads flags and variables like Go's `flag` package. */
 import { cleanSetting, hideSecret, quoteSetting, typedVariableName } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";

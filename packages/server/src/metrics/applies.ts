@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { KVMethods, LeaseMethods } from "@quorate/api";
 import type { CallPeer, UnaryCall } from "@quorate/base";
 import { type RaftRequest, RequestKind } from "@quorate/state";

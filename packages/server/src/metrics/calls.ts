@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { type Call, statusNames, type UnaryCall } from "@quorate/base";
 import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";

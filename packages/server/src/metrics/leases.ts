@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import type { Member } from "@quorate/member";
 import { exponentialBounds, Histogram, type MetricsWriter } from "./exposition.ts";
 

@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { hexId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { etcdVersion, type FeatureGate, type ServerConfig, stageGates } from "../flags/index.ts";

@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { hexId, type MemberId } from "@quorate/base";
 import type { PeerTransport } from "@quorate/peer";
 import { ByMember } from "./by-member.ts";

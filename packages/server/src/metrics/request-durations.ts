@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { RequestKind } from "@quorate/state";
 import { exponentialBounds, Histogram, type MetricsWriter, type Sample } from "./exposition.ts";
 

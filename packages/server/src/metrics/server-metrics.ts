@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { indexBytesMax, type SharedMemoryBudget } from "@quorate/base";
 import type { GrpcServer } from "@quorate/grpc";
 import { compactsNearQuota, type Member } from "@quorate/member";

@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { type DatabaseSink, hexId, type MemberId } from "@quorate/base";
 import type { OutgoingDatabase, PeerLink } from "@quorate/member";
 import type { Message } from "@quorate/raft";

@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import type { Member, MemberObserver } from "@quorate/member";
 import type { ApplyMetrics } from "./applies.ts";
 import { exponentialBounds, zeroOrOne, Histogram, type MetricsWriter } from "./exposition.ts";

@@ -1,3 +1,4 @@
+// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import type { WatchHub } from "@quorate/watch";
 import type { MetricsWriter } from "./exposition.ts";
 

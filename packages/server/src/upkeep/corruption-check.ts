@@ -1,3 +1,4 @@
+// `checkPresentData` is derived from etcd. Copyright The etcd Authors, Apache License 2.0. See NOTICE.
 /**
  * Finds members whose data differ from those of the others: before the start, regularly, and after compactions. Members
  * with the same timeline have the same hash at the same revision, if they are also compacted to the same revision.
