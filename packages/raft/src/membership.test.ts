@@ -298,3 +298,43 @@ describe("cases that elected two leaders in older algorithms", () => {
     expect(torn.raw.ready().hardState).toMatchObject({ commit: changes[0] });
   });
 });
+
+test("a learner with the longest log learns of its promotion from a request for its vote", () => {
+  const cluster = new Cluster([1, 2], { tellsCommitToCandidates: true }, [3]);
+  cluster.elect(1);
+  const { raw } = cluster.node(1);
+  raw.proposeConfChange({ id: 1n, type: ConfChangeType.addNode, nodeId: member(3), context: new Uint8Array(0) });
+  cluster.passes = ({ to, commit }) => to !== member(3) || commit < 3;
+  cluster.settle();
+  cluster.partition([2, 3]);
+  cluster.propose(1, "only at the learner");
+  cluster.settle();
+  cluster.node(3).raw.step({ ...cluster.sentOf(MessageType.app).findLast(({ to }) => to === member(3)), commit: 2 });
+  expect(cluster.node(3).raw.status()).toMatchObject({ lastIndex: 4, config: confOf([1, 2], [3]) });
+  cluster.tick(60);
+  expect(cluster.sentOf(MessageType.preVote).find(({ from }) => from === member(2))).toMatchObject({
+    commit: 3,
+    rejectHint: 2,
+  });
+  expect(cluster.leaders()).toEqual([3]);
+});
+
+test("a member that is removed and added again in one change has acknowledged nothing", () => {
+  const cluster = new Cluster([1, 2, 3], {}, [4]);
+  cluster.elect(1);
+  cluster.partition([1, 2, 3]);
+  const { raw } = cluster.node(1);
+  const changes = [ConfChangeType.removeNode, ConfChangeType.addNode].map((type) => ({ type, nodeId: member(4) }));
+  expect(raw.status().progress[3].match).toBe(2);
+  raw.proposeConfChange({ transition: ConfChangeTransition.auto, changes, context: new Uint8Array(0) });
+  cluster.settle();
+  expect(raw.status().progress[3].match).toBe(0);
+});
+
+test.each([
+  ["removes the last voter", { id: 1n, type: ConfChangeType.removeNode, nodeId: member(1) }],
+  ["has an unknown type", { id: 1n, type: 9, nodeId: member(2) }],
+  ["leaves no joint configuration", { transition: ConfChangeTransition.auto, changes: [] }],
+])("confChangeFault objects to a committed change that %s", (_, change) => {
+  expect(new Cluster([1]).node(1).raw.confChangeFault({ ...change, context: new Uint8Array(0) })).toBeDefined();
+});

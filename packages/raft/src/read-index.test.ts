@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
-import { type Message, MessageType, newMessage } from "./index.ts";
+import { type Message, MessageType, newMessage, pendingReadsMax } from "./index.ts";
 import { encodeReadContext, decodeReadContext } from "./read-only.ts";
 import { Cluster } from "./testing/cluster.ts";
 import { member } from "./testing/node.ts";
@@ -200,3 +200,11 @@ test.each([1, 255, 256, 2 ** 32 - 1, 2 ** 32, 2 ** 32 + 1, 2 ** 53 - 1])(
     expect(decodeReadContext(encodeReadContext(position))).toBe(position);
   },
 );
+
+test("a leader refuses a read if too many are waiting", () => {
+  const cluster = new Cluster([1, 2, 3]);
+  cluster.elect(1);
+  const read = () => cluster.node(1).raw.readIndex(new Uint8Array(8));
+  expect(new Set(Array.from({ length: pendingReadsMax }, read))).toEqual(new Set(["accepted"]));
+  expect(read()).toBe("tooManyReads");
+});

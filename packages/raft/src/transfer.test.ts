@@ -82,3 +82,22 @@ describe("leadership transfer (§3.10)", () => {
     expect(raw.status().leadTransferee).toBe(member(3));
   });
 });
+
+test("members know that a leadership transfer runs, and that their term began with one", () => {
+  const cluster = new Cluster([1, 2, 3]);
+  const all = (fact) => [...cluster.nodes.values()].map(({ raw }) => raw[fact]);
+  cluster.elect(1);
+  cluster.node(1).raw.transferLeader(member(2));
+  expect(all("isTransferring")).toEqual([true, false, false]);
+  expect(all("wasTransferred")).toEqual([false, false, false]);
+  cluster.passes = ({ type }) => type !== MessageType.voteResp;
+  cluster.settle();
+  expect(all("isTransferring")).toEqual([true, true, true]);
+  cluster.network.push(...cluster.sentOf(MessageType.voteResp));
+  cluster.heal();
+  cluster.settle();
+  expect(all("isTransferring")).toEqual([false, false, false]);
+  expect(all("wasTransferred")).toEqual([true, true, true]);
+  cluster.node(3).raw.raiseTerm(9);
+  expect(all("wasTransferred")).toEqual([true, true, false]);
+});
