@@ -37,8 +37,8 @@ const checkers = {
     seeds: 3000,
     unit: "schedules",
     tally: (lines) => ({
-      found: count(lines, /^seed \d+ differs$/),
-      seen: Math.max(last(lines, /^seed (\d+) differs$/), sum(lines, /^(\d+) schedules,/)),
+      found: count(lines, /^seed \d+ fails: /),
+      seen: Math.max(last(lines, /^seed (\d+) fails: /), sum(lines, /^(\d+) schedules,/)),
     }),
   },
   sim: {

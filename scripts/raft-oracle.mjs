@@ -1,8 +1,5 @@
-// npm run raft-oracle -- --schedules N --seed S [--jobs 2]: runs random schedules with our Raft core and with etcd's Go
-// library, and compares them after each step. Bundles and starts tests/interop/raft-oracle.
-//
-//   --schedule "3 3 0 …;0 1;…"   runs one schedule, in the form of a reported difference
-//   --differences N              continues until N seeds differ, and lists them. With 1, prints the first one in detail
+// npm run raft-oracle: runs members of our Raft core and of etcd's Go library in one group, on random schedules.
+// Bundles and starts tests/interop/raft-oracle. `--help` lists the options.
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { bundle } from "./lib/bundle.mjs";

@@ -3,75 +3,45 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { parseArgs } from "node:util";
 import { realBinary } from "../../support/index.ts";
-import { agrees, compare, runSeed, report, shrink } from "./compare.ts";
 import { parseSchedule, type Schedule } from "./commands.ts";
-import { Oracle, type OracleResult } from "./oracle.ts";
+import { replay, report, shrink } from "./failure.ts";
+import { generate } from "./generate.ts";
+import { type Counts as Reached, noCounts } from "./judge.ts";
+import { Library } from "./library.ts";
 
-/** The number of schedules that may wait for the Go program. */
-const aheadMax = 32;
-
-/** The intended differences, in the order of rules.go, which explains them. */
-const rules: readonly string[] = [
-  "term and commit taken from the log at load",
-  "shared round of heartbeats for reads",
-  "reads of a member that votes alone",
-  "reads of a leader that was removed",
-  "impossible change made empty",
-  "change while a snapshot is pending",
-  "size of the empty entry",
-  "commit past the log",
-  "acknowledgement past the log",
-  "refusal of what was acknowledged",
-];
-
-/** The result of many schedules. */
+/** The result of one or more schedules. */
 interface Outcome {
   readonly schedules: number;
   readonly steps: number;
-  /** Schedules in which members had to stop, on both sides. */
-  readonly stopped: number;
-  /** How often each rule applied. */
-  readonly met: readonly number[];
-  /** The seeds whose results differ. */
-  readonly differing: readonly number[];
+  readonly reached: Reached;
+  readonly failures: readonly { readonly seed: number; readonly violation: string }[];
+}
+
+const nothing: Outcome = { schedules: 0, steps: 0, reached: noCounts, failures: [] };
+
+function added(a: Outcome, b: Outcome): Outcome {
+  const reached = { ...a.reached };
+  for (const name of Object.keys(reached) as (keyof Reached)[]) reached[name] += b.reached[name];
+  const failures = [...a.failures, ...b.failures];
+  return { schedules: a.schedules + b.schedules, steps: a.steps + b.steps, reached, failures };
 }
 
 interface RunOptions {
   readonly seed: number;
   readonly schedules: number;
-  /** The run ends after this number of different seeds. */
+  /** The run ends after this number of failed seeds. */
   readonly differencesMax: number;
 }
 
-/** Runs the schedules of consecutive seeds on both sides. */
-async function run(oracle: Oracle, { seed, schedules, differencesMax }: RunOptions): Promise<Outcome> {
-  const met = rules.map(() => 0);
-  const differing: number[] = [];
-  let steps = 0;
-  let stopped = 0;
-  let played = 0;
-  const judge = (at: number, ours: ReturnType<typeof runSeed>, verdict: OracleResult): void => {
-    steps += verdict.steps;
-    if (verdict.stops.length > 0) stopped += 1;
-    for (let i = 0; i < met.length; i++) met[i] = (met[i] as number) + (verdict.met[i] as number);
-    if (!agrees(ours, verdict)) differing.push(at);
-  };
-  const ahead: Promise<void>[] = [];
-  for (; played < schedules && differing.length < differencesMax; played++) {
-    const at = seed + played;
-    const ours = runSeed(at);
-    ahead.push(oracle.run(ours.schedule).then((verdict) => judge(at, ours, verdict)));
-    if (ahead.length >= aheadMax) await ahead.shift();
+/** Runs the schedules of consecutive seeds. */
+function run(library: Library, { seed: first, schedules, differencesMax }: RunOptions): Outcome {
+  let all = nothing;
+  for (let seed = first; seed < first + schedules && all.failures.length < differencesMax; seed++) {
+    const { commands, judge, violation } = generate(library, seed);
+    const failures = violation === undefined ? [] : [{ seed, violation }];
+    all = added(all, { schedules: 1, steps: commands.length, reached: judge.counts, failures });
   }
-  await Promise.all(ahead);
-  return { schedules: played, steps, stopped, met, differing };
-}
-
-async function explained(oracle: Oracle, seed: number): Promise<string> {
-  const found = await compare(oracle, runSeed(seed).schedule);
-  if (found === undefined) return `seed ${seed}: the digests differ, but no text does`;
-  const least = await shrink(oracle, found);
-  return `seed ${seed}, step ${found.step} of ${found.schedule.commands.length}, shrunk to:\n${report(least)}`;
+  return all;
 }
 
 /** Distributes the schedules over several processes of this program. */
@@ -91,26 +61,17 @@ async function shared(jobs: number, { seed, schedules, differencesMax }: RunOpti
     if (code !== 0) throw new Error(`a part of the run ended with ${code}`);
     return JSON.parse(output) as Outcome;
   });
-  const outcomes = await Promise.all(parts);
-  const sum = (count: (outcome: Outcome) => number): number => outcomes.reduce((all, one) => all + count(one), 0);
-  return {
-    schedules: sum((one) => one.schedules),
-    steps: sum((one) => one.steps),
-    stopped: sum((one) => one.stopped),
-    met: rules.map((_, i) => sum((one) => one.met[i] as number)),
-    differing: outcomes.flatMap((one) => one.differing).sort((a, b) => a - b),
-  };
+  return (await Promise.all(parts)).reduce(added, nothing);
 }
 
 const grouped = (n: number): string => String(n).replace(/\B(?=(\d{3})+$)/g, ",");
 
 /** Describes the result for people. The last line is the most important one. */
-function summaryOf({ schedules, steps, stopped, met, differing }: Outcome, startedMs: number): string[] {
+function summaryOf({ schedules, steps, reached, failures }: Outcome, startedMs: number): string[] {
   const seconds = (performance.now() - startedMs) / 1000;
-  const end = differing.length === 0 ? "no unexplained difference" : `differences in ${differing.length}`;
+  const end = failures.length === 0 ? "no violation" : `violations in ${failures.length}`;
   return [
-    ...rules.map((rule, i) => `  ${grouped(met[i] as number).padStart(11)}  ${rule}`),
-    `  ${grouped(stopped).padStart(11)}  schedules in which lost entries stopped members on both sides`,
+    ...Object.entries(reached).map(([name, count]) => `  ${grouped(count).padStart(11)}  ${name}`),
     `${seconds.toFixed(1)} s, ${grouped(Math.round(steps / seconds))} steps a second`,
     `${schedules} schedules, ${grouped(steps)} steps: ${end}`,
   ];
@@ -119,13 +80,13 @@ function summaryOf({ schedules, steps, stopped, met, differing }: Outcome, start
 const usage = `usage: npm run raft-oracle -- [--schedules COUNT] [--seed N] [--jobs N] [--differences N]
        npm run raft-oracle -- --schedule TEXT
 
-  --schedules COUNT  random schedules to run on both sides (10000)
+  --schedules COUNT  random schedules to run (10000)
   --seed N           the seed of the first of them (1)
   --jobs N           processes that run them (1)
-  --differences N    stop after this number of different seeds. 1 explains the first one (1)
-  --schedule TEXT    one schedule, as printed with a difference
+  --differences N    stop after this number of failed seeds. 1 explains the first one (1)
+  --schedule TEXT    one schedule, as printed with a violation
 
-Exit codes: 0 no difference, 1 a difference, 2 invalid options.`;
+Exit codes: 0 no violation, 1 a violation, 2 invalid options.`;
 
 /** Options with numbers, and their defaults. */
 const counts = { schedules: "10000", seed: "1", jobs: "1", differences: "1" } as const;
@@ -186,27 +147,29 @@ export async function main(args: readonly string[], print: (line: string) => voi
     print('raft-oracle is missing; "npm run peers -- --only raft-oracle" builds it');
     return 2;
   }
-  const oracle = new Oracle(binary);
+  const library = new Library(binary);
   try {
-    if (schedule !== undefined) return await runOne(oracle, schedule, print);
+    if (schedule !== undefined) return runOne(library, schedule, print);
     const { schedules, seed, jobs, differences: differencesMax } = options;
     const choice = { schedules, seed, differencesMax };
-    const outcome = jobs > 1 ? await shared(jobs, choice) : await run(oracle, choice);
+    const outcome = jobs > 1 ? await shared(jobs, choice) : run(library, choice);
     if (options.part) {
       print(JSON.stringify(outcome));
       return 0;
     }
-    for (const at of outcome.differing)
-      print(differencesMax === 1 ? await explained(oracle, at) : `seed ${at} differs`);
+    for (const failure of outcome.failures) {
+      print(`seed ${failure.seed} fails: ${failure.violation}`);
+      if (differencesMax === 1) print(report(shrink(generate(library, failure.seed))));
+    }
     for (const line of summaryOf(outcome, startedMs)) print(line);
-    return outcome.differing.length === 0 ? 0 : 1;
+    return outcome.failures.length === 0 ? 0 : 1;
   } finally {
-    await oracle.close();
+    library.close();
   }
 }
 
-async function runOne(oracle: Oracle, schedule: Schedule, print: (line: string) => void): Promise<number> {
-  const found = await compare(oracle, schedule);
-  print(found === undefined ? "no unexplained difference" : report(found));
-  return found === undefined ? 0 : 1;
+function runOne(library: Library, schedule: Schedule, print: (line: string) => void): number {
+  const cluster = replay(library, schedule);
+  print(cluster.violation === undefined ? "no violation" : report(cluster));
+  return cluster.violation === undefined ? 0 : 1;
 }

@@ -1,4 +1,4 @@
-import { CorruptError, emptyBytes, InvariantError, type MemberId } from "@quorate/base";
+import { compareIds, emptyBytes, errorText, type MemberId } from "@quorate/base";
 import {
   type ConfChange,
   type ConfChangeSingle,
@@ -7,49 +7,49 @@ import {
   type ConfChangeV2,
   type Entry,
   EntryType,
+  emptyConfState,
   encodeConfChange,
   type Message,
   MessageType,
   newMessage,
 } from "@quorate/raft";
-import { type Command, Op, type ScheduleConfig } from "./commands.ts";
-import { emptyConf, Node, newDisk } from "./node.ts";
-import { ofDisk, ofReady, ofState } from "./render.ts";
+import { type Command, idOf, Op, type ScheduleConfig } from "./commands.ts";
+import { holds, newDisk } from "./disk.ts";
+import { heal, votesIn } from "./healing.ts";
+import { Judge } from "./judge.ts";
+import type { Library } from "./library.ts";
+import { Node } from "./node.ts";
 
-const dropped = "lost";
-
-/** The members of one schedule, and the messages between them. `cluster.go` does the same for the library. */
+/** One Raft group with members of Quorate and of the library, and the messages between them. */
 export class Cluster {
+  readonly library: Library;
   readonly config: ScheduleConfig;
+  readonly judge: Judge;
   readonly nodes: readonly Node[];
   readonly network: Message[] = [];
+  /** The commands that were executed. */
+  readonly commands: Command[] = [];
+  /** The first objection of the judge, error of our core, or panic of the library. */
+  violation: string | undefined;
   /** Counts proposals, so that each one is different. */
   #proposed = 0;
-  /** The reasons why members stopped, for people. */
-  readonly stops: Error[] = [];
-  readonly #byId: Map<MemberId, Node> = new Map();
 
-  constructor(config: ScheduleConfig) {
+  constructor(library: Library, config: ScheduleConfig) {
+    this.library = library;
     this.config = config;
     const { members, voters, learners } = config;
-    const numbers = Array.from({ length: members }, (_, i) => i + 1);
+    const ids = Array.from({ length: members }, (_, i) => this.id(i + 1));
     const conf = {
-      ...emptyConf,
-      voters: numbers.slice(0, voters).map((number) => this.id(number)),
-      learners: numbers.slice(voters, voters + learners).map((number) => this.id(number)),
+      ...emptyConfState,
+      voters: ids.slice(0, voters).sort(compareIds),
+      learners: ids.slice(voters, voters + learners).sort(compareIds),
     };
-    const voidId = this.id(config.void);
-    this.nodes = numbers.map((number) => {
-      const disk = newDisk(number <= voters + learners ? conf : emptyConf);
-      return new Node(this.id(number), disk, config, voidId);
-    });
-    for (const node of this.nodes) this.#byId.set(node.id, node);
+    this.judge = new Judge(library, conf);
+    this.nodes = ids.map((_, i) => new Node(this, i + 1, newDisk(i < voters + learners ? conf : emptyConfState)));
   }
 
-  /** Returns the ID of the member with this number. 0 means no member. */
   id(number: number): MemberId {
-    const id = BigInt(number);
-    return (this.config.wide === 0 ? id : BigInt.asUintN(64, id * 0x9e3779b97f4a7c15n)) as MemberId;
+    return idOf(this.config, number);
   }
 
   /** Returns the number of the member with this ID. */
@@ -57,123 +57,90 @@ export class Cluster {
     return this.nodes.findIndex((node) => node.id === id) + 1;
   }
 
-  /** Executes one command. Returns the result as the Go program prints it. */
-  run(command: Command): string {
-    const [op, first = 0, second = 0] = command;
-    if (op !== Op.deliver) return this.#runAt(this.nodes[first - 1] as Node, command, undefined);
-    const message = this.#take(first, second);
-    if (message === dropped) return "null";
-    return this.#runAt(this.#byId.get(message.to) as Node, command, message);
+  node(id: MemberId): Node {
+    return this.nodes[this.numberOf(id) - 1] as Node;
   }
 
-  #runAt(node: Node, command: Command, message: Message | undefined): string {
-    const [op] = command;
-    // The member is stopped, but its disk still exists.
-    if (node.stopped && op !== Op.crash) return `{"out":${ofDisk(node.disk)}}`;
+  /** Executes one command, unless the schedule has already failed. */
+  run(command: Command): void {
+    if (this.violation !== undefined) return;
+    this.commands.push(command);
     try {
-      const out = this.#execute(node, command, message);
-      return `{"out":${out},"state":${ofState(node.raw, node.timeout)}}`;
+      this.#execute(command);
+      for (const { raw, isLibrary } of this.nodes) this.judge.observe(raw, isLibrary);
     } catch (error) {
-      // The library panics where the core throws one of these errors. Any other error is a bug in this program.
-      if (!(error instanceof InvariantError) && !(error instanceof CorruptError)) throw error;
-      this.stops.push(error);
-      node.stopped = true;
-      return '{"out":"stopped"}';
+      this.violation = errorText(error);
     }
   }
 
-  #take(place: number, fate: number): Message | typeof dropped {
-    if (this.network.length === 0) return dropped;
-    const at = place % this.network.length;
-    const message = this.network[at] as Message;
-    if (fate === 1) return message;
-    this.network.splice(at, 1);
-    return fate === 2 ? dropped : message;
-  }
-
-  #execute(node: Node, command: Command, message: Message | undefined): string {
-    const { raw } = node;
-    const [op, , a = 0, b = 0, c = 0, d = 0, e = 0] = command;
+  #execute(command: Command): unknown {
+    const [op, first = 0, a = 0, b = 0, c = 0, d = 0] = command;
+    const node = this.nodes[first - 1] as Node;
     switch (op as Op) {
       case Op.tick:
-        raw.tick();
-        break;
+        return node.raw.tick();
       case Op.campaign:
-        raw.campaign();
-        break;
+        return node.raw.campaign();
       case Op.propose:
-        return `${raw.propose(this.#proposals(a, b)).kind === "accepted"}`;
+        return node.raw.propose(this.#proposals(a, b));
       case Op.change:
-        return `${raw.proposeConfChange(this.#change(command.slice(2))).kind === "accepted"}`;
+        return node.raw.proposeConfChange(this.#change(command.slice(2)));
       case Op.read:
-        raw.readIndex(this.#readContext());
-        break;
+        return node.raw.readIndex(this.judge.beginRead());
       case Op.transfer:
-        raw.transferLeader(this.id(a));
-        break;
+        return node.raw.transferLeader(this.id(a));
       case Op.unreachable:
-        raw.reportUnreachable(this.id(a));
-        break;
+        return node.raw.reportUnreachable(this.id(a));
       case Op.snapStatus:
-        raw.reportSnapshot(this.id(a), b !== 0);
-        break;
+        return node.raw.reportSnapshot(this.id(a), b !== 0);
       case Op.forget:
-        raw.forgetLeader();
-        break;
+        return node.raw.forgetLeader();
       case Op.ready:
-        return this.#ready(node);
+        return node.takeBatch();
       case Op.append:
-        return this.#append(node);
-      case Op.apply: {
-        const entries = node.applies.shift();
-        if (entries === undefined) break;
-        node.finishApply(entries);
-        return `${node.applied}`;
-      }
+        return node.finishAppend();
+      case Op.apply:
+        return node.finishApply();
       case Op.deliver:
-        raw.step(message as Message);
-        break;
+        return this.#deliver(first, a);
       case Op.compact:
-        node.compact(a);
-        break;
+        return node.compact(a);
       case Op.crash:
-        node.crash({ full: a, torn: b, keepApplied: c !== 0, lost: d, keepCommit: e !== 0 });
-        return ofDisk(node.disk);
+        node.cutPower(a, b);
+        if (d > 0) this.#maybeLoseEntries(node, d);
+        return node.restart(c !== 0);
       case Op.snapshots:
-        node.snapshots = a !== 0;
-        break;
+        node.offersSnapshots = a !== 0;
+        return;
       case Op.inject:
-        raw.step(this.#injected(node.id, this.id(a), command.slice(3)));
-        break;
+        return node.step(this.#injected(node.id, this.id(a), command.slice(3)));
       case Op.snapshotWithoutMember:
-        this.#snapshotWithoutMember(node, this.nodes[a - 1] as Node, b);
-        break;
-      case Op.disk:
-        return ofDisk(node.disk);
+        return this.#snapshotWithoutMember(node, this.nodes[a - 1] as Node, b);
+      case Op.heal:
+        return heal(this);
     }
-    return "null";
   }
 
-  #ready(node: Node): string {
-    if (!node.raw.hasReady()) return "null";
-    const ready = node.ready();
-    this.network.push(...ready.messages);
-    return ofReady(ready);
+  #deliver(position: number, outcome: number): void {
+    if (this.network.length === 0) return;
+    const at = position % this.network.length;
+    const message = this.network[at] as Message;
+    if (outcome !== 1) this.network.splice(at, 1);
+    if (outcome !== 2) this.node(message.to).step(message);
   }
 
-  #append(node: Node): string {
-    const ready = node.appends.shift();
-    if (ready === undefined) return "null";
-    const sent = node.finishAppend(ready);
-    this.network.push(...sent);
-    return `${sent.length}`;
-  }
-
-  #readContext(): Uint8Array {
-    this.#proposed += 1;
-    const context = new Uint8Array(4);
-    new DataView(context.buffer).setUint32(0, this.#proposed);
-    return context;
+  /** Raft survives the loss of durable entries only if they change no members, and all other voters have them. */
+  #maybeLoseEntries(node: Node, count: number): void {
+    const { index: applied, confState } = node.state.metadata;
+    const others = this.nodes.filter((other) => other !== node && votesIn(confState, other.id));
+    const isSafe = ({ type, index, term }: Entry): boolean =>
+      type === EntryType.normal &&
+      index <= Math.min(applied, node.disk.hardState.commit) &&
+      others.every(({ disk }) => holds(disk, index, term));
+    const lost = node.disk.entries.slice(-count);
+    if (node.isLibrary || others.length === 0 || lost.length === 0 || !lost.every(isSafe)) return;
+    node.loseEntries(lost.length);
+    this.judge.counts["losses of durable entries"] += 1;
   }
 
   #proposals(count: number, size: number): Uint8Array[] {
@@ -220,7 +187,7 @@ export class Cluster {
 
   /** A snapshot that does not contain its receiver, as if the member had been removed. No leader sends this. */
   #snapshotWithoutMember({ id, raw }: Node, from: Node, ahead: number): void {
-    if (from.id === id || from.stopped || from.raw.role !== "leader") return;
+    if (from.id === id || from.raw.role !== "leader") return;
     const { term } = from.raw;
     const message = newMessage(MessageType.snap, id, from.id, term);
     const voters = this.nodes.flatMap((other) => (other.id === id ? [] : [other.id]));
@@ -233,7 +200,7 @@ export class Cluster {
   get leader(): Node | undefined {
     let leader: Node | undefined;
     for (const node of this.nodes) {
-      if (node.stopped || node.raw.role !== "leader") continue;
+      if (node.raw.role !== "leader") continue;
       if (leader === undefined || node.raw.term > leader.raw.term) leader = node;
     }
     return leader;

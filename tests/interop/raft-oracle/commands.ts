@@ -1,7 +1,7 @@
-import { SeededRandom } from "@quorate/base";
+import type { MemberId, SeededRandom } from "@quorate/base";
 
 /**
- * A schedule: the configuration of the members, and the commands to execute. Both sides read the same numbers.
+ * A schedule: the configuration of the members, and the commands to execute.
  *
  * Every command is valid in every state. So any command can be removed to shorten a schedule.
  */
@@ -36,6 +36,8 @@ export interface ScheduleConfig {
   readonly wide: number;
   /** The seed of the election timeouts. */
   readonly seed: number;
+  /** One bit for each member, the lowest for the first. The library runs the members whose bit is set. */
+  readonly library: number;
 }
 
 /** The commands. The comments name their arguments. */
@@ -70,16 +72,15 @@ export const Op = {
   compact: 13,
   /**
    * member, number of batches that were written, number of entries of the next batch that were written plus 1 (0:
-   * none), whether the applied state survives, number of durable entries that are lost, whether the commit index
-   * survives their loss
+   * none), whether the applied state survives, number of durable entries that are lost
    */
   crash: 14,
   /** member, whether a snapshot is available */
   snapshots: 15,
   /** member, sender, kinds of entries. A proposal from another member arrives */
   inject: 16,
-  /** member. Compares the content of its disk */
-  disk: 17,
+  /** Ends the faults, and waits until the members agree */
+  heal: 17,
   /** member, sender, ahead: if that one leads, a snapshot without the member, so many entries and one more ahead of its commit */
   snapshotWithoutMember: 18,
 } as const;
@@ -108,9 +109,10 @@ const configOrder = [
   "void",
   "wide",
   "seed",
+  "library",
 ] as const satisfies readonly (keyof ScheduleConfig)[];
 
-/** Formats a schedule as one line, for the Go program and `parseSchedule`. */
+/** Formats a schedule as one line, for `parseSchedule`. */
 export function formatSchedule({ config, commands }: Schedule): string {
   const head = configOrder.map((field) => config[field]).join(" ");
   return [head, ...commands.map((command) => command.join(" "))].join(";");
@@ -126,7 +128,12 @@ export function parseSchedule(line: string): Schedule {
   return { config: fields as unknown as ScheduleConfig, commands };
 }
 
-/** Returns whether disks may lose durable entries. Then members may stop. */
+/** Returns the ID of the member with this number. 0 means no member. */
+export function idOf({ wide }: ScheduleConfig, number: number): MemberId {
+  return BigInt.asUintN(64, BigInt(number) * (wide === 0 ? 1n : 0x9e3779b97f4a7c15n)) as MemberId;
+}
+
+/** Returns whether disks may lose durable entries. */
 export const isLossy = (config: ScheduleConfig): boolean => (config.flags & 16) !== 0;
 
 /** Draws a random configuration. Its numbers are small, so that limits are reached early. */
@@ -138,8 +145,11 @@ export function drawConfig(random: SeededRandom): ScheduleConfig {
   const sizePerMessage = pick(0, 24, 60, 200, 1024, 2 ** 40);
   const electionTicks = pick(2, 3, 3, 4, 5, 10);
   const flags = pick(0, 1, 2, 3, 3, 3) + pick(0, 4) + pick(0, 0, 0, 8) + pick(0, 0, 0, 0, 0, 16);
+  const members = Math.max(2, Math.min(7, voters + learners + pick(0, 0, 1, 2, 3)));
+  // Both programs are among the members with which the group begins, unless there is only one.
+  const first = 2 ** Math.max(2, voters + learners);
   return {
-    members: Math.min(7, voters + learners + pick(0, 0, 1, 2, 3)),
+    members,
     voters,
     learners,
     electionTicks,
@@ -153,5 +163,6 @@ export function drawConfig(random: SeededRandom): ScheduleConfig {
     void: pick(0, 0, voters, voters + 1),
     wide: pick(0, 0, 0, 1),
     seed: below(2 ** 32),
+    library: 1 + below(first - 2) + first * below(2 ** members / first),
   };
 }

@@ -1,7 +1,8 @@
 import { type MemberId, SeededRandom } from "@quorate/base";
 import { EntryType, type Message, MessageType } from "@quorate/raft";
 import { Cluster } from "./cluster.ts";
-import { type Command, drawConfig, isLossy, Op, type Schedule } from "./commands.ts";
+import { type Command, drawConfig, isLossy, Op } from "./commands.ts";
+import type { Library } from "./library.ts";
 import type { Node } from "./node.ts";
 
 /** The network keeps no more messages than this. */
@@ -83,25 +84,17 @@ function drawWeights(random: SeededRandom, lossy: boolean): { readonly wild: Wei
 
 const drawnOf = <T>(random: SeededRandom, items: readonly T[]): T => items[random.below(items.length)] as T;
 
-/**
- * Generates the schedule of a seed and runs it at the same time, because the next command depends on the state.
- *
- * @param onStep called with the result of each command.
- */
-export function generate(seed: number, onStep: (text: string) => void): { schedule: Schedule; cluster: Cluster } {
+/** Generates the schedule of a seed and runs it at the same time, because the next command depends on the state. */
+export function generate(library: Library, seed: number): Cluster {
   const random = new SeededRandom(seed);
-  const config = drawConfig(random);
-  const cluster = new Cluster(config);
-  const generator = new Generator(random, cluster, onStep);
-  generator.run(200 + random.below(320));
-  return { schedule: { config, commands: generator.commands }, cluster };
+  const cluster = new Cluster(library, drawConfig(random));
+  new Generator(random, cluster).run(200 + random.below(320));
+  return cluster;
 }
 
 class Generator {
-  readonly commands: Command[] = [];
   readonly #random: SeededRandom;
   readonly #cluster: Cluster;
-  readonly #onStep: (text: string) => void;
   readonly #weights: { readonly wild: Weights; readonly calm: Weights };
   /** Schedules alternate between wild phases and calm phases. Links are cut only in wild phases. */
   #isCalm = true;
@@ -117,10 +110,9 @@ class Generator {
   /** A member that is disconnected, in one or both directions. */
   #cut: { readonly id: MemberId; readonly oneWay: boolean } | undefined;
 
-  constructor(random: SeededRandom, cluster: Cluster, onStep: (text: string) => void) {
+  constructor(random: SeededRandom, cluster: Cluster) {
     this.#random = random;
     this.#cluster = cluster;
-    this.#onStep = onStep;
     this.#weights = drawWeights(random, isLossy(cluster.config));
     this.#lost = this.#pick([0, 0, 20, 80, 200]);
     this.#doubled = this.#pick([0, 20, 80]);
@@ -131,13 +123,12 @@ class Generator {
 
   run(steps: number): void {
     this.#do([Op.campaign, 1 + this.#random.below(this.#cluster.config.voters)]);
-    while (this.commands.length < steps) this.#step();
-    for (let number = 1; number <= this.#cluster.nodes.length; number++) this.#do([Op.disk, number]);
+    while (this.#cluster.commands.length < steps && this.#cluster.violation === undefined) this.#step();
+    this.#do([Op.heal]);
   }
 
   #do(command: Command): void {
-    this.commands.push(command);
-    this.#onStep(this.#cluster.run(command));
+    this.#cluster.run(command);
   }
 
   #pick<T>(items: readonly T[]): T {
@@ -150,9 +141,9 @@ class Generator {
 
   #step(): void {
     const { nodes, network } = this.#cluster;
-    if (this.commands.length >= this.#phaseEnd) {
+    if (this.#cluster.commands.length >= this.#phaseEnd) {
       this.#isCalm = this.#chance(600);
-      this.#phaseEnd = this.commands.length + 20 + this.#random.below(80);
+      this.#phaseEnd = this.#cluster.commands.length + 20 + this.#random.below(80);
       if (this.#isCalm && this.#chance(700)) this.#cut = undefined;
     }
     if (network.length > networkMax) {
@@ -161,7 +152,7 @@ class Generator {
     }
     if (this.#crashes && this.#chance(25) && this.#crashAtWorst()) return;
     if (this.#random.below(100) >= this.#gathered) {
-      const at = nodes.findIndex((node) => !node.stopped && node.raw.hasReady());
+      const at = nodes.findIndex((node) => node.raw.hasReady());
       if (at >= 0) {
         this.#do([Op.ready, at + 1]);
         return;
@@ -292,7 +283,7 @@ class Generator {
 
   /** Changes one to three members, or leaves a joint configuration. */
   #change(n: number): void {
-    const { votersOutgoing } = (this.#cluster.nodes[n - 1] as Node).raw.status().config;
+    const { votersOutgoing } = (this.#cluster.nodes[n - 1] as Node).state.metadata.confState;
     const leave = this.#chance(votersOutgoing.length > 0 ? 600 : 30);
     if (leave) {
       this.#do([Op.change, n, 2, this.#chance(50) ? 2 : 0]);
@@ -326,17 +317,17 @@ class Generator {
     // Often all entries of the batch are written, and only the hard state after them is lost.
     const torn = this.#pick([0, 0, 1 + this.#random.below(5), 99, 99]);
     const lost = isLossy(this.#cluster.config) && this.#chance(400) ? 1 + this.#random.below(4) : 0;
-    this.#do([Op.crash, n, full, torn, this.#random.below(2), lost, this.#chance(100) ? 1 : 0]);
+    this.#do([Op.crash, n, full, torn, this.#random.below(2), lost]);
   }
 
   /** Crashes a member that writes a conf change or the first entries of a term. Only the hard state is lost. */
   #crashAtWorst(): boolean {
     const { nodes } = this.#cluster;
-    const at = nodes.findIndex(({ appends: [batch], disk, stopped }) => {
-      if (stopped || batch === undefined || batch.hardState === undefined || batch.entries.length === 0) return false;
+    const at = nodes.findIndex(({ appends: [batch], disk }) => {
+      if (batch === undefined || batch.hardState === undefined || batch.entries.length === 0) return false;
       return batch.hardState.term > disk.hardState.term || batch.entries.some(({ type }) => type !== EntryType.normal);
     });
-    if (at >= 0) this.#do([Op.crash, at + 1, 0, 99, this.#random.below(2), 0, 0]);
+    if (at >= 0) this.#do([Op.crash, at + 1, 0, 99, this.#random.below(2), 0]);
     return at >= 0;
   }
 }

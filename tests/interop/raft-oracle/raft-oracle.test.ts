@@ -14,36 +14,19 @@ describe.skipIf(realBinary("raft-oracle") === undefined)("Quorate's Raft core an
   let code = -1;
   beforeAll(async () => {
     code = await main(["--schedules", String(schedules), "--seed", "1"], (line) => lines.push(line));
-  }, 120_000);
+  }, 300_000);
 
-  test(`the Raft core and the Go library agree after each step of ${schedules} random schedules`, () => {
-    expect(lines.join("\n")).toMatch(/\n2000 schedules, [\d,]+ steps: no unexplained difference$/);
+  test(`groups of both implementations stay safe in ${schedules} random schedules, and converge afterwards`, () => {
+    expect(lines.join("\n")).toMatch(/\n2000 schedules, [\d,]+ steps: no violation$/);
     expect(code).toBe(0);
   });
 
-  test("random schedules reach each intended difference between the Raft core and the Go library", () => {
-    const met = lines.flatMap((line) => /^ +([\d,]+) {2}(?!schedules)(.*)$/.exec(line)?.slice(1) ?? []);
+  test("random schedules reach each situation that the judge of the mixed groups counts", () => {
+    const met = lines.flatMap((line) => /^ +([\d,]+) {2}/.exec(line)?.slice(1) ?? []);
     expect(met.length).toBeGreaterThan(0);
     expect(met).not.toContain("0");
   });
 });
-
-/** Schedules for rare situations. Each one has found a planted bug, and is named after it. */
-const rare = readFileSync(join(import.meta.dirname, "testdata/rare.txt"), "utf8")
-  .trim()
-  .split("\n");
-
-describe.skipIf(realBinary("raft-oracle") === undefined)(
-  "the Raft core and the Go library agree on schedules that have found planted bugs",
-  () => {
-    test.each(rare.map((line) => line.split(": ") as [string, string]))("%s", async (_, schedule) => {
-      const lines: string[] = [];
-      const code = await main(["--schedule", schedule], (line) => lines.push(line));
-      expect(lines).toEqual(["no unexplained difference"]);
-      expect(code).toBe(0);
-    });
-  },
-);
 
 /** Bundles the command with one change in the Raft core. */
 async function withBug(file: string, from: string, to: string): Promise<typeof main> {
@@ -80,8 +63,8 @@ test.skipIf(realBinary("raft-oracle") === undefined)(
     const lines: string[] = [];
     expect(await buggy(["--schedules", "200", "--seed", "1"], (line) => lines.push(line))).toBe(1);
     const output = lines.join("\n");
-    expect(output).toMatch(/^seed \d+, step \d+ of \d+, shrunk to:/);
-    expect(output).toMatch(/\n\d+ schedules, [\d,]+ steps: differences in \d+$/);
+    expect(output).toMatch(/^seed \d+ fails: a vote is not durable/);
+    expect(output).toMatch(/\n\d+ schedules, [\d,]+ steps: violations in \d+$/);
     const schedule = /--schedule "([^"]+)"/.exec(output)?.[1] ?? "";
     expect(schedule.split(";").length).toBeLessThan(10);
     expect(await buggy(["--schedule", schedule], () => undefined)).toBe(1);
