@@ -4,7 +4,7 @@ import type { Dialer } from "./dialing/dialer.ts";
 import type { PeerHost } from "./host.ts";
 import type { PeerLimits } from "./limits.ts";
 import type { RefusalLog } from "./serving/refusal-log.ts";
-import type { UrlPicker } from "./dialing/urls.ts";
+import type { UrlFailover } from "./dialing/url-failover.ts";
 
 /** The bytes and failures of one peer since it was added. */
 export interface PeerTraffic {
@@ -25,7 +25,7 @@ export interface PeerContext {
   readonly limits: PeerLimits;
   readonly dialer: Dialer;
   readonly activity: PeerActivity;
-  readonly urls: UrlPicker;
+  readonly urls: UrlFailover;
   readonly traffic: PeerTraffic;
   readonly refusals: RefusalLog;
   /** Limits how much all peers together raise the term on their streams. */

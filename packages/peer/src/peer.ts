@@ -31,7 +31,7 @@ export class Peer {
   }
 
   updateUrls(urls: readonly string[]): void {
-    this.context.urls.update(urls);
+    this.context.urls.onAdvertised(urls);
     this.#redialNow();
   }
 

@@ -26,7 +26,7 @@ import { type ProbeResult, Prober } from "./dialing/prober.ts";
 import { RefusalLog } from "./serving/refusal-log.ts";
 import type { SnapshotDatabase } from "./snapshots/snapshot-sender.ts";
 import { streamedRaiseLimit } from "./serving/term-check.ts";
-import { UrlPicker } from "./dialing/urls.ts";
+import { UrlFailover } from "./dialing/url-failover.ts";
 
 /**
  * The number of posts to remotes that wait for DNS. Anybody can claim to be a remote, with any host name, and Node
@@ -182,7 +182,7 @@ export class PeerTransport {
     if (this.#peers.has(id) || this.#host.isRemoved(id)) return;
     const known = this.#remotes.get(id);
     if (known !== undefined) {
-      known.context.urls.update(urls);
+      known.context.urls.onAdvertised(urls);
       return;
     }
     if (this.#remotes.size >= this.#limits.remotesMax) {
@@ -273,7 +273,7 @@ export class PeerTransport {
       limits,
       dialer: isMember ? this.#dialer : this.#remoteDialer,
       activity: new PeerActivity(clock, logger, peerId),
-      urls: new UrlPicker(urls),
+      urls: new UrlFailover(urls),
       onRoundTrip: this.#options.onRoundTrip,
       refusals: this.#refusals,
       raises: this.#raises,

@@ -67,7 +67,7 @@ export class Pipeline {
     const { host, urls, activity, limits, peerId, dialer, traffic } = this.#peer;
     const body = encodeMessage(message);
     traffic.sentBytes += body.length;
-    const url = urls.pick();
+    const url = urls.current;
     let request: ClientRequest | undefined;
     try {
       if (url === undefined) throw new Error("the peer has no URL");
@@ -87,7 +87,7 @@ export class Pipeline {
       if (!this.#stopped) activity.activate();
     } catch (cause) {
       if (this.#stopped) return;
-      if (url !== undefined) urls.unreachable(url);
+      if (url !== undefined) urls.onFailed(url);
       if ((cause as NodeJS.ErrnoException).code === "ECONNREFUSED") this.refusals.onAttempt();
       traffic.sendFailures += 1;
       activity.onPostFailed(`failed to post to ${hexId(peerId)}`, errorText(cause));

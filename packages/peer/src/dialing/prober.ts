@@ -46,7 +46,7 @@ export class Prober {
 
   async #probe(): Promise<void> {
     const { urls, dialer, clock, limits, logger, peerId } = this.#peer;
-    const url = urls.pick();
+    const url = urls.current;
     if (url === undefined) return;
     try {
       const sentMs = clock.nowMs();

@@ -1,7 +1,7 @@
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { sameUrls } from "./url-equality.ts";
-import { parseTarget, UrlPicker } from "./urls.ts";
+import { parseTarget } from "./urls.ts";
 
 const addresses: Record<string, string> = { a: "10.0.0.1", "a.example": "10.0.0.1", six: "fd00::1" };
 const resolve = (host: string): Promise<string> =>
@@ -64,16 +64,4 @@ test("URLs are parsed with default ports, IPv6 addresses and unix sockets", () =
   expect(parseTarget("unixs://localhost:7")).toMatchObject({ secure: true, socketPath: "localhost:7" });
   expect(parseTarget("ftp://h")).toBeUndefined();
   expect(parseTarget("nothing")).toBeUndefined();
-});
-
-test("a peer changes to its next URL only once when several connections to the same URL fail", () => {
-  const urls = new UrlPicker(["a", "b"]);
-  urls.unreachable("a");
-  urls.unreachable("a");
-  expect(urls.pick()).toBe("b");
-  urls.unreachable("b");
-  expect(urls.pick()).toBe("a");
-  urls.update(["c"]);
-  expect(urls.pick()).toBe("c");
-  expect(new UrlPicker([]).pick()).toBeUndefined();
 });

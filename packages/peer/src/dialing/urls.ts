@@ -1,36 +1,3 @@
-// `UrlPicker` is derived from etcd. Copyright The etcd Authors, Apache License 2.0. See NOTICE.
-/** The URLs of one peer. All its connections use the same URL until it fails. */
-export class UrlPicker {
-  #urls: readonly string[];
-  #picked = 0;
-
-  constructor(urls: readonly string[]) {
-    this.#urls = urls;
-  }
-
-  /** Replaces all URLs, and starts with the first one. Does nothing if they are the same. */
-  update(urls: readonly string[]): void {
-    if (urls.join() === this.#urls.join()) return;
-    this.#urls = urls;
-    this.#picked = 0;
-  }
-
-  /** Returns the current URL. Undefined if the peer has none. */
-  pick(): string | undefined {
-    return this.#urls[this.#picked];
-  }
-
-  get count(): number {
-    return this.#urls.length;
-  }
-
-  /** Goes to the next URL, unless `failed` is no longer the current one. */
-  unreachable(failed: string): void {
-    if (this.#urls.length === 0) return;
-    if (this.#urls[this.#picked] === failed) this.#picked = (this.#picked + 1) % this.#urls.length;
-  }
-}
-
 /** The parts of a URL that `node:http` needs. */
 export interface UrlTarget {
   readonly secure: boolean;

@@ -13,7 +13,7 @@ import {
   toFieldMismatch,
 } from "../headers.ts";
 import type { PeerHost } from "../host.ts";
-import type { UrlPicker } from "../dialing/urls.ts";
+import type { UrlFailover } from "../dialing/url-failover.ts";
 import { minClusterVersionText } from "../version.ts";
 
 /** Header texts are cut to this length, because anybody can send them. */
@@ -55,7 +55,7 @@ const refusedCauses: Readonly<Record<string, readonly [cause: string, advice: st
 /** A peer that has refused a request. Its response came from the current URL. */
 export interface RefusingPeer {
   readonly peerId: MemberId;
-  readonly urls: UrlPicker;
+  readonly urls: UrlFailover;
 }
 
 /**
@@ -144,7 +144,7 @@ export class RefusalLog {
     this.#warn(message, hexId(peerId), () => ({
       ...this.#local(),
       "remote-peer-id": hexId(peerId),
-      "remote-peer-url": urls.pick() ?? "",
+      "remote-peer-url": urls.current ?? "",
       ...fields,
     }));
   }

@@ -35,7 +35,7 @@ export class SnapshotSender {
   /** Sends a snapshot, reports the result to the member, and closes the database. Never rejects. */
   async send(message: Message, database: SnapshotDatabase): Promise<void> {
     const { activity, host, peerId, logger, urls, clock } = this.#peer;
-    const url = urls.pick();
+    const url = urls.current;
     const startedMs = clock.nowMs();
     const fields = {
       "snapshot-index": message.snapshot?.metadata.index ?? 0,
@@ -52,7 +52,7 @@ export class SnapshotSender {
       logger.log("info", "sent database snapshot", { ...fields, "took-ms": Math.round(clock.nowMs() - startedMs) });
     } catch (cause) {
       logger.log("warn", "failed to send database snapshot", { ...fields, error: errorText(cause) });
-      if (url !== undefined) urls.unreachable(url);
+      if (url !== undefined) urls.onFailed(url);
       if (!this.#stopped) {
         activity.onPostFailed(`failed to send snapshot to ${hexId(peerId)}`, errorText(cause));
         host.reportUnreachable(peerId);

@@ -85,7 +85,7 @@ export class StreamReader {
     const { clock, urls, host, peerId, dialer, activity, limits } = this.#peer;
     this.#timer = undefined;
     this.#redial.onAttempt();
-    const url = urls.pick();
+    const url = urls.current;
     if (url === undefined) {
       this.#dialLater();
       return;
@@ -100,7 +100,7 @@ export class StreamReader {
     };
     const refuse = (end: StreamEnd): void => {
       if (phase !== "dialing") return;
-      urls.unreachable(url);
+      urls.onFailed(url);
       over(end, `failed to dial ${hexId(peerId)} on`);
     };
     try {
