@@ -1,12 +1,11 @@
-// `splitWords` is derived from etcd. Copyright The etcd Authors, Apache License 2.0. See NOTICE.
 /** Parses the input of `txn`: one comparison or operation per line. */
 import { type Compare, CompareResult, CompareTarget, type RequestOp } from "@quorate/api";
 import { goQuoteBytes, toLeaseId } from "@quorate/base";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
-import { bytesToText } from "../byte-text.ts";
 import { goUnquotePrefix } from "../print/go-text.ts";
 import { warnOfRange } from "./kv.ts";
+import { splitWords } from "./line-words.ts";
 import { parseDecimal } from "../numbers.ts";
 import { delOptions, delRequest, getOptions, getRequest, putOptions, putRequest } from "./kv-requests.ts";
 
@@ -75,20 +74,6 @@ export function parseCompare(line: string): Partial<Compare> {
   const counter = parseDecimal(text);
   if (typeof counter !== "number") throw invalid(`invalid txn compare request: ${line}`);
   return { key, result, target: number[0], [number[1]]: counter };
-}
-
-/** Words of a line. Only ASCII spaces separate them, as in Go: `\s` of JavaScript would also match U+00A0 and others. */
-const wordPattern = /"[^"\\]*(?:\\.[^"\\]*)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;
-
-/** Splits a line into words. A word in quotes can contain spaces. */
-export function splitWords(line: string): string[] {
-  return (line.match(wordPattern) ?? []).map((word) => {
-    if (word.startsWith("'")) return word.slice(1, -1);
-    if (!word.startsWith('"')) return word;
-    const value = goUnquotePrefix(word);
-    if (value === undefined) throw invalid("invalid syntax");
-    return bytesToText(value.value);
-  });
 }
 
 const operations: Readonly<Record<string, readonly Option[]>> = { put: putOptions, get: getOptions, del: delOptions };

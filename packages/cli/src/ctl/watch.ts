@@ -8,7 +8,7 @@ import { goQuote } from "../print/go-text.ts";
 import type { Printer } from "../print/printer.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context, toCommandError } from "./context.ts";
-import { splitWords } from "./txn-text.ts";
+import { splitWords } from "./line-words.ts";
 import { parseWatchLine, variableWords, type WatchWords, watchFlags, watchRequest, watchWords } from "./watch-line.ts";
 
 /** Runs the command for each event of a batch. Its failure ends all watches. */
