@@ -1,4 +1,3 @@
-// `humanBytes` is derived from go-humanize. Copyright Dustin Sallings, MIT License. See NOTICE.
 /** Formats text like Go's formatting verbs. */
 import { concatBytes, goQuoteBytes } from "@quorate/base";
 import { textToBytes } from "../byte-text.ts";
@@ -60,17 +59,20 @@ function codePoint(hexDigits: string): string | undefined {
 
 const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
 
-/** Formats a size in decimal units, with one decimal place below ten. */
+/**
+ * Formats a whole number of bytes as etcdctl prints it: in decimal units, with one decimal place below ten.
+ *
+ * The number of digits chooses the unit, so 999,999 is `1000 kB`. Two digits after the point decide the rounding.
+ */
 export function humanBytes(bytes: number): string {
-  if (bytes < 10) return `${bytes} B`;
-  const unit = Math.min(Math.floor(Math.log10(bytes) / 3 + 1e-12), units.length - 1);
-  const value = Math.floor((bytes / 1000 ** unit) * 10 + 0.5) / 10;
-  return `${value < 10 ? value.toFixed(1) : roundHalfEven(value)} ${units[unit]}`;
-}
-
-/** Rounds to the nearest integer, and .5 to the even one. */
-function roundHalfEven(value: number): number {
-  const below = Math.floor(value);
-  if (value - below !== 0.5) return Math.round(value);
-  return below % 2 === 0 ? below : below + 1;
+  if (bytes < 1000) return `${bytes} B`;
+  const digits = bytes.toFixed(0);
+  const point = digits.length % 3 || 3;
+  const unit = units[(digits.length - point) / 3];
+  const hundredths = Number(digits.slice(0, point + 2));
+  if (hundredths < 995) return `${(Math.round(hundredths / 10) / 10).toFixed(1)} ${unit}`;
+  const whole = Number(digits.slice(0, point));
+  // In etcdctl's output, everything from .45 to .54 goes to the even neighbour.
+  const roundsUpFrom = whole % 2 === 0 ? 55 : 45;
+  return `${hundredths % 100 < roundsUpFrom ? whole : whole + 1} ${unit}`;
 }
