@@ -68,12 +68,6 @@ export class KeyRanges {
     return this.#lists.some((list) => isIn(list, key));
   }
 
-  hasAny(keys: Iterable<string>): boolean {
-    if (this.#lists.length === 0) return false;
-    for (const key of keys) if (this.has(key)) return true;
-    return false;
-  }
-
   /** Number of ranges. */
   get size(): number {
     let size = 0;

@@ -1,4 +1,3 @@
-// `checkTxnLevel` is derived from etcd. Copyright The etcd Authors, Apache License 2.0. See NOTICE.
 import {
   type DeleteRangeRequest,
   type KvErrorCode,
@@ -8,15 +7,13 @@ import {
   txnDepthMax,
   type TxnRequest,
 } from "@quorate/api";
-import { PartMeter, type Steps, textOfBytes } from "@quorate/base";
-import { KeyRanges, type TextRange } from "./key-ranges.ts";
+import type { Steps } from "@quorate/base";
+import { hasDuplicateKey } from "./duplicate-keys.ts";
 
 /**
  * Checks of requests before they are proposed. They need no state. Each returns the code of etcd's error, or undefined.
  */
 
-/** The check of a transaction pauses after this number of operations. */
-const opsPerPart = 1000;
 const sortOrderMax = 2;
 const sortTargetMax = 4;
 
@@ -42,104 +39,43 @@ export function checkDeleteRange(request: DeleteRangeRequest): KvErrorCode | und
  * @param opsMax maximum of operations per level (`--max-txn-ops`). A nested level has the rest of its parent's limit.
  */
 export function* checkTxn(request: TxnRequest, opsMax: number): Steps<KvErrorCode | undefined> {
-  const refusal = checkTxnLevel(request, opsMax, txnDepthMax);
-  if (refusal !== undefined) return refusal;
-  const meter = new PartMeter(opsPerPart);
-  for (const ops of [request.success, request.failure]) {
-    const isSingle = ops.length < 2 && ops[0]?.requestTxn === undefined;
-    if (!isSingle && (yield* collectChanges(ops, meter)) === undefined) return "duplicateKey";
-  }
-  return undefined;
-}
-
-function checkTxnLevel(request: TxnRequest, opsMax: number, depthLeft: number): KvErrorCode | undefined {
-  const ops = Math.max(request.compare.length, request.success.length, request.failure.length);
-  if (ops > opsMax || depthLeft === 0) return "tooManyOps";
-  for (const compare of request.compare) if (compare.key.length === 0) return "emptyKey";
-  for (const op of request.success) {
-    const refusal = checkOp(op, opsMax - ops, depthLeft);
-    if (refusal !== undefined) return refusal;
-  }
-  for (const op of request.failure) {
-    const refusal = checkOp(op, opsMax - ops, depthLeft);
-    if (refusal !== undefined) return refusal;
-  }
-  return undefined;
-}
-
-function checkOp(op: RequestOp, opsLeft: number, depthLeft: number): KvErrorCode | undefined {
-  if (op.requestRange !== undefined) return checkRange(op.requestRange);
-  if (op.requestPut !== undefined) return checkPut(op.requestPut);
-  if (op.requestDeleteRange !== undefined) return checkDeleteRange(op.requestDeleteRange);
-  if (op.requestTxn !== undefined) return checkTxnLevel(op.requestTxn, opsLeft, depthLeft - 1);
-  return "keyNotFound";
-}
-
-interface ChangedKeys {
-  readonly puts: Set<string>;
-  readonly deletes: KeyRanges;
-}
-
-/** Returns the keys that a request deletes. A range without an end counts as empty, as in etcd. */
-function rangeOf({ key, rangeEnd }: DeleteRangeRequest): TextRange {
-  const from = textOfBytes(key);
-  return { from, to: rangeEnd.length === 0 ? `${from}\0` : textOfBytes(rangeEnd) };
-}
-
-/** Adds the smaller set to the larger one. @returns the larger one. */
-function joinSets(a: Set<string>, b: Set<string>): Set<string> {
-  if (a.size < b.size) return joinSets(b, a);
-  for (const key of b) a.add(key);
-  return a;
-}
-
-/** Adds the ranges of the smaller set to the larger one. @returns the larger one. */
-function joinRanges(a: KeyRanges, b: KeyRanges): KeyRanges {
-  if (a.size < b.size) return joinRanges(b, a);
-  a.addAll(b);
-  return a;
-}
-
-/** Both arguments must not be used afterwards. */
-const join = (a: ChangedKeys, b: ChangedKeys): ChangedKeys => ({
-  puts: joinSets(a.puts, b.puts),
-  deletes: joinRanges(a.deletes, b.deletes),
-});
-
-function overlap(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
-  if (a.size < b.size) return overlap(b, a);
-  for (const key of b) if (a.has(key)) return true;
-  return false;
-}
-
-/**
- * Returns the changed keys, or undefined if the operations put a key twice or also delete it.
- *
- * As in etcd, two cases are not detected: an open-ended delete range, and a nested transaction that deletes a key which
- * an earlier nested transaction puts.
- */
-function* collectChanges(ops: readonly RequestOp[], meter: PartMeter): Steps<ChangedKeys | undefined> {
-  if (meter.add(ops.length)) yield;
-  let changes: ChangedKeys = { puts: new Set(), deletes: new KeyRanges() };
-  changes.deletes.add(ops.flatMap(({ requestDeleteRange: del }) => (del === undefined ? [] : [rangeOf(del)])));
-  for (const { requestTxn: txn } of ops) {
+  // A depth-first search, because clients get the error of the first fault in the order of the request.
+  const stack: NestedOp[] = [{ op: { requestTxn: request }, depth: 0, widthAbove: 0 }];
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
+    const fault = faultOf(next, opsMax);
+    if (fault !== undefined) return fault;
+    const txn = next.op.requestTxn;
     if (txn === undefined) continue;
-    const success = yield* collectChanges(txn.success, meter);
-    const failure = yield* collectChanges(txn.failure, meter);
-    if (success === undefined || failure === undefined) return undefined;
-    // Only one branch of a nested transaction is executed, so both may put the same key.
-    const nested = join(success, failure);
-    if (overlap(changes.puts, nested.puts) || changes.deletes.hasAny(nested.puts)) return undefined;
-    if (meter.add(nested.puts.size + nested.deletes.size)) yield;
-    changes = join(changes, nested);
+    const depth = next.depth + 1;
+    const widthAbove = next.widthAbove + widthOf(txn);
+    for (const branch of [txn.failure, txn.success]) {
+      for (let at = branch.length - 1; at >= 0; at--) stack.push({ op: branch[at] as RequestOp, depth, widthAbove });
+    }
   }
-  for (const { requestPut: put } of ops) {
-    if (put === undefined) continue;
-    const key = textOfBytes(put.key);
-    if (changes.puts.has(key) || changes.deletes.has(key)) return undefined;
-    changes.puts.add(key);
-  }
-  return changes;
+  return (yield* hasDuplicateKey(request)) ? "duplicateKey" : undefined;
+}
+
+/** An operation with all that is needed to judge it alone. */
+interface NestedOp {
+  readonly op: Partial<RequestOp>;
+  /** The number of transactions around it. */
+  readonly depth: number;
+  /** The sum of their widths. */
+  readonly widthAbove: number;
+}
+
+/** Returns how much of `--max-txn-ops` one level uses. */
+const widthOf = (txn: TxnRequest): number => Math.max(txn.compare.length, txn.success.length, txn.failure.length);
+
+/** Judges one operation, without the operations inside it. */
+function faultOf({ op, depth, widthAbove }: NestedOp, opsMax: number): KvErrorCode | undefined {
+  const { requestRange: range, requestPut: put, requestDeleteRange: del, requestTxn: txn } = op;
+  if (range !== undefined) return checkRange(range);
+  if (put !== undefined) return checkPut(put);
+  if (del !== undefined) return checkDeleteRange(del);
+  if (txn === undefined) return "keyNotFound";
+  if (depth >= txnDepthMax || widthAbove + widthOf(txn) > opsMax) return "tooManyOps";
+  return txn.compare.some(({ key }) => key.length === 0) ? "emptyKey" : undefined;
 }
 
 const putOverheadBytes = 256;

@@ -9,6 +9,7 @@ import {
   newRangeRequest,
   newRequest,
   newRequestOp,
+  newCompare,
   newDeleteRangeRequest,
   newTxnRequest,
   ProtoError,
@@ -276,6 +277,31 @@ describe("transaction checks", () => {
     expect(check({ success: many(129) })).toBe("tooManyOps");
     expect(check({ success: [nested({ success: many(127) })] })).toBeUndefined();
     expect(check({ success: [nested({ success: many(128) })] })).toBe("tooManyOps");
+  });
+
+  const empty = newRequestOp();
+  const tooWide = { failure: Array.from({ length: 129 }, () => range("a")) };
+  const either = (one: RequestOp, other: RequestOp): RequestOp => nested({ success: [one], failure: [other] });
+
+  test.each([
+    ["its size before a compare", { ...tooWide, compare: [newCompare()] }, "tooManyOps"],
+    ["a compare before an operation", { compare: [newCompare()], success: [empty] }, "emptyKey"],
+    ["the success branch before the failure branch", { success: [empty], failure: [put("")] }, "keyNotFound"],
+    ["a nested operation before a later one", { success: [nested({ failure: [empty] }), put("")] }, "keyNotFound"],
+    ["an operation before a later nested size", { success: [put(""), nested(tooWide)] }, "emptyKey"],
+    ["an operation before a duplicate key", { success: [put("a"), put("a")], failure: [empty] }, "keyNotFound"],
+  ])("a transaction with two faults reports %s", (_what, txn, code) => {
+    expect(check(txn)).toBe(code);
+  });
+
+  test.each([
+    ["a delete in the other branch", [either(del("a"), put("a"))], undefined],
+    ["a put deep in the other branch", [either(either(put("a"), put("a")), put("a"))], undefined],
+    ["a delete without an end", [del("a", "\0"), put("b")], undefined],
+    ["a delete in an earlier failure branch", [either(put("b"), del("a")), either(put("a"), put("c"))], "duplicateKey"],
+    ["a later delete two levels above", [either(either(put("a"), put("b")), put("c")), del("a")], "duplicateKey"],
+  ])("a transaction's put is checked as in etcd against %s", (_what, success, code) => {
+    expect(check({ success })).toBe(code);
   });
 
   test("a transaction with an empty operation or an empty key is refused", () => {
