@@ -1,13 +1,7 @@
-import { type MemberId, noMember, silentLogger } from "@quorate/base";
-import { describe, expect, test } from "vitest";
-import {
-  type CheckedCluster,
-  checkPresentData,
-  CompactionCheck,
-  findDifferentPeers,
-  type KeysHash,
-  type PeerHash,
-} from "./corruption-check.ts";
+import { type MemberId, noMember } from "@quorate/base";
+import { describe, expect, test, vi } from "vitest";
+import { type CheckedCluster, checkPresentData, CompactionCheck, findDifferentPeers } from "./corruption-check.ts";
+import type { KeysHash, PeerHash } from "./hash-verdicts.ts";
 
 const leader = 1n as MemberId;
 const second = 2n as MemberId;
@@ -22,7 +16,7 @@ const peer = (id: MemberId, found: KeysHash | undefined, storeRevision = 10): Pe
 
 class FakeCluster implements CheckedCluster {
   readonly memberId = leader;
-  readonly logger = silentLogger;
+  readonly logger = { log: vi.fn() };
   readonly storeRevision = 10;
   compactionHashes: KeysHash[] = [];
   readonly asked: number[] = [];
@@ -74,6 +68,19 @@ describe("the regular check of the leader", () => {
     const cluster = new FakeCluster(own, peers);
     await checkPresentData(cluster);
     expect(cluster.alarms).toEqual(expected);
+  });
+
+  test.each([
+    ["two hashes of the leader at the same revision differ", [hash(7), hash(8)], peer(second, hash(9, 6), 11)],
+    ["revision 11 is ahead of the leader", [hash(7)], peer(second, hash(9, 6), 11)],
+    ["compact revision 6 is ahead of the leader", [hash(7)], peer(second, hash(9, 6))],
+    ["the hash at revision 10 is 9, not 7", [hash(7), hash(8, 6)], peer(second, hash(9))],
+  ])("the regular check logs one reason for an alarm: %s", async (reason, own, other) => {
+    const cluster = new FakeCluster(own, [other]);
+    await checkPresentData(cluster);
+    expect(cluster.logger.log.mock.calls.filter(([level]) => level === "error")).toEqual([
+      ["error", "found data inconsistency", expect.objectContaining({ reason })],
+    ]);
   });
 });
 

@@ -10,7 +10,7 @@ import {
 } from "@quorate/base";
 import { type DialSettings, fetchHashKv } from "@quorate/peer";
 import type { MemberRecord } from "@quorate/state";
-import type { PeerHash } from "./corruption-check.ts";
+import type { PeerHash } from "./hash-verdicts.ts";
 
 /** Time that a member has to hash its data, in addition to the deadline of a question. */
 const workMs = 6000;

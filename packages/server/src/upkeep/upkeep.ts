@@ -12,8 +12,8 @@ import {
   CompactionCheck,
   corruptionAdvice,
   findDifferentPeers,
-  type KeysHash,
 } from "./corruption-check.ts";
+import type { KeysHash } from "./hash-verdicts.ts";
 import { fetchPeerHashes, type HashSource } from "./peer-hashes.ts";
 import { type Repeated, repeat } from "./repeat.ts";
 
