@@ -1,11 +1,11 @@
 /** Turns the command line into a configuration, or into the reasons for a refusal. */
-import { errorText, invariant, quoteSetting, splitListAdvice, splitListIn } from "@quorate/base";
+import { errorText, invariant } from "@quorate/base";
 import { buildConfig } from "./build.ts";
 import { parseConfigFile, type YamlParser } from "./config-file.ts";
 import { type FindMember, keepEarlierLocation } from "./earlier-location.ts";
 import { helpText } from "./help.ts";
 import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "./outcome.ts";
-import { configFilePath, HelpAsked, parseFlags, parseOwnVariables, parseVariables } from "./parse.ts";
+import { configFilePath, parseOwnVariables, parseVariables, takeCommandLine } from "./parse.ts";
 import { findFlag, serverFlags, variableOf } from "./table.ts";
 import { ownFlags } from "./table-own.ts";
 import { unsupportedNotices } from "./unsupported.ts";
@@ -135,12 +135,7 @@ function configNotices(values: FlagValues): Notice[] {
 
 function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]): ServerCommand {
   const values = new FlagValues();
-  const rest = parseFlags(args, values);
-  const stray = rest[0];
-  if (stray !== undefined) {
-    const message = `${quoteSetting(stray)} is not a valid flag${splitListIn(args) === undefined ? "" : `: ${splitListAdvice}`}`;
-    throw new FlagFailure({ stage: "verify", flag: stray, message });
-  }
+  if (takeCommandLine(args, values) === "help") return { kind: "help", stdout: helpText() };
   if (values.bool("version")) return { kind: "version" };
   const path = configFilePath(env.variables, values);
   let used = values;
@@ -195,7 +190,6 @@ export function loadServerConfig(args: readonly string[], env: FlagEnvironment):
   try {
     return load(args, env, notices);
   } catch (error) {
-    if (error instanceof HelpAsked) return { kind: "help", stdout: helpText() };
     if (error instanceof FlagFailure) return refused([error.problem], notices);
     throw error;
   }

@@ -10,6 +10,14 @@ const unreadable: readonly (readonly [args: string[], message: string])[] = [
   [["--no-such"], "flag provided but not defined: -no-such"],
   [["--name"], "flag needs an argument: -name"],
   [["---x"], "bad flag syntax: ---x"],
+  [["---"], "bad flag syntax: ---"],
+  [["-="], "bad flag syntax: -="],
+  [["--no-such=a=b", "--help"], "flag provided but not defined: -no-such"],
+  [["--name", "--", "--no-such"], "flag provided but not defined: -no-such"],
+  [["--name", "--help", "---x"], "bad flag syntax: ---x"],
+  [["--name=", "--data-dir"], "flag needs an argument: -data-dir"],
+  [["--max-wals=x", "--no-such"], 'invalid value "x" for flag -max-wals: parse error'],
+  [["--max-wals=x", "--help"], 'invalid value "x" for flag -max-wals: parse error'],
   [["--=x"], "bad flag syntax: --=x"],
   [["--enable-pprof=maybe"], 'invalid boolean value "maybe" for -enable-pprof: parse error'],
   [["--heartbeat-interval", "x"], 'invalid value "x" for flag -heartbeat-interval: parse error'],
@@ -82,6 +90,15 @@ describe("Go's flag syntax", () => {
     expect(config(["--pre-vote=false"]).preVote).toBe(false);
     expect(config(["--pre-vote=F"]).preVote).toBe(false);
     expect(flagRefusal(["--pre-vote", "false"])).toEqual(['"false" is not a valid flag', 1, "false"]);
+  });
+
+  test.each([
+    [["-", "--no-such"], "-"],
+    [["x", "--help"], "x"],
+    [["--", "--name=a"], "--name=a"],
+    [["--", "--"], "--"],
+  ])("the flags of %j end before %j, which is refused", (args, word) => {
+    expect(flagRefusal(args)).toEqual([`"${word}" is not a valid flag`, 1, word]);
   });
 
   test.each(unreadable)("the invalid command line %j exits with 2", (args, message) => {

@@ -1,26 +1,17 @@
-// `parseFlags` is derived from Go's package flag. Copyright The Go Authors, BSD 3-Clause License. See NOTICE.
-/** Reads flags and variables like Go's `flag` package. */
-import { cleanSetting, hideSecret, quoteSetting, typedVariableName } from "@quorate/base";
+/** Sets the values of flags from the command line and from variables. */
+import { cleanSetting, hideSecret, quoteSetting, splitListAdvice, splitListIn, typedVariableName } from "@quorate/base";
+import { toArguments } from "./command-line.ts";
 import type { FlagDefinition } from "./definition.ts";
 import { ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
 import { variableAdvice } from "./own-variables.ts";
-import { findFlag, serverFlags, variableOf } from "./table.ts";
+import { serverFlags, variableOf } from "./table.ts";
 import { ownFlags } from "./table-own.ts";
 import { meantText } from "./typed-value.ts";
 import type { FlagValues } from "./values.ts";
 
-/** Thrown for `-h` and `--help`. The rest of the command line is ignored. */
-export class HelpAsked extends Error {
-  override readonly name = "HelpAsked";
-}
-
 function usage(flag: string, message: string): FlagFailure {
   return new FlagFailure({ stage: "usage", flag, message });
-}
-
-function givesNoValue(flag: FlagDefinition): boolean {
-  return flag.kind === "bool" || flag.kind === "ignored";
 }
 
 function set(values: FlagValues, flag: FlagDefinition, text: string): void {
@@ -39,37 +30,28 @@ function set(values: FlagValues, flag: FlagDefinition, text: string): void {
 }
 
 /**
- * Reads flags up to the first word that is not a flag.
+ * Stores the settings of a command line. The leftmost fault or request for help decides the outcome.
  *
- * @returns the remaining words.
- * @throws FlagFailure for an unknown or malformed flag, or a missing value; HelpAsked.
+ * @throws FlagFailure for an unknown or malformed flag, a missing or invalid value, or a word that is no flag.
  */
-export function parseFlags(args: readonly string[], values: FlagValues): readonly string[] {
-  let at = 0;
-  while (at < args.length) {
-    const arg = args[at] as string;
-    if (arg.length < 2 || !arg.startsWith("-")) return args.slice(at);
-    at += 1;
-    if (arg === "--") return args.slice(at);
-    const body = arg.slice(arg.startsWith("--") ? 2 : 1);
-    if (body === "" || body.startsWith("-") || body.startsWith("=")) throw usage(arg, `bad flag syntax: ${arg}`);
-    const equals = body.indexOf("=");
-    const name = equals < 0 ? body.trimEnd() : body.slice(0, equals);
-    const flag = findFlag(name);
-    if (flag === undefined) {
-      if (name === "help" || name === "h") throw new HelpAsked();
-      throw usage(`--${name}`, `flag provided but not defined: -${name}`);
-    }
-    if (equals >= 0) set(values, flag, body.slice(equals + 1));
-    else if (givesNoValue(flag)) set(values, flag, "true");
-    else {
-      const text = args[at];
-      if (text === undefined) throw usage(`--${name}`, `flag needs an argument: -${name}`);
-      at += 1;
-      set(values, flag, text);
+export function takeCommandLine(args: readonly string[], values: FlagValues): "taken" | "help" {
+  for (const argument of toArguments(args)) {
+    switch (argument.kind) {
+      case "setting":
+        set(values, argument.flag, argument.text);
+        break;
+      case "help":
+        return "help";
+      case "mistake":
+        throw usage(argument.flag, argument.message);
+      case "stray": {
+        const advice = splitListIn(args) === undefined ? "" : `: ${splitListAdvice}`;
+        const message = `${quoteSetting(argument.word)} is not a valid flag${advice}`;
+        throw new FlagFailure({ stage: "verify", flag: argument.word, message });
+      }
     }
   }
-  return [];
+  return "taken";
 }
 
 /** Known variables that do not set a flag. */
