@@ -137,12 +137,16 @@ describe.skipIf(realBinary("etcd-3.6") === undefined || realBinary("etcdctl-3.4"
     ]);
   });
 
-  test("metrics have the same types, help texts, labels and buckets as in etcd 3.6", () => {
+  test("metrics have the same types, labels and buckets as in etcd 3.6, and help texts of their own", () => {
     const shared = [...ours.keys()].filter((name) => real.has(name));
     expect(shared.length).toBeGreaterThan(60);
     const families = (page: ReadonlyMap<string, Family>): unknown =>
-      Object.fromEntries(shared.map((name) => [name, page.get(name)]));
+      Object.fromEntries(shared.map((name) => [name, { ...page.get(name), help: undefined }]));
     expect(families(ours)).toEqual(families(real));
+    for (const name of shared) {
+      expect(ours.get(name)?.help, name).toMatch(/^\w.+\.$/);
+      expect(ours.get(name)?.help, name).not.toBe(real.get(name)?.help);
+    }
   });
 });
 

@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 /** Counters of the proxy, with the names of etcd's proxy. */
 export class ProxyMetrics {
   cacheHits = 0;
@@ -12,11 +11,16 @@ export class ProxyMetrics {
 
   text(): string {
     const rows: readonly (readonly [name: string, type: string, help: string, value: number])[] = [
-      ["cache_hits_total", "gauge", "Total number of cache hits", this.cacheHits],
-      ["cache_keys_total", "gauge", "Total number of keys/ranges cached", this.cacheKeys],
-      ["cache_misses_total", "gauge", "Total number of cache misses", this.cacheMisses],
-      ["events_coalescing_total", "counter", "Total number of events coalescing", this.eventsShared],
-      ["watchers_coalescing_total", "gauge", "Total number of current watchers coalescing", this.watchersShared],
+      ["cache_hits_total", "gauge", "Reads that the proxy answered from its cache.", this.cacheHits],
+      ["cache_keys_total", "gauge", "Answers that the cache holds now.", this.cacheKeys],
+      ["cache_misses_total", "gauge", "Reads that found no fresh answer in the cache.", this.cacheMisses],
+      [
+        "events_coalescing_total",
+        "counter",
+        "Extra copies of events for watchers that share a watch.",
+        this.eventsShared,
+      ],
+      ["watchers_coalescing_total", "gauge", "Watchers that share the watch of another one.", this.watchersShared],
     ];
     return rows
       .map(([name, type, help, value]) => {

@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { KVMethods, LeaseMethods } from "@quorate/api";
 import type { CallPeer, UnaryCall } from "@quorate/base";
 import { type RaftRequest, RequestKind } from "@quorate/state";
@@ -86,12 +85,12 @@ export class ApplyMetrics {
     }
     w.histogram(
       "etcd_server_apply_duration_seconds",
-      "The latency distributions of v2 apply called by backend.",
+      "Time to apply one committed entry, by operation and outcome.",
       samples,
     );
     w.counter(
       "etcd_server_slow_apply_total",
-      "The total number of slow apply requests (likely overloaded from slow disk).",
+      "Applied entries and reads that took longer than --warning-apply-duration.",
       this.#slow,
     );
   }

@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { type Call, statusNames, type UnaryCall } from "@quorate/base";
 import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";
@@ -75,12 +74,12 @@ export class CallMetrics implements GrpcServerObserver {
   write(w: MetricsWriter, bytes: { readonly received: number; readonly sent: number }): void {
     w.counter(
       "etcd_network_client_grpc_received_bytes_total",
-      "The total number of bytes received from grpc clients.",
+      "Incoming gRPC traffic of all clients, in bytes.",
       bytes.received,
     );
     w.counter(
       "etcd_network_client_grpc_sent_bytes_total",
-      "The total number of bytes sent to grpc clients.",
+      "Outgoing gRPC traffic to all clients, in bytes.",
       bytes.sent,
     );
     this.durations.write(w);
@@ -88,7 +87,7 @@ export class CallMetrics implements GrpcServerObserver {
     w.metric(
       "grpc_server_started_total",
       "counter",
-      "Total number of RPCs started on the server.",
+      "gRPC calls that have begun, by method.",
       counted.map((method) => [method.labels, method.started] as const),
     );
     const handled = counted.flatMap((method) =>
@@ -96,15 +95,10 @@ export class CallMetrics implements GrpcServerObserver {
         (count, code) => [{ ...method.labels, grpc_code: statusNames[code] ?? String(code) }, count] as const,
       ),
     );
-    w.metric(
-      "grpc_server_handled_total",
-      "counter",
-      "Total number of RPCs completed on the server, regardless of success or failure.",
-      handled,
-    );
+    w.metric("grpc_server_handled_total", "counter", "gRPC calls that have ended, by method and status code.", handled);
     w.histogram(
       "grpc_server_handling_seconds",
-      "Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.",
+      "Time from the start of a gRPC call to its end. Needs --metrics=extensive.",
       this.hasHistograms ? counted.map(({ labels, seconds }) => [labels, seconds] as const) : [],
     );
     // etcd counts a unary call as one message received at its start and one sent at its end, even after a failure.
@@ -112,13 +106,13 @@ export class CallMetrics implements GrpcServerObserver {
     w.metric(
       "grpc_server_msg_received_total",
       "counter",
-      "Total number of RPC stream messages received on the server.",
+      "Requests of unary gRPC calls. Messages in streams do not count.",
       unary.map(({ labels, started }) => [labels, started] as const),
     );
     w.metric(
       "grpc_server_msg_sent_total",
       "counter",
-      "Total number of gRPC stream messages sent by the server.",
+      "Answers to unary gRPC calls, including errors. Messages in streams do not count.",
       unary.map(({ labels, ended }) => [labels, ended.reduce((sum, count) => sum + count, 0)] as const),
     );
   }

@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { zeroOrOne, type MetricsWriter } from "./exposition.ts";
 
 /** Counts health checks for the metrics. */
@@ -18,19 +17,29 @@ export class HealthCounters {
   }
 
   write(w: MetricsWriter): void {
-    w.counter("etcd_server_health_success", "The total number of successful health checks", this.success);
-    w.counter("etcd_server_health_failures", "The total number of failed health checks", this.failure);
+    w.counter("etcd_server_health_success", "Requests to /health that found this member healthy.", this.success);
+    w.counter("etcd_server_health_failures", "Requests to /health that found a problem.", this.failure);
     const totals: [Record<string, string>, number][] = [];
     for (const [key, count] of this.#checks) {
       const [type = "", name = "", status = ""] = key.split("/");
       totals.push([{ type, name, status }, count]);
     }
-    w.metric("etcd_server_healthchecks_total", "counter", "The total number of each kind of healthcheck.", totals);
+    w.metric(
+      "etcd_server_healthchecks_total",
+      "counter",
+      "Runs of each check of /livez and /readyz, by outcome.",
+      totals,
+    );
     const last: [Record<string, string>, number][] = [];
     for (const [key, ok] of this.#last) {
       const [type = "", name = ""] = key.split("/");
       last.push([{ type, name }, zeroOrOne(ok)]);
     }
-    w.metric("etcd_server_healthcheck", "gauge", "The result of each kind of healthcheck.", last);
+    w.metric(
+      "etcd_server_healthcheck",
+      "gauge",
+      "1 if this check of /livez or /readyz passed its last run, else 0.",
+      last,
+    );
   }
 }

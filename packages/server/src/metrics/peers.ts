@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { hexId, type MemberId } from "@quorate/base";
 import type { PeerTransport } from "@quorate/peer";
 import { ByMember } from "./by-member.ts";
@@ -24,29 +23,29 @@ export class PeerMetrics {
     const sent = by("To", (peer) => peer.sentBytes);
     const received = by("From", (peer) => peer.receivedBytes);
     const failures = by("To", (peer) => peer.sendFailures);
-    w.metric("etcd_network_peer_sent_bytes_total", "counter", "The total number of bytes sent to peers.", sent);
+    w.metric("etcd_network_peer_sent_bytes_total", "counter", "Outgoing Raft traffic to each peer, in bytes.", sent);
     w.metric(
       "etcd_network_peer_received_bytes_total",
       "counter",
-      "The total number of bytes received from peers.",
+      "Incoming Raft traffic from each peer, in bytes.",
       received,
     );
     w.metric(
       "etcd_network_peer_sent_failures_total",
       "counter",
-      "The total number of send failures from peers.",
+      "Raft messages that this member could not post to each peer.",
       failures,
     );
     const active = traffic.map(
       ({ id }) => [{ Local: local, Remote: hexId(id) }, zeroOrOne(transport.activeSince(id) > 0)] as const,
     );
-    w.metric("etcd_network_active_peers", "gauge", "The current number of active peer connections.", active);
+    w.metric("etcd_network_active_peers", "gauge", "1 while this member can reach the peer, else 0.", active);
     w.histogram(
       "etcd_network_peer_round_trip_time_seconds",
-      "Round-Trip-Time histogram between peers",
+      "Time until a peer answers a probe of this member.",
       this.#roundTrips.entries().map(([id, histogram]) => [{ To: hexId(id) }, histogram] as const),
     );
     const known = traffic.map(({ id }) => [{ Local: local, Remote: hexId(id) }, 1] as const);
-    w.metric("etcd_network_known_peers", "gauge", "The current number of known peers.", known);
+    w.metric("etcd_network_known_peers", "gauge", "1 for each peer of this member, reachable or not.", known);
   }
 }

@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { RequestKind } from "@quorate/state";
 import { exponentialBounds, Histogram, type MetricsWriter, type Sample } from "./exposition.ts";
 
@@ -32,7 +31,7 @@ export class RequestDurations {
   write(w: MetricsWriter): void {
     const samples = (success: string, byType: Map<string, Histogram>): Sample<Histogram>[] =>
       [...byType].map(([type, histogram]) => [{ success, type }, histogram]);
-    w.histogram("etcd_server_request_duration_seconds", "Response latency distribution in seconds for each type.", [
+    w.histogram("etcd_server_request_duration_seconds", "Time until a read or a proposal ends, by type and outcome.", [
       ...samples("false", this.#failed),
       ...samples("true", this.#succeeded),
     ]);

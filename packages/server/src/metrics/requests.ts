@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import type { ApplyMetrics, SlowSource } from "./applies.ts";
 import { exponentialBounds, Histogram, type MetricsWriter, type Sample } from "./exposition.ts";
 
@@ -95,7 +94,7 @@ export class RequestMetrics {
     w.metric(
       "etcd_server_client_requests_total",
       "counter",
-      "The total number of client requests per client version.",
+      "Unary calls and streams, by the API version that the client states.",
       [...this.#unary.samples("unary"), ...this.#streams.samples("stream")],
     );
     const ranges = [
@@ -104,26 +103,24 @@ export class RequestMetrics {
     ] as const;
     w.histogram(
       "etcd_server_range_duration_seconds",
-      "The latency distributions of txn.Range",
+      "Time to read the keys of a range request, by outcome.",
       ranges.filter(([, { count }]) => count > 0).map(([success, histogram]) => [{ success }, histogram]),
     );
-    w.histogram(
-      "etcd_mvcc_hash_rev_duration_seconds",
-      "The latency distribution of storage hash by revision operation.",
-      [[{}, this.#hashes]],
-    );
-    w.histogram("etcd_mvcc_hash_duration_seconds", "The latency distribution of storage hash operation.", [
+    w.histogram("etcd_mvcc_hash_rev_duration_seconds", "Time to hash the keys up to a revision (HashKV).", [
+      [{}, this.#hashes],
+    ]);
+    w.histogram("etcd_mvcc_hash_duration_seconds", "Time to hash the whole database (Hash).", [
       [{}, this.#storageHashes],
     ]);
     w.counter(
       "etcd_server_learner_promote_successes",
-      "The total number of successful learner promotions while this member is leader.",
+      "Promotion requests in which this member made a learner a voter.",
       this.#promoted,
     );
     w.metric(
       "etcd_server_learner_promote_failures",
       "counter",
-      "The total number of failed learner promotions (likely learner not ready) while this member is leader.",
+      "Promotion requests that failed on this member, by reason.",
       [...this.#refusedPromotions].map(([reason, count]) => [{ Reason: reason }, count]),
     );
   }

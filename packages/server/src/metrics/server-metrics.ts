@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { indexBytesMax, type SharedMemoryBudget } from "@quorate/base";
 import type { GrpcServer } from "@quorate/grpc";
 import { compactsNearQuota, type Member } from "@quorate/member";
@@ -97,7 +96,11 @@ export class ServerMetrics {
       responses: (used.responses ?? 0) + gatewayBytes,
     });
     holderMetrics(w, sources.shared);
-    w.gauge("etcd_debugging_auth_revision", "The current revision of auth store.", member.machine.auth.revision);
+    w.gauge(
+      "etcd_debugging_auth_revision",
+      "Revision of the users, roles and permissions. It grows when they change.",
+      member.machine.auth.revision,
+    );
     processMetrics(w);
     this.loop.write(w);
     certificateMetrics(w, certificates);
@@ -109,12 +112,21 @@ export class ServerMetrics {
 
   /** The current scrape is counted in the next one. */
   #writeScrapes(w: MetricsWriter): void {
-    w.metric("promhttp_metric_handler_requests_total", "counter", "Total number of scrapes by HTTP status code.", [
-      [{ code: "200" }, this.#scrapes],
-      [{ code: "500" }, 0],
-      [{ code: "503" }, 0],
-    ]);
-    w.gauge("promhttp_metric_handler_requests_in_flight", "Current number of scrapes being served.", 1);
+    w.metric(
+      "promhttp_metric_handler_requests_total",
+      "counter",
+      "Earlier requests for this page. All count as status 200.",
+      [
+        [{ code: "200" }, this.#scrapes],
+        [{ code: "500" }, 0],
+        [{ code: "503" }, 0],
+      ],
+    );
+    w.gauge(
+      "promhttp_metric_handler_requests_in_flight",
+      "Always 1, because this member writes one metrics page at a time.",
+      1,
+    );
     this.#scrapes += 1;
   }
 }

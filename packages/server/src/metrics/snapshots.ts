@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import { type DatabaseSink, hexId, type MemberId } from "@quorate/base";
 import type { OutgoingDatabase, PeerLink } from "@quorate/member";
 import type { Message } from "@quorate/raft";
@@ -90,12 +89,16 @@ export class SnapshotMetrics {
   write(w: MetricsWriter): void {
     writeDirection(w, "send", "To", this.#sent);
     writeDirection(w, "receive", "From", this.#received);
-    w.histogram("etcd_disk_backend_snapshot_duration_seconds", "The latency distribution of backend snapshots.", [
-      [{}, this.#reads],
-    ]);
-    w.histogram("etcd_snap_db_save_total_duration_seconds", "The total latency distributions of v3 snapshot save", [
-      [{}, this.#saves],
-    ]);
+    w.histogram(
+      "etcd_disk_backend_snapshot_duration_seconds",
+      "How long a snapshot for a peer kept the database open.",
+      [[{}, this.#reads]],
+    );
+    w.histogram(
+      "etcd_snap_db_save_total_duration_seconds",
+      "Time to receive a snapshot's database and store it on disk.",
+      [[{}, this.#saves]],
+    );
   }
 }
 
@@ -106,29 +109,30 @@ function writeDirection(
   all: ByMember<Transfers>,
 ): void {
   const name = `etcd_network_snapshot_${verb}`;
+  const direction = `${label.toLowerCase()} each peer`;
   const samples = <Value>(value: (transfers: Transfers) => Value): Sample<Value>[] =>
     all.entries().map(([id, transfers]) => [{ [label]: hexId(id) }, value(transfers)]);
   w.metric(
     `${name}_inflights_total`,
     "gauge",
-    `Total number of inflight snapshot ${verb}s`,
+    `Snapshot transfers ${direction} that are running now.`,
     samples((t) => t.inFlight),
   );
   w.metric(
     `${name}_success`,
     "counter",
-    `Total number of successful snapshot ${verb}s`,
+    `Snapshot transfers ${direction} that were completed.`,
     samples((t) => t.done),
   );
   w.metric(
     `${name}_failures`,
     "counter",
-    `Total number of snapshot ${verb} failures`,
+    `Snapshot transfers ${direction} that failed.`,
     samples((t) => t.failed).filter(([, count]) => count > 0),
   );
   w.histogram(
     `${name}_total_duration_seconds`,
-    `Total latency distributions of v3 snapshot ${verb}s`,
+    `Time for a complete snapshot transfer ${direction}.`,
     samples((t) => t.seconds),
   );
 }

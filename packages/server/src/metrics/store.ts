@@ -1,4 +1,3 @@
-// The descriptions are derived from etcd and Prometheus's Go libraries, Apache License 2.0. See NOTICE.
 import type { Member, MemberObserver } from "@quorate/member";
 import type { ApplyMetrics } from "./applies.ts";
 import { exponentialBounds, zeroOrOne, Histogram, type MetricsWriter } from "./exposition.ts";
@@ -37,57 +36,63 @@ export class StoreMetrics {
     const { backend, machine } = member.storage;
     w.gauge(
       "etcd_mvcc_db_total_size_in_bytes",
-      "Total size of the underlying database physically allocated in bytes.",
+      "Size of the database with its free pages. The quota limits this size.",
       backend.size(),
     );
     w.gauge(
       "etcd_mvcc_db_total_size_in_use_in_bytes",
-      "Total size of the underlying database logically in use in bytes.",
+      "Size of the database without the free pages that a defragmentation releases.",
       backend.sizeInUse(),
     );
     w.gauge(
       "etcd_mvcc_db_open_read_transactions",
-      "The number of currently open read transactions",
+      "Readers and snapshots that hold a view of the database now.",
       backend.openReads(),
     );
-    w.gauge("etcd_debugging_mvcc_current_revision", "The current revision of store.", machine.store.revision);
+    w.gauge(
+      "etcd_debugging_mvcc_current_revision",
+      "Newest revision that this member has applied.",
+      machine.store.revision,
+    );
     w.gauge(
       "etcd_debugging_mvcc_compact_revision",
-      "The revision of the last compaction in store.",
+      "History before this revision is compacted. 0 before the first compaction.",
       Math.max(0, machine.store.compactRevision),
     );
-    w.gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", machine.store.keys);
+    w.gauge("etcd_debugging_mvcc_keys_total", "Keys that exist at the newest revision.", machine.store.keys);
     const { counts } = machine.kv;
-    w.counter("etcd_mvcc_range_total", "Total number of ranges seen by this member.", counts.range);
-    w.counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", counts.put);
-    w.counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.", counts.delete);
-    w.counter("etcd_mvcc_txn_total", "Total number of txns seen by this member.", counts.txn);
-    w.histogram("etcd_disk_backend_commit_duration_seconds", "The latency distributions of commit called by backend.", [
-      [{}, this.#backendCommit],
-    ]);
+    w.counter("etcd_mvcc_range_total", "Range reads in this member's store, also inside transactions.", counts.range);
+    w.counter("etcd_mvcc_put_total", "Puts in this member's store, also inside transactions.", counts.put);
+    w.counter("etcd_mvcc_delete_total", "Deletes in this member's store, also inside transactions.", counts.delete);
+    w.counter("etcd_mvcc_txn_total", "Requests that ran more than one operation in this member's store.", counts.txn);
+    w.histogram(
+      "etcd_disk_backend_commit_duration_seconds",
+      "Time to commit a batch of changes to the database file.",
+      [[{}, this.#backendCommit]],
+    );
     this.#writeLog(w);
-    w.histogram("etcd_disk_backend_defrag_duration_seconds", "The latency distribution of backend defragmentation.", [
+    w.histogram("etcd_disk_backend_defrag_duration_seconds", "Time to defragment the database.", [
       [{}, this.#defragment],
     ]);
     w.gauge(
       "etcd_disk_defrag_inflight",
-      "Whether or not defrag is active on the member. 1 means active, 0 means not.",
+      "1 while this member defragments its database, else 0.",
       zeroOrOne(member.storage.defragmentation.isRunning),
     );
   }
 
   #writeLog(w: MetricsWriter): void {
-    w.histogram("etcd_disk_wal_fsync_duration_seconds", "The latency distributions of fsync called by WAL.", [
+    w.histogram("etcd_disk_wal_fsync_duration_seconds", "Time for one fsync of the WAL. Writes wait for it.", [
       [{}, this.#walSync],
     ]);
-    w.histogram("etcd_disk_wal_write_duration_seconds", "The latency distributions of write called by WAL.", [
+    w.histogram("etcd_disk_wal_write_duration_seconds", "Time for one write to the WAL, without the fsync.", [
       [{}, this.#walWrite],
     ]);
-    w.gauge("etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.", this.#walBytes);
-    w.histogram("etcd_snap_fsync_duration_seconds", "The latency distributions of fsync called by snap.", [
+    w.gauge("etcd_disk_wal_write_bytes_total", "Bytes appended to the WAL since this member started.", this.#walBytes);
+    w.histogram("etcd_snap_fsync_duration_seconds", "Time to make a .snap file durable.", [
       [{}, this.#snapshotSyncs.snapshot],
     ]);
-    w.histogram("etcd_snap_db_fsync_duration_seconds", "The latency distributions of fsyncing .snap.db file", [
+    w.histogram("etcd_snap_db_fsync_duration_seconds", "Time to make a received snapshot's database durable.", [
       [{}, this.#snapshotSyncs.database],
     ]);
   }
