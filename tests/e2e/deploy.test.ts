@@ -34,7 +34,7 @@ function expectFounder(args: readonly string[], variables: Record<string, string
   // Quorate repeats this warning of etcd for all usual settings.
   expect([
     rejoin,
-    command.notices.filter(({ level, message }) => level !== "info" && !message.includes("on single port")),
+    command.notices.filter(({ level, message }) => level !== "info" && !message.includes("clients share a port")),
   ]).toEqual([true, []]);
 }
 

@@ -60,7 +60,9 @@ async function expectPermanentlyRemoved(member: ServerMember): Promise<void> {
   const words = /the member has been permanently removed from the cluster/;
   const first = await member.process.waitForExit();
   expect(member.process.output).toMatch(words);
-  expect(member.process.output).toMatch(/data-dir used by this member must be removed/);
+  expect(member.process.output).toMatch(
+    /this member cannot rejoin with its data; move its --data-dir away before you add it again/,
+  );
   expect(first).toEqual(removedExit);
   member.start();
   const second = await member.process.waitForExit();

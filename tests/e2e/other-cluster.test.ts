@@ -20,7 +20,13 @@ describe.each([
       cluster.startAll();
       for (const member of [one, other]) {
         await member.process.waitForOutput(/request cluster ID mismatch/);
-        await member.process.waitForOutput(/request sent was ignored by remote peer due to cluster ID mismatch/);
+        // The first pattern has to be etcd's sentence, because it matches the log of real etcd.
+        const isEtcd = member === one && first !== "quorate";
+        await member.process.waitForOutput(
+          isEtcd
+            ? /request sent was ignored by remote peer due to cluster ID mismatch/
+            : /a peer refuses this member: cluster ID mismatch/,
+        );
       }
       const clusters = [one, other].map(clusterOf);
       expect(new Set(clusters).size).toBe(2);

@@ -37,7 +37,7 @@ export async function openLocked(
     if (waitedMs >= (options.lockWaitMs ?? 0)) throw new BackendLockedError(path);
     if (waitedMs >= warnAfterMs && !warned) {
       warned = true;
-      options.logger.log("warn", "db file is flocked by another process, or taking too long", { path });
+      options.logger.log("warn", "waiting for another process to unlock the database file", { path });
     }
     await new Promise<void>((resolve) => options.clock.startTimer(retryMs, resolve));
   }

@@ -64,7 +64,7 @@ export class LeaderLogs {
     return this.#commands.get(entry);
   }
 
-  /** Returns the term of the entry at `index` in the log of the leader of `term`; 0 when there is none. */
+  /** Looks up `index` in the log that the leader of `term` had. Returns that entry's term, or 0 without one. */
   termAt(term: Term, index: LogIndex): Term {
     const log = this.#logs.findLast((one) => one.term <= term);
     return log?.entries[index - 1]?.term ?? 0;

@@ -61,7 +61,7 @@ export class PeerActivity {
   deactivate(action: string, cause: unknown): void {
     if (this.#sinceMs === 0) return;
     this.#sinceMs = 0;
-    this.#logger.log("warn", "peer became inactive (message send to peer failed)", {
+    this.#logger.log("warn", "lost contact with a peer", {
       "peer-id": hexId(this.#peerId),
       error: `${action}: ${errorText(cause)}`,
     });

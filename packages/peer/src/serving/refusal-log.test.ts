@@ -36,10 +36,7 @@ describe("members that refuse to talk", () => {
       [members[0], ids[0], ids[1]],
       [members[1], ids[1], ids[0]],
     ] as const) {
-      for (const message of [
-        "request cluster ID mismatch",
-        "request sent was ignored by remote peer due to cluster ID mismatch",
-      ]) {
+      for (const message of ["request cluster ID mismatch", "a peer refuses this member: cluster ID mismatch"]) {
         await untilLogged(member, message);
         const [fields] = fieldsOf(member, message);
         expect(fields).toMatchObject({ "local-member-cluster-id": own, "remote-peer-cluster-id": remote });
@@ -51,7 +48,7 @@ describe("members that refuse to talk", () => {
   test("members of versions too far apart both log the versions", async () => {
     const members = await strangers({ serverVersion: "2.3.8" });
     await untilLogged(members[0], "failed version compatibility check");
-    await untilLogged(members[1], "request sent was ignored by remote peer due to server version incompatibility");
+    await untilLogged(members[1], "a peer refuses this member: server version incompatibility");
     expect(fieldsOf(members[0], "failed version compatibility check")).toMatchObject([
       { "remote-peer-server-version": "2.3.8", "local-member-server-version": "3.6.0" },
     ]);
@@ -61,7 +58,7 @@ describe("members that refuse to talk", () => {
     const a = await scope.start(0xa1n);
     const b = await scope.start(0xb2n);
     a.transport.addPeer(b.host.memberId, [b.url]);
-    await untilLogged(a, "request sent was ignored by remote peer because it does not know this member");
+    await untilLogged(a, "a peer refuses this member: not in its member list");
     await untilLogged(b, "failed to find remote peer in cluster");
     expect(fieldsOf(b, "failed to find remote peer in cluster")).toMatchObject([
       { "remote-peer-id-from": "a1", "remote-peer-urls": a.url },
@@ -73,7 +70,7 @@ describe("members that refuse to talk", () => {
     const b = await scope.start(0xb2n);
     b.transport.addPeer(a.host.memberId, [a.url]);
     a.transport.addPeer(toMemberId(0xc3n), [b.url]);
-    await untilLogged(a, "request sent was ignored by remote peer due to member ID mismatch");
+    await untilLogged(a, "a peer refuses this member: member ID mismatch");
     await untilLogged(b, "ignored streaming request; ID mismatch");
   });
 
@@ -82,7 +79,7 @@ describe("members that refuse to talk", () => {
     const b = await scope.start(0xb2n);
     b.host.removed.add(a.host.memberId);
     a.transport.addPeer(b.host.memberId, [b.url]);
-    await untilLogged(b, "rejected stream from remote peer because it was removed");
+    await untilLogged(b, "a removed member tried to connect");
   });
 });
 

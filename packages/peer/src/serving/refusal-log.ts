@@ -39,7 +39,7 @@ const advice = {
 export type StreamRefusal = "removed" | "unknown" | "duplicate" | "target";
 
 const streamRefusals: Readonly<Record<StreamRefusal, string>> = {
-  removed: "rejected stream from remote peer because it was removed",
+  removed: "a removed member tried to connect",
   unknown: "failed to find remote peer in cluster",
   duplicate: "another process starts as this member",
   target: "ignored streaming request; ID mismatch",
@@ -59,7 +59,7 @@ export interface RefusingPeer {
 }
 
 /**
- * Logs that members refuse to talk to each other, with etcd's messages and fields, and adds advice. Members try to
+ * Logs that members refuse to talk to each other, with etcd's fields and with advice. Members try to
  * connect ten times a second, so each refusal is logged only once a minute for each cause and remote member.
  */
 export class RefusalLog {
@@ -117,7 +117,7 @@ export class RefusalLog {
   refusedBy(peer: RefusingPeer, headers: HeaderFields, reason: string): void {
     const [cause, what] = refusedCauses[reason] ?? [];
     if (cause === undefined) return;
-    this.#warnOfPeer(`request sent was ignored by remote peer due to ${cause}`, peer, {
+    this.#warnOfPeer(`a peer refuses this member: ${cause}`, peer, {
       "remote-peer-cluster-id": headerText(headers, clusterIdHeader),
       "remote-peer-server-version": headerText(headers, serverVersion),
       error: reason,
@@ -127,7 +127,7 @@ export class RefusalLog {
 
   /** Logs that a peer does not know this member. */
   unknownTo(peer: RefusingPeer): void {
-    const message = "request sent was ignored by remote peer because it does not know this member";
+    const message = "a peer refuses this member: not in its member list";
     this.#warnOfPeer(message, peer, { advice: advice.unknown });
   }
 

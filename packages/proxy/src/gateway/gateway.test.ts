@@ -133,7 +133,7 @@ test("inactive endpoints are dialled again after each retry delay", async () => 
   const port = await freePort();
   const { clock, dial, logger } = await openGateway([port]);
   await nameFrom(dial());
-  const stillInactive = logger.next("failed to activate endpoint (stay inactive for another interval)");
+  const stillInactive = logger.next("an endpoint is still unreachable; retrying after --retry-delay");
   await clock.advance(60_000);
   await stillInactive;
   await serve((socket) => void socket.end(), port);

@@ -144,7 +144,7 @@ export class TcpGateway {
       (await this.#dial(endpoint)).destroy();
       this.#activate(endpoint);
     } catch (error) {
-      this.#warn("failed to activate endpoint (stay inactive for another interval)", endpoint, error);
+      this.#warn("an endpoint is still unreachable; retrying after --retry-delay", endpoint, error);
     }
   }
 

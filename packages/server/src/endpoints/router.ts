@@ -85,7 +85,7 @@ export class Router {
     if (hosts.length === 0 || hosts.includes("*")) return true;
     const host = hostName(header);
     if (hosts.includes(host)) return true;
-    logger.log("warn", "rejecting HTTP request to prevent DNS rebinding attacks", {
+    logger.log("warn", "refused a request whose Host header is not in --host-whitelist", {
       host: host.slice(0, hostLengthMax),
     });
     return false;

@@ -49,7 +49,7 @@ describe("the configuration", () => {
     expect(c.initialCluster).toBe("a=http://h:1");
   });
 
-  test("flags of older etcd versions work, with etcd's warnings", () => {
+  test("flags of older etcd versions work, with warnings", () => {
     const command = load([
       "--experimental-corrupt-check-time=5s",
       "--experimental-initial-corrupt-check",
@@ -59,9 +59,7 @@ describe("the configuration", () => {
     expect(command.config.corruptCheckTimeMs).toBe(5000);
     expect(command.config.featureGates.InitialCorruptCheck).toBe(true);
     const warnings = command.notices.map((notice) => notice.message);
-    expect(warnings).toContain(
-      "--experimental-corrupt-check-time is deprecated in v3.6 and will be decommissioned in v3.7. Use '--corrupt-check-time' instead.",
-    );
+    expect(warnings).toContain("--experimental-corrupt-check-time is deprecated; write --corrupt-check-time");
     expect(warnings).toContain("--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.");
   });
 

@@ -80,13 +80,12 @@ function readConfigFile(path: string, values: FlagValues, env: FlagEnvironment):
   const { parseYaml } = env;
   invariant(parseYaml !== undefined, "reading a configuration file needs a YAML parser");
   const notices = parseConfigFile({ path, text, parseYaml }, values);
-  const message =
-    "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided";
+  const message = "read the configuration file; it replaces etcd's flags and their variables";
   notices.push({ level: "info", message, fields: { path } });
   return notices;
 }
 
-/** Applies the values of older flags to the newer ones, and collects etcd's warnings about them. */
+/** Applies the values of older flags to the newer ones, and collects the warnings about them. */
 function applyOlderNames(values: FlagValues): Notice[] {
   const notices: Notice[] = [];
   for (const flag of serverFlags) {
@@ -107,18 +106,16 @@ function configNotices(values: FlagValues): Notice[] {
   const add = (level: Notice["level"], message: string, fields: Notice["fields"] = {}): void => {
     notices.push({ level, message, fields });
   };
-  // One port is the default of `quorate start`. With etcd's flags, the log has etcd's lines.
+  // One port is the default of `quorate start`. With etcd's flags, a member warns where etcd does.
   if (values.urls("listen-client-http-urls").length === 0 && values.string("peers") === "") {
-    add("warn", "Running http and grpc server on single port. This is not recommended for production.");
+    add("warn", "HTTP and gRPC clients share a port; --listen-client-http-urls separates them");
   }
   for (const flag of ["listen-peer-urls", "listen-client-urls"]) {
     if (values.urls(flag).length === 0) add("warn", `--${flag} is empty, so nobody can connect; set at least one URL`);
   }
   const name = values.string("name");
   if (name === "default") {
-    const advice = "it isn't recommended to use default name, please set a value for --name.";
-    const reason = "Note that etcd might run into issue when multiple members have the same default name";
-    add("warn", `${advice} ${reason}`, { name });
+    add("warn", "this member has the default name; give each member its own --name", { name });
   }
   for (const flag of ["raft-read-timeout", "raft-write-timeout"]) {
     if (values.number(flag) < 5000) add("info", `${flag} increased to minimum value: 5s`);

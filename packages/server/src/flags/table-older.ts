@@ -1,32 +1,19 @@
 /** Flags of older etcd versions. They are accepted, so that old command lines keep working. */
 import type { FlagDefinition, FlagKind } from "./definition.ts";
 
-type Wording = "v3.6" | "3.6" | "bare";
-
-/**
- * Returns etcd's warning. Its texts differ between flags in the form of the version and in the quotes around the new
- * name.
- */
-function deprecation(old: string, wording: Wording, use: string, quote: boolean): string {
-  const version = wording === "3.6" ? ["3.6", "3.7"] : ["v3.6", "v3.7"];
-  const quoted = quote ? `'${use}'` : use;
-  return `--${old} is deprecated in ${version[0]} and will be decommissioned in ${version[1]}. Use ${quoted} instead.`;
-}
+const deprecation = (old: string, use: string): string => `--${old} is deprecated; write --${use}`;
 
 interface Renamed {
   readonly name: string;
   readonly kind: FlagKind;
-  readonly wording?: Wording;
-  readonly quote?: boolean;
-  readonly use?: string;
   readonly silent?: true;
 }
 
 const renamed: readonly Renamed[] = [
   { name: "corrupt-check-time", kind: "duration" },
-  { name: "compact-hash-check-time", kind: "duration", wording: "3.6" },
+  { name: "compact-hash-check-time", kind: "duration" },
   { name: "compaction-batch-limit", kind: "int" },
-  { name: "compaction-sleep-interval", kind: "duration", use: "compaction-sleep-interval" },
+  { name: "compaction-sleep-interval", kind: "duration" },
   { name: "watch-progress-notify-interval", kind: "duration" },
   { name: "downgrade-check-time", kind: "duration" },
   { name: "warning-apply-duration", kind: "duration" },
@@ -34,16 +21,16 @@ const renamed: readonly Renamed[] = [
   { name: "memory-mlock", kind: "bool" },
   { name: "snapshot-catchup-entries", kind: "uint" },
   { name: "peer-skip-client-san-verification", kind: "bool", silent: true },
-  { name: "enable-distributed-tracing", kind: "bool", wording: "3.6", quote: false },
-  { name: "distributed-tracing-address", kind: "string", wording: "3.6", quote: false },
-  { name: "distributed-tracing-service-name", kind: "string", wording: "3.6", quote: false },
-  { name: "distributed-tracing-instance-id", kind: "string", wording: "3.6", quote: false },
-  { name: "distributed-tracing-sampling-rate", kind: "int", wording: "3.6", quote: false },
+  { name: "enable-distributed-tracing", kind: "bool" },
+  { name: "distributed-tracing-address", kind: "string" },
+  { name: "distributed-tracing-service-name", kind: "string" },
+  { name: "distributed-tracing-instance-id", kind: "string" },
+  { name: "distributed-tracing-sampling-rate", kind: "int" },
 ];
 
-const renamedFlags: FlagDefinition[] = renamed.map(({ name, kind, wording, quote, use, silent }) => {
+const renamedFlags: FlagDefinition[] = renamed.map(({ name, kind, silent }) => {
   const old = `experimental-${name}`;
-  const text = deprecation(old, wording ?? "v3.6", use ?? `--${name}`, quote ?? true);
+  const text = deprecation(old, name);
   return {
     name: old,
     kind,
@@ -55,19 +42,19 @@ const renamedFlags: FlagDefinition[] = renamed.map(({ name, kind, wording, quote
   };
 });
 
-/** Older flags, their feature gates, and the form of etcd's warning. Without a form, etcd logs no warning. */
-const gated: readonly (readonly [flag: string, gate: string, wording?: Wording])[] = [
+/** Older flags, their feature gates, and whether they cause a warning, as in etcd. */
+const gated: readonly (readonly [flag: string, gate: string, warns?: true])[] = [
   ["stop-grpc-service-on-defrag", "StopGRPCServiceOnDefrag"],
   ["initial-corrupt-check", "InitialCorruptCheck"],
-  ["compact-hash-check-enabled", "CompactHashCheck", "3.6"],
-  ["txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer", "v3.6"],
+  ["compact-hash-check-enabled", "CompactHashCheck", true],
+  ["txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer", true],
   ["enable-lease-checkpoint", "LeaseCheckpoint"],
   ["enable-lease-checkpoint-persist", "LeaseCheckpointPersist"],
 ];
 
-const gatedFlags: FlagDefinition[] = gated.map(([name, gate, wording]) => {
+const gatedFlags: FlagDefinition[] = gated.map(([name, gate, warns]) => {
   const old = `experimental-${name}`;
-  const text = wording === undefined ? undefined : deprecation(old, wording, `--feature-gates=${gate}=true`, true);
+  const text = warns === undefined ? undefined : deprecation(old, `feature-gates=${gate}=true`);
   return {
     name: old,
     kind: "bool",
@@ -89,7 +76,7 @@ const others: readonly FlagDefinition[] = [
     group: "Older names",
     help: "Older name of --warning-unary-request-duration.",
     replacement: "warning-unary-request-duration",
-    deprecation: `--${unaryDuration} is deprecated, and will be decommissioned in v3.7. Use --warning-unary-request-duration instead.`,
+    deprecation: deprecation(unaryDuration, "warning-unary-request-duration"),
   },
   {
     name: "log-output",

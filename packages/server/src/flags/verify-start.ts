@@ -113,7 +113,6 @@ export function tlsNotices(config: ServerConfig): Notice[] {
     notices.push({ level: "warn", message, fields });
   };
   const look = (portKind: "peer" | "client", tls: TlsConfig, urls: readonly MemberUrl[]): void => {
-    const scheme = portKind === "peer" ? "scheme is HTTP" : "scheme is http or unix";
     const flag = portKind === "peer" ? "--peer-client-cert-auth" : "--client-cert-auth";
     if ((tls.clientCertFile === "") !== (tls.clientKeyFile === "")) {
       const prefix = portKind === "peer" ? "--peer-client-" : "--client-";
@@ -128,10 +127,10 @@ export function tlsNotices(config: ServerConfig): Notice[] {
     for (const url of urls) {
       if (url.scheme !== "http" && (portKind === "peer" || url.scheme !== "unix")) continue;
       if (tls.certFile !== "" || tls.keyFile !== "") {
-        warn(`${scheme} while key and cert files are present; ignoring key and cert files`, fields(url));
+        warn(`a ${portKind} URL has no TLS, so it does not use the certificate; change it to https`, fields(url));
       }
       if (tls.clientCertAuth)
-        warn(`${scheme} while ${flag} is enabled; ignoring client cert auth for this URL`, fields(url));
+        warn(`a ${portKind} URL has no TLS, so ${flag} does not protect it; change it to https`, fields(url));
     }
   };
   const missing = missingCiphers(config);

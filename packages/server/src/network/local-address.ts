@@ -33,5 +33,5 @@ export function logLocalAddress(config: ServerConfig, logger: Logger): void {
     return;
   }
   const fields = { "advertise-peer-urls": config.initialAdvertisePeerUrls.map(({ text }) => text) };
-  logger.log("warn", "unable to set a member local address due to lack of suitable local addresses", fields);
+  logger.log("warn", "SetMemberLocalAddr has no effect: no advertised peer URL has a routable IP address", fields);
 }

@@ -239,7 +239,7 @@ function report(logger: ZapLogger, reason: Exclude<MemberStopReason, { kind: "re
     logger.log("warn", "server error", { error: removedError });
     // The other members may still need this member's log and its vote, so a supervisor should restart it.
     if (!reason.known) return 1;
-    logger.log("warn", "data-dir used by this member must be removed");
+    logger.log("warn", "this member cannot rejoin with its data; move its --data-dir away before you add it again");
     return removedExitCode;
   }
   const { error } = reason;

@@ -205,7 +205,7 @@ test.each([
 });
 
 test("only a start with etcd's flags warns of one port for gRPC and HTTP", () => {
-  const warns = ({ notices }) => notices.some(({ message }) => message.includes("not recommended for production"));
+  const warns = ({ notices }) => notices.some(({ message }) => message.includes("clients share a port"));
   const commands = [read("--peers=a --insecure"), readCommand([], {})];
   expect(commands.map((one) => [one.kind, warns(one)])).toEqual([
     ["serve", false],

@@ -198,16 +198,16 @@ export class Leadership {
     const { localId, logger, link, clock } = this.#context;
     const facts = { "local-member-id": hexId(localId), "current-leader-member-id": hexId(this.#context.lead) };
     if (this.#context.lead !== localId) {
-      logger.log("info", "skipped leadership transfer; local server is not leader", facts);
+      logger.log("info", "no leadership transfer is needed: this member does not lead", facts);
       return;
     }
     if (this.#context.membership.get(localId) === undefined) {
-      logger.log("info", "skipped leadership transfer; local server is no longer a member", facts);
+      logger.log("info", "no leadership transfer is possible: this member was removed", facts);
       return;
     }
     const others = this.#context.membership.list().filter((member) => !member.isLearner && member.id !== localId);
     if (others.length === 0) {
-      logger.log("info", "skipped leadership transfer for single voting member cluster", facts);
+      logger.log("info", "no leadership transfer is possible: this member is the only voter", facts);
       return;
     }
     let target = noMember;

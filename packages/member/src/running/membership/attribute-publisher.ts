@@ -74,7 +74,7 @@ export class AttributePublisher {
         return;
       } catch (error) {
         if (this.#stopped || (error instanceof KvError && error.code === "stopped")) return;
-        this.#warn("failed to publish local member to cluster through raft", error);
+        this.#warn("the cluster has not recorded this member's name and client URLs yet; retrying", error);
         await this.#pause(retryMs);
       }
     }
