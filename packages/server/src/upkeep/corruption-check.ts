@@ -6,7 +6,7 @@ import { hexId, type Logger, type MemberId } from "@quorate/base";
 import { adviseOther, type MemberOptions } from "@quorate/member";
 import {
   compareHashes,
-  type Comparison,
+  type HashComparison,
   type Disagreement,
   judgeCompaction,
   judgeSurvey,
@@ -40,7 +40,7 @@ export interface CheckedCluster extends LocalHashes {
 export const corruptionAdvice = (options: MemberOptions): string =>
   `A member that differs from the majority may hold the only copy of a write. For each one, ${adviseOther(options, "replace")}.`;
 
-const startWarnings: Readonly<Record<Comparison, string | undefined>> = {
+const startWarnings: Readonly<Record<HashComparison, string | undefined>> = {
   equal: undefined,
   noKeys: undefined,
   noAnswer: "cannot compare the data with a member",

@@ -29,10 +29,10 @@ export interface PeerHash {
 }
 
 /** `equal` and `different` are about the data. The other values say why the hashes prove nothing. */
-export type Comparison = "equal" | "different" | "noAnswer" | "noKeys" | "otherCompaction";
+export type HashComparison = "equal" | "different" | "noAnswer" | "noKeys" | "otherCompaction";
 
 /** Compares two hashes of the same revision. `own` is that of this member. */
-export function compareHashes(own: KeysHash, other: KeysHash | undefined): Comparison {
+export function compareHashes(own: KeysHash, other: KeysHash | undefined): HashComparison {
   if (other === undefined) return "noAnswer";
   if (own.hasNoKeys === true) return "noKeys";
   if (own.compactRevision !== other.compactRevision) return "otherCompaction";
@@ -115,7 +115,7 @@ type CompactionVerdict = { readonly kind: "agreement" } | { readonly kind: "inco
 
 /** Judges the hashes of one compaction by a majority vote, which the leader can lose. */
 export function judgeCompaction(leaderId: MemberId, own: KeysHash, peers: readonly PeerHash[]): CompactionVerdict {
-  const those = (comparison: Comparison): Answer[] =>
+  const those = (comparison: HashComparison): Answer[] =>
     peers.filter(isAnswer).filter(({ hash }) => compareHashes(own, hash) === comparison);
   const equal = those("equal");
   const different = those("different");
