@@ -31,7 +31,7 @@ function expectFounder(args: readonly string[], variables: Record<string, string
   if (command.kind !== "serve") return expect.unreachable(JSON.stringify(command));
   const { name, initialAdvertisePeerUrls, initialCluster, rejoin } = command.config;
   expect(initialCluster.split(",")).toContain(`${name}=${initialAdvertisePeerUrls[0]?.text}`);
-  // Quorate repeats this warning of etcd for all usual settings.
+  // Like etcd, Quorate warns of this with all usual settings.
   expect([
     rejoin,
     command.notices.filter(({ level, message }) => level !== "info" && !message.includes("clients share a port")),

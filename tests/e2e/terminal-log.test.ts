@@ -51,7 +51,7 @@ describe.skipIf(script === undefined)("quorate start", () => {
       code: 0,
       stdout: expect.stringContaining("m1"),
     });
-    expect(member.output).not.toMatch(/[{}]|etcd server|not recommended/);
+    expect(member.output).not.toMatch(/[{}]|etcd server|not recommended|share a port|default name/);
     await member.stop();
   });
 
