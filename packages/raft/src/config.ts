@@ -1,54 +1,45 @@
-// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
-import { invariant, type Logger, type LogIndex, type MemberId, type Random, type Term } from "@quorate/base";
-import type { Snapshot } from "./types.ts";
+import type { LogIndex, MemberId, Random, Term } from "@quorate/base";
+import type { RaftEvent } from "./events.ts";
+import type { Entry, Snapshot } from "./types.ts";
 
-/** Settings of the Raft core. A limit in bytes can be Infinity. */
+/** The settings of a node. Each limit in bytes can be Infinity. A hook may read the node, but must give it no input. */
 export interface RaftConfig {
   readonly id: MemberId;
-  /**
-   * Minimum of ticks without a leader before an election. The timeout is random in [electionTicks, 2 × electionTicks).
-   */
+  /** Each election timeout is drawn from `[electionTicks, 2 * electionTicks)`. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
   readonly random: Random;
-  /** A candidate first asks whether it could win, before it starts a new term (§9.6). */
+  /** A member raises its term only after a quorum has said that it could win (§9.6). */
   readonly preVote: boolean;
-  /** A leader without a quorum steps down, and members with a leader ignore vote requests (§6.2). */
+  /** A leader steps down without a quorum (§6.2), and a member with a live leader ignores candidates (§4.2.3). */
   readonly checkQuorum: boolean;
-  /** Maximum size of the encoded entries in one append. It contains at least one entry. */
+  /** Encoded bytes of the entries in one append. The first entry always fits. */
   readonly sizePerMessageMax: number;
+  /** Appends with entries that one replica has not acknowledged. */
   readonly inflightMessagesMax: number;
-  /** Maximum size of unacknowledged data to one member. At least `sizePerMessageMax`. */
+  /** Encoded bytes of these entries. The last append may cross the limit. */
   readonly inflightBytesMax: number;
-  /** Maximum size of uncommitted data of a leader. If there is none, a proposal of any size is accepted. */
+  /** Proposed data that a leader has not committed. The first proposal and empty ones always fit. */
   readonly uncommittedBytesMax: number;
-  /** Maximum size of the encoded entries that are being applied. One entry is always allowed. */
+  /** Encoded bytes of the committed entries that the caller has taken and not applied. The first entry always fits. */
   readonly committedBytesPerReadyMax: number;
   readonly disableProposalForwarding?: boolean;
-  /** A leader steps down as soon as it has applied its own removal. */
+  /** A leader steps down when it applies the loss of its own vote. Otherwise the caller ends its leadership. */
   readonly stepDownOnRemoval: boolean;
-  /** A request for a vote and its refusal contain the commit index. etcd's library neither sends nor reads this. */
+  /** Requests for votes and refusals name a committed entry (`voting.ts`). */
   readonly tellsCommitToCandidates?: boolean;
-  /** Asked before each vote and pre-vote for a log that ends at `lastIndex`, also before this member's own. */
+  /** Fencing: false forbids the vote in `term` for a candidate with this log, also if that is the member itself. */
   readonly allowsVote?: (term: Term, lastIndex: LogIndex, lastTerm: Term) => boolean;
-  readonly logger: Logger;
   /**
-   * Returns the latest snapshot for the member `to`, which lags behind, or undefined if it is not ready yet. The
-   * configuration of the snapshot must be the one at its index, also during `applyConfChange`.
+   * Returns a snapshot for a replica. The caller may send a newer one, and must call `reportSnapshot` afterwards.
+   * After undefined, the leader asks again when the replica has answered a later heartbeat.
    */
   readonly snapshot: (to: MemberId) => Snapshot | undefined;
-}
-
-/** Checks the settings. */
-export function checkConfig(config: RaftConfig): void {
-  const { electionTicks, heartbeatTicks } = config;
-  invariant(config.id !== 0n, "the member has no ID");
-  invariant(heartbeatTicks > 0, "heartbeat ticks must be positive", () => ({ heartbeatTicks }));
-  invariant(electionTicks > heartbeatTicks, "election ticks must exceed heartbeat ticks", () => ({ electionTicks }));
-  invariant(config.inflightMessagesMax > 0, "inflightMessagesMax must be positive");
-  invariant(config.sizePerMessageMax >= 0, "sizePerMessageMax must not be negative");
-  invariant(config.inflightBytesMax >= config.sizePerMessageMax, "inflightBytesMax must be at least sizePerMessageMax");
-  invariant(config.inflightBytesMax > 0, "inflightBytesMax must be positive");
-  invariant(config.uncommittedBytesMax > 0, "uncommittedBytesMax must be positive");
-  invariant(config.committedBytesPerReadyMax > 0, "committedBytesPerReadyMax must be positive");
+  /**
+   * Returns compacted entries for one append: at least one, starting at `first`. After "reading", the leader asks again
+   * when the caller has called `onEntriesRead`. After undefined, the replica gets a snapshot.
+   */
+  readonly storedEntries?: (to: MemberId, first: LogIndex) => readonly Entry[] | "reading" | undefined;
+  /** The first call can come from the node's constructor. */
+  readonly onEvent?: (event: RaftEvent) => void;
 }

@@ -1,15 +1,14 @@
 import type { MemberId } from "@quorate/base";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { tableAfter } from "./member-change.ts";
 import {
-  type Configuration,
-  changeConfiguration,
-  configurationFault,
-  describeConfiguration,
-  fromConfState,
-  isJoint,
+  describeConfState,
+  isPossibleConfState,
+  type MemberTable,
   toConfState,
-} from "./configuration.ts";
+  toMemberTable,
+} from "./member-table.ts";
 import { type ConfChangeSingle, ConfChangeTransition, ConfChangeType, type ConfChangeV2 } from "./index.ts";
 import { confOf, member } from "./testing/node.ts";
 
@@ -25,17 +24,17 @@ const change = (transition: ConfChangeTransition, ...changes: ConfChangeSingle[]
 });
 
 /** Applies changes one after the other. Returns the resulting configuration as text, or the reason of a refusal. */
-function after(from: Configuration, ...changes: readonly ConfChangeV2[]): string {
+function after(from: MemberTable, ...changes: readonly ConfChangeV2[]): string {
   let configuration = from;
   for (const next of changes) {
-    const outcome = changeConfiguration(configuration, next);
-    if ("refused" in outcome) return outcome.refused;
-    configuration = outcome.configuration;
+    const outcome = tableAfter(configuration, next);
+    if (typeof outcome === "string") return outcome;
+    configuration = outcome;
   }
-  return describeConfiguration(configuration);
+  return describeConfState(toConfState(configuration));
 }
 
-const three = fromConfState(confOf([1, 2, 3]));
+const three = toMemberTable(confOf([1, 2, 3]));
 
 describe("changes of members (§4)", () => {
   test("a change of one voter needs no joint configuration", () => {
@@ -46,7 +45,7 @@ describe("changes of members (§4)", () => {
   });
 
   test("learners can be added, promoted and removed, and a voter can become a learner", () => {
-    const withLearner = fromConfState(confOf([1, 2, 3], [4]));
+    const withLearner = toMemberTable(confOf([1, 2, 3], [4]));
     expect(after(three, change(auto, single(addLearnerNode, 4)))).toBe("voters=(1 2 3) learners=(4)");
     expect(after(withLearner, change(auto, single(addNode, 4)))).toBe("voters=(1 2 3 4)");
     expect(after(withLearner, change(auto, single(removeNode, 4)))).toBe("voters=(1 2 3)");
@@ -54,8 +53,8 @@ describe("changes of members (§4)", () => {
   });
 
   test("the last voter cannot be removed", () => {
-    const one = fromConfState(confOf([1]));
-    expect(after(one, change(auto, single(removeNode, 1)))).toBe("removed all voters");
+    const one = toMemberTable(confOf([1]));
+    expect(after(one, change(auto, single(removeNode, 1)))).toBe("impossible");
   });
 
   test("several changes at once need a joint configuration (§4.3)", () => {
@@ -74,17 +73,24 @@ describe("changes of members (§4)", () => {
 
   test("a joint configuration accepts only the change that leaves it", () => {
     const enter = change(jointExplicit, single(addNode, 4));
-    expect(after(three, enter, change(auto, single(addNode, 5)))).toMatch("in joint config");
-    expect(after(three, enter, enter)).toMatch("already joint");
-    expect(after(three, change(auto))).toMatch("can't leave a non-joint config");
+    expect(after(three, enter, change(auto, single(addNode, 5)))).toBe("joint");
+    expect(after(three, enter, enter)).toBe("joint");
+    expect(after(three, change(auto))).toBe("notJoint");
   });
 
-  test("a member that is removed and added again in one change counts as new", () => {
-    const outcome = changeConfiguration(
-      fromConfState(confOf([1, 2, 3], [4])),
-      change(jointExplicit, single(removeNode, 4), single(addNode, 4)),
-    );
-    expect("fresh" in outcome && [...outcome.fresh]).toEqual([member(4)]);
+  test("edits apply in order, and the removal of a stranger does nothing", () => {
+    const [add, remove, demote] = [addNode, removeNode, addLearnerNode].map((type) => single(type, 3));
+    expect(after(three, change(jointExplicit, demote, add))).toBe("voters=(1 2 3)&&(1 2 3)");
+    expect(after(three, change(jointExplicit, demote, remove))).toBe("voters=(1 2)&&(1 2 3)");
+    expect(after(three, change(jointExplicit, remove, demote))).toBe("voters=(1 2)&&(1 2 3) learners_next=(3)");
+    expect(after(three, change(jointExplicit, single(removeNode, 9)))).toBe("voters=(1 2 3)&&(1 2 3)");
+  });
+
+  test("an empty configuration accepts only the direct addition of a voter", () => {
+    const empty = toMemberTable(confOf([]));
+    expect(after(empty, change(auto, single(addNode, 1)))).toBe("voters=(1)");
+    expect(after(empty, change(auto, single(addLearnerNode, 1)))).toBe("impossible");
+    expect(after(empty, change(jointExplicit, single(addNode, 1)))).toBe("impossible");
   });
 
   test("random changes lead to valid configurations, which are the same after conversion to a conf state and back", () => {
@@ -102,16 +108,16 @@ describe("changes of members (§4)", () => {
       fc.property(fc.array(anyChange, { maxLength: 12 }), (changes) => {
         let current = three;
         for (const next of changes) {
-          const outcome = changeConfiguration(current, next);
-          if ("refused" in outcome) continue;
-          expect(configurationFault(outcome.configuration)).toBeUndefined();
-          expect(outcome.configuration.voters.size).toBeGreaterThan(0);
-          if (!isJoint(current) && !isJoint(outcome.configuration)) {
-            const changed = [...current.voters].filter((id) => !outcome.configuration.voters.has(id)).length;
+          const outcome = tableAfter(current, next);
+          if (typeof outcome === "string") continue;
+          expect(isPossibleConfState(toConfState(outcome))).toBe(true);
+          expect(toConfState(outcome).voters.length).toBeGreaterThan(0);
+          if (current.exit === undefined && outcome.exit === undefined) {
+            const changed = toConfState(current).voters.filter((id) => !outcome.seats.get(id)?.votesAfter).length;
             expect(changed).toBeLessThanOrEqual(1);
           }
-          current = outcome.configuration;
-          expect(fromConfState(toConfState(current))).toEqual(current);
+          current = outcome;
+          expect(toMemberTable(toConfState(current))).toEqual(current);
         }
       }),
     );

@@ -19,7 +19,7 @@ describe("leader election (§3.4)", () => {
     const { raw } = cluster.node(1);
     raw.campaign();
     cluster.node(1).drain();
-    expect(raw.role).toBe("preCandidate");
+    expect(raw.role).toBe("candidate");
     cluster.settle();
     expect(raw.role).toBe("leader");
     expect(raw.term).toBe(2);

@@ -1,252 +1,144 @@
-// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
-import { hexId, type LogIndex, noMember, type Term } from "@quorate/base";
-import { configurationFault, fromConfState } from "./configuration.ts";
-import { campaignIfAllowed, onVoteRequest, onVoteResponse } from "./election.ts";
-import { type Handler, type Handlers, ignore } from "./handler.ts";
-import { onProposal } from "./proposal.ts";
-import type { Raft } from "./raft.ts";
-import { type ConfState, type Entry, type Message, MessageType, type Snapshot } from "./types.ts";
+import { type LogIndex, type MemberId, noMember } from "@quorate/base";
+import type { InputFault } from "./events.ts";
+import { isPossibleConfState, toMemberTable } from "./member-table.ts";
+import type { MessageDraft } from "./message.ts";
+import type { NodeState } from "./node-state.ts";
+import { type Message, MessageType, type SnapshotMetadata } from "./types.ts";
 
-/** Messages to followers and candidates. They take the leader's entries, and forward requests to the leader. */
+/** Copies the log of one leader in one term (§3.5), or waits for a leader. */
+export class FollowerRole {
+  readonly name = "follower" as const;
+  readonly #node: NodeState;
+  readonly #timeout: number;
+  #lead: MemberId;
+  #waitsSince: number;
+  /** The index of the newest acknowledgement. Up to here, the log equals that of the leader. */
+  #matched: LogIndex = 0;
+  #owesAcknowledgement = false;
 
-// ── Messages from the leader ────────────────────────────────────────────────────────────────────────────────────
+  constructor(node: NodeState, lead: MemberId) {
+    this.#node = node;
+    this.#lead = lead;
+    this.#timeout = node.drawTimeout();
+    this.#waitsSince = node.now;
+  }
 
-function acknowledge(raft: Raft, to: Message["from"], index: LogIndex): void {
-  const answer = raft.draft(MessageType.appResp, to);
-  answer.index = index;
-  raft.sendAfterAppend(answer);
+  get lead(): MemberId {
+    return this.#lead;
+  }
+
+  get hasLiveLeader(): boolean {
+    return this.#lead !== noMember && this.#node.now < this.#waitsSince + this.#node.config.electionTicks;
+  }
+
+  get isExpired(): boolean {
+    return this.#node.now >= this.#waitsSince + this.#timeout;
+  }
+
+  get needsFlush(): boolean {
+    return this.#owesAcknowledgement;
+  }
+
+  restartTimer(): void {
+    this.#waitsSince = this.#node.now;
+  }
+
+  forgetLeader(): void {
+    this.flush();
+    this.#lead = noMember;
+  }
+
+  /** Sends one acknowledgement for all appends of the turn. */
+  flush(): void {
+    if (!this.#owesAcknowledgement) return;
+    this.#owesAcknowledgement = false;
+    this.#node.sendWhenDurable(MessageType.appResp, this.#lead).index = this.#matched;
+  }
+
+  onAppend(message: Message): void {
+    const { log } = this.#node;
+    const { index, logTerm, entries } = message;
+    const fault = appendFault(message);
+    if (fault !== undefined) return this.#node.ignore(message, fault);
+    if (index < log.commit) return this.#acknowledge(log.commit);
+    if (log.termAt(index) !== logTerm) {
+      this.#refuse(index, log.lastPossibleMatch(index, logTerm));
+      return;
+    }
+    for (const entry of entries) log.merge(entry);
+    const last = index + entries.length;
+    const commit = Math.min(message.commit, last);
+    // The answer would only repeat the last one. If this is a probe, the leader repeats it, and gets its answer as soon
+    // as the commit index is no news.
+    const bringsOnlyCommit = entries.length === 0 && last === this.#matched && commit > log.commit;
+    log.raiseCommit(commit);
+    if (!bringsOnlyCommit) this.#acknowledge(last);
+  }
+
+  onHeartbeat({ commit, context }: Message): void {
+    const node = this.#node;
+    const { log } = node;
+    if (commit > log.lastIndex) {
+      // This member has lost acknowledged entries, and perhaps a vote with them. So it must not confirm the leader.
+      node.emit({ kind: "entriesLost", member: node.id, acknowledged: commit });
+      this.#refuse(commit, log.lastIndex).commit = commit;
+      return;
+    }
+    // Rule 10. An entry of the leader's term proves the match also after a restart.
+    log.raiseCommit(log.lastTerm === node.term ? commit : Math.min(commit, this.#matched));
+    node.send(MessageType.heartbeatResp, this.#lead).context = context;
+  }
+
+  onSnapshot(message: Message): void {
+    const node = this.#node;
+    const { log } = node;
+    const { snapshot } = message;
+    if (snapshot !== undefined && snapshot.metadata.index > log.commit) {
+      const { index, term, confState } = snapshot.metadata;
+      const fault = snapshotFault(node, snapshot.metadata);
+      if (fault !== undefined) node.ignore(message, fault);
+      else if (log.termAt(index) === term) log.raiseCommit(index);
+      else {
+        log.restartAfter(index, term);
+        node.feed.awaitSnapshot(index);
+        node.snapshot = snapshot;
+        node.setMembers(toMemberTable(confState));
+      }
+    }
+    // Rule 11: a snapshot proves nothing about later entries.
+    this.#acknowledge(log.commit);
+  }
+
+  #acknowledge(index: LogIndex): void {
+    this.#matched = this.#owesAcknowledgement ? Math.max(this.#matched, index) : index;
+    this.#owesAcknowledgement = true;
+  }
+
+  #refuse(index: LogIndex, hint: LogIndex): MessageDraft {
+    // The leader must see the answers in the order of its appends.
+    this.flush();
+    const refusal = this.#node.sendWhenDurable(MessageType.appResp, this.#lead);
+    refusal.reject = true;
+    refusal.index = index;
+    refusal.rejectHint = hint;
+    refusal.logTerm = this.#node.log.termAt(hint) ?? 0;
+    return refusal;
+  }
 }
 
-/**
- * Tells whether a leader of the term `leaderTerm` can send these entries after the one with `index` and `term`: without a
- * gap, and with terms that never decrease. A member could not start again with any others in its log.
- */
-function canFollow(entries: readonly Entry[], index: LogIndex, term: Term, leaderTerm: Term): boolean {
-  let previous = Math.max(term, 1);
-  for (let i = 0; i < entries.length; i++) {
-    const entry = entries[i] as Entry;
-    if (entry.index !== index + i + 1 || entry.term < previous) return false;
-    previous = entry.term;
+function appendFault(message: Message): InputFault | undefined {
+  let index = message.index;
+  let term = Math.max(1, message.logTerm);
+  for (const entry of message.entries) {
+    if (entry.index !== ++index) return "gap";
+    if (entry.term < term || entry.term > message.term) return "termOrder";
+    term = entry.term;
   }
-  return entries.length === 0 || previous <= leaderTerm;
+  return undefined;
 }
 
-function onAppend(raft: Raft, message: Message): void {
-  const { log } = raft;
-  if (message.index < log.committed) {
-    acknowledge(raft, message.from, log.committed);
-    return;
-  }
-  if (!canFollow(message.entries, message.index, message.logTerm, raft.term)) {
-    raft.note("warn", `ignored an append with impossible entries from ${hexId(message.from)}`, {
-      index: message.index,
-    });
-    return;
-  }
-  const last = log.maybeAppend(message.index, message.logTerm, message.entries, message.commit);
-  if (last !== undefined) {
-    acknowledge(raft, message.from, last);
-    return;
-  }
-  // Entries with a higher term than the leader's previous entry cannot match, so skip them.
-  const hint = log.findConflictByTerm(Math.min(message.index, log.lastIndex), message.logTerm);
-  const answer = raft.draft(MessageType.appResp, message.from);
-  answer.index = message.index;
-  answer.reject = true;
-  answer.rejectHint = hint.index;
-  answer.logTerm = hint.term;
-  raft.sendAfterAppend(answer);
+function snapshotFault(node: NodeState, { term, confState }: SnapshotMetadata): InputFault | undefined {
+  if (term < Math.max(1, node.log.termAt(node.log.commit) ?? 0) || term > node.term) return "termOrder";
+  if (!isPossibleConfState(confState)) return "configuration";
+  return toMemberTable(confState).seats.has(node.id) ? undefined : "withoutReceiver";
 }
-
-/**
- * Applies the commit index of a heartbeat. The leader sends at most the index that this member has acknowledged.
- *
- * If the log is shorter, this member has lost entries. Then it commits nothing, and does not confirm the heartbeat,
- * because this could confirm a read. It answers with a refusal instead, which contains the end of the log and the
- * commit index of the heartbeat. Other implementations treat this as an old refusal.
- */
-function onHeartbeat(raft: Raft, message: Message): void {
-  const { log } = raft;
-  if (message.commit > log.lastIndex) {
-    raft.note("warn", `has lost entries that ${hexId(message.from)} has committed`, {
-      commit: message.commit,
-      lastindex: log.lastIndex,
-    });
-    const answer = raft.draft(MessageType.appResp, message.from);
-    answer.index = message.commit;
-    answer.reject = true;
-    answer.rejectHint = log.lastIndex;
-    answer.logTerm = log.lastTerm;
-    answer.commit = message.commit;
-    raft.sendAfterAppend(answer);
-    return;
-  }
-  log.commitTo(message.commit);
-  const answer = raft.draft(MessageType.heartbeatResp, message.from);
-  answer.context = message.context;
-  raft.send(answer);
-}
-
-function onSnapshot(raft: Raft, message: Message): void {
-  const { log } = raft;
-  const { snapshot } = message;
-  const restored = snapshot !== undefined && restore(raft, snapshot);
-  const at = `[index: ${snapshot?.metadata.index ?? 0}, term: ${snapshot?.metadata.term ?? 0}]`;
-  raft.note("info", `[commit: ${log.committed}] ${restored ? "restored" : "ignored"} snapshot ${at}`);
-  acknowledge(raft, message.from, restored ? log.lastIndex : log.committed);
-}
-
-function isIn(state: ConfState, id: Message["to"]): boolean {
-  return state.voters.includes(id) || state.learners.includes(id) || state.votersOutgoing.includes(id);
-}
-
-/**
- * Replaces the log and the configuration by those of a snapshot.
- *
- * @returns false if the snapshot is old, does not contain this member, or if the log already has its last entry.
- */
-function restore(raft: Raft, snapshot: Snapshot): boolean {
-  const { log } = raft;
-  const { index, term, confState } = snapshot.metadata;
-  if (index <= log.committed) return false;
-  // Terms never decrease. After a restart, the member would use the snapshot with the highest term.
-  if (term < Math.max(log.term(log.committed) ?? 0, 1) || term > raft.term) {
-    raft.note("warn", `ignored a snapshot with an impossible term: ${term}`);
-    return false;
-  }
-  if (!isIn(confState, raft.id)) {
-    raft.note("warn", "attempted to restore snapshot but it is not in the ConfState");
-    return false;
-  }
-  const configuration = fromConfState(confState);
-  const fault = configurationFault(configuration);
-  if (fault !== undefined) {
-    raft.note("warn", `ignored a snapshot with an impossible configuration: ${fault}`);
-    return false;
-  }
-  if (log.matchTerm(index, term)) {
-    raft.note("info", `fast-forwarded commit to snapshot [index: ${index}, term: ${term}]`);
-    log.commitTo(index);
-    return false;
-  }
-  log.restore(snapshot);
-  raft.setConfiguration(configuration, undefined);
-  return true;
-}
-
-/** Handles a message from the leader of a follower. */
-const fromLeader =
-  (take: Handler): Handler =>
-  (raft, message) => {
-    raft.electionElapsed = 0;
-    raft.lead = message.from;
-    take(raft, message);
-  };
-
-/** Handles a message from a leader while this member is a candidate: another member has won the election. */
-const fromWinner =
-  (take: Handler): Handler =>
-  (raft, message) => {
-    raft.becomeFollower(raft.term, message.from);
-    take(raft, message);
-  };
-
-// ── Requests to the leader ──────────────────────────────────────────────────────────────────────────────────────
-
-function forwardTransfer(raft: Raft, message: Message): void {
-  if (raft.lead === noMember) {
-    raft.note("info", `no leader at term ${raft.term}; dropping leader transfer msg`);
-    return;
-  }
-  const forwarded = raft.draft(MessageType.transferLeader, raft.lead);
-  forwarded.from = message.from;
-  raft.send(forwarded);
-}
-
-/**
- * Forwards a read to the leader.
- *
- * @returns false if there is no leader.
- */
-export function forwardRead(raft: Raft, from: Message["from"], entries: readonly Entry[]): boolean {
-  if (raft.role !== "follower" || raft.lead === noMember) {
-    raft.note("info", `no leader at term ${raft.term}; dropping index reading msg`);
-    return false;
-  }
-  const forwarded = raft.draft(MessageType.readIndex, raft.lead);
-  forwarded.from = from;
-  forwarded.term = 0;
-  forwarded.entries = entries;
-  raft.send(forwarded);
-  return true;
-}
-
-const onReadIndex: Handler = (raft, message) => {
-  forwardRead(raft, message.from, message.entries);
-};
-
-function onReadIndexResp(raft: Raft, message: Message): void {
-  const [entry] = message.entries;
-  if (entry === undefined || message.entries.length !== 1) {
-    raft.note("error", `invalid format of MsgReadIndexResp from ${hexId(message.from)}`);
-    return;
-  }
-  raft.readStates.push({ index: message.index, context: entry.data });
-}
-
-function onTimeoutNow(raft: Raft, message: Message): void {
-  const from = hexId(message.from);
-  raft.note(
-    "info",
-    `[term ${raft.term}] received MsgTimeoutNow from ${from} and starts an election to get leadership.`,
-  );
-  // The leader has requested this election, so no pre-vote is needed.
-  campaignIfAllowed(raft, "transfer");
-}
-
-function forgetLeader(raft: Raft): void {
-  if (raft.lead === noMember) return;
-  raft.note("info", `forgetting leader ${hexId(raft.lead)} at term ${raft.term}`);
-  raft.lead = noMember;
-}
-
-export const followerHandlers: Handlers = {
-  [MessageType.hup]: ignore,
-  [MessageType.beat]: ignore,
-  [MessageType.prop]: onProposal,
-  [MessageType.app]: fromLeader(onAppend),
-  [MessageType.appResp]: ignore,
-  [MessageType.vote]: onVoteRequest,
-  [MessageType.voteResp]: ignore,
-  [MessageType.snap]: fromLeader(onSnapshot),
-  [MessageType.heartbeat]: fromLeader(onHeartbeat),
-  [MessageType.heartbeatResp]: ignore,
-  [MessageType.unreachable]: ignore,
-  [MessageType.snapStatus]: ignore,
-  [MessageType.checkQuorum]: ignore,
-  [MessageType.transferLeader]: forwardTransfer,
-  [MessageType.timeoutNow]: onTimeoutNow,
-  [MessageType.readIndex]: onReadIndex,
-  [MessageType.readIndexResp]: onReadIndexResp,
-  [MessageType.preVote]: onVoteRequest,
-  [MessageType.preVoteResp]: ignore,
-  [MessageType.storageAppend]: ignore,
-  [MessageType.storageAppendResp]: ignore,
-  [MessageType.storageApply]: ignore,
-  [MessageType.storageApplyResp]: ignore,
-  [MessageType.forgetLeader]: forgetLeader,
-};
-
-export const candidateHandlers: Handlers = {
-  ...followerHandlers,
-  [MessageType.app]: fromWinner(onAppend),
-  [MessageType.snap]: fromWinner(onSnapshot),
-  [MessageType.heartbeat]: fromWinner(onHeartbeat),
-  [MessageType.voteResp]: onVoteResponse,
-  [MessageType.preVoteResp]: onVoteResponse,
-  [MessageType.transferLeader]: ignore,
-  [MessageType.timeoutNow]: ignore,
-  [MessageType.readIndex]: ignore,
-  [MessageType.readIndexResp]: ignore,
-  [MessageType.forgetLeader]: ignore,
-};

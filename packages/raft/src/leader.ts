@@ -1,178 +1,195 @@
-// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
-import { hexId, type MemberId, noMember } from "@quorate/base";
-import { onVoteRequest } from "./election.ts";
-import type { Handler, Handlers } from "./handler.ts";
-import { ignore } from "./handler.ts";
-import { onProposal } from "./proposal.ts";
-import type { Raft } from "./raft.ts";
-import type { ReadRequest } from "./read-only.ts";
-import { pendingReadsMax } from "./read-only.ts";
-import {
-  maybeSendAppend,
-  onAppendResponse,
-  onSnapshotStatus,
-  onUnreachable,
-  resumeAfterHeartbeat,
-  sendTimeoutNow,
-} from "./replication.ts";
-import { type Entry, type Message, MessageType } from "./types.ts";
+import { type MemberId, noMember } from "@quorate/base";
+import { hasVote, reachedByQuorum } from "./member-table.ts";
+import type { NodeState } from "./node-state.ts";
+import { AppendPayloads } from "./payloads.ts";
+import { OwnEntries, type ProposeResult } from "./proposals.ts";
+import { ReadRounds } from "./read-rounds.ts";
+import { ReplicaState } from "./replica.ts";
+import type { ProgressStatus } from "./status.ts";
+import { type ConfChangeSingle, ConfChangeType, type Entry, type Message, MessageType } from "./types.ts";
 
-/** The tasks of a leader except replication: reads (§6.4), leadership transfers (§3.10) and quorum checks (§6.2). */
+/** A leadership transfer (§3.10). The log does not grow meanwhile, so that the target can catch up. */
+interface HandOver {
+  readonly target: ReplicaState;
+  readonly deadline: number;
+  isTold: boolean;
+}
 
-/** Steps down unless a quorum was active since the last check. */
-export function checkQuorum(raft: Raft): void {
-  if (!raft.tracker.quorumActive()) {
-    raft.note("warn", "stepped down to follower since quorum is not active");
-    raft.becomeFollower(raft.term, noMember);
+const matchOf = (replica: ReplicaState): number => replica.match;
+const heardAtOf = (replica: ReplicaState): number => replica.heardAt;
+const readRoundOf = (replica: ReplicaState): number => replica.readRound;
+
+/** The leader of one term. Inputs only change what it knows. `flush` derives all commits and messages from that. */
+export class LeaderRole {
+  readonly name = "leader" as const;
+  readonly lead: MemberId;
+  readonly hasLiveLeader = true;
+  readonly #node: NodeState;
+  readonly #entries: OwnEntries;
+  readonly #reads: ReadRounds;
+  /** One for each member, in the order of the IDs. */
+  #replicas: readonly ReplicaState[] = [];
+  /** The leader's own row, unless it was removed. Its acknowledgements come from the disk. */
+  #self: ReplicaState | undefined;
+  #peers: readonly ReplicaState[] = [];
+  #handOver: HandOver | undefined;
+  #heartbeatAt: number;
+  #quorumCheckedAt: number;
+  #owesHeartbeat = false;
+  #hasNews = true;
+
+  constructor(node: NodeState) {
+    this.lead = node.id;
+    this.#node = node;
+    this.#reads = new ReadRounds(node);
+    this.#heartbeatAt = node.now + node.config.heartbeatTicks;
+    this.#quorumCheckedAt = node.now;
+    // The replicas come first, so that their first append brings the entry that opens the term.
+    this.onMembersChanged([]);
+    this.#entries = new OwnEntries(node);
   }
-  for (const progress of raft.tracker.members) {
-    if (progress.id !== raft.id) progress.recentActive = false;
+
+  get transferTarget(): MemberId {
+    return this.#handOver?.target.seat.id ?? noMember;
+  }
+
+  get needsFlush(): boolean {
+    return this.#hasNews || this.#owesHeartbeat || this.#owesExit;
+  }
+
+  get #owesExit(): boolean {
+    return this.#entries.owesExit && this.#handOver === undefined;
+  }
+
+  status(): ProgressStatus[] {
+    return this.#replicas.map((replica) => replica.status());
+  }
+
+  /** Returns the replica of another member for an input. The next flush looks at the result. */
+  touch(id: MemberId): ReplicaState | undefined {
+    this.#hasNews = true;
+    for (const peer of this.#peers) if (peer.seat.id === id) return peer;
+    return undefined;
+  }
+
+  /** Returns false if no quorum has answered between two checks, which are one election timeout apart (§6.2). */
+  tick(): boolean {
+    const { now, config } = this.#node;
+    if (now >= this.#heartbeatAt) {
+      this.#heartbeatAt = now + config.heartbeatTicks;
+      this.#owesHeartbeat = true;
+    }
+    if (this.#handOver !== undefined && now >= this.#handOver.deadline) {
+      this.#node.emit({ kind: "transferExpired", to: this.transferTarget });
+      this.#handOver = undefined;
+    }
+    const since = this.#quorumCheckedAt;
+    if (!config.checkQuorum || now < since + config.electionTicks) return true;
+    this.#quorumCheckedAt = now;
+    return reachedByQuorum(this.#replicas, heardAtOf) >= since;
+  }
+
+  hurryHeartbeat(): void {
+    this.#owesHeartbeat = true;
+  }
+
+  propose(proposals: readonly Entry[]): ProposeResult {
+    if (this.#self === undefined) return { kind: "dropped", reason: "notInConfiguration" };
+    if (this.#handOver !== undefined) return { kind: "dropped", reason: "transferring" };
+    this.#hasNews = true;
+    return this.#entries.propose(proposals);
+  }
+
+  read(from: MemberId, context: Uint8Array): "accepted" | "tooManyReads" {
+    this.#hasNews = true;
+    return this.#reads.add(from, context) ? "accepted" : "tooManyReads";
+  }
+
+  transferTo(id: MemberId): void {
+    const target = this.touch(id);
+    if (target === undefined || !hasVote(target.seat) || target === this.#handOver?.target) return;
+    this.#handOver = { target, deadline: this.#node.now + this.#node.config.electionTicks, isTold: false };
+  }
+
+  /** Takes the answer to an append, a snapshot or a heartbeat. */
+  onAnswer(answer: Message): void {
+    const node = this.#node;
+    if (answer.index > node.log.lastIndex) return node.ignore(answer, "beyondLog");
+    const replica = this.touch(answer.from);
+    if (replica === undefined) return;
+    replica.heardAt = node.now;
+    if (answer.type === MessageType.heartbeatResp) {
+      replica.readRound = Math.max(replica.readRound, this.#reads.echoedIn(answer.context));
+      replica.onHeartbeatAnswered();
+    } else if (!answer.reject) replica.onAcknowledged(answer.index);
+    else if (answer.commit > 0) replica.onLossReported(answer.rejectHint);
+    else replica.onRefused(answer);
+  }
+
+  onDurable(): void {
+    const { durable } = this.#node.log;
+    if (this.#self?.match !== durable) this.#hasNews = true;
+    this.#self?.onAcknowledged(durable);
+  }
+
+  onEntriesRead(): void {
+    this.#hasNews = true;
+    for (const peer of this.#peers) peer.awaitsEntries = false;
+  }
+
+  /** Gives each seat of the node's table a replica. `edits` have led to that table. */
+  onMembersChanged(edits: readonly ConfChangeSingle[]): void {
+    const node = this.#node;
+    const known = new Map(this.#replicas.map((replica) => [replica.seat.id, replica]));
+    for (const { type, nodeId } of edits) {
+      // Rule 8, for a removal and an addition in the same change.
+      if (type === ConfChangeType.removeNode && node.members.seats.get(nodeId)?.stays === true) known.delete(nodeId);
+    }
+    this.#replicas = [...node.members.seats.values()].map((seat) => {
+      const replica = known.get(seat.id) ?? new ReplicaState(node, seat);
+      replica.seat = seat;
+      return replica;
+    });
+    this.#self = this.#replicas.find(({ seat }) => seat.id === node.id);
+    this.#peers = this.#replicas.filter((replica) => replica !== this.#self);
+    if (this.#self !== undefined) this.#self.heardAt = this.#self.readRound = Number.POSITIVE_INFINITY;
+    this.onDurable();
+    if (!this.#peers.some((peer) => peer === this.#handOver?.target && hasVote(peer.seat))) this.#handOver = undefined;
+    this.#hasNews = true;
+  }
+
+  flush(): void {
+    if (!this.needsFlush) return;
+    this.#hasNews = false;
+    if (this.#owesExit) this.#entries.appendExit();
+    this.#entries.onStoredByQuorum(reachedByQuorum(this.#replicas, matchOf));
+    // Rule 9: an earlier leader may have committed more than this one knows before its first commit.
+    if (this.#entries.hasCommitted) this.#flushReads();
+    const payloads = new AppendPayloads(this.#node);
+    for (const peer of this.#peers) peer.flush(payloads);
+    if (this.#owesHeartbeat) this.#flushHeartbeats();
+    if (this.#handOver?.isTold === false && this.#handOver.target.match === this.#node.log.lastIndex) {
+      this.#handOver.isTold = true;
+      this.#node.send(MessageType.timeoutNow, this.transferTarget);
+    }
+  }
+
+  #flushReads(): void {
+    const reads = this.#reads;
+    const hasStarted = reads.maybeStart();
+    if (reads.hasOpenRound) reads.confirm(reachedByQuorum(this.#replicas, readRoundOf));
+    // A sole voter has just confirmed the round by itself.
+    if (hasStarted && reads.hasOpenRound) this.#owesHeartbeat = true;
+  }
+
+  #flushHeartbeats(): void {
+    this.#owesHeartbeat = false;
+    const context = this.#reads.heartbeatContext();
+    for (const { seat, match } of this.#peers) {
+      const heartbeat = this.#node.send(MessageType.heartbeat, seat.id);
+      // Rule 10: a heartbeat can overtake appends, and etcd takes its commit index without a check.
+      heartbeat.commit = Math.min(this.#node.log.commit, match);
+      heartbeat.context = context;
+    }
   }
 }
-
-// ── Reads ───────────────────────────────────────────────────────────────────────────────────────────────────────
-
-/**
- * Handles a read of this member or another one.
- *
- * @returns false if too many reads are waiting.
- */
-export function requestRead(raft: Raft, from: MemberId, entries: readonly Entry[]): boolean {
-  if (raft.postponedReads.length >= pendingReadsMax || raft.readOnly.isFull()) {
-    raft.note("warn", "too many reads are waiting; dropping index reading msg");
-    return false;
-  }
-  if (raft.hasCommittedInTerm()) serveRead(raft, from, entries);
-  else raft.postponedReads.push({ from, entries });
-  return true;
-}
-
-function serveRead(raft: Raft, from: MemberId, entries: readonly Entry[]): void {
-  const request: ReadRequest = { from, entries, index: raft.log.committed };
-  if (raft.tracker.isOnlyVoter(raft.id)) {
-    answerRead(raft, request);
-    return;
-  }
-  raft.readOnly.add(request, raft.id);
-  // All reads before the next output share one round of heartbeats.
-  raft.readHeartbeatDue = true;
-}
-
-/** Serves the reads that were waiting for the first commit of the term. */
-export function servePostponedReads(raft: Raft): void {
-  if (raft.postponedReads.length === 0 || !raft.hasCommittedInTerm()) return;
-  const reads = raft.postponedReads;
-  raft.postponedReads = [];
-  for (const { from, entries } of reads) serveRead(raft, from, entries);
-}
-
-export function answerRead(raft: Raft, { from, entries, index }: ReadRequest): void {
-  if (from === raft.id) {
-    const [entry] = entries;
-    if (entry !== undefined) raft.readStates.push({ index, context: entry.data });
-    return;
-  }
-  const message = raft.draft(MessageType.readIndexResp, from);
-  message.index = index;
-  message.entries = entries;
-  raft.send(message);
-}
-
-function onReadIndex(raft: Raft, message: Message): void {
-  if (message.entries.length === 1) requestRead(raft, message.from, message.entries);
-}
-
-// ── Responses ───────────────────────────────────────────────────────────────────────────────────────────────────
-
-function onAppendResp(raft: Raft, message: Message): void {
-  const progress = raft.tracker.get(message.from);
-  if (progress !== undefined) onAppendResponse(raft, progress, message, servePostponedReads);
-}
-
-function onHeartbeatResp(raft: Raft, message: Message): void {
-  const progress = raft.tracker.get(message.from);
-  if (progress === undefined) return;
-  resumeAfterHeartbeat(raft, progress);
-  if (message.context.length === 0) return;
-  const confirmed = raft.readOnly.onAck(message.from, message.context, raft.tracker);
-  for (const request of confirmed) answerRead(raft, request);
-}
-
-function onSnapStatus(raft: Raft, message: Message): void {
-  const progress = raft.tracker.get(message.from);
-  if (progress !== undefined) onSnapshotStatus(raft, progress, message.reject);
-}
-
-function onUnreachableReport(raft: Raft, message: Message): void {
-  const progress = raft.tracker.get(message.from);
-  if (progress !== undefined) onUnreachable(raft, progress);
-}
-
-// ── Leadership transfer ─────────────────────────────────────────────────────────────────────────────────────────
-
-/** Starts a leadership transfer to the sender. It ends with its election or after one election timeout. */
-function onTransferLeader(raft: Raft, message: Message): void {
-  const target = message.from;
-  const progress = raft.tracker.get(target);
-  if (progress === undefined) return;
-  if (progress.isLearner) {
-    raft.note("debug", `${hexId(target)} is learner. Ignored transferring leadership`);
-    return;
-  }
-  const current = raft.leadTransferee;
-  if (current === target) {
-    raft.note("info", `[term ${raft.term}] transfer leadership to ${hexId(target)} is in progress, ignores request`);
-    return;
-  }
-  if (current !== noMember) {
-    raft.leadTransferee = noMember;
-    raft.note("info", `[term ${raft.term}] abort previous transferring leadership to ${hexId(current)}`);
-  }
-  if (target === raft.id) {
-    raft.note("debug", "is already leader. Ignored transferring leadership to self");
-    return;
-  }
-  raft.note("info", `[term ${raft.term}] starts to transfer leadership to ${hexId(target)}`);
-  raft.electionElapsed = 0;
-  raft.leadTransferee = target;
-  if (progress.match === raft.log.lastIndex) {
-    raft.note("info", `sends MsgTimeoutNow to ${hexId(target)} immediately as it already has up-to-date log`);
-    sendTimeoutNow(raft, target);
-  } else {
-    maybeSendAppend(raft, progress, true);
-  }
-}
-
-/**
- * Ignores the message of another leader in the same term. This cannot happen, because each term has only one leader.
- */
-const onOtherLeader: Handler = (raft, message) => {
-  raft.note("warn", `ignored a leader's message of its own term from ${hexId(message.from)}`, { type: message.type });
-};
-
-export const leaderHandlers: Handlers = {
-  [MessageType.hup]: ignore,
-  [MessageType.beat]: ignore,
-  [MessageType.prop]: onProposal,
-  [MessageType.app]: onOtherLeader,
-  [MessageType.appResp]: onAppendResp,
-  [MessageType.vote]: onVoteRequest,
-  [MessageType.voteResp]: ignore,
-  [MessageType.snap]: onOtherLeader,
-  [MessageType.heartbeat]: onOtherLeader,
-  [MessageType.heartbeatResp]: onHeartbeatResp,
-  [MessageType.unreachable]: onUnreachableReport,
-  [MessageType.snapStatus]: onSnapStatus,
-  [MessageType.checkQuorum]: ignore,
-  [MessageType.transferLeader]: onTransferLeader,
-  [MessageType.timeoutNow]: ignore,
-  [MessageType.readIndex]: onReadIndex,
-  [MessageType.readIndexResp]: ignore,
-  [MessageType.preVote]: onVoteRequest,
-  [MessageType.preVoteResp]: ignore,
-  [MessageType.storageAppend]: ignore,
-  [MessageType.storageAppendResp]: ignore,
-  [MessageType.storageApply]: ignore,
-  [MessageType.storageApplyResp]: ignore,
-  [MessageType.forgetLeader]: ignore,
-};

@@ -28,52 +28,6 @@ export function newMessage(type: MessageType, to: MemberId, from: MemberId, term
   };
 }
 
-/**
- * How to treat a message type from the network.
- *
- * - `request`: accepted from all senders, also from members that are not in this configuration yet.
- * - `response`: accepted only from members of this configuration.
- * - `local`: ignored, because members send such messages only to themselves.
- */
-export type MessageClass = "request" | "response" | "local";
-
-const classes: Readonly<Record<MessageType, MessageClass>> = {
-  [MessageType.hup]: "local",
-  [MessageType.beat]: "local",
-  [MessageType.prop]: "request",
-  [MessageType.app]: "request",
-  [MessageType.appResp]: "response",
-  [MessageType.vote]: "request",
-  [MessageType.voteResp]: "response",
-  [MessageType.snap]: "request",
-  [MessageType.heartbeat]: "request",
-  [MessageType.heartbeatResp]: "response",
-  [MessageType.unreachable]: "local",
-  [MessageType.snapStatus]: "local",
-  [MessageType.checkQuorum]: "local",
-  [MessageType.transferLeader]: "request",
-  [MessageType.timeoutNow]: "request",
-  [MessageType.readIndex]: "request",
-  [MessageType.readIndexResp]: "response",
-  [MessageType.preVote]: "request",
-  [MessageType.preVoteResp]: "response",
-  [MessageType.storageAppend]: "local",
-  [MessageType.storageAppendResp]: "local",
-  [MessageType.storageApply]: "local",
-  [MessageType.storageApplyResp]: "local",
-  [MessageType.forgetLeader]: "local",
-};
-
-/** Returns how to treat a message of this type from the network. Unknown types count as local. */
-export function messageClass(type: number): MessageClass {
-  return (classes as Readonly<Record<number, MessageClass | undefined>>)[type] ?? "local";
-}
-
-/** Tells whether a message of this type can have term 0, which means the current term of the receiver. */
-export function isTermless(type: MessageType): boolean {
-  return type === MessageType.prop || type === MessageType.readIndex || type === MessageType.transferLeader;
-}
-
 const names: Readonly<Record<MessageType, string>> = {
   [MessageType.hup]: "MsgHup",
   [MessageType.beat]: "MsgBeat",

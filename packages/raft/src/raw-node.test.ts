@@ -1,4 +1,4 @@
-import { emptyBytes, SeededRandom, silentLogger } from "@quorate/base";
+import { emptyBytes, SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
 import { scaled } from "../../../tests/support/scale.ts";
 import { EntryType, MessageType, newEntry, newMessage, RawNode } from "./index.ts";
@@ -19,7 +19,6 @@ test("very many batches can become durable together, as after the installation o
       uncommittedBytesMax: 1024,
       committedBytesPerReadyMax: 1024,
       stepDownOnRemoval: false,
-      logger: silentLogger,
       snapshot: () => undefined,
     },
     {

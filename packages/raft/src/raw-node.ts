@@ -1,403 +1,259 @@
-// Derived from etcd-io/raft. Copyright 2015 The etcd Authors, Apache License 2.0. See NOTICE.
-import { Fifo, invariant, type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
-import { encodeConfChange, encodeConfChangeV2 } from "./codec/conf.ts";
+import { invariant, type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
+import { OutputBatches, type Ready } from "./batches.ts";
+import { encodeConfChange, encodeConfChangeV2 } from "./codec/index.ts";
 import type { RaftConfig } from "./config.ts";
-import { campaignAfterTimeout } from "./election.ts";
-import { forwardRead } from "./follower.ts";
-import { requestRead } from "./leader.ts";
-import { applyConfChange, confChangeFault, onApplied, onSnapshotApplied } from "./membership.ts";
-import { type ProposeResult, propose, proposeChange } from "./proposal.ts";
-import { Raft, type Role } from "./raft.ts";
-import type { ReadState } from "./read-only.ts";
-import type { InitialState } from "./recovery.ts";
-import { broadcastHeartbeat } from "./replication.ts";
-import { type RaftStatus, raftStatusOf } from "./status.ts";
-import { step, stepFromNetwork, tick } from "./step.ts";
+import { type ChangeFault, tableAfter, toChangeV2 } from "./member-change.ts";
+import { hasVote, toConfState } from "./member-table.ts";
+import { NodeState } from "./node-state.ts";
+import type { ProposeResult } from "./proposals.ts";
+import { type InitialState, recoverHardState } from "./recovery.ts";
+import { RoleMachine } from "./roles.ts";
+import { InputRouter, type ReadIndexResult } from "./router.ts";
+import type { RaftStatus, Role } from "./status.ts";
 import {
   type ConfChange,
   type ConfChangeV2,
   type ConfState,
   type Entry,
   EntryType,
-  type HardState,
   type Message,
-  MessageType,
   newEntry,
-  type Snapshot,
 } from "./types.ts";
 
-/** The current leader and the role of this member. It is not stored on disk. */
-export interface SoftState {
-  readonly lead: MemberId;
-  readonly role: Role;
-}
+const toProposal = (data: Uint8Array): Entry => newEntry(EntryType.normal, 0, 0, data);
 
 /**
- * The output of Raft. The caller handles its parts in parallel, but each kind in the order of the batches:
+ * One member's Raft, without I/O. The same inputs give the same output. In each turn, the caller gives it any number of
+ * inputs, and then takes `ready()`. It reports later what it has stored and applied.
  *
- * ```
- *   messages ─────────────────────────────▶ send
- *   snapshot, entries, hardState ─▶ disk ─▶ onAppended(token) ─▶ send what it returns
- *   committedEntries ─▶ state machine ────▶ onApplied(index)
- * ```
- *
- * The caller owns the arrays, but must not change the entries in them.
- */
-export interface Ready {
-  /** Set if it has changed. */
-  readonly softState: SoftState | undefined;
-  /** Set if it has changed. Write it after `entries`. */
-  readonly hardState: HardState | undefined;
-  /** Append these to the log on disk. They replace all entries with the same or a higher index. */
-  readonly entries: readonly Entry[];
-  /**
-   * Install it before handling the rest of this batch and later batches. The log on disk then starts after it. Earlier
-   * `committedEntries` may be skipped. They must not be applied after `onAppended` of this batch.
-   */
-  readonly snapshot: Snapshot | undefined;
-  /** Apply these in order. They are durable on this member. */
-  readonly committedEntries: readonly Entry[];
-  readonly readStates: readonly ReadState[];
-  /** Can be sent at once, before this batch is durable. */
-  readonly messages: readonly Message[];
-  /** Send these only after this batch and all earlier ones are durable. `onAppended` returns the same list. */
-  readonly messagesAfterAppend: readonly Message[];
-  /** Whether a sync is necessary. Otherwise the batch counts as durable when it is written. */
-  readonly mustSync: boolean;
-  /** Pass it to `onAppended`, in order. 0 if there is nothing to append and no message waits for it. */
-  readonly token: number;
-}
-
-/** A batch that is being made durable, and the messages that wait for it. */
-interface PendingAppend {
-  readonly token: number;
-  readonly term: Term;
-  /** Last index of the log at the time of the batch, or 0 if all entries were already durable. */
-  readonly lastIndex: LogIndex;
-  readonly lastTerm: Term;
-  readonly snapshotIndex: LogIndex;
-  readonly messages: readonly Message[];
-  readonly selfMessages: readonly Message[];
-}
-
-/** The result of a read request. An accepted request may still get no answer. */
-export type ReadIndexResult = "accepted" | "noLeader" | "tooManyReads";
-
-/**
- * One member of a Raft group as a state machine without I/O. Inputs are method calls, and `ready` returns the output.
- *
- * The methods never wait, and throw only for bugs. The same calls with the same random numbers give the same output.
- *
- * Source: Raft dissertation. The messages are those of etcd's Raft library 3.6 with asynchronous storage writes.
+ * The node keeps the bytes that it gets, so the caller must not change them. Methods throw only for bugs.
  */
 export class RawNode {
-  readonly #raft: Raft;
-  #softState: SoftState;
-  #hardState: HardState;
-  #lastToken = 0;
-  /** Oldest first. There are very many at the end of the installation of a snapshot. */
-  readonly #appends: Fifo<PendingAppend> = new Fifo();
+  readonly id: MemberId;
+  readonly #node: NodeState;
+  readonly #roles: RoleMachine;
+  readonly #router: InputRouter;
+  readonly #batches: OutputBatches;
 
   /** @throws CorruptError if the log lacks committed or applied entries. */
   constructor(config: RaftConfig, initial: InitialState) {
-    this.#raft = new Raft(config, initial);
-    this.#softState = { lead: this.#raft.lead, role: this.#raft.role };
-    this.#hardState = this.#raft.durable;
+    const recovered = recoverHardState(initial);
+    const { durable: stored, hardState: used } = recovered;
+    this.id = config.id;
+    this.#node = new NodeState(config, initial, recovered);
+    this.#roles = new RoleMachine(this.#node);
+    this.#router = new InputRouter(this.#node, this.#roles);
+    this.#batches = new OutputBatches(this.#node, stored);
+    if (used.term > stored.term || used.commit > stored.commit) this.#node.emit({ kind: "recovered", stored, used });
   }
 
-  get id(): MemberId {
-    return this.#raft.id;
-  }
-
+  /** `noMember` if this member knows no leader. */
   get lead(): MemberId {
-    return this.#raft.lead;
+    return this.#roles.current.lead;
   }
 
   get role(): Role {
-    return this.#raft.role;
+    return this.#roles.current.name;
   }
 
   get term(): Term {
-    return this.#raft.term;
+    return this.#node.term;
   }
 
-  /** Whether the current term began with a leadership transfer, as far as this member knows. */
-  get wasTransferred(): boolean {
-    return this.#raft.transferTerm === this.#raft.term;
-  }
-
-  /** Whether there is no leader for proposals, but soon will be, because the last one hands over or has handed over. */
-  get isTransferring(): boolean {
-    const { role, leadTransferee, lead } = this.#raft;
-    return role === "leader" ? leadTransferee !== noMember : lead === noMember && this.wasTransferred;
-  }
-
+  /** At a leader, it rises only in `ready()`. */
   get commit(): LogIndex {
-    return this.#raft.log.committed;
+    return this.#node.log.commit;
   }
 
   get applied(): LogIndex {
-    return this.#raft.log.applied;
+    return this.#node.feed.applied;
   }
 
-  /** The index of a received snapshot that is not installed yet. 0 if there is none. */
-  get pendingSnapshotIndex(): LogIndex {
-    return this.#raft.log.pendingSnapshot?.metadata.index ?? 0;
-  }
-
+  /** The first index in memory, or `lastIndex + 1` if no entry is in memory. */
   get firstIndex(): LogIndex {
-    return this.#raft.log.firstIndex;
+    return this.#node.log.firstIndex;
   }
 
   get lastIndex(): LogIndex {
-    return this.#raft.log.lastIndex;
+    return this.#node.log.lastIndex;
   }
 
-  /** Returns the term of the entry at `index`, or undefined if it is not in memory. */
+  /** The index of the newest accepted snapshot until it is installed, and otherwise 0. */
+  get pendingSnapshotIndex(): LogIndex {
+    return this.#node.feed.awaitedSnapshot;
+  }
+
+  /** The estimated memory of the entries. */
+  get logBytes(): number {
+    return this.#node.log.memoryAfter(this.firstIndex - 1);
+  }
+
+  /** Whether this member knows that its term began with a leadership transfer. */
+  get wasTransferred(): boolean {
+    return this.#roles.wasTransferred;
+  }
+
+  /** Whether this member hands over its leadership, or waits for the winner of a transfer. */
+  get isTransferring(): boolean {
+    return this.#roles.isTransferring;
+  }
+
+  /** Returns undefined outside of `firstIndex - 1` to `lastIndex`. */
   termAt(index: LogIndex): Term | undefined {
-    return this.#raft.log.term(index);
+    return index < this.firstIndex - 1 ? undefined : this.#node.log.termAt(index);
   }
 
-  /** Returns the entries after `index`, which must not be before `firstIndex - 1`. Do not change them. */
+  /** @param index at least `firstIndex - 1`. */
   entriesAfter(index: LogIndex): readonly Entry[] {
-    return this.#raft.log.entries(index + 1, this.lastIndex + 1, Number.POSITIVE_INFINITY);
+    return this.#node.log.between(index, this.lastIndex);
+  }
+
+  /** Returns the lowest index whose compaction would bring `logBytes` down to `bytesMax`. */
+  excessIndex(bytesMax: number): LogIndex {
+    return this.#node.log.excessIndex(bytesMax);
+  }
+
+  /** Drops the entries up to `index` from memory. They must be applied. */
+  compact(index: LogIndex): void {
+    if (index < this.firstIndex) return;
+    invariant(index <= this.applied, "only applied entries can be compacted", () => ({ index, applied: this.applied }));
+    this.#node.log.compact(index);
   }
 
   status(): RaftStatus {
-    return raftStatusOf(this.#raft);
+    const { id, role, term, lead, commit, applied, firstIndex, lastIndex } = this;
+    const { vote, members } = this.#node;
+    const leadTransferee = this.#roles.leader?.transferTarget ?? noMember;
+    const progress = this.#roles.leader?.status() ?? [];
+    const config = toConfState(members);
+    return { id, role, term, vote, lead, commit, applied, firstIndex, lastIndex, leadTransferee, config, progress };
   }
-
-  // ── Inputs ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   tick(): void {
-    tick(this.#raft);
+    this.#roles.tick();
   }
 
-  /** Starts an election now if this member can become leader. */
+  /** Starts an election now, if this member may. */
   campaign(): void {
-    campaignAfterTimeout(this.#raft);
+    this.#roles.campaign("requested");
   }
 
-  /** Proposes one entry for each element of `data`, together and in order. The data is not copied. */
-  propose(data: readonly Uint8Array[]): ProposeResult {
-    return propose(this.#raft, data);
-  }
-
-  /**
-   * Proposes a change of members. If it is refused, it becomes an empty entry. The leader's result contains the reason.
-   */
-  proposeConfChange(change: ConfChange | ConfChangeV2): ProposeResult {
-    return "changes" in change
-      ? proposeChange(this.#raft, EntryType.confChangeV2, encodeConfChangeV2(change))
-      : proposeChange(this.#raft, EntryType.confChange, encodeConfChange(change));
-  }
-
-  /** Handles a message from another member. Ignores types that members send only to themselves. */
+  /** Takes a message from the network. Impossible ones are ignored. */
   step(message: Message): void {
-    stepFromNetwork(this.#raft, message);
+    this.#router.onMessage(message);
   }
 
-  /**
-   * Requests the read index: a read at this index sees all writes that were acknowledged before this call. The answer
-   * is a read state with the same context. If it does not arrive, repeat the request with another context.
-   */
+  /** A leader appends one entry for each item at once. A follower forwards them. */
+  propose(data: readonly Uint8Array[]): ProposeResult {
+    return this.#router.propose(this.id, data.map(toProposal));
+  }
+
+  proposeConfChange(change: ConfChange | ConfChangeV2): ProposeResult {
+    const proposal =
+      "changes" in change
+        ? newEntry(EntryType.confChangeV2, 0, 0, encodeConfChangeV2(change))
+        : newEntry(EntryType.confChange, 0, 0, encodeConfChange(change));
+    return this.#router.propose(this.id, [proposal]);
+  }
+
+  /** Asks for a read index, which arrives in `readStates` with `context`. An accepted request can still be lost. */
   readIndex(context: Uint8Array): ReadIndexResult {
-    const raft = this.#raft;
-    const entries = [newEntry(EntryType.normal, 0, 0, context)];
-    if (raft.role === "leader") return requestRead(raft, raft.id, entries) ? "accepted" : "tooManyReads";
-    return forwardRead(raft, raft.id, entries) ? "accepted" : "noLeader";
+    return this.#router.read(this.id, context);
   }
 
-  /** Requests a leadership transfer from the leader, which can be this member. */
+  /** Asks the leader to hand over to another voter. It gives up after `electionTicks`. */
   transferLeader(to: MemberId): void {
-    this.#report(MessageType.transferLeader, to, false);
+    this.#router.transfer(to);
   }
 
-  /** Call this when a message to the member `id` was probably lost. */
+  /** A message to `id` was not sent. The leader holds its entries back until that member answers. */
   reportUnreachable(id: MemberId): void {
-    this.#report(MessageType.unreachable, id, false);
+    this.#roles.leader?.touch(id)?.onUnreachable();
   }
 
-  /** Call this after each sent snapshot, even if it failed. Before, the leader sends no entries to the member `id`. */
+  /** The snapshot for `id` was delivered, or has failed. */
   reportSnapshot(id: MemberId, ok: boolean): void {
-    this.#report(MessageType.snapStatus, id, !ok);
+    this.#roles.leader?.touch(id)?.onSnapshotReported(ok);
   }
 
-  /** Continues as a follower in `term` if it is higher. Call this when a member has told its term outside of Raft. */
-  raiseTerm(term: Term): void {
-    if (term > this.#raft.term) this.#raft.becomeFollower(term, noMember);
-  }
-
-  /** Lets a leader forget the acknowledgements of the member `id`, which has started again, perhaps with an older log. */
+  /** Lets the leader drop the acknowledgements of a member that may have restarted with an older disk. */
   forgetProgress(id: MemberId): void {
-    const progress = this.#raft.role === "leader" && id !== this.id ? this.#raft.tracker.get(id) : undefined;
-    if (progress !== undefined && progress.match > 0) progress.probeAfter(progress.match);
+    this.#roles.leader?.touch(id)?.forget();
   }
 
-  /** Lets a leader send its next heartbeats now. */
+  /** Call this when a read of `RaftConfig.storedEntries` has ended, also if it has failed. */
+  onEntriesRead(): void {
+    this.#roles.leader?.onEntriesRead();
+  }
+
+  /** Lets a leader send heartbeats with its next batch. */
   hurryHeartbeat(): void {
-    if (this.#raft.role === "leader") this.#raft.readHeartbeatDue = true;
+    this.#roles.leader?.hurryHeartbeat();
   }
 
-  /** Lets a follower forget its leader, so that it votes before the election timeout. */
+  /** Makes this member a follower in `term`, if that is higher than its own. */
+  raiseTerm(term: Term): void {
+    this.#roles.raiseTerm(term);
+  }
+
+  /** Lets a follower grant votes at once. Its election timer runs on. */
   forgetLeader(): void {
-    this.#report(MessageType.forgetLeader, this.#raft.id, false);
+    const role = this.#roles.current;
+    if (role.name === "follower") role.forgetLeader();
   }
 
-  #report(type: MessageType, from: MemberId, reject: boolean): void {
-    const message = this.#raft.draft(type, this.#raft.id);
-    message.from = from;
-    message.term = 0;
-    message.reject = reject;
-    step(this.#raft, message);
-  }
-
-  // ── Output ────────────────────────────────────────────────────────────────────────────────────────────────────
-
-  #softStateChanged(): boolean {
-    return this.#softState.role !== this.#raft.role || this.#softState.lead !== this.#raft.lead;
-  }
-
-  #hardStateChanged(): boolean {
-    const { term, vote, commit } = this.#hardState;
-    const raft = this.#raft;
-    return commit !== raft.log.committed || term !== raft.term || vote !== raft.vote;
-  }
-
-  #hasSnapshot(): boolean {
-    const { log } = this.#raft;
-    return log.pendingSnapshot !== undefined && !log.snapshotInProgress;
-  }
-
-  /** Tells whether there is output. */
+  /** Tells whether to call `ready()`, and changes nothing. A leader's batch can turn out to be empty. */
   hasReady(): boolean {
-    const raft = this.#raft;
-    return (
-      raft.messages.length > 0 ||
-      raft.readHeartbeatDue ||
-      raft.messagesAfterAppend.length > 0 ||
-      raft.selfMessages.length > 0 ||
-      raft.log.hasEntriesToAppend() ||
-      raft.log.hasCommittedEntries() ||
-      raft.readStates.length > 0 ||
-      this.#hardStateChanged() ||
-      this.#softStateChanged() ||
-      this.#hasSnapshot()
-    );
+    const role = this.#roles.current;
+    return role.needsFlush || this.#batches.hasNext(role.name, role.lead);
   }
 
-  /** Returns the next output. The caller can get more batches before it has completed the earlier ones. */
+  /** Takes the output. Earlier batches need not be durable or applied yet. */
   ready(): Ready {
-    const raft = this.#raft;
-    if (raft.readHeartbeatDue) broadcastHeartbeat(raft);
-    const snapshot = this.#hasSnapshot() ? raft.log.pendingSnapshot : undefined;
-    const committedEntries = raft.log.takeCommittedEntries();
-    const entries = raft.log.takeEntriesToAppend();
-    const previous = this.#hardState;
-    const hardState = this.#hardStateChanged() ? raft.hardState() : undefined;
-    if (hardState !== undefined) this.#hardState = hardState;
-    const softState = this.#softStateChanged() ? { lead: raft.lead, role: raft.role } : undefined;
-    if (softState !== undefined) this.#softState = softState;
-    const { messages, messagesAfterAppend, selfMessages, readStates } = raft;
-    if (messages.length > 0) raft.messages = [];
-    if (readStates.length > 0) raft.readStates = [];
-    const appends = entries.length > 0 || hardState !== undefined || snapshot !== undefined;
-    let token = 0;
-    if (appends || messagesAfterAppend.length > 0 || selfMessages.length > 0) {
-      raft.messagesAfterAppend = [];
-      raft.selfMessages = [];
-      token = this.#expectAppend(snapshot, messagesAfterAppend, selfMessages);
-    }
-    return {
-      softState,
-      hardState,
-      entries,
-      snapshot,
-      committedEntries,
-      readStates,
-      messages,
-      messagesAfterAppend,
-      mustSync: entries.length > 0 || raft.term !== previous.term || raft.vote !== previous.vote,
-      token,
-    };
-  }
-
-  #expectAppend(
-    snapshot: Snapshot | undefined,
-    messages: readonly Message[],
-    selfMessages: readonly Message[],
-  ): number {
-    const { term, log } = this.#raft;
-    this.#lastToken += 1;
-    // This batch also confirms the entries of earlier batches, whose own confirmation is ignored if the term has
-    // changed.
-    this.#appends.push({
-      token: this.#lastToken,
-      term,
-      lastIndex: log.hasUnstableEntries() ? log.lastIndex : 0,
-      lastTerm: log.lastTerm,
-      snapshotIndex: snapshot?.metadata.index ?? 0,
-      messages,
-      selfMessages,
-    });
-    return this.#lastToken;
+    const role = this.#roles.current;
+    role.flush();
+    return this.#batches.take(role.name, role.lead);
   }
 
   /**
-   * Call this when the batch with this token and its snapshot are durable, in the order of the batches.
+   * Reports that a batch is durable, and that its snapshot is installed. Report each token above 0, in order.
    *
-   * @returns `messagesAfterAppend` of this batch. The caller must send them.
+   * @returns the batch's `messagesAfterAppend`.
    */
   onAppended(token: number): readonly Message[] {
-    const raft = this.#raft;
-    const append = this.#appends.shift();
-    invariant(append !== undefined && append.token === token, "batches became durable out of order", () => ({
-      token,
-      expected: append?.token,
-    }));
-    for (const message of append.selfMessages) step(raft, message);
-    // In a later term, the log may have other entries at these indexes. A batch of that term will confirm them.
-    if (append.lastIndex > 0 && append.term === raft.term) raft.log.stableTo(append.lastIndex, append.lastTerm);
-    // A snapshot contains only committed entries, so it is valid in all terms.
-    if (append.snapshotIndex > 0) onSnapshotApplied(raft, append.snapshotIndex);
-    return append.messages;
+    const { term, messages } = this.#batches.onDurable(token);
+    this.#roles.onDurable(term);
+    return messages;
   }
 
-  /**
-   * Call this when all entries up to `index` are applied, and their changes of members were passed to
-   * `applyConfChange`.
-   */
+  /** Reports that the entries up to `index` are applied. It may be in the middle of a batch. */
   onApplied(index: LogIndex): void {
-    onApplied(this.#raft, index);
+    this.#node.feed.onApplied(index);
   }
 
-  /** Returns why a committed change of members is impossible, or undefined. The result is the same on all members. */
-  confChangeFault(change: ConfChange | ConfChangeV2): string | undefined {
-    return confChangeFault(this.#raft, change);
+  /** Returns why a committed change cannot take effect. A change that a pending snapshot covers has no fault. */
+  confChangeFault(change: ConfChange | ConfChangeV2): ChangeFault | undefined {
+    if (this.pendingSnapshotIndex > 0) return undefined;
+    const outcome = tableAfter(this.#node.members, toChangeV2(change));
+    return typeof outcome === "string" ? outcome : undefined;
   }
 
   /**
-   * Applies a change of members. Call this when its entry is applied, before `onApplied`.
-   *
-   * @param change "none" if the state machine refused the change, or if `confChangeFault` returns a reason.
-   * @returns the new configuration.
+   * Lets a committed change take effect, and returns the configuration. Call it before `onApplied` of its entry. It skips
+   * a change with a fault, and one that a pending snapshot covers (rule 7).
    */
   applyConfChange(change: ConfChange | ConfChangeV2 | "none"): ConfState {
-    return applyConfChange(this.#raft, change);
+    if (change !== "none" && this.pendingSnapshotIndex === 0) this.#changeMembers(toChangeV2(change));
+    return toConfState(this.#node.members);
   }
 
-  /** Removes the entries up to `index` from memory. They must be applied. */
-  compact(index: LogIndex): void {
-    this.#raft.log.compact(index);
-  }
-
-  /** Estimated memory of the entries in the log. */
-  get logBytes(): number {
-    return this.#raft.log.bytes;
-  }
-
-  /** Returns the index for `compact`, so that the log needs at most `bytesMax` of memory. */
-  excessIndex(bytesMax: number): LogIndex {
-    return this.#raft.log.excessIndex(bytesMax);
+  #changeMembers(change: ConfChangeV2): void {
+    const members = tableAfter(this.#node.members, change);
+    if (typeof members === "string") return;
+    this.#node.setMembers(members);
+    const { leader } = this.#roles;
+    if (leader === undefined) return;
+    if (this.#node.config.stepDownOnRemoval && !hasVote(members.seats.get(this.id))) this.#roles.retreat("removed");
+    else leader.onMembersChanged(change.changes);
   }
 }

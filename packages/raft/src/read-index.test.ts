@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { type Message, MessageType, newMessage, pendingReadsMax } from "./index.ts";
-import { encodeReadContext, decodeReadContext } from "./read-only.ts";
+import { encodeRound, decodeRound } from "./read-rounds.ts";
 import { Cluster } from "./testing/cluster.ts";
 import { member } from "./testing/node.ts";
 
@@ -196,8 +196,8 @@ describe("linearizable reads (§6.4)", () => {
 test.each([1, 255, 256, 2 ** 32 - 1, 2 ** 32, 2 ** 32 + 1, 2 ** 53 - 1])(
   "the number %i of a read is the same after a heartbeat and its response",
   (position) => {
-    expect(encodeReadContext(position).length).toBe(8);
-    expect(decodeReadContext(encodeReadContext(position))).toBe(position);
+    expect(encodeRound(position).length).toBe(8);
+    expect(decodeRound(encodeRound(position))).toBe(position);
   },
 );
 

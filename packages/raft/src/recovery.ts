@@ -1,6 +1,5 @@
 import { CorruptError, type LogIndex, noMember } from "@quorate/base";
-import { isConfChange } from "./log.ts";
-import type { ConfState, Entry, HardState } from "./types.ts";
+import { type ConfState, type Entry, type HardState, isConfChange } from "./types.ts";
 
 /** The stored state with which a member starts. For a new member, all fields are 0 or empty. */
 export interface InitialState {

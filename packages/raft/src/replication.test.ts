@@ -102,7 +102,7 @@ describe("log replication (§3.5)", () => {
     cluster.propose(1, ..."abcdefgh".split("").map((letter) => letter.repeat(60)));
     cluster.node(1).drain();
     const toTwo = cluster.sentOf(MessageType.app).filter(({ to }) => to === member(2));
-    expect(toTwo.map(({ entries }) => entries.length)).toEqual([1]);
+    expect(toTwo.map(({ entries }) => entries.length)).toEqual([1, 1]);
     cluster.settle();
     expect(cluster.applied.get(member(2))).toHaveLength(8);
     const sizes = cluster.sentOf(MessageType.app).map(({ entries }) => entries.length);

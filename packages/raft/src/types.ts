@@ -27,6 +27,8 @@ export function newEntry(type: EntryType, term: Term, index: LogIndex, data: Uin
   return { type, term, index, data, encoded: undefined };
 }
 
+export const isConfChange = (entry: Entry): boolean => entry.type !== EntryType.normal;
+
 /** The state that Raft must find after a restart. */
 export interface HardState {
   readonly term: Term;
@@ -85,7 +87,7 @@ export const MessageType = {
 export type MessageType = (typeof MessageType)[keyof typeof MessageType];
 
 /**
- * A message between members, or from a member to itself. All fields are always set. Unused ones are 0, empty or false.
+ * A message between members. All fields are always set. Unused ones are 0, empty or false.
  */
 export interface Message {
   readonly type: MessageType;

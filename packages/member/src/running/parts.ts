@@ -34,6 +34,7 @@ import { ClusterSettings } from "./policy/cluster-settings.ts";
 import { Policy } from "./policy/policy.ts";
 import { VoteWait } from "./policy/vote-wait.ts";
 import { ProposalErrors } from "./requests/proposal-errors.ts";
+import { raftEventLogger } from "./elections/raft-events.ts";
 import { raftConfig } from "./raft-config.ts";
 import { Readiness } from "./membership/readiness.ts";
 import { Requests } from "./requests/requests.ts";
@@ -90,6 +91,7 @@ export class MemberParts implements LoopParts {
 
   constructor(options: MemberOptions, ports: MemberPorts, storage: Storage, link: PeerLink, listener: PartsListener) {
     const config = raftConfig(options, storage.memberId, ports, {
+      onEvent: raftEventLogger(storage.memberId, ports),
       snapshot: (to) => this.snapshots.forFollower(to),
       allowsVote: (term, lastIndex, lastTerm) => this.context.identity.allowsVote(term, lastIndex, lastTerm),
     });

@@ -1,4 +1,4 @@
-import { LogLimit, type MemberId } from "@quorate/base";
+import type { MemberId } from "@quorate/base";
 import type { RaftConfig } from "@quorate/raft";
 import type { ClusterMembership } from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
@@ -10,7 +10,7 @@ export function raftConfig(
   options: MemberOptions,
   id: MemberId,
   ports: MemberPorts,
-  hooks: Required<Pick<RaftConfig, "snapshot" | "allowsVote">>,
+  hooks: Required<Pick<RaftConfig, "snapshot" | "allowsVote" | "onEvent">>,
 ): RaftConfig {
   return {
     id,
@@ -26,8 +26,6 @@ export function raftConfig(
     committedBytesPerReadyMax: 64 * mib,
     stepDownOnRemoval: false,
     tellsCommitToCandidates: true,
-    // Raft logs most messages about elections, which anybody can send.
-    logger: new LogLimit(ports.logger, ports.clock),
     ...hooks,
   };
 }

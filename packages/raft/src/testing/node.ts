@@ -1,12 +1,4 @@
-import {
-  emptyBytes,
-  invariant,
-  type LogIndex,
-  type MemberId,
-  noMember,
-  SeededRandom,
-  silentLogger,
-} from "@quorate/base";
+import { emptyBytes, invariant, type LogIndex, type MemberId, noMember, SeededRandom } from "@quorate/base";
 import { decodeConfChange, decodeConfChangeV2 } from "../codec/conf.ts";
 import {
   type ConfState,
@@ -107,7 +99,6 @@ export class TestNode {
       uncommittedBytesMax: 64 * 1024,
       committedBytesPerReadyMax: 1024,
       stepDownOnRemoval: false,
-      logger: silentLogger,
       ...this.#options,
       id: this.id,
       snapshot: () => this.makeSnapshot(),
@@ -190,7 +181,6 @@ export class TestNode {
       } else if (entry.type === EntryType.confChangeV2) {
         this.confState = this.raw.applyConfChange(decodeConfChangeV2(entry.data));
       }
-      // Raft may request a snapshot during `applyConfChange`. It must not have the new index yet.
       this.applied = entry.index;
     }
     this.raw.onApplied(this.applied);

@@ -9,7 +9,7 @@ import type { Scenario, ScenarioCluster } from "./scenario-cluster.ts";
 const smallBatches = { backendBatchLimit: 2, backendBatchMs: 10 } as const;
 /** These scenarios need additions that change the quorum before the new member runs. */
 const addsVoters = { memberAddPolicy: "immediate" } as const;
-const pending = "since there are still pending configuration changes to apply";
+const pending = "it must first apply a committed membership change";
 
 const asksForVotes = (type: MessageType): boolean => type === MessageType.vote || type === MessageType.preVote;
 

@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import { type LogIndex, type MemberId, noMember } from "@quorate/base";
-import { type Entry, EntryType, type Message, MessageType, type Ready, type Snapshot } from "@quorate/raft";
+import { type Entry, isConfChange, type Message, MessageType, type Ready, type Snapshot } from "@quorate/raft";
 import type { Applier } from "../applying/applier.ts";
 import type { ChangeQueue } from "../membership/change-queue.ts";
 import type { ClusterVersionMonitor } from "../membership/cluster-version-monitor.ts";
@@ -38,22 +38,6 @@ export interface LoopParts {
   readonly driver: OperationDriver;
   readonly peers: PeerUpdater;
   readonly selfRemoval: SelfRemoval;
-}
-
-const isConfChange = (entry: Entry): boolean => entry.type !== EntryType.normal;
-
-/**
- * Delays a candidate's requests for votes until its term and its own vote are durable.
- *
- * Otherwise, two other members could elect it before its own vote is durable. After a power cut, it would request votes
- * again in the same term, and the same members would vote for it again. It would be leader twice in one term, with
- * different entries.
- */
-function delayVotes(ready: Ready): Ready {
-  if (ready.token === 0 || !ready.messages.some(({ type }) => type === MessageType.vote)) return ready;
-  const messages = ready.messages.filter(({ type }) => type !== MessageType.vote);
-  const votes = ready.messages.filter(({ type }) => type === MessageType.vote);
-  return { ...ready, messages, messagesAfterAppend: [...votes, ...ready.messagesAfterAppend] };
 }
 
 /** Maximum number of outputs of Raft that one turn handles. */
@@ -261,14 +245,13 @@ export class Loop {
       requests.reads.onConfirmed(ready.readStates, applier.applied);
       if (requests.reads.wantsToAsk) this.schedule();
     }
-    const output = delayVotes(ready);
     this.#parts.snapshots.jointGuard.onAppended(ready.entries);
-    this.#send(output.messages);
+    this.#send(ready.messages);
     if (ready.snapshot !== undefined) {
-      this.#startInstall(output, ready.snapshot);
+      this.#startInstall(ready, ready.snapshot);
       return;
     }
-    if (ready.token > 0) writer.append(output);
+    if (ready.token > 0) writer.append(ready);
     if (ready.committedEntries.length === 0) return;
     applier.queue(ready.committedEntries);
     if (ready.committedEntries.some(isConfChange)) this.#pauseUntilCommitIsDurable();
