@@ -1,6 +1,6 @@
 import { crc32cUpdate, emptyBytes, hexId, toHex, utf8Encode } from "@quorate/base";
 import type { Storage } from "@quorate/member";
-import { describeConfState } from "@quorate/raft";
+import { confStateText } from "@quorate/raft";
 import { encodeMemberJson } from "@quorate/state";
 import type { VirtualClock } from "@quorate/base/testing";
 
@@ -37,7 +37,7 @@ export async function stateFacts(storage: Storage, clock: VirtualClock): Promise
 function membersOf({ machine }: Storage): string {
   const { membership } = machine;
   const list = membership.list().map(encodeMemberJson);
-  const configuration = describeConfState(membership.confState());
+  const configuration = confStateText(membership.confState());
   return `${list.join()} without ${membership.removed().map(hexId).join()}, ${configuration}`;
 }
 

@@ -2,13 +2,7 @@ import type { MemberId } from "@quorate/base";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { tableAfter } from "./member-change.ts";
-import {
-  describeConfState,
-  isPossibleConfState,
-  type MemberTable,
-  toConfState,
-  toMemberTable,
-} from "./member-table.ts";
+import { confStateText, isPossibleConfState, type MemberTable, toConfState, toMemberTable } from "./member-table.ts";
 import { type ConfChangeSingle, ConfChangeTransition, ConfChangeType, type ConfChangeV2 } from "./index.ts";
 import { confOf, member } from "./testing/node.ts";
 
@@ -31,7 +25,7 @@ function after(from: MemberTable, ...changes: readonly ConfChangeV2[]): string {
     if (typeof outcome === "string") return outcome;
     configuration = outcome;
   }
-  return describeConfState(toConfState(configuration));
+  return confStateText(toConfState(configuration));
 }
 
 const three = toMemberTable(confOf([1, 2, 3]));

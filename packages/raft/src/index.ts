@@ -4,7 +4,7 @@ export type { Ready } from "./batches.ts";
 export type { RaftConfig } from "./config.ts";
 export { entryMemory } from "./entry-memory.ts";
 export type { RaftEvent } from "./events.ts";
-export { describeConfState } from "./member-table.ts";
+export { confStateText } from "./member-table.ts";
 export { messageTypeName, newMessage } from "./message.ts";
 export type { ReadState } from "./node-state.ts";
 export type { ProposeResult } from "./proposals.ts";

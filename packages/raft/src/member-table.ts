@@ -87,11 +87,11 @@ export function toConfState({ seats, exit }: MemberTable): ConfState {
 export function isPossibleConfState(state: ConfState): boolean {
   const table = toMemberTable(state);
   if (state.voters.length === 0 || table.seats.has(noMember)) return false;
-  return describeConfState(toConfState(table)) === describeConfState(state);
+  return confStateText(toConfState(table)) === confStateText(state);
 }
 
 /** Returns a text such as `voters=(1 2) learners=(a3)`. The order of the IDs in `state` has no effect on it. */
-export function describeConfState(state: ConfState): string {
+export function confStateText(state: ConfState): string {
   const list = (ids: readonly MemberId[]): string => `(${[...ids].sort(compareIds).map(hexId).join(" ")})`;
   const part = (label: string, ids: readonly MemberId[]): string => (ids.length === 0 ? "" : label + list(ids));
   return [

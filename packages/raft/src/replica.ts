@@ -219,7 +219,7 @@ export class ReplicaState {
     this.#toldCommit = Math.min(log.commit, this.#cursor + entries.length);
     this.#owesProbe = false;
     if (this.#phase.kind !== "searching") return;
-    this.#phase.owesEntries = false;
+    if (!this.awaitsEntries) this.#phase.owesEntries = false;
     if (this.#phase.loss === "suspected") this.#phase.loss = "asked";
   }
 

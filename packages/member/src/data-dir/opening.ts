@@ -11,7 +11,7 @@ import {
   type MemberId,
   type Term,
 } from "@quorate/base";
-import { type ConfState, describeConfState, type InitialState, type Snapshot } from "@quorate/raft";
+import { type ConfState, confStateText, type InitialState, type Snapshot } from "@quorate/raft";
 import { parseVersion, StateMachine, understands, UnsupportedEntryError } from "@quorate/state";
 import { Snapshotter, Wal, WalError } from "@quorate/wal";
 import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
@@ -294,7 +294,7 @@ function adoptStoredConfState(
   if (stored === undefined) return;
   const isAtSnapshot = snapshot !== undefined && snapshot.metadata.index >= appliedState.index;
   membership.adoptConfState(isAtSnapshot ? snapshot.metadata.confState : stored);
-  const [was, is] = [stored, membership.confState()].map(describeConfState);
+  const [was, is] = [stored, membership.confState()].map(confStateText);
   if (was === is) return;
   appliedState.setConfState(membership.confState());
   logger.log("warn", "the stored Raft configuration is outdated, as after a restore; using the list of members", {

@@ -1,6 +1,6 @@
 /** Words the events of the Raft core for an operator. */
 import { type Clock, hexId, type LogFields, type Logger, type LogLevel, LogLimit, type MemberId } from "@quorate/base";
-import { describeConfState, messageTypeName, type RaftEvent } from "@quorate/raft";
+import { confStateText, messageTypeName, type RaftEvent } from "@quorate/raft";
 
 const campaignCauses = {
   timeout: "it has heard no leader for an election timeout",
@@ -108,6 +108,6 @@ function toLine(id: MemberId, event: RaftEvent): [level: LogLevel, message: stri
       return ["warn", `${self} ignores a ${input}, because ${faults[event.fault]}`];
     }
     case "configured":
-      return ["info", `${self} now uses the configuration ${describeConfState(event.config)}`];
+      return ["info", `${self} now uses the configuration ${confStateText(event.config)}`];
   }
 }
