@@ -1,4 +1,4 @@
-import { invariant, type MemberId, SeededRandom, silentLogger } from "@quorate/base";
+import { invariant, type MemberId, SeededRandom } from "@quorate/base";
 import {
   type ConfState,
   decodeConfChange,
@@ -40,6 +40,8 @@ export class Node {
   appends: Batch[] = [];
   applies: (readonly Entry[])[] = [];
   offersSnapshots = true;
+  /** Compacted entries that a leader can still send. Half of the schedules keep them. */
+  readonly #compacted = new Map<number, readonly Entry[]>();
   readonly #group: Group;
   readonly #number: number;
   readonly #random: SeededRandom;
@@ -73,8 +75,8 @@ export class Node {
       inflightBytesMax: limits.inflightBytes,
       uncommittedBytesMax: limits.uncommitted,
       committedBytesPerReadyMax: limits.committedPerReady,
-      logger: silentLogger,
       snapshot: () => (this.offersSnapshots ? this.state : undefined),
+      storedEntries: (_to, first) => this.#compacted.get(first),
     };
     const { hardState, entries, snapshot } = this.disk;
     const { index: snapshotIndex, term: snapshotTerm } = snapshot.metadata;
@@ -102,10 +104,9 @@ export class Node {
     const before = this.log;
     this.log = written(before, batch);
     this.#group.judge.onBatch(this.raw, batch, before, this.log);
-    if (batch.token > 0) this.appends.push({ ...batch, messages: [...batch.messages] });
+    if (batch.token > 0) this.appends.push(batch);
     if (batch.committedEntries.length > 0) this.applies.push(batch.committedEntries);
-    // A member holds back its requests for votes until its own vote is durable.
-    this.#send(batch.messages.filter(({ type }) => type !== MessageType.vote));
+    this.#send(batch.messages);
     return true;
   }
 
@@ -122,7 +123,6 @@ export class Node {
     const batch = this.appends.shift();
     if (batch === undefined) return false;
     this.#write(batch);
-    this.#send(batch.messages.filter(({ type }) => type === MessageType.vote));
     this.#send(this.raw.onAppended(batch.token));
     return true;
   }
@@ -158,6 +158,9 @@ export class Node {
     const { index } = this.state.metadata;
     const count = index - this.disk.snapshot.metadata.index;
     if (count <= keep) return;
+    if (this.#group.config.seed % 2 === 0) {
+      for (const entry of this.disk.entries.slice(0, count)) this.#compacted.set(entry.index, [entry]);
+    }
     this.disk = { ...this.disk, snapshot: this.state, entries: this.disk.entries.slice(count) };
     this.raw.compact(index - keep);
   }
