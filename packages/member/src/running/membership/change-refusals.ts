@@ -116,6 +116,17 @@ export function learnerBehind(
   };
 }
 
+/** The refusal to promote a learner that the new quorum would need. @param why the end of a sentence about it. */
+export function neededLearner(view: ReconfigurationView, learner: MemberRecord, why: string): ChangeRefusal {
+  return {
+    code: "learnerNotReady",
+    explanation:
+      `Member ${label(learner)} ${why}. After its promotion the quorum would need it, so all writes would wait for it. ` +
+      `Wait until ${memberCommand(view, "status")} shows it as healthy. ${thenPromote(view, learner)}`,
+    details: { member: hexId(learner.id) },
+  };
+}
+
 export function tooManyChanges(view: ReconfigurationView, limit: number): ChangeRefusal {
   return {
     code: "tooManyRequests",

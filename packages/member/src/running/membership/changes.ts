@@ -1,4 +1,4 @@
-import { forAnyShell, hasErrorText, KvError } from "@quorate/api";
+import { forAnyShell, hasErrorText, KvError, quorumOf } from "@quorate/api";
 import { hexId, LogLimit, type MemberId, plural, type Signal } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
@@ -19,6 +19,7 @@ import {
   appliedRefusal,
   badUrls,
   learnerBehind,
+  neededLearner,
   refuseChange,
   toChangeError,
   tooManyChanges,
@@ -34,10 +35,12 @@ import {
   isReachable,
   learnerReadyShare,
   viewOf,
+  voters,
 } from "./reconfiguration.ts";
+import type { Readiness } from "./readiness.ts";
 import { checkUnchanged, judgeUpdate, silentVoters } from "./updates.ts";
 
-/** Time for which a request waits for the promotion of a running pending voter. Tools give up after 5 s. */
+/** Time for which a request waits until a running learner is ready or promoted. Tools give up after 5 s. */
 const promotionWaitMs = 3000;
 
 type Role = "voter" | "pending-voter" | "learner" | "spare";
@@ -51,6 +54,7 @@ export class MembershipChanges {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "whenLinearizable">;
   readonly #leadership: Pick<Leadership, "moveFrom" | "untilChange">;
+  readonly #readiness: Readiness;
   readonly #log: LogLimit;
   /** Number of requests that wait for other members outside the queue. */
   #waiting = 0;
@@ -60,7 +64,9 @@ export class MembershipChanges {
     queue: ChangeQueue,
     requests: Pick<Requests, "whenLinearizable">,
     leadership: Pick<Leadership, "moveFrom" | "untilChange">,
+    readiness: Readiness,
   ) {
+    this.#readiness = readiness;
     this.#leadership = leadership;
     this.#context = context;
     this.#requests = requests;
@@ -291,7 +297,7 @@ export class MembershipChanges {
     }
   }
 
-  /** Promotes by etcd's rule. */
+  /** Promotes by etcd's rule. A learner that the new quorum would need must also be ready. */
   async promoteAsLeader(id: MemberId, signal?: Signal): Promise<void> {
     if (this.#context.membership.get(id) === undefined) await this.#whenApplied(signal);
     const status = this.#context.node.status();
@@ -306,7 +312,24 @@ export class MembershipChanges {
       throw toChangeError({ ...refusal, explanation });
     }
     const isStrict = this.#context.options.strictReconfigCheck || isPendingVoter(this.#context.storage.machine, id);
-    await this.#proposePromotion(id, () => (isStrict ? checkPromote(viewOf(this.#context), id) : undefined), signal);
+    if (!isStrict) return await this.#proposePromotion(id, () => undefined, signal);
+    const { clock } = this.#context;
+    refuseChange(checkPromote(viewOf(this.#context), id));
+    const deadlineMs = clock.nowMs() + promotionWaitMs;
+    while (this.#checkNeeded(id) !== undefined && clock.nowMs() < deadlineMs) await this.#pause(20, signal);
+    if (this.#context.node.role !== "leader") throw new KvError("notLeader");
+    await this.#proposePromotion(id, () => checkPromote(viewOf(this.#context), id) ?? this.#checkNeeded(id), signal);
+  }
+
+  /** Refuses a learner for which each write would have to wait after its promotion. Only a leader can tell. */
+  #checkNeeded(id: MemberId): ChangeRefusal | undefined {
+    const { membership, node } = this.#context;
+    const learner = membership.get(id);
+    if (node.role !== "leader" || learner?.isLearner !== true) return undefined;
+    const now = voters(membership.list());
+    if (now.filter((voter) => this.#readiness.isHealthy(voter.id)).length >= quorumOf(now.length + 1)) return undefined;
+    const why = this.#readiness.whyNotReady(id);
+    return why && neededLearner(viewOf(this.#context), learner, why.text);
   }
 
   /** Promotes a learner unless `obstacle` returns a reason at the time of the proposal. */
