@@ -66,6 +66,13 @@ export class SegmentReader {
     this.crc = crc;
   }
 
+  /** Begins with the frame at `offset`. The caller has already read `bytes` from there. */
+  startAt(offset: number, bytes: Uint8Array): void {
+    this.#next = offset;
+    this.#chunkAt = offset;
+    this.#chunk = bytes;
+  }
+
   /**
    * Moves to the next record.
    *

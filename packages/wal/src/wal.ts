@@ -19,6 +19,7 @@ import {
   type Disk,
   type DiskFile,
   type FileLock,
+  freeSpaceOf,
   invariant,
   type LogIndex,
   type Logger,
@@ -26,6 +27,7 @@ import {
 } from "@quorate/base";
 import type { Entry, HardState } from "@quorate/raft";
 import { createWalDirectory } from "./create.ts";
+import { EntryIndex, readExtent } from "./entry-index.ts";
 import { asError, WalError } from "./errors.ts";
 import { FrameBuffer, RecordType } from "./frame.ts";
 import { NextSegment } from "./next-segment.ts";
@@ -82,6 +84,7 @@ export class Wal {
   readonly #writes: OrderedWrites;
   readonly #next: NextSegment;
   readonly #lock: FileLock;
+  readonly #index: EntryIndex = new EntryIndex();
   /** All open segments. The last one is the tail. */
   #segments: Segment[];
   /** New segments without a final name, in order. */
@@ -189,10 +192,17 @@ export class Wal {
     // After a torn write, the WAL must not have entries that follow an uncommitted snapshot.
     const isFirst = state !== undefined && this.#snapshotIndex > this.#hardState.commit;
     if (state !== undefined && isFirst) this.#addState(state);
-    for (let i = 0; i < entries.length; i++) frames.addEntry(entries[i] as Entry);
+    for (let i = 0; i < entries.length; i++) this.#addEntry(entries[i] as Entry);
     if (entries.length > 0) this.#lastIndex = (entries[entries.length - 1] as Entry).index;
     if (state !== undefined && !isFirst) this.#addState(state);
     if (frames.length > 0) this.#write();
+  }
+
+  #addEntry(entry: Entry): void {
+    const frames = this.#frames;
+    const { length, crc } = frames;
+    frames.addEntry(entry);
+    this.#index.add(entry.index, this.#tail.name, this.#position + length, this.#position + frames.length, crc);
   }
 
   #addState(state: HardState): void {
@@ -236,6 +246,34 @@ export class Wal {
   }
 
   /**
+   * Reads the beginning of the entries `[lo, hi)`, which must be durable: at least one, and no more after 256 KiB.
+   *
+   * @returns undefined if the first one is purged, or was appended before the WAL was opened.
+   * @throws WalCorruptError. DiskError.
+   */
+  async read(lo: LogIndex, hi: LogIndex): Promise<Entry[] | undefined> {
+    const extent = this.#index.from(lo);
+    if (extent === undefined || extent.first > lo) return undefined;
+    return await readExtent(
+      this.#disk,
+      `${this.#directory}/${extent.segment}`,
+      extent,
+      lo,
+      Math.min(hi, extent.last + 1),
+    );
+  }
+
+  /** Returns about how many bytes were appended between the opening and the entry at `index`. */
+  bytesBefore(index: LogIndex): number {
+    return this.#index.bytesBefore(index);
+  }
+
+  /** The free space on the disk of the WAL. Infinity if it is unknown. */
+  get freeBytes(): number {
+    return freeSpaceOf(this.#disk, [this.#directory])[0]?.bytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  /**
    * Closes segments that are not needed for a start with a snapshot at `index`. They stay on disk until `purge`.
    */
   release(index: LogIndex): void {
@@ -253,15 +291,21 @@ export class Wal {
    *
    * @param keep minimum number of segments that stay. 0 keeps all.
    * @param removedMax maximum number of segments to remove.
+   * @param retained the first entry that `read` must still find.
    * @returns the names removed.
    */
-  async purge(keep: number, removedMax: number = Number.POSITIVE_INFINITY): Promise<string[]> {
+  async purge(
+    keep: number,
+    removedMax: number = Number.POSITIVE_INFINITY,
+    retained: LogIndex = Number.POSITIVE_INFINITY,
+  ): Promise<string[]> {
     const removed: string[] = [];
     if (keep === 0) return removed;
     const names = listSegments(this.#disk, this.#directory);
     const open = new Set(this.#segments.map((segment) => segment.name));
     for (const { name } of names.slice(0, Math.max(0, names.length - keep))) {
-      if (open.has(name) || removed.length >= removedMax) break;
+      if (open.has(name) || name === this.#index.from(retained)?.segment || removed.length >= removedMax) break;
+      this.#index.forget(name);
       const path = `${this.#directory}/${name}`;
       await this.#disk.removeLarge(path);
       // Fsync each removal, because a power cut that undoes only the first one would leave a gap.
