@@ -68,6 +68,7 @@ export class Backend {
   #defragmenting: Promise<void> | undefined;
   /** Files that a defragmentation has replaced, but that still have readers. */
   readonly #replacedStores: PageStore[] = [];
+  readonly #snapshots: Set<StoreSnapshot> = new Set();
 
   private constructor(disk: Disk, path: string, options: BackendOptions, store: PageStore, checked?: CheckedPages) {
     this.path = path;
@@ -190,7 +191,7 @@ export class Backend {
     return { pageCache: this.#batch.store.cacheBytes, journal: this.#batch.journal?.memory.bytes ?? 0 };
   }
 
-  /** Size of the used part of the file, including free pages. Quotas and status responses use this number. */
+  /** Size of the used part of the file, including free pages. Status responses use this number. */
   size(): number {
     return this.#store.meta.highWaterMark * this.#store.pageSize;
   }
@@ -206,6 +207,28 @@ export class Backend {
     return this.size() - (freelist.freePages + freelist.pendingPages) * pageSize;
   }
 
+  /** The size without the growth that readers have caused, until the tree itself needs those pages. */
+  sizeForQuota(): number {
+    return Math.max(this.sizeOfTree(), this.size() - this.#store.exemptPages * this.#store.pageSize);
+  }
+
+  /** Leaves the pages that are free now out of `sizeForQuota`, as if a reader had held them. */
+  exemptFreePages(): void {
+    this.#store.exemptPages = this.#store.freelist.freePages;
+  }
+
+  /** Disk space that only readers need: their pages, and their files that a defragmentation has replaced. 0 without a snapshot. */
+  sizeHeldBySnapshots(): number {
+    if (this.#snapshots.size === 0) return 0;
+    const replaced = this.#replacedStores.reduce((sum, store) => sum + store.highWaterMark * store.pageSize, 0);
+    return replaced + this.sizeInUse() - this.sizeOfTree();
+  }
+
+  /** Closes all open snapshots. Their readers get a `SnapshotAbortedError` with this reason. */
+  abortSnapshots(reason: string): void {
+    for (const snapshot of this.#snapshots) snapshot.abort(reason);
+  }
+
   /** Number of open read transactions and snapshots. */
   openReads(): number {
     let open = this.#store.pinned;
@@ -216,7 +239,12 @@ export class Backend {
   /** Opens a copy of the durable state. Call `commit` first to include all writes. Close it. */
   snapshot(): BackendSnapshot {
     this.#checkOpen();
-    return new StoreSnapshot(this.#store, (store) => this.#onReadClosed(store));
+    const snapshot = new StoreSnapshot(this.#store, (store) => {
+      this.#snapshots.delete(snapshot);
+      this.#onReadClosed(store);
+    });
+    this.#snapshots.add(snapshot);
+    return snapshot;
   }
 
   /**
@@ -242,7 +270,7 @@ export class Backend {
   }
 
   async #defragment(signal: Signal | undefined): Promise<void> {
-    checkSpace(this.#disk, this.path, this.sizeInUse(), this.#growBytes);
+    checkSpace(this.#disk, this.path, this.sizeOfTree(), this.#growBytes);
     const temporary = `${this.path}.tmp.defragment`;
     const journal = new Journal(this.#registry.root, this.#options.journalBytesMax);
     this.#batch.journal = journal;
@@ -304,7 +332,7 @@ export class Backend {
       throw new Error(`${this.path}: defragmentation aborted after too many writes; try again later`);
     }
     // New rows need space in both files.
-    const leftBytes = Math.max(0, this.sizeInUse() - target.highWaterMark * target.pageSize);
+    const leftBytes = Math.max(0, this.sizeOfTree() - target.highWaterMark * target.pageSize);
     if (journal.positions.length > 0) checkSpace(this.#disk, this.path, leftBytes, this.#growBytes);
     if (!journal.wasFull || journal.isFull) return;
     journal.wasFull = false;

@@ -4,4 +4,4 @@ export { checkDatabase, type DatabaseProblem } from "./check.ts";
 export { FileReplacedError, NoSpaceError } from "./defragment.ts";
 export { BackendLockedError } from "./lock.ts";
 export * from "./types.ts";
-export type { BackendSnapshot } from "./snapshot.ts";
+export { type BackendSnapshot, SnapshotAbortedError } from "./snapshot.ts";

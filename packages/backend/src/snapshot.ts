@@ -21,6 +21,11 @@ export interface BackendSnapshot {
   close(): void;
 }
 
+/** The owner of the database has taken the pages of a snapshot back. */
+export class SnapshotAbortedError extends Error {
+  override readonly name = "SnapshotAbortedError";
+}
+
 /** Copies the durable tree like bbolt: both meta pages for the same transaction, then all pages as they are. */
 export class StoreSnapshot implements BackendSnapshot {
   readonly size: number;
@@ -30,6 +35,7 @@ export class StoreSnapshot implements BackendSnapshot {
   readonly #head: Uint8Array;
   readonly #onClose: (store: PageStore) => void;
   #pin: Pin | undefined;
+  #aborted: SnapshotAbortedError | undefined;
 
   constructor(store: PageStore, onClose: (store: PageStore) => void) {
     const meta = store.durable;
@@ -57,24 +63,37 @@ export class StoreSnapshot implements BackendSnapshot {
   }
 
   async *#readInBackground(maxBytes: number): AsyncGenerator<Uint8Array, void, undefined> {
-    for (const [chunk, at] of this.#emptyChunks(maxBytes))
-      yield this.#complete(chunk, at, await this.#store.readInBackground(chunk, at));
+    try {
+      for (const [chunk, at] of this.#emptyChunks(maxBytes))
+        yield this.#complete(chunk, at, await this.#store.readInBackground(chunk, at));
+    } catch (error) {
+      // An abort closes a replaced file, also during a read.
+      throw this.#aborted ?? error;
+    }
   }
 
   *#emptyChunks(maxBytes: number): Generator<[chunk: Uint8Array, at: number], void, undefined> {
     const { pageSize } = this.#store;
     const piece = Math.max(1, Math.floor(maxBytes / pageSize)) * pageSize;
     for (let at = 0; at < this.size; at += piece) {
+      if (this.#aborted !== undefined) throw this.#aborted;
       invariant(this.#pin !== undefined, "the snapshot is closed");
       yield [new Uint8Array(Math.min(piece, this.size - at)), at];
     }
   }
 
   #complete(chunk: Uint8Array, at: number, bytesRead: number): Uint8Array {
+    // After an abort, the pages may have been reused during the read.
+    if (this.#aborted !== undefined) throw this.#aborted;
     if (bytesRead < chunk.length) throw new CorruptError(this.#store.path, `the file ends at ${at + bytesRead}`);
     if (at < this.#head.length) chunk.set(this.#head.subarray(at, at + chunk.length));
     this.position = at + chunk.length;
     return chunk;
+  }
+
+  abort(reason: string): void {
+    this.#aborted = new SnapshotAbortedError(reason);
+    this.close();
   }
 
   close(): void {

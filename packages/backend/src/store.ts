@@ -56,6 +56,8 @@ export class PageStore {
   highWaterMark: number;
   readonly #cache: PageCache;
   #fileSize: number;
+  /** The most pages that readers have kept from being reused. The file may have grown by them. */
+  exemptPages = 0;
   readonly #pins: Pin[] = [];
   #writes: Write[] = [];
   /** Pages for the next tree, and pages of the newest tree that are not in the file yet. */
@@ -250,6 +252,8 @@ export class PageStore {
    */
   beginWrites(): void {
     this.freelist.release(this.#oldestNeeded(this.meta.txid - 1));
+    const held = this.freelist.unusedPages(this.meta.txid - 1) - this.freelist.freePages;
+    this.exemptPages = Math.max(this.exemptPages, held);
   }
 
   /**

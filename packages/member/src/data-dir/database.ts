@@ -113,7 +113,7 @@ export const machineOptionsOf = (options: MemberOptions, backend: Backend, clock
   quotaBytes: options.quotaBytes,
   txnResponseBytesMax: options.txnResponseBytesMax,
   ...(options.keysAtOnce === undefined ? {} : { keysAtOnce: options.keysAtOnce }),
-  databaseSize: () => backend.size(),
+  databaseSize: () => backend.sizeForQuota(),
 });
 
 /** What one pass over a database file has found. */

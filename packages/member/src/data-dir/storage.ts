@@ -101,6 +101,8 @@ export class Storage {
 
   /** Connects the callbacks of a state to `events` and `changes`. */
   #connect(state: State): void {
+    // A reader can have grown the file to the quota before a restart, or at the member that has sent it.
+    if (state.backend.size() >= this.options.quotaBytes) state.backend.exemptFreePages();
     state.backend.isBusy = () => this.events.isInEntry?.() === true;
     state.backend.onBeforeCommit = () => {
       this.events.onBeforeCommit?.();
@@ -233,10 +235,11 @@ export class Storage {
    * Removes unneeded snapshots and some unneeded segments of the log.
    *
    * @param segmentsMax Freeing several segments at once blocks the disk for longer.
+   * @param retained the first entry that another member still needs from the WAL.
    * @returns whether more segments may be unneeded.
    */
-  async purge(segmentsMax: number): Promise<boolean> {
-    const segments = await this.wal.purge(this.options.walFilesMax, segmentsMax);
+  async purge(segmentsMax: number, retained?: LogIndex): Promise<boolean> {
+    const segments = await this.wal.purge(this.options.walFilesMax, segmentsMax, retained);
     const { snapshotFilesMax } = this.options;
     // Until a received database is in use, a start may need it.
     const databasesMax = this.#received.size === 0 ? snapshotFilesMax : 0;

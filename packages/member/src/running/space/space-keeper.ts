@@ -3,7 +3,6 @@ import { errorText, freeSpaceOf, InvariantError, RepeatFilter } from "@quorate/b
 import { anonymous, type MemberRecord, RequestKind } from "@quorate/state";
 import type { SpaceReport } from "../../asking/questions.ts";
 import type { MemberPorts } from "../../options.ts";
-import { runningOperation } from "../../records/operation-store.ts";
 import { compactsNearQuota } from "../../records/settings.ts";
 import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -14,6 +13,7 @@ import {
   freeBytesNeeded,
   hasHeadroom,
   isWorthDefragmenting,
+  mustAbortSnapshots,
   type OtherMember,
   type SpaceFacts,
   whyNotItsTurn,
@@ -61,7 +61,7 @@ export class SpaceKeeper {
     const { quotaBytes, requestBytesMax } = options;
     return {
       sizeBytes: storage.backend.size(),
-      inUseBytes: storage.backend.sizeInUse(),
+      inUseBytes: storage.backend.sizeOfTree(),
       quotaBytes,
       requestBytesMax,
       compactsNearQuota: compactsNearQuota(storage.machine.own),
@@ -80,6 +80,7 @@ export class SpaceKeeper {
   onTick(): void {
     const { clock, options } = this.#context;
     for (const compactor of this.#compactors) compactor.onTick();
+    this.#protectDisk();
     if (options.autoDefrag !== true || clock.nowMs() < this.#nextLookMs) return;
     this.#nextLookMs = Number.POSITIVE_INFINITY;
     this.#look()
@@ -90,6 +91,22 @@ export class SpaceKeeper {
         // Without a quorum, the next look tries again.
         if (!(error instanceof KvError)) this.#context.fail(error);
       });
+  }
+
+  /** The quota does not limit the space that snapshots hold, so the disk must. */
+  #protectDisk(): void {
+    const { logger, options, storage } = this.#context;
+    const heldBytes = storage.backend.sizeHeldBySnapshots();
+    const [free] = heldBytes === 0 ? [] : freeSpaceOf(this.#ports.disk, [options.dataDir]);
+    if (free === undefined || !mustAbortSnapshots(heldBytes, free.bytes)) return;
+    const reason =
+      `${options.name} has aborted the snapshot, because its database grows during the transfer, and its disk has only ` +
+      `${Math.floor(free.bytes / 1e6)} MB free; enlarge that disk, write less, or use a faster connection`;
+    storage.backend.abortSnapshots(reason);
+    logger.log("warn", "aborted the transfer of snapshots before the disk is full", {
+      reason,
+      "held-bytes": heldBytes,
+    });
   }
 
   async #look(): Promise<void> {
@@ -119,7 +136,6 @@ export class SpaceKeeper {
   #whyNotHere(): string | undefined {
     const { options, storage } = this.#context;
     if (storage.machine.alarms.corrupt) return "the alarm CORRUPT is active";
-    if (runningOperation(storage.machine.own) !== undefined) return "the members are changing";
     if (storage.defragmentation.isRunning) return "an operator has started one";
     const [free] = freeSpaceOf(this.#ports.disk, [options.dataDir]);
     const needed = freeBytesNeeded(this.#facts);

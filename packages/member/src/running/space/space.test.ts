@@ -253,3 +253,41 @@ test("a leader reports that live keys fill its index, and frees them after their
   await write(12, () => "k");
   expect([leader.compactionKeepsUp, store.deletedKeys]).toEqual([true, 0]);
 });
+
+test("the pages that a snapshot has held count for the quota neither then, nor later, nor after a restart", async () => {
+  const { cluster, write, leader } = await compactingCluster();
+  const isFull = () => cluster.node("m1").running.machine.overQuota(20_000);
+  for (const puts of [60, 90]) {
+    const snapshot = leader.storage.backend.snapshot();
+    await write(puts, () => "k");
+    expect([leader.storage.backend.size() > mebibyte, isFull()]).toEqual([true, false]);
+    snapshot.close();
+    await write(3, () => "k");
+    expect(isFull()).toBe(false);
+  }
+  cluster.kill("m1");
+  const restarted = await cluster.boot("m1");
+  expect(isFull()).toBe(false);
+  for (let key = 0; key < 11; key++) await cluster.settle(cluster.put(restarted, `live/${key}`, "v".repeat(100_000)));
+  await cluster.clock.advance(300);
+  expect(isFull()).toBe(true);
+});
+
+test.each([false, true])(
+  "a snapshot is aborted only when it holds much of a nearly full disk, also in a replaced file: %s",
+  async (isReplaced) => {
+    const { cluster, write, leader } = await compactingCluster();
+    const { backend } = leader.storage;
+    const snapshot = backend.snapshot();
+    await write(60, () => "k");
+    if (isReplaced) await cluster.settle(backend.defragment());
+    const readWith = async (free) => {
+      Object.assign(cluster.node("m1").disk, { freeBytes: () => free });
+      await cluster.clock.advance(200);
+      return [...snapshot.chunks(mebibyte)];
+    };
+    expect(await readWith(100e6)).toHaveLength(1);
+    await expect(readWith(2e6)).rejects.toThrow("its disk has only 2 MB free");
+    expect(backend.openReads()).toBe(0);
+  },
+);

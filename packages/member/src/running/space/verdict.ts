@@ -3,6 +3,7 @@ import type { SpaceReport } from "../../asking/questions.ts";
 
 export interface SpaceFacts {
   readonly sizeBytes: number;
+  /** Without the pages that only readers hold. */
   readonly inUseBytes: number;
   /** 0 or less: no quota. */
   readonly quotaBytes: number;
@@ -36,8 +37,15 @@ export function isWorthDefragmenting(facts: SpaceFacts): boolean {
   return sizeBytes >= sizeBytesMin && wastes(wasteMin.large);
 }
 
-/** The copy can be larger than the used pages, and the WAL must be able to start two more files meanwhile. */
-export const freeBytesNeeded = ({ inUseBytes }: SpaceFacts): number => Math.ceil(1.15 * inUseBytes) + 128_000_000;
+/** The WAL must be able to start two more files. */
+const reserveBytes = 128_000_000;
+
+/** The copy can be larger than the used pages. */
+export const freeBytesNeeded = ({ inUseBytes }: SpaceFacts): number => Math.ceil(1.15 * inUseBytes) + reserveBytes;
+
+/** A snapshot that holds little goes on, because it may be the backup of a member whose disk is nearly full. */
+export const mustAbortSnapshots = (heldBytes: number, freeBytes: number): boolean =>
+  freeBytes < reserveBytes && heldBytes > freeBytes / 4;
 
 /** What a member says after a quorum has confirmed that it is up to date. */
 export interface OtherMember {

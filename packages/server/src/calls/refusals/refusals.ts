@@ -10,7 +10,7 @@ import {
   refusalDetails,
   Status,
 } from "@quorate/api";
-import { FileReplacedError, NoSpaceError } from "@quorate/backend";
+import { FileReplacedError, NoSpaceError, SnapshotAbortedError } from "@quorate/backend";
 import {
   type Call,
   DiskError,
@@ -34,7 +34,7 @@ import { explainLearner, explainNotLeader, explainTransfer, explainTransferee } 
 const viewMs = 50;
 
 /** Clients get the text of these errors, without a code or an explanation. */
-const plainErrors = [LockQueueError, NoSpaceError, FileReplacedError, DiskError];
+const plainErrors = [LockQueueError, NoSpaceError, FileReplacedError, SnapshotAbortedError, DiskError];
 
 const mayBeApplied = " A write that has timed out may still be applied when the quorum is back.";
 
