@@ -39,9 +39,7 @@ export class StreamWriter {
   #encoder: FrameEncoder = messageEncoder;
   #socket: Socket | undefined;
   #queue: Message[] = [];
-  /** The number of messages in the queue that are already written. */
-  #written = 0;
-  /** The size of the proposals in the queue that are not written yet. */
+  /** The size of the proposals in the queue. */
   #proposedBytes = 0;
   #scheduled = false;
   #stopped = false;
@@ -97,7 +95,7 @@ export class StreamWriter {
   enqueue(message: Message): boolean {
     invariant(this.#socket !== undefined, "a message for a stream that is not attached");
     const { streamQueueMax, queuedBytesMax } = this.#peer.limits;
-    if (this.#queue.length - this.#written >= streamQueueMax) return false;
+    if (this.#queue.length >= streamQueueMax) return false;
     if (message.type === MessageType.prop) {
       const bytes = entryMemory(message.entries);
       if (this.#proposedBytes > 0 && this.#proposedBytes + bytes > queuedBytesMax) return false;
@@ -133,21 +131,17 @@ export class StreamWriter {
     if (socket === undefined) return;
     const queue = this.#queue;
     const builder = this.#builder;
-    while (this.#written < queue.length && socket.writableLength < this.#peer.limits.streamBufferBytesMax) {
-      while (this.#written < queue.length && builder.size() < batchBytesMax) {
-        const message = queue[this.#written++] as Message;
+    let written = 0;
+    while (written < queue.length && socket.writableLength < this.#peer.limits.streamBufferBytesMax) {
+      while (written < queue.length && builder.size() < batchBytesMax) {
+        const message = queue[written++] as Message;
         if (message.type === MessageType.prop) this.#proposedBytes -= entryMemory(message.entries);
         this.#encoder.message(message, builder);
       }
       this.#write(socket);
     }
-    if (this.#written === queue.length) {
-      queue.length = 0;
-      this.#written = 0;
-    } else if (this.#written > this.#peer.limits.streamQueueMax) {
-      this.#queue = queue.slice(this.#written);
-      this.#written = 0;
-    }
+    // On a slow link the queue is never empty, and it must not keep the entries of written messages alive.
+    queue.splice(0, written);
   }
 
   #write(socket: Socket): void {
@@ -175,9 +169,8 @@ export class StreamWriter {
     this.#peer.activity.onStreamClosed();
     socket.off("drain", this.#flushSoon);
     if (!socket.destroyed) this.#end(socket);
-    const lost = this.#queue.length > this.#written || socket.destroyed;
+    const lost = this.#queue.length > 0 || socket.destroyed;
     this.#queue = [];
-    this.#written = 0;
     this.#proposedBytes = 0;
     this.#log("warn", "lost TCP streaming connection with remote peer", reason);
     if (report && lost) this.#peer.host.reportUnreachable(this.#peer.peerId);
