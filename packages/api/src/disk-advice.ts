@@ -3,8 +3,6 @@
 export const hungDiskAdvice =
   "Check the disk and the connection to it, for example with dmesg. The member continues by itself when the disk answers.";
 
-export const lagAdvice = "Wait while the lag shrinks. Otherwise give it a faster disk, more CPU or a better network.";
-
 /** Old files of the log look like logs that can be deleted, but they hold acknowledged writes. */
 export const fullDiskAdvice =
   "Enlarge the disk, or delete other files on it. Delete nothing in the folder member or in --wal-dir, because those files hold the data.";

@@ -46,3 +46,4 @@ export * from "./wire.ts";
 export * from "./wire-texts.ts";
 export { newPermission, type Permission, PermissionType } from "./gen/auth.gen.ts";
 export * from "./watch-denial.ts";
+export * from "./transfer-text.ts";

@@ -196,3 +196,10 @@ export interface ResponseMemory {
    */
   reserve(bytes: number, resume: () => void): { readonly waits: boolean; close(): void };
 }
+
+/** Why a snapshot has not reached another member. */
+export interface SnapshotFailure {
+  /** `blocked`: the upload has never got going. `disk-full` is about the receiver. */
+  readonly kind: "blocked" | "disk-full" | "failing";
+  readonly text: string;
+}

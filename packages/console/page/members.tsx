@@ -1,5 +1,5 @@
 /** Plans a change of members, and follows it. */
-import { cancelledReason, shellWord } from "@quorate/api";
+import { cancelledReason, shellWord, type CatchUp, lagAdvice, transferProgress } from "@quorate/api";
 import { sizeText } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
@@ -71,6 +71,27 @@ function Form({ members, hasQuorum }: ClusterState): JSX.Element {
   );
 }
 
+function CatchUpBar({ member, unit, done, total, transfer }: CatchUp): JSX.Element {
+  if (transfer?.totalBytes) {
+    return (
+      <label>
+        {member}: {transferProgress(transfer)}
+        <progress value={transfer.sentBytes} max={transfer.totalBytes} />
+        {transfer.obstacle !== "" && lagAdvice(transfer)}
+      </label>
+    );
+  }
+  return (
+    <label>
+      {member} has{" "}
+      {unit === "bytes"
+        ? `${sizeText(done)} of ${sizeText(total)}`
+        : `${done.toLocaleString("en-US")} of ${total.toLocaleString("en-US")} entries`}
+      <progress value={done} max={total} />
+    </label>
+  );
+}
+
 function Progress({ operation, state }: { operation: OperationRow; state: ClusterState }): JSX.Element {
   const { edits, steps, stepsDone, waitingFor, catchUps } = operation;
   const propose = useContext(Propose);
@@ -92,14 +113,8 @@ function Progress({ operation, state }: { operation: OperationRow; state: Cluste
       </p>
       <StepList steps={steps} done={stepsDone} />
       {waitingFor !== "" && <p role="status">Waiting: {waitingFor}</p>}
-      {catchUps.map(({ member, unit, done, total }) => (
-        <label>
-          {member} has{" "}
-          {unit === "bytes"
-            ? `${sizeText(done)} of ${sizeText(total)}`
-            : `${done.toLocaleString("en-US")} of ${total.toLocaleString("en-US")} entries`}
-          <progress value={done} max={total} />
-        </label>
+      {catchUps.map((catchUp) => (
+        <CatchUpBar {...catchUp} />
       ))}
       {awaited.map(({ label, peerUrls }) => {
         const { name = label, zone = "" } = operation.additions.find(({ peerUrl }) => peerUrls.includes(peerUrl)) ?? {};

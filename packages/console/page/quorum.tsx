@@ -149,6 +149,7 @@ function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }
           ))}
           {version !== "" && <span>{version}</span>}
           {down !== undefined && <span class="bad">{downText(down)}</span>}
+          {state === "catching-up" && reason !== "" && <span>{reason}</span>}
         </td>
       </tr>
     </>

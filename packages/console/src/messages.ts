@@ -1,4 +1,5 @@
 /** What the server of the console and its page tell each other, as JSON. IDs are hexadecimal, and bytes are base64. */
+import type { CatchUp } from "@quorate/api";
 import type { Authorship, Finding, Top, Usage } from "@quorate/doctor/finding";
 
 export interface CanLose {
@@ -57,12 +58,7 @@ export interface OperationRow {
   readonly steps: readonly StepRow[];
   readonly stepsDone: number;
   readonly waitingFor: string;
-  readonly catchUps: readonly {
-    readonly member: string;
-    readonly unit: string;
-    readonly done: number;
-    readonly total: number;
-  }[];
+  readonly catchUps: readonly CatchUp[];
 }
 
 export interface ClusterState {

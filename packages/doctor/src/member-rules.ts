@@ -187,8 +187,11 @@ function findingOf(c: RuleContext, member: ObservedMember): Finding | undefined 
   if (lag === 0) return undefined;
   return warning("member-lagging", label, {
     title: `${label} lags behind the others`,
-    evidence: [`it lacks ${lag.toLocaleString("en-US")} committed entries`],
-    steps: [...c.steps(member, "read-log"), { text: lagAdvice, on: label }],
+    evidence: [
+      `it lacks ${lag.toLocaleString("en-US")} committed entries`,
+      ...(member.reason === "" ? [] : [member.reason]),
+    ],
+    steps: [...c.steps(member, "read-log"), { text: lagAdvice(member.transfer), on: label }],
   });
 }
 

@@ -75,4 +75,4 @@ export type { ReadWaiter } from "./running/requests/reads.ts";
 export type { Waiter } from "./running/requests/pending-proposals.ts";
 export { anonymous, type Requester } from "@quorate/state";
 export type { PeerCaller } from "./options.ts";
-export { compactsNearQuota } from "./records/settings.ts";
+export { bootstrapRow, compactsNearQuota } from "./records/settings.ts";

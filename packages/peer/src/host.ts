@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { ClusterId, DatabaseSink, MemberId, Term } from "@quorate/base";
+import type { ClusterId, DatabaseSink, MemberId, Term, SnapshotFailure } from "@quorate/base";
 import type { Message, MessageChannel } from "@quorate/raft";
 
 /** A response from the host. */
@@ -46,7 +46,7 @@ export interface PeerHost {
   /** Reports that all URLs of a member refuse connections. Called after each attempt. */
   reportGone(id: MemberId): void;
   /** Reports whether a snapshot has arrived. */
-  reportSnapshot(id: MemberId, ok: boolean): void;
+  reportSnapshot(id: MemberId, ok: boolean, failure?: SnapshotFailure): void;
   /** Called if a known member says that this one was removed from the cluster. */
   onRemovedFromCluster(): void;
   /** Returns the body of `/members`: a JSON array sorted by ID. */

@@ -466,6 +466,7 @@ export interface MemberHealth {
   cutFrom: MemberId[];
   outdatedKey: string;
   dataDir: string;
+  transfer: Transfer | undefined;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -498,11 +499,18 @@ export function newMemberHealth(): MemberHealth {
     cutFrom: [],
     outdatedKey: "",
     dataDir: "",
+    transfer: undefined,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  if (m.transfer !== undefined) {
+    const end = w.mark();
+    writeTransfer(w, m.transfer);
+    w.uvarint(end - w.mark());
+    w.uvarint(226);
+  }
   w.stringField(218, m.dataDir);
   w.stringField(210, m.outdatedKey);
   if (m.cutFrom !== undefined && m.cutFrom.length > 0) {
@@ -657,11 +665,14 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 218:
         m.dataDir = r.string();
         break;
+      case 226:
+        m.transfer = readTransfer(r, r.lengthEnd());
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28]);
     }
     fields += 1;
-    if (fields > 22) r.countExtraField();
+    if (fields > 23) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -672,6 +683,90 @@ export function decodeMemberHealth(bytes: Uint8Array): MemberHealth {
   const r = startReader(bytes);
   try {
     return readMemberHealth(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.Transfer` */
+export interface Transfer {
+  sentBytes: number;
+  totalBytes: number;
+  leftMs: number;
+  failures: number;
+  lastFailure: string;
+  obstacle: string;
+}
+
+/** Returns a `Transfer` with every field at its default. */
+export function newTransfer(): Transfer {
+  return {
+    sentBytes: 0,
+    totalBytes: 0,
+    leftMs: 0,
+    failures: 0,
+    lastFailure: "",
+    obstacle: "",
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeTransfer(w: Writer, m: Partial<Transfer>): void {
+  w.stringField(50, m.obstacle);
+  w.stringField(42, m.lastFailure);
+  w.numberField(32, m.failures);
+  w.numberField(24, m.leftMs);
+  w.numberField(16, m.totalBytes);
+  w.numberField(8, m.sentBytes);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeTransfer(m: Partial<Transfer>): Uint8Array {
+  const w = startWriter();
+  writeTransfer(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readTransfer(r: Reader, end: number): Transfer {
+  const m = newTransfer();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.sentBytes = r.uint64();
+        break;
+      case 16:
+        m.totalBytes = r.uint64();
+        break;
+      case 24:
+        m.leftMs = r.uint64();
+        break;
+      case 32:
+        m.failures = r.uint32();
+        break;
+      case 42:
+        m.lastFailure = r.string();
+        break;
+      case 50:
+        m.obstacle = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
+    }
+    fields += 1;
+    if (fields > 6) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeTransfer(bytes: Uint8Array): Transfer {
+  const r = startReader(bytes);
+  try {
+    return readTransfer(r, bytes.length);
   } finally {
     r.release();
   }
@@ -1474,6 +1569,7 @@ export interface CatchUp {
   unit: string;
   done: number;
   total: number;
+  transfer: Transfer | undefined;
 }
 
 /** Returns a `CatchUp` with every field at its default. */
@@ -1483,11 +1579,18 @@ export function newCatchUp(): CatchUp {
     unit: "",
     done: 0,
     total: 0,
+    transfer: undefined,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCatchUp(w: Writer, m: Partial<CatchUp>): void {
+  if (m.transfer !== undefined) {
+    const end = w.mark();
+    writeTransfer(w, m.transfer);
+    w.uvarint(end - w.mark());
+    w.uvarint(42);
+  }
   w.numberField(32, m.total);
   w.numberField(24, m.done);
   w.stringField(18, m.unit);
@@ -1520,11 +1623,14 @@ export function readCatchUp(r: Reader, end: number): CatchUp {
       case 32:
         m.total = r.uint64();
         break;
+      case 42:
+        m.transfer = readTransfer(r, r.lengthEnd());
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
     }
     fields += 1;
-    if (fields > 4) r.countExtraField();
+    if (fields > 5) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

@@ -10,6 +10,9 @@ import {
   shellCommand,
   stateOfOperation,
   usesQuorateStart,
+  lagAdvice,
+  timeLeftText,
+  transferProgress,
 } from "@quorate/api";
 import { escapeControls, noMember } from "@quorate/base";
 import type { Io } from "../io.ts";
@@ -19,6 +22,8 @@ import { humanBytes } from "../print/go-text.ts";
 const barWidth = 24;
 /** Without a terminal, a wait is printed when it has lasted for this time. */
 const waitShownMs = 2000;
+/** Without a terminal, the progress of a transfer is printed this often. */
+const progressShownMs = 5000;
 
 /** Returns the command line that starts a new member. @param members the present ones. */
 export function joinLine(
@@ -42,9 +47,9 @@ export function joinLine(
   );
 }
 
-function timeLeftText(seconds: number): string {
-  if (!Number.isFinite(seconds)) return "";
-  return seconds < 90 ? `, ${Math.ceil(seconds)} s left` : `, ${Math.round(seconds / 60)} min left`;
+function barLine(member: string, share: number, text: string): string {
+  const bar = "#".repeat(Math.floor(share * barWidth)).padEnd(barWidth, ".");
+  return `${member} [${bar}] ${Math.floor(100 * share)} %  ${text}`;
 }
 
 /** Breaks a text into lines, at spaces where that is possible. */
@@ -63,6 +68,7 @@ export class OperationView {
   #steps: readonly string[] = [];
   #printedSteps: Set<string> = new Set();
   #waiting = { text: "", sinceMs: 0, isPrinted: true };
+  #nextProgressMs = 0;
 
   constructor(io: Io, print: (text: string) => void, startLine: (edit: MemberEdit, operation: Operation) => string) {
     this.#io = io;
@@ -91,9 +97,20 @@ export class OperationView {
     }
     if (plan.isSingleSteps && operation.id !== "")
       for (const text of plan.missingGuarantees) this.#once(`Warning: ${escapeControls(text)}\n`);
-    if (this.#io.isTerminal) this.#draw(catchUps, waitingFor);
-    else if (waitingFor !== this.#waiting.text)
+    for (const { member, transfer } of catchUps) {
+      if (transfer?.obstacle) this.#once(`${escapeControls(member)} does not catch up. ${lagAdvice(transfer)}\n`);
+    }
+    if (this.#io.isTerminal) return this.#draw(catchUps, waitingFor);
+    if (waitingFor !== this.#waiting.text)
       this.#waiting = { text: waitingFor, sinceMs: this.#io.nowMs(), isPrinted: waitingFor === "" };
+    if (this.#io.nowMs() >= this.#nextProgressMs) this.#printProgress(catchUps);
+  }
+
+  #printProgress(catchUps: readonly CatchUp[]): void {
+    this.#nextProgressMs = this.#io.nowMs() + progressShownMs;
+    for (const { member, transfer } of catchUps) {
+      if (transfer?.totalBytes) this.#print(`${escapeControls(member)}: ${transferProgress(transfer)}\n`);
+    }
   }
 
   /** Prints a long wait. Call this at least once a second. */
@@ -109,17 +126,18 @@ export class OperationView {
     this.#announced.add(text);
   }
 
-  /** The time left follows from how fast the gap closes, because the log grows meanwhile. */
-  #bar({ member, unit, done, total }: CatchUp): string {
+  /** Leaders of etcd and of earlier releases tell no time left. It then follows from how fast the gap closes. */
+  #bar({ member, unit, done, total, transfer }: CatchUp): string {
+    if (transfer?.totalBytes)
+      return barLine(member, transfer.sentBytes / transfer.totalBytes, transferProgress(transfer));
     const nowMs = this.#io.nowMs();
     const left = total - done;
     const first = this.#firsts.get(`${member} ${unit}`) ?? { atMs: nowMs, left };
     this.#firsts.set(`${member} ${unit}`, first);
     const perSecond = ((first.left - left) * 1000) / (nowMs - first.atMs);
     const share = total === 0 ? 1 : Math.min(1, done / total);
-    const bar = "#".repeat(Math.floor(share * barWidth)).padEnd(barWidth, ".");
     const amount = unit === "bytes" ? `${humanBytes(done)} of ${humanBytes(total)}` : `${done} of ${total} entries`;
-    return `${member} [${bar}] ${Math.floor(100 * share)} %  ${amount}${perSecond > 0 ? timeLeftText(left / perSecond) : ""}`;
+    return barLine(member, share, perSecond > 0 ? `${amount}, ${timeLeftText(left / perSecond)}` : amount);
   }
 
   #draw(catchUps: readonly CatchUp[], waitingFor: string): void {

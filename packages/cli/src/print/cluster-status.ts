@@ -33,6 +33,7 @@ export function clusterStatusJson(status: ClusterStatusResponse): string {
     lastContactMs: member.lastContactMs < 0 ? null : member.lastContactMs,
     reconnections: member.reconnections,
     reason: member.reason,
+    transfer: member.transfer,
     ...(member.outdatedKey !== "" && { outdatedKey: member.outdatedKey }),
     peerUrls: member.peerUrls,
     clientUrls: member.clientUrls,

@@ -40,7 +40,7 @@ function stepsFor(member: MemberHealth, { members, hasQuorum }: ClusterStatusRes
   const advice = adviceSentences(machine, memberAdvice(members, member, hasQuorum));
   if (advice.length > 0) return advice;
   if (member.state === "stalled") return [hungDiskAdvice];
-  if (member.state === "catching-up") return [lagAdvice];
+  if (member.state === "catching-up") return [lagAdvice(member.transfer)];
   const change = (verb: string, words: string): string[] =>
     hasQuorum ? [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``] : [];
   const wait = `The leader gives it the vote when it has caught up and answers at ${member.peerUrls.join()}.`;

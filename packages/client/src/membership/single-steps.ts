@@ -212,7 +212,7 @@ export class SingleSteps {
       if (row.state !== "catching-up") return { waitingFor: `${member} is ${row.state}: ${row.reason}` };
       return {
         waitingFor: `${member} is catching up`,
-        catchUps: [{ member, unit: "entries", done: Math.max(0, total - row.lagEntries), total }],
+        catchUps: [{ member, unit: "entries", done: Math.max(0, total - row.lagEntries), total, transfer: undefined }],
       };
     }
     return undefined;

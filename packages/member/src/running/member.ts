@@ -1,4 +1,4 @@
-import { type AuthorsResponse, KvError } from "@quorate/api";
+import { type AuthorsResponse, KvError, type Transfer } from "@quorate/api";
 import {
   type Clock,
   type ClusterId,
@@ -12,6 +12,7 @@ import {
   type Term,
   type Timer,
   toLeaseId,
+  type SnapshotFailure,
 } from "@quorate/base";
 import type { Message, MessageChannel, RaftStatus } from "@quorate/raft";
 import { encodeMemberJson, type ApplyResult, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
@@ -411,11 +412,15 @@ export class Member {
     this.#parts.earlyElection.onGone(id);
   }
 
-  reportSnapshot(id: MemberId, ok: boolean): void {
+  reportSnapshot(id: MemberId, ok: boolean, failure?: SnapshotFailure): void {
     if (this.#stopped) return;
-    this.#parts.snapshots.onSent(id, ok);
-    this.#parts.context.node.reportSnapshot(id, ok);
+    this.#parts.snapshots.onSent(id, ok, failure);
     this.#parts.loop.schedule();
+  }
+
+  /** Returns how far a member that lags has caught up. Only the leader knows it. */
+  transferTo(id: MemberId): Transfer | undefined {
+    return this.#parts.snapshots.transfers.reportOn(id);
   }
 
   /** The body of `GET /members`. */

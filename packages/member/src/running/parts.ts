@@ -93,6 +93,7 @@ export class MemberParts implements LoopParts {
     const config = raftConfig(options, storage.memberId, ports, {
       onEvent: raftEventLogger(storage.memberId, ports),
       snapshot: (to) => this.snapshots.forFollower(to),
+      storedEntries: (to, first) => this.snapshots.transfers.storedEntries(to, first),
       allowsVote: (term, lastIndex, lastTerm) => this.context.identity.allowsVote(term, lastIndex, lastTerm),
     });
     const context = new RunningContext(
@@ -117,7 +118,7 @@ export class MemberParts implements LoopParts {
     this.context = context;
     this.listener = listener;
     this.leadership = new Leadership(context);
-    this.readiness = new Readiness(context);
+    this.readiness = new Readiness(context, (id) => this.snapshots.transfers.reportOn(id));
     this.leaders = new LeaderMonitor(context);
     this.requests = new Requests(context, new ProposalErrors(context, this.leaders), () => this.applier.applied);
     this.changes = new ChangeQueue(context);
@@ -130,7 +131,7 @@ export class MemberParts implements LoopParts {
     const log = new LeaderLog(context, this.applier, this.requests);
     this.driver = new OperationDriver(context, log, this.readiness, this.leadership);
     const { driver, leadership, readiness, replacement, snapshots } = this;
-    const decisions = new Decisions(context, { driver, log, readiness, snapshots });
+    const decisions = new Decisions(context, { driver, log, readiness, transfers: snapshots.transfers });
     this.operations = new MemberOperations(context, { driver, log, decisions, leadership }, this.requests);
     this.policy = new Policy(context, { driver, readiness, decisions, replacement, requests: this.requests });
     this.voteWait = new VoteWait(context, this.policy);

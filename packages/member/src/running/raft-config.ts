@@ -10,7 +10,7 @@ export function raftConfig(
   options: MemberOptions,
   id: MemberId,
   ports: MemberPorts,
-  hooks: Required<Pick<RaftConfig, "snapshot" | "allowsVote" | "onEvent">>,
+  hooks: Required<Pick<RaftConfig, "snapshot" | "storedEntries" | "allowsVote" | "onEvent">>,
 ): RaftConfig {
   return {
     id,
@@ -21,7 +21,8 @@ export function raftConfig(
     checkQuorum: true,
     sizePerMessageMax: mib / 2,
     inflightMessagesMax: 512,
-    inflightBytesMax: 256 * mib,
+    // Entries from the WAL are in memory until they are sent, outside of the log.
+    inflightBytesMax: Math.max(mib, options.memory.log / 4),
     uncommittedBytesMax: 1024 * mib,
     committedBytesPerReadyMax: 64 * mib,
     stepDownOnRemoval: false,

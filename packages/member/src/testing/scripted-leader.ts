@@ -142,8 +142,8 @@ export class ScriptedLeader {
       return successors[0];
     };
     this.driver = new OperationDriver(this.context, log, readiness as Readiness, { beginSuccession });
-    const snapshots = { progressOf: (id: MemberId) => this.sentBytes.get(this.#nameOf(id)) };
-    this.parts = { driver: this.driver, log, readiness: readiness as Readiness, snapshots };
+    const transfers = { reportOn: () => undefined, progressOf: (id: MemberId) => this.sentBytes.get(this.#nameOf(id)) };
+    this.parts = { driver: this.driver, log, readiness: readiness as Readiness, transfers };
     this.decisions = new Decisions(this.context, this.parts);
   }
 

@@ -64,6 +64,8 @@ const smallPostBytes = 4096;
  * have only one, so that a few senders cannot keep out the leader.
  */
 const unfinishedMax = { ofSender: 3, shared: 8, all: 32 } as const;
+/** The sender of a failed snapshot has this time to read the answer. */
+const lingerMs = 1000;
 /** Members send about 20 bytes for a hash of the keys. */
 const hashRequestBytesMax = 1024;
 /** The errors in log lines are cut to this length, because they can quote a message. */
@@ -305,7 +307,16 @@ export class PeerHandler {
       return;
     }
     this.#warn("failed to receive database snapshot", { "remote-peer-id": from }, outcome.text);
-    answer(response, { status: outcome.status, body: outcome.text }, { ...headers, Connection: "close" });
+    const text = writeHead(
+      response,
+      { status: outcome.status, body: outcome.text },
+      { ...headers, Connection: "close" },
+    );
+    if (request.complete || outcome.status !== 500) return void response.end(text);
+    // Closing a connection with unread data resets it, and the sender would lose the cause of the failure.
+    response.write(text);
+    const timer = this.#context.clock.startTimer(lingerMs, () => response.end());
+    response.once("close", () => timer.cancel());
   }
 
   #onStream(request: IncomingMessage, response: ServerResponse, path: string): void {
@@ -477,18 +488,23 @@ function kindOf(parent: string): StreamKind | undefined {
 }
 
 /** Sends a response. Without a content type, the body is the text of an error, in the form of Go's servers. */
-function answer(
+function answer(response: ServerResponse, content: PeerAnswer, extra: Record<string, string> = {}): void {
+  response.end(writeHead(response, content, extra));
+}
+
+/** Returns the body that must follow. */
+function writeHead(
   response: ServerResponse,
   { status, body, contentType }: PeerAnswer,
-  extra: Record<string, string> = {},
-): void {
+  extra: Record<string, string>,
+): string {
   const text = contentType === undefined ? `${body}\n` : body;
   const type: Record<string, string> =
     contentType === undefined
       ? { "Content-Type": textPlain, "X-Content-Type-Options": "nosniff" }
       : { "Content-Type": contentType };
   response.writeHead(status, { ...extra, ...type, "Content-Length": String(Buffer.byteLength(text)) });
-  response.end(text);
+  return text;
 }
 
 /** Redirects to `path` with the query of the request, like Go's servers. */

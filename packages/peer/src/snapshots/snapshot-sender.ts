@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { hexId, errorText } from "@quorate/base";
+import { hexId, errorText, type SnapshotFailure } from "@quorate/base";
 import { encodeMessage, type Message } from "@quorate/raft";
 import type { PeerContext } from "../context.ts";
 import { type HttpAnswer, readBody } from "../dialing/dialer.ts";
@@ -14,6 +14,13 @@ export interface SnapshotDatabase {
   readonly size: number;
   chunks(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   close(): void;
+}
+
+/** The protocol has only a text for the receiver's error. Members of Quorate and of etcd put the system's words there. */
+function failureOf(cause: unknown, isBlocked: boolean): SnapshotFailure {
+  const text = errorText(cause).slice(0, 300);
+  if (/ENOSPC|no space left on device/.test(text)) return { kind: "disk-full", text };
+  return { kind: isBlocked ? "blocked" : "failing", text };
 }
 
 /**
@@ -34,7 +41,7 @@ export class SnapshotSender {
 
   /** Sends a snapshot, reports the result to the member, and closes the database. Never rejects. */
   async send(message: Message, database: SnapshotDatabase): Promise<void> {
-    const { activity, host, peerId, logger, urls, clock } = this.#peer;
+    const { activity, host, peerId, logger, urls, clock, limits } = this.#peer;
     const url = urls.current;
     const startedMs = clock.nowMs();
     const fields = {
@@ -42,11 +49,12 @@ export class SnapshotSender {
       "remote-peer-id": hexId(peerId),
       bytes: database.size,
     };
+    const pace = new UploadPace(clock, limits);
     logger.log("info", "sending database snapshot", fields);
     try {
       if (this.#stopped) throw new Error("the peer was stopped");
       if (url === undefined) throw new Error("the peer has no URL");
-      checkPosted(await this.#upload(url, message, database), this.#peer, message);
+      checkPosted(await this.#upload(url, message, database, pace), this.#peer, message);
       activity.activate();
       host.reportSnapshot(peerId, true);
       logger.log("info", "sent database snapshot", { ...fields, "took-ms": Math.round(clock.nowMs() - startedMs) });
@@ -57,7 +65,7 @@ export class SnapshotSender {
         activity.onPostFailed(`failed to send snapshot to ${hexId(peerId)}`, errorText(cause));
         host.reportUnreachable(peerId);
       }
-      host.reportSnapshot(peerId, false);
+      host.reportSnapshot(peerId, false, failureOf(cause, pace.isBlocked));
     } finally {
       database.close();
     }
@@ -69,15 +77,15 @@ export class SnapshotSender {
     for (const request of this.#requests) request.destroy(new Error("the peer was stopped"));
   }
 
-  async #upload(url: string, message: Message, database: SnapshotDatabase): Promise<HttpAnswer> {
-    const { clock, host, limits, dialer } = this.#peer;
+  async #upload(url: string, message: Message, database: SnapshotDatabase, pace: UploadPace): Promise<HttpAnswer> {
+    const { host, limits, dialer } = this.#peer;
     const headers = { ...identityHeaders(host), "Content-Type": "application/octet-stream" };
     const request = dialer.start(url, "POST", "/raft/snapshot", headers, "own");
     this.#requests.add(request);
     const answered = answerOf(request);
     // `#writeAll` also notices a failure. Avoid an unhandled rejection until then.
     answered.catch(() => undefined);
-    const pace = new UploadPace(clock, limits, (cause) => request.destroy(cause));
+    pace.start((cause) => request.destroy(cause));
     try {
       request.on("socket", (socket) => {
         const watch = (): void => void socket.setTimeout(limits.writeTimeoutMs);

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { KvError } from "@quorate/api";
-import type { DatabaseSink, ClusterId, MemberId, Term } from "@quorate/base";
+import type { DatabaseSink, ClusterId, MemberId, Term, SnapshotFailure } from "@quorate/base";
 import { type Member, ownFeatures } from "@quorate/member";
 import type { PeerAnswer, PeerBinaryAnswer, PeerHost } from "@quorate/peer";
 import type { Message, MessageChannel } from "@quorate/raft";
@@ -80,9 +80,9 @@ export class MemberPeerHost implements PeerHost {
     this.#member().reportGone(id);
   }
 
-  reportSnapshot(id: MemberId, ok: boolean): void {
+  reportSnapshot(id: MemberId, ok: boolean, failure?: SnapshotFailure): void {
     this.#metrics.snapshots.onSent(id, ok);
-    this.#member().reportSnapshot(id, ok);
+    this.#member().reportSnapshot(id, ok, failure);
   }
 
   onRemovedFromCluster(): void {

@@ -9,6 +9,7 @@ import {
   isAddition,
   type MemberHealth,
   type MemberRole,
+  transferText,
 } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, noMember } from "@quorate/base";
 import {
@@ -304,20 +305,24 @@ export class LocalView {
     const role: MemberRole = one.isLearner ? asLearner : "voter";
     const isLed = this.leader !== noMember;
     const planned = member.operations.running?.plan?.edits.find((edit) => edit.id === id && isAddition(edit));
+    const { state, reason } = judge({
+      ...found,
+      dialError: this.#dialError(id),
+      // The first members have their names from the flags.
+      isNew: one.name === "" || (one.clientUrls.length === 0 && !isMet),
+      isBehind: isLed && (found.index ?? (member.isLeader ? 0 : commitIndex)) < this.#commits[0],
+      restartsAgoMs: restartsMs.map((ms) => nowMs - ms),
+    });
+    const transfer = state === "catching-up" ? member.transferTo(id) : undefined;
     return {
       id,
       name: one.name || (id === member.id ? member.options.name : (planned?.member ?? "")),
       role,
       half: member.machine.membership.halfOf(id),
       zone: found.zone || zoneOf(member.machine, id) || (one.zone ?? ""),
-      ...judge({
-        ...found,
-        dialError: this.#dialError(id),
-        // The first members have their names from the flags.
-        isNew: one.name === "" || (one.clientUrls.length === 0 && !isMet),
-        isBehind: isLed && (found.index ?? (member.isLeader ? 0 : commitIndex)) < this.#commits[0],
-        restartsAgoMs: restartsMs.map((ms) => nowMs - ms),
-      }),
+      state,
+      reason: transfer === undefined ? reason : transferText(transfer),
+      transfer,
       lagEntries: Math.max(0, commitIndex - (found.index ?? 0)),
       lagMs: Math.round(this.#lagMs(id, found)),
       isSpare: isSpare(member.machine, id),

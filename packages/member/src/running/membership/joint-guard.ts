@@ -47,7 +47,7 @@ export class JointGuard {
     return this.#appended >= this.#context.node.firstIndex;
   }
 
-  allows({ to, entries }: Message): boolean {
+  allows({ to, entries }: Pick<Message, "to" | "entries">): boolean {
     return entries.every((entry) => !isJointEntry(entry) || supports(this.#context, to, featureOf(entry)));
   }
 

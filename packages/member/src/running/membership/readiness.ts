@@ -1,4 +1,5 @@
 /** When a member is *ready*: a vote for it would not weaken the cluster. */
+import { type Transfer, transferTrouble } from "@quorate/api";
 import type { LogIndex, MemberId } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import type { MemberOptions } from "../../options.ts";
@@ -22,6 +23,7 @@ export interface ReadyEvidence {
   readonly lagEntries: number;
   /** Time since the first of these entries was committed. */
   readonly lagMs: number;
+  readonly transfer?: Transfer | undefined;
 }
 
 type Timing = Pick<MemberOptions, "heartbeatMs" | "electionMs">;
@@ -42,6 +44,13 @@ export interface NotReady {
   readonly text: string;
 }
 
+function lagging(transfer: Transfer | undefined): NotReady {
+  const trouble = transfer === undefined ? "" : transferTrouble(transfer);
+  if (transfer !== undefined && transfer.obstacle !== "")
+    return { kind: "other", text: `does not catch up (${trouble})` };
+  return { kind: "catching-up", text: trouble === "" ? "is catching up" : `is catching up (${trouble})` };
+}
+
 /** Returns undefined if the member is ready. */
 export function whyNotPromotable(evidence: ReadyEvidence, timing: Timing): NotReady | undefined {
   const { isStarted, connectedMs, dialError, reconnections, standing, lagEntries, lagMs } = evidence;
@@ -50,7 +59,7 @@ export function whyNotPromotable(evidence: ReadyEvidence, timing: Timing): NotRe
   if (connectedMs === undefined && dialError !== undefined) return other(`cannot be reached (${dialError})`);
   if (connectedMs === undefined)
     return isStarted ? other("is not connected") : { kind: "unstarted", text: "has not started" };
-  if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return { kind: "catching-up", text: "is catching up" };
+  if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return lagging(evidence.transfer);
   if (!isStarted) return other("is still starting");
   if (connectedMs < stableMs(reconnections, timing)) return other("has no stable connection yet");
   return standing === "unknown" ? other("has not shown the identity of its disk") : undefined;
@@ -59,12 +68,14 @@ export function whyNotPromotable(evidence: ReadyEvidence, timing: Timing): NotRe
 /** Collects the evidence while this member is the leader. */
 export class Readiness {
   readonly #context: MemberContext;
+  readonly #transferTo: (id: MemberId) => Transfer | undefined;
   readonly commits: CommitTimes = new CommitTimes();
   readonly links: Links;
   /** For each learner, the start of its last connection, and the number of earlier ones. */
   readonly #connections: Map<MemberId, { readonly sinceMs: number; readonly earlier: number }> = new Map();
 
-  constructor(context: MemberContext) {
+  constructor(context: MemberContext, transferTo: (id: MemberId) => Transfer | undefined) {
+    this.#transferTo = transferTo;
     this.#context = context;
     this.links = new Links(context);
   }
@@ -98,6 +109,7 @@ export class Readiness {
       standing: id === localId ? "trusted" : identity.peer(id).standing,
       lagEntries: Math.max(0, node.commit - reached),
       lagMs: this.#lagMs(reached),
+      transfer: this.#transferTo(id),
     };
     return whyNotPromotable(evidence, options);
   }

@@ -33,7 +33,7 @@ import { badUrls, refuseChange, toChangeError } from "../membership/change-refus
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import { plannedZoneKey } from "../../records/profiles.ts";
 import type { Readiness } from "../membership/readiness.ts";
-import type { Snapshots } from "../snapshots/snapshots.ts";
+import type { Transfers } from "../snapshots/transfers.ts";
 import { lackingSupport, layoutOf } from "./cluster-layout.ts";
 import type { OperationDriver } from "./driver.ts";
 import { recordedMembers } from "../../records/operation-history.ts";
@@ -44,7 +44,7 @@ export interface DecisionParts {
   readonly driver: OperationDriver;
   readonly log: LeaderLog;
   readonly readiness: Readiness;
-  readonly snapshots: Pick<Snapshots, "progressOf">;
+  readonly transfers: Pick<Transfers, "progressOf" | "reportOn">;
 }
 
 const editsText = ({ plan }: Operation): string => (plan?.edits ?? []).map(editText).join(" ");
@@ -198,9 +198,10 @@ export class Decisions {
   #catchUpOf({ id, member }: MemberEdit): CatchUp | undefined {
     const { link, node } = this.#context;
     if (link.activeSince(id) === 0) return undefined;
-    const sent = this.#parts.snapshots.progressOf(id);
-    if (sent !== undefined) return { member, unit: "bytes", ...sent };
+    const transfer = this.#parts.transfers.reportOn(id);
+    const sent = this.#parts.transfers.progressOf(id);
+    if (sent !== undefined) return { member, unit: "bytes", ...sent, transfer };
     const match = node.status().progress.find((progress) => progress.id === id)?.match ?? 0;
-    return { member, unit: "entries", done: Math.min(match, node.commit), total: node.commit };
+    return { member, unit: "entries", done: Math.min(match, node.commit), total: node.commit, transfer };
   }
 }

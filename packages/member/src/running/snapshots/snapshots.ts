@@ -4,10 +4,12 @@ import {
   type DatabaseSink,
   DiskError,
   emptyBytes,
+  errorText,
   hexId,
   type LogIndex,
   LogLimit,
   type MemberId,
+  type SnapshotFailure,
 } from "@quorate/base";
 import type { ConfState, Message, Snapshot } from "@quorate/raft";
 import { clusterVersionText, compareMinor, encodeV2Store, newestClusterVersion, parseVersion } from "@quorate/state";
@@ -16,7 +18,8 @@ import type { MemberContext } from "../context.ts";
 import { firstWithoutV2Requests, isProvisional } from "../membership/member-versions.ts";
 import { JointGuard } from "../membership/joint-guard.ts";
 import type { Requests } from "../requests/requests.ts";
-import { type SendProgress, SentSnapshots } from "./sent-snapshots.ts";
+import { SentSnapshots } from "./sent-snapshots.ts";
+import { Transfers } from "./transfers.ts";
 
 /** Maximum number of snapshots that are sent at the same time. */
 const sendsMax = 16;
@@ -70,6 +73,7 @@ class ReceivedSnapshots {
  */
 export class Snapshots {
   readonly jointGuard: JointGuard;
+  readonly transfers: Transfers;
   readonly #context: MemberContext;
   readonly #applier: Applier;
   readonly #proposals: Pick<Requests["proposals"], "lastProposed">;
@@ -95,6 +99,7 @@ export class Snapshots {
     this.#applier = applier;
     this.#proposals = proposals;
     this.jointGuard = new JointGuard(context);
+    this.transfers = new Transfers(context, this.jointGuard);
     this.#sendLog = new LogLimit(context.logger, context.clock);
     this.#lastIndex = context.storage.initial.snapshotIndex;
     const { downgrade, membership } = context.storage.machine;
@@ -106,8 +111,7 @@ export class Snapshots {
   /** Returns a snapshot for a follower. `send` adds the database later. */
   forFollower(to: MemberId): Snapshot | undefined {
     if (this.#sent.sending >= sendsMax || this.#applier.applied === 0) return undefined;
-    if (this.#sent.hasJustFailed(to, this.#context.clock.nowMs()) || !this.jointGuard.allowsSnapshot(to))
-      return undefined;
+    if (this.transfers.isPaused(to) || !this.jointGuard.allowsSnapshot(to)) return undefined;
     return { data: emptyBytes, metadata: this.#metadata() };
   }
 
@@ -167,11 +171,6 @@ export class Snapshots {
     const { wantedSnapshot } = this.jointGuard;
     const { node } = this.#context;
     if (!this.hasJointEntries && wantedSnapshot >= node.firstIndex) node.compact(wantedSnapshot);
-  }
-
-  /** Returns the sent and the total bytes of the database that is on its way to a member. */
-  progressOf(to: MemberId): SendProgress | undefined {
-    return this.#sent.progressOf(to);
   }
 
   get #logBytesMax(): number {
@@ -236,7 +235,7 @@ export class Snapshots {
 
   /**
    * Removes entries up to the saved snapshot at `index` from memory. Keeps the last ones for members that lag behind, and
-   * those that the receivers of snapshots need. But both have a size limit. Above it, such a member gets another snapshot.
+   * those that the receivers of snapshots need. But both have a size limit. Above it, a receiver gets its entries from the WAL.
    */
   #compact(index: LogIndex, catchUpEntries: number): void {
     const { node, clock, logger } = this.#context;
@@ -248,10 +247,6 @@ export class Snapshots {
     if (compactIndex <= 1 || compactIndex < node.firstIndex) return;
     node.compact(compactIndex);
     logger.log("info", "compacted Raft logs", { "compact-index": compactIndex });
-    if (compactIndex <= needed) return;
-    logger.log("warn", "the log after a sent snapshot needs too much memory; its receiver will need another snapshot", {
-      "snapshot-index": needed,
-    });
   }
 
   /** Sends a snapshot message with a database of the same index. */
@@ -262,8 +257,7 @@ export class Snapshots {
         "remote-peer-id": hexId(message.to),
         error: String(error),
       });
-      this.onSent(message.to, false);
-      this.#context.node.reportSnapshot(message.to, false);
+      this.onSent(message.to, false, { kind: "failing", text: errorText(error) });
       this.#onError(error);
     });
   }
@@ -278,7 +272,7 @@ export class Snapshots {
       if (backend !== storage.backend) throw new AbortError("the state was replaced by a snapshot of another leader");
       if (!this.jointGuard.allowsSnapshot(message.to)) throw new AbortError("the configuration has become joint");
       const database = backend.snapshot();
-      this.#sent.onOpened(message.to, database);
+      this.transfers.onSending(message.to, this.#applier.applied, database);
       const chunks = (): AsyncIterable<Uint8Array> => database.chunks(sendChunkBytes);
       const snapshot: Snapshot = {
         data: encodeV2Store(storage.machine.membership),
@@ -292,8 +286,11 @@ export class Snapshots {
   }
 
   /** Called when a snapshot was sent or has failed. */
-  onSent(to: MemberId, ok: boolean): void {
+  onSent(to: MemberId, ok: boolean, failure: SnapshotFailure = { kind: "failing", text: "it is not connected" }): void {
     this.#sent.end(to, ok, this.#context.clock.nowMs());
+    if (ok) this.transfers.onArrived(to);
+    else this.transfers.onFailed(to, failure);
+    this.#context.node.reportSnapshot(to, ok);
   }
 
   /** Returns the file for the database of a snapshot that is being received. */
@@ -331,9 +328,10 @@ export class Snapshots {
     // Another snapshot was being saved when the joint entry was applied.
     if (this.hasJointEntries && this.#context.node.pendingSnapshotIndex === 0 && !this.#applier.isInEntry)
       this.onApplied(this.#applier.applied);
+    if (this.transfers.onTick()) this.#nextPurgeMs = 0;
     if (this.#purging !== undefined || clock.nowMs() < this.#nextPurgeMs) return;
     this.#nextPurgeMs = clock.nowMs() + purgeIntervalMs;
-    this.#purging = storage.purge(this.#purgedSegments).then(
+    this.#purging = storage.purge(this.#purgedSegments, this.transfers.retainedIndex).then(
       (more) => {
         this.#purging = undefined;
         // Clients can write faster than one segment per second.
