@@ -3,7 +3,7 @@ import { becomeProgram } from "./lib/program.mjs";
 import { setup } from "./setup.mjs";
 
 const usage = `usage: npm run bench -- [--quick] [options]
-       npm run bench -- --bounds | --light | --overload | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --large | --export | --standby | --lifecycle | --usage | --library [options]
+       npm run bench -- --bounds | --light | --overload | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --slow-join | --large | --export | --standby | --lifecycle | --usage | --library [options]
 
 docs/internals/benchmarks.md describes the method, and what each of these measures.
 

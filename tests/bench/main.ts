@@ -38,6 +38,7 @@ import { formatMeasurements } from "./own-clients/table.ts";
 import { runProxies } from "./proxy.ts";
 import { runReplace } from "./replace.ts";
 import { runSizes } from "./sizes.ts";
+import { runSlowJoin } from "./slow-join.ts";
 import { runStandard } from "./standard/run.ts";
 import { formatTable } from "./table.ts";
 import { runTurns } from "./turns.ts";
@@ -55,6 +56,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
     const defaults = { servers: "quorate", rounds: isQuick ? "1" : "5", points: isQuick ? "16" : "100,1024" };
     return () => runAgentBench(readBackupOptions({ ...defaults, ...values }), isQuick ? 5000 : 100_000);
   }
+  if (values["slow-join"] === true) return () => runSlowJoin(readBackupOptions(values));
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
   if (values["usage"] === true) return runDatabaseUsage;
   if (values["export"] === true)

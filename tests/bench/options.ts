@@ -34,6 +34,7 @@ export function readValues(): Values {
       backup: { type: "boolean", default: false },
       aged: { type: "boolean", default: false },
       agent: { type: "boolean", default: false },
+      "slow-join": { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
       usage: { type: "boolean", default: false },
       export: { type: "boolean", default: false },

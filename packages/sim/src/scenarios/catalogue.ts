@@ -10,6 +10,7 @@ import { partitionScenarios } from "./partitions.ts";
 import { pendingChangeScenarios } from "./pending-changes.ts";
 import { readScenarios } from "./reads.ts";
 import { rivalChangeScenarios } from "./rival-changes.ts";
+import { slowJoinScenarios } from "./slow-joins.ts";
 import { snapshotScenarios } from "./snapshots.ts";
 import { timelineScenarios } from "./timelines.ts";
 import type { Scenario } from "./scenario-cluster.ts";
@@ -20,6 +21,7 @@ export const catalogue: readonly Scenario[] = [
   ...pendingChangeScenarios,
   ...leavingScenarios,
   ...learnerScenarios,
+  ...slowJoinScenarios,
   ...jointScenarios,
   ...identityScenarios,
   ...timelineScenarios,
