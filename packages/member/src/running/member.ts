@@ -310,7 +310,6 @@ export class Member {
       this.#parts.replacement.onTick();
       this.#parts.driver.advance();
       this.#parts.policy.onTick();
-      if (this.isSpare) leaders.forgetSilentLeader();
       this.#parts.addressChange.onTick(this.publisher.isPublished);
       this.#parts.commandLine.onTick(this.publisher.isPublished);
       if (this.publisher.isPublished) {

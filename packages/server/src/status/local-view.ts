@@ -128,7 +128,7 @@ export class LocalView {
     return [...storage.remotes, self];
   }
 
-  /** The leader, if it is in contact with this member. A learner keeps its last one for ever. */
+  /** The leader, if it is in contact with this member. Raft forgets it only at the election timeout. */
   get leader(): MemberId {
     const { lead, id } = this.#member;
     return lead === noMember || lead === id || this.#isHeard(lead) ? lead : noMember;

@@ -43,16 +43,6 @@ export class LeaderMonitor {
     this.#changeLog.log("info", `raft.node: ${hexId(this.#context.localId)} ${change} at term ${term}`);
   }
 
-  /** A voter forgets a silent leader when it campaigns. A spare never does that, but its clients must move on too. */
-  forgetSilentLeader(): void {
-    const { clock, identity, localId, node, options } = this.#context;
-    if (node.lead === noMember || node.lead === localId) return;
-    const heardMs = Math.max(this.electedAtMs, identity.peer(node.lead).heardMs);
-    if (clock.nowMs() - heardMs <= 2 * options.electionMs) return;
-    node.forgetLeader();
-    this.#context.schedule();
-  }
-
   /** Call this at each tick, when a leader sends heartbeats. A heartbeat is late after twice its interval. */
   onTick(): void {
     const { clock, localId, lead, membership, options } = this.#context;
