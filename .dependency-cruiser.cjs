@@ -46,7 +46,9 @@ const rooms = {
     "context",
     "elections",
     "requests",
-    "membership leases space",
+    "membership versions recovery leases space",
+    "joining publishing",
+    "addresses",
     "applying seed-peers",
     "snapshots",
     "operations",
@@ -55,6 +57,7 @@ const rooms = {
     "messages",
     "member",
   ],
+  "packages/member/src/running/membership": ["advice", "facts", "2-decision", "3-proposal", "1-request 4-effect"],
   "packages/server/src": [
     "flags",
     "network",

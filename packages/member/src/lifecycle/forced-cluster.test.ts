@@ -1,4 +1,4 @@
-/** What `--force-new-cluster` checks and writes. `running/membership/forced-cluster.test.ts` runs the members that result. */
+/** What `--force-new-cluster` checks and writes. `running/recovery/forced-cluster.test.ts` runs the members that result. */
 import {
   answered,
   crc32cUpdate,

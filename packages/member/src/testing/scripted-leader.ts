@@ -16,7 +16,7 @@ import {
   toJointChange,
 } from "@quorate/state";
 import type { MemberContext } from "../running/context.ts";
-import type { NotReady, Readiness } from "../running/membership/readiness.ts";
+import type { NotReady, Readiness } from "../running/membership/facts/readiness.ts";
 import { type DecisionParts, Decisions } from "../running/operations/decisions.ts";
 import { OperationDriver } from "../running/operations/driver.ts";
 import { LeaderLog } from "../running/operations/leader-log.ts";

@@ -12,8 +12,8 @@ import {
 import { ApplyTimes } from "./apply-times.ts";
 import { Authors, authorWithoutClient } from "./authors.ts";
 import type { Author } from "../requests/author.ts";
-import { ChangeApplier } from "../membership/change-applier.ts";
-import type { ChangeQueue } from "../membership/change-queue.ts";
+import { ChangeApplier } from "../membership/4-effect/change-applier.ts";
+import type { ChangeQueue } from "../membership/3-proposal/change-queue.ts";
 import type { MemberContext } from "../context.ts";
 import type { Effect } from "./effects.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";

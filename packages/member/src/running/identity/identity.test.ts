@@ -3,7 +3,7 @@ import type { MemoryDisk } from "@quorate/base/testing";
 import { MessageType, newMessage } from "@quorate/raft";
 import { describe, expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
-import { AttributePublisher } from "../membership/attribute-publisher.ts";
+import { AttributePublisher } from "../publishing/attribute-publisher.ts";
 import { profileOf } from "../../records/profiles.ts";
 import { Node, MemoryCluster } from "../../testing/cluster.ts";
 

@@ -21,7 +21,7 @@ import { laterMembers } from "../handshake/own-handshake.ts";
 import { passedMax } from "../split-brain/branch-watch.ts";
 import { haveDiverged } from "../handshake/divergence.ts";
 import { divergentWritesOf } from "../split-brain/divergent-writes.ts";
-import { termsOf, whyDistrusted } from "../membership/admission.ts";
+import { termsOf, whyDistrusted } from "../joining/admission.ts";
 import { prepareToLeave } from "../operations/leaving.ts";
 import type { MemberParts } from "../parts.ts";
 

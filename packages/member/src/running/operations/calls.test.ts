@@ -19,7 +19,7 @@ import { allOperations, findOperation, storedOperations } from "../../records/op
 import { zoneOf } from "../../records/profiles.ts";
 import { add, downPeer, edit, request, ScriptedLeader } from "../../testing/scripted-leader.ts";
 import { Leadership } from "../elections/leadership.ts";
-import { checkPeer } from "../membership/peer-check.ts";
+import { checkPeer } from "../joining/peer-check.ts";
 import { MemberOperations } from "./operations.ts";
 
 const swap = [add("m4"), edit("remove", "m3")];

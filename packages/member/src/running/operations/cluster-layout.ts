@@ -1,8 +1,8 @@
 /** What the leader knows about the members, in the form of the planner. */
 import { isAddition, type KnownEdit, knownEditsOf, type Layout, type LayoutMember, type Operation } from "@quorate/api";
 import type { MemberContext } from "../context.ts";
-import { lacks } from "../membership/support.ts";
-import type { Readiness } from "../membership/readiness.ts";
+import { lacks } from "../membership/facts/support.ts";
+import type { Readiness } from "../membership/facts/readiness.ts";
 import { recordedMembers } from "../../records/operation-history.ts";
 
 /** Returns the members that cannot apply joint entries, and so force single steps. */

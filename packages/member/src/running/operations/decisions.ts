@@ -27,12 +27,12 @@ import {
 } from "@quorate/api";
 import { parseHexId } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
-import { checkRemovedCount, newMemberId } from "../membership/additions.ts";
+import { checkRemovedCount, newMemberId } from "../membership/2-decision/additions.ts";
 import { memberCommand } from "../membership/advice.ts";
-import { badUrls, refuseChange, toChangeError } from "../membership/change-refusals.ts";
+import { badUrls, refuseChange, toChangeError } from "../membership/2-decision/change-refusals.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import { plannedZoneKey } from "../../records/profiles.ts";
-import type { Readiness } from "../membership/readiness.ts";
+import type { Readiness } from "../membership/facts/readiness.ts";
 import type { Transfers } from "../snapshots/transfers.ts";
 import { lackingSupport, layoutOf } from "./cluster-layout.ts";
 import type { OperationDriver } from "./driver.ts";

@@ -27,8 +27,8 @@ import { invariant, type MemberId, noMember, RepeatFilter } from "@quorate/base"
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import { profileOf } from "../../records/profiles.ts";
-import { supports } from "../membership/support.ts";
-import type { Readiness } from "../membership/readiness.ts";
+import { supports } from "../membership/facts/support.ts";
+import type { Readiness } from "../membership/facts/readiness.ts";
 import { pinRow, pinsAfter } from "../../records/spares.ts";
 import { lackingSupport, layoutOf, ownLearners } from "./cluster-layout.ts";
 import type { LeaderLog } from "./leader-log.ts";

@@ -24,9 +24,9 @@ import type { ForwardedAnswer, OperationCall } from "../../asking/questions.ts";
 import { allOperations, findOperation, runningOperation, storedOperations } from "../../records/operation-store.ts";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
-import { changesMax } from "../membership/change-queue.ts";
-import { toChangeError } from "../membership/change-refusals.ts";
-import { supports } from "../membership/support.ts";
+import { changesMax } from "../membership/3-proposal/change-queue.ts";
+import { toChangeError } from "../membership/2-decision/change-refusals.ts";
+import { supports } from "../membership/facts/support.ts";
 import type { Requests } from "../requests/requests.ts";
 import { type DecisionParts, type Decisions, operationsUnsupported } from "./decisions.ts";
 

@@ -2,8 +2,8 @@
 import { isAddition, type MemberEdit } from "@quorate/api";
 import type { MemberId, Term } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
-import { probe, type Probe } from "../membership/address-probe.ts";
-import type { Readiness } from "../membership/readiness.ts";
+import { probe, type Probe } from "../membership/facts/address-probe.ts";
+import type { Readiness } from "../membership/facts/readiness.ts";
 
 /** Why an operation cannot take its next step now. */
 export interface StepObstacle {

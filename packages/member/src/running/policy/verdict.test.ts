@@ -1,7 +1,7 @@
 import { layoutNamesOf, toleranceOf } from "@quorate/api";
 import { SeededRandom, toMemberId } from "@quorate/base";
 import { expect, test } from "vitest";
-import { decideJoiningRole } from "../membership/joining-role.ts";
+import { decideJoiningRole } from "../joining/joining-role.ts";
 import { checkSettings, type Settings } from "../../records/settings.ts";
 import { actionText, decidePolicy, type PolicyFacts, type PolicyMember } from "./verdict.ts";
 import { mayBeReady, mayStop } from "./wait-verdict.ts";

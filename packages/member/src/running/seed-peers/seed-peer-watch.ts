@@ -10,7 +10,7 @@ import type { PeersPort } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
 import type { SelfStop } from "../stop-reason.ts";
 import { branchOutcomeOf } from "../split-brain/decide.ts";
-import type { AddressChange } from "../membership/address-change.ts";
+import type { AddressChange } from "../addresses/address-change.ts";
 import { decideOnSeedPeer } from "./verdict.ts";
 
 /** With a leader, a member asks at this interval, and only the seed peers that are no members. */

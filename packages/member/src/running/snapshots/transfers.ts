@@ -3,7 +3,7 @@ import type { BackendSnapshot } from "@quorate/backend";
 import { hexId, type LogIndex, type MemberId, type SnapshotFailure } from "@quorate/base";
 import type { Entry } from "@quorate/raft";
 import type { MemberContext } from "../context.ts";
-import type { JointGuard } from "../membership/joint-guard.ts";
+import type { JointGuard } from "../membership/3-proposal/joint-guard.ts";
 import { TransferMeter, type TransferPosition } from "./transfer-meter.ts";
 import { WalBacklog, whyReleased } from "./wal-backlog.ts";
 

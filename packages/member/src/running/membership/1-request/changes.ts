@@ -2,9 +2,9 @@ import { forAnyShell, hasErrorText, KvError, quorumOf } from "@quorate/api";
 import { hexId, LogLimit, type MemberId, plural, type Signal } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import type { Leadership } from "../elections/leadership.ts";
-import type { Requests } from "../requests/requests.ts";
+import type { MemberContext } from "../../context.ts";
+import type { Leadership } from "../../elections/leadership.ts";
+import type { Requests } from "../../requests/requests.ts";
 import {
   checkKeepsQuorum,
   checkPending,
@@ -12,9 +12,9 @@ import {
   marginAfterAddition,
   newMemberId,
   learnerSlotOf,
-} from "./additions.ts";
-import type { ChangeRefusal } from "./advice.ts";
-import { type ChangeQueue, type ChangeSignal, changesMax } from "./change-queue.ts";
+} from "../2-decision/additions.ts";
+import type { ChangeRefusal } from "../advice.ts";
+import { type ChangeQueue, type ChangeSignal, changesMax } from "../3-proposal/change-queue.ts";
 import {
   appliedRefusal,
   badUrls,
@@ -24,9 +24,9 @@ import {
   toChangeError,
   tooManyChanges,
   urlHolder,
-} from "./change-refusals.ts";
-import { checkedPeerUrls, isPeerUrlOfEtcd34 } from "../../records/member-data.ts";
-import { isPendingVoter } from "../../records/pending-voters.ts";
+} from "../2-decision/change-refusals.ts";
+import { checkedPeerUrls, isPeerUrlOfEtcd34 } from "../../../records/member-data.ts";
+import { isPendingVoter } from "../../../records/pending-voters.ts";
 import {
   checkAdd,
   checkLastVoter,
@@ -36,9 +36,9 @@ import {
   learnerReadyShare,
   viewOf,
   voters,
-} from "./reconfiguration.ts";
-import type { Readiness } from "./readiness.ts";
-import { checkUnchanged, judgeUpdate, silentVoters } from "./updates.ts";
+} from "../2-decision/reconfiguration.ts";
+import type { Readiness } from "../facts/readiness.ts";
+import { checkUnchanged, judgeUpdate, silentVoters } from "../2-decision/updates.ts";
 
 /** Time for which a request waits until a running learner is ready or promoted. Tools give up after 5 s. */
 const promotionWaitMs = 3000;

@@ -1,9 +1,9 @@
 import { hexId, type LogFields } from "@quorate/base";
 import { RawNode } from "@quorate/raft";
 import { expect, test, vi } from "vitest";
-import type { Member } from "../member.ts";
-import type { MemberOptions } from "../../options.ts";
-import { MemoryCluster } from "../../testing/cluster.ts";
+import type { Member } from "../../member.ts";
+import type { MemberOptions } from "../../../options.ts";
+import { MemoryCluster } from "../../../testing/cluster.ts";
 import { keepsQuorum } from "./updates.ts";
 
 async function start(count: number) {

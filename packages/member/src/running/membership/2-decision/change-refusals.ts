@@ -2,8 +2,8 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { memberCommand, idsOf, label, labels, type ChangeRefusal, urlsText } from "./advice.ts";
+import type { MemberContext } from "../../context.ts";
+import { memberCommand, idsOf, label, labels, type ChangeRefusal, urlsText } from "../advice.ts";
 import {
   isReachable,
   notRunning,

@@ -1,16 +1,16 @@
 import { LogLimit, type MemberId } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate/raft";
-import type { MemberContext } from "../context.ts";
-import type { Leadership } from "../elections/leadership.ts";
-import type { Requests } from "../requests/requests.ts";
-import { asExtraLearner } from "./additions.ts";
-import type { ChangeRefusal } from "./advice.ts";
+import type { MemberContext } from "../../context.ts";
+import type { Leadership } from "../../elections/leadership.ts";
+import type { Requests } from "../../requests/requests.ts";
+import { asExtraLearner } from "../2-decision/additions.ts";
+import type { ChangeRefusal } from "../advice.ts";
 import type { ChangeQueue } from "./change-queue.ts";
 import { leaderRefusalRow } from "./leader-refusals.ts";
-import { parseConfChange, toMembershipChange } from "../../records/membership-entries.ts";
-import { profileOf } from "../../records/profiles.ts";
-import { checkAdd, checkPromote, checkRemove, viewOf } from "./reconfiguration.ts";
-import { checkUnchanged } from "./updates.ts";
+import { parseConfChange, toMembershipChange } from "../../../records/membership-entries.ts";
+import { profileOf } from "../../../records/profiles.ts";
+import { checkAdd, checkPromote, checkRemove, viewOf } from "../2-decision/reconfiguration.ts";
+import { checkUnchanged } from "../2-decision/updates.ts";
 
 /** Checks the changes of members that other members have proposed to this leader. */
 export class ForwardedChanges {

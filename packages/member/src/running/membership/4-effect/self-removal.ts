@@ -1,6 +1,6 @@
 import { hexId, type MemberId, type Timer } from "@quorate/base";
-import type { RemoteMember } from "../../options.ts";
-import type { MemberContext } from "../context.ts";
+import type { RemoteMember } from "../../../options.ts";
+import type { MemberContext } from "../../context.ts";
 
 /** A removed member always runs for this time, so that the others can learn the new commit index from it. */
 const graceMs = 1000;

@@ -6,7 +6,7 @@ import type { Reach } from "../../asking/questions.ts";
 import { reach, unreachableError } from "../../asking/reach.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { MemberContext } from "../context.ts";
-import { badUrls, toChangeError } from "./change-refusals.ts";
+import { badUrls, toChangeError } from "../membership/2-decision/change-refusals.ts";
 
 /** Lets this member and all connected ones call the machine. Members of etcd cannot. @throws KvError */
 export async function checkPeer(context: MemberContext, given: readonly string[], token: string): Promise<void> {

@@ -2,12 +2,12 @@ import type { KvErrorCode } from "@quorate/api";
 import { emptyBytes, hexId, type LogFields, LogLimit, parseHexId } from "@quorate/base";
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { marksIn, type MembershipEffect, type StateMachine, toJointChange } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { forcedKey } from "../../records/row-keys.ts";
-import { recordChange, recordedMembers } from "../../records/operation-history.ts";
-import { isSpare, pinRow } from "../../records/spares.ts";
-import type { ChangeQueue } from "./change-queue.ts";
-import { parseConfChange, toMembershipChange } from "../../records/membership-entries.ts";
+import type { MemberContext } from "../../context.ts";
+import { forcedKey } from "../../../records/row-keys.ts";
+import { recordChange, recordedMembers } from "../../../records/operation-history.ts";
+import { isSpare, pinRow } from "../../../records/spares.ts";
+import type { ChangeQueue } from "../3-proposal/change-queue.ts";
+import { parseConfChange, toMembershipChange } from "../../../records/membership-entries.ts";
 
 /** Applies committed changes of members to Raft and to the state together. */
 export class ChangeApplier {

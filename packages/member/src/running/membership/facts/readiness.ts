@@ -1,11 +1,13 @@
 /** When a member is *ready*: a vote for it would not weaken the cluster. */
 import { type Transfer, transferTrouble } from "@quorate/api";
 import type { LogIndex, MemberId } from "@quorate/base";
-import type { MemberContext } from "../context.ts";
-import type { MemberOptions } from "../../options.ts";
+import type { MemberContext } from "../../context.ts";
+import type { MemberOptions } from "../../../options.ts";
 import { CommitTimes } from "./commit-times.ts";
 import { Links } from "./links.ts";
-import { healthyAfterMs } from "./reconfiguration.ts";
+
+/** A peer counts as healthy after this time with a connection. */
+export const healthyAfterMs = 5000;
 
 /** What the leader knows about a member. */
 export interface ReadyEvidence {

@@ -1,6 +1,6 @@
 /** The links between other members. A leader hears all followers, but the next election needs their own connections. */
 import type { MemberId } from "@quorate/base";
-import type { MemberContext } from "../context.ts";
+import type { MemberContext } from "../../context.ts";
 
 /** Members get this time to connect to each other after one of them has started. */
 const connectMs = 1000;

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { Leadership } from "../elections/leadership.ts";
-import type { Member } from "../member.ts";
-import { MemoryCluster } from "../../testing/cluster.ts";
+import { Leadership } from "../../elections/leadership.ts";
+import type { Member } from "../../member.ts";
+import { MemoryCluster } from "../../../testing/cluster.ts";
 
 // A leader commits its own removal only if nobody takes over.
 beforeEach(() => void vi.spyOn(Leadership.prototype, "beginSuccession").mockReturnValue(undefined));

@@ -1,8 +1,8 @@
 /** Which features the other members have, by their handshakes and profiles. */
 import type { MemberId } from "@quorate/base";
-import type { MemberContext } from "../context.ts";
-import type { Feature } from "../../records/features.ts";
-import { profileOf } from "../../records/profiles.ts";
+import type { MemberContext } from "../../context.ts";
+import type { Feature } from "../../../records/features.ts";
+import { profileOf } from "../../../records/profiles.ts";
 
 /** Tells whether a member has proved a feature. The proof lasts while it is down, and ends if it returns without it. */
 export function supports(context: MemberContext, id: MemberId, feature: Feature): boolean {

@@ -2,14 +2,14 @@ import { KvError, type KvErrorCode } from "@quorate/api";
 import { AbortError, emptyBytes, noMember, type Signal } from "@quorate/base";
 import { type ConfChange, encodeConfChange } from "@quorate/raft";
 import { type ChangeMarks, withMarks } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { asExtraLearner } from "./additions.ts";
-import { memberCommand, type ChangeRefusal } from "./advice.ts";
-import { appliedRefusal, toChangeError, tooManyChanges } from "./change-refusals.ts";
+import type { MemberContext } from "../../context.ts";
+import { asExtraLearner } from "../2-decision/additions.ts";
+import { memberCommand, type ChangeRefusal } from "../advice.ts";
+import { appliedRefusal, toChangeError, tooManyChanges } from "../2-decision/change-refusals.ts";
 import { leaderRefusalOf } from "./leader-refusals.ts";
-import { membershipFault } from "../../records/membership-entries.ts";
-import { profileOf } from "../../records/profiles.ts";
-import { viewOf } from "./reconfiguration.ts";
+import { membershipFault } from "../../../records/membership-entries.ts";
+import { profileOf } from "../../../records/profiles.ts";
+import { viewOf } from "../2-decision/reconfiguration.ts";
 
 /** The outcome of a change of members. `refused` is the reason if the members refused it when they applied it. */
 export type MemberChangeOutcome = { readonly refused: KvErrorCode } | { readonly refused: undefined };

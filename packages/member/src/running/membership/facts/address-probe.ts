@@ -1,8 +1,8 @@
 import { hexId, type MemberId, type Unanswered, type Wait, whyUnanswered } from "@quorate/base";
-import type { Handshake } from "../../asking/handshake.ts";
-import type { MemberContext } from "../context.ts";
-import { knownDisk } from "../handshake/own-handshake.ts";
-import { label } from "./advice.ts";
+import type { Handshake } from "../../../asking/handshake.ts";
+import type { MemberContext } from "../../context.ts";
+import { knownDisk } from "../../handshake/own-handshake.ts";
+import { label } from "../advice.ts";
 
 /** Whether a member answers at some URLs. etcd and earlier releases have no handshake. */
 export type Probe =

@@ -5,9 +5,9 @@
 import { quorumOf } from "@quorate/api";
 import { crc32cUpdate, hexId, type MemberId, utf8Encode } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { probe } from "./address-probe.ts";
-import { memberCommand, idsOf, label, type ChangeRefusal, urlsText } from "./advice.ts";
+import type { MemberContext } from "../../context.ts";
+import { probe } from "../facts/address-probe.ts";
+import { memberCommand, idsOf, label, type ChangeRefusal, urlsText } from "../advice.ts";
 import { urlHolder } from "./change-refusals.ts";
 import { viewOf, voters } from "./reconfiguration.ts";
 

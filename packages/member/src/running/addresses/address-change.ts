@@ -2,12 +2,12 @@ import { KvError } from "@quorate/api";
 import { hexId, type LogFields, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { checkPeer } from "./peer-check.ts";
-import { probe } from "./address-probe.ts";
-import { label } from "./advice.ts";
-import { urlHolder } from "./change-refusals.ts";
-import type { MembershipChanges } from "./changes.ts";
-import type { PeerUpdater } from "./peer-updater.ts";
+import { checkPeer } from "../joining/peer-check.ts";
+import { probe } from "../membership/facts/address-probe.ts";
+import { label } from "../membership/advice.ts";
+import { urlHolder } from "../membership/2-decision/change-refusals.ts";
+import type { MembershipChanges } from "../membership/1-request/changes.ts";
+import type { PeerUpdater } from "../membership/4-effect/peer-updater.ts";
 
 /** A member that is not found is reported after this number of election timeouts. Members start one after the other. */
 const patienceElections = 3;

@@ -1,15 +1,15 @@
 import { actionOf, forAnyShell, isAddition, KvError } from "@quorate/api";
 import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { runningOperation } from "../../records/operation-store.ts";
-import { probe } from "./address-probe.ts";
-import { memberCommand, label } from "./advice.ts";
+import type { MemberContext } from "../../context.ts";
+import { runningOperation } from "../../../records/operation-store.ts";
+import { probe } from "../facts/address-probe.ts";
+import { memberCommand, label } from "../advice.ts";
 import type { MembershipChanges } from "./changes.ts";
-import { isPendingVoter } from "../../records/pending-voters.ts";
-import { supports } from "./support.ts";
-import type { Readiness } from "./readiness.ts";
-import { healthyAfterMs, viewOf } from "./reconfiguration.ts";
+import { isPendingVoter } from "../../../records/pending-voters.ts";
+import { supports } from "../facts/support.ts";
+import { healthyAfterMs, type Readiness } from "../facts/readiness.ts";
+import { viewOf } from "../2-decision/reconfiguration.ts";
 
 const promotionPollMs = 10;
 

@@ -16,14 +16,14 @@ import type { MemberContext } from "../context.ts";
 import { labelsOf } from "../fencing/advice.ts";
 import { hasPublished } from "../handshake/own-handshake.ts";
 import type { Requests } from "../requests/requests.ts";
-import { allKnowSpares } from "./additions.ts";
+import { allKnowSpares } from "../membership/2-decision/additions.ts";
 import { announcementAdvice, type ApplicantMatch, termsOf, whyNotAdmitted } from "./admission.ts";
-import { memberCommand } from "./advice.ts";
+import { memberCommand } from "../membership/advice.ts";
 import { missedAnnouncement } from "./announcement.ts";
-import type { MembershipChanges } from "./changes.ts";
+import type { MembershipChanges } from "../membership/1-request/changes.ts";
 import { decideJoiningRole, type FormerRole } from "./joining-role.ts";
 import { checkPeer } from "./peer-check.ts";
-import { viewOf } from "./reconfiguration.ts";
+import { viewOf } from "../membership/2-decision/reconfiguration.ts";
 
 /** A member that was heard within this number of heartbeat intervals may still run. */
 const quietHeartbeats = 5;

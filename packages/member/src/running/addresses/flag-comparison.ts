@@ -3,8 +3,8 @@ import { hexId, type LogLevel, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberIdFor } from "../../records/ids.ts";
-import { memberCommand, label } from "./advice.ts";
-import { viewOf } from "./reconfiguration.ts";
+import { memberCommand, label } from "../membership/advice.ts";
+import { viewOf } from "../membership/2-decision/reconfiguration.ts";
 
 /** The value of `--initial-advertise-peer-urls` if the operator has given none. */
 const defaultPeerUrl = "http://localhost:2380";

@@ -3,14 +3,14 @@ import { quorumOf } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
 import { type ChangeMarks, type MemberRecord, toRaftChange } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { isSpare } from "../../records/spares.ts";
-import { memberIdFor } from "../../records/ids.ts";
-import { memberCommand, idsOf, labels, type ChangeRefusal } from "./advice.ts";
+import type { MemberContext } from "../../context.ts";
+import { isSpare } from "../../../records/spares.ts";
+import { memberIdFor } from "../../../records/ids.ts";
+import { memberCommand, idsOf, labels, type ChangeRefusal } from "../advice.ts";
 import { noLearnerSlot } from "./change-refusals.ts";
-import { removedMembersMax, toMembershipChange } from "../../records/membership-entries.ts";
-import { asRequested } from "../../records/pending-voters.ts";
-import { lacks, supports } from "./support.ts";
+import { removedMembersMax, toMembershipChange } from "../../../records/membership-entries.ts";
+import { asRequested } from "../../../records/pending-voters.ts";
+import { lacks, supports } from "../facts/support.ts";
 import { adviceForMissing, isReachable, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
 
 export interface LearnerSlotFacts {

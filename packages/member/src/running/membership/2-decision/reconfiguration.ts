@@ -1,8 +1,8 @@
 import { adviceSentences, connectionAdvice, quorumOf, type StartMode } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { isSpare } from "../../records/spares.ts";
+import type { MemberContext } from "../../context.ts";
+import { isSpare } from "../../../records/spares.ts";
 import {
   type AdviceEndpoint,
   memberCommand,
@@ -12,17 +12,15 @@ import {
   type ChangeRefusal,
   removals,
   urlsText,
-} from "./advice.ts";
-import { isPendingVoter } from "../../records/pending-voters.ts";
-import { ownMachine } from "../../data-dir/own-machine.ts";
+} from "../advice.ts";
+import { healthyAfterMs } from "../facts/readiness.ts";
+import { isPendingVoter } from "../../../records/pending-voters.ts";
+import { ownMachine } from "../../../data-dir/own-machine.ts";
 
 /**
  * The strict checks before a change of members is proposed. They use etcd's formulas and the view of the contacted
  * member. One check differs: a removal needs only a quorum of the voters that would remain.
  */
-
-/** A peer counts as healthy after this time with a connection. */
-export const healthyAfterMs = 5000;
 
 /** What the contacted member knows about the cluster. */
 export interface ReconfigurationView extends AdviceEndpoint {

@@ -1,9 +1,9 @@
 import type { LogIndex, MemberId } from "@quorate/base";
 import { decodeConfChangeV2, EntryType, type Entry, type Message } from "@quorate/raft";
 import { marksIn } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import type { Feature } from "../../records/features.ts";
-import { supports } from "./support.ts";
+import type { MemberContext } from "../../context.ts";
+import type { Feature } from "../../../records/features.ts";
+import { supports } from "../facts/support.ts";
 
 const isJointEntry = ({ type }: Entry): boolean => type === EntryType.confChangeV2;
 

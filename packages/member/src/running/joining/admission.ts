@@ -9,8 +9,8 @@ import type { MemberRecord, StateMachine } from "@quorate/state";
 import type { Applicant } from "../../asking/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
 import { type Profile, profileOf } from "../../records/profiles.ts";
-import { labels, removals } from "./advice.ts";
-import { checkAdd, isReachable, type ReconfigurationView, voters } from "./reconfiguration.ts";
+import { labels, removals } from "../membership/advice.ts";
+import { checkAdd, isReachable, type ReconfigurationView, voters } from "../membership/2-decision/reconfiguration.ts";
 
 type Published = Pick<MemberRecord, "name" | "peerUrls" | "clientUrls"> & { readonly profile: Profile | undefined };
 

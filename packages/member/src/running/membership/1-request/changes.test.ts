@@ -3,9 +3,9 @@ import { hexId, noMember } from "@quorate/base";
 import { ConfChangeType, encodeConfChange, EntryType, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { changeContext, memberKey, profileKind } from "@quorate/state";
 import { expect, test } from "vitest";
-import type { Member } from "../member.ts";
-import { Node, MemoryCluster } from "../../testing/cluster.ts";
-import { startBeforeLag } from "../../testing/lagging.ts";
+import type { Member } from "../../member.ts";
+import { Node, MemoryCluster } from "../../../testing/cluster.ts";
+import { startBeforeLag } from "../../../testing/lagging.ts";
 
 async function codeOf(cluster: MemoryCluster, promise: Promise<unknown>): Promise<string> {
   try {

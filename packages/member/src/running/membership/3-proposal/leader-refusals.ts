@@ -5,8 +5,8 @@
 import { errorTable } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
 import { memberKey, type OwnRow } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import type { ChangeRefusal } from "./advice.ts";
+import type { MemberContext } from "../../context.ts";
+import type { ChangeRefusal } from "../advice.ts";
 
 const kind = "refused-change";
 
