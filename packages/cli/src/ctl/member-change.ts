@@ -30,7 +30,7 @@ const applyOptions: readonly Option[] = [
     name: "wait-timeout",
     kind: "duration",
     fallback: "10m",
-    help: "Give up and remove the new learners if a member does not run for this time",
+    help: "Give up and remove the new learners if a member does not run, or makes no progress, for this time",
   },
 ];
 
