@@ -11,6 +11,14 @@ test("there are mutants enough, each under its own name", () => {
   expect(new Set(mutants.map(({ id }) => id)).size).toBe(mutants.length);
 });
 
+test("each rule of the Raft core has a mutant that a test must find", () => {
+  const page = readFileSync(join(root, "packages/raft/README.md"), "utf8");
+  const rules = [...page.matchAll(/^\| (\d+) \|/gm)].map(([, number]) => Number(number));
+  const planted = mutants.filter(({ checkers }) => checkers.includes("test")).flatMap(({ rule }) => rule ?? []);
+  expect(rules).not.toEqual([]);
+  expect(new Set(planted)).toEqual(new Set(rules));
+});
+
 test("a mutant that tests have to find names them, and they are there", () => {
   for (const { id, checkers, ...rest } of mutants) {
     const tests = "tests" in rest ? rest.tests : [];

@@ -284,3 +284,10 @@ describe("invalid messages", () => {
     expect(raw.hasReady()).toBe(false);
   });
 });
+
+test("two of four voters elect no leader", () => {
+  const cluster = new Cluster([1, 2, 3, 4], { checkQuorum: false });
+  cluster.partition([1, 2], [3, 4]);
+  cluster.tick(60);
+  expect(cluster.leaders()).toEqual([]);
+});

@@ -392,3 +392,12 @@ test("a proposal in the receiver's own name is appended by a leader, and forward
   cluster.settle();
   expect(cluster.applied.get(member(3))).toEqual(["1", "2"]);
 });
+
+test("rule 13: a late acknowledgement does not replace a newer one", () => {
+  const cluster = clusterWithLeader();
+  cluster.propose(1, "a", "b");
+  cluster.settle();
+  const { raw } = cluster.node(1);
+  raw.step({ ...newMessage(MessageType.appResp, member(1), member(2), 2), index: 2 });
+  expect(raw.status().progress[1]).toMatchObject({ match: 4, next: 5 });
+});

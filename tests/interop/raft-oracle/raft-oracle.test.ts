@@ -59,7 +59,7 @@ async function withBug(file: string, from: string, to: string): Promise<typeof m
 test.skipIf(realBinary("raft-oracle") === undefined)(
   "a planted bug in the Raft core is found, and reported with a short schedule and the command to repeat it",
   async () => {
-    const buggy = await withBug("election\\.ts", "    raft.vote = message.from;\n", "");
+    const buggy = await withBug("roles\\.ts", "      node.vote = candidate;\n", "");
     const lines: string[] = [];
     expect(await buggy(["--schedules", "200", "--seed", "1"], (line) => lines.push(line))).toBe(1);
     const output = lines.join("\n");

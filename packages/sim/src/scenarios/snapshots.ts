@@ -105,7 +105,7 @@ const notMeant: Scenario = {
     }
     cluster.expect(facts() === before, "M35", `${before} has become ${facts()}`);
     cluster.expect(
-      cluster.output.countLogged(receiver, "not in the ConfState") === 2,
+      cluster.output.countLogged(receiver, "its configuration lacks this member") === 2,
       "M35",
       "it was not ignored for what it is",
     );
