@@ -7,7 +7,7 @@
  * ```
  *
  * The entry of the addition carries the mark, so a member is never added without it. To etcd and to earlier releases, a
- * pending voter is an ordinary learner. Above `--max-learners`, the entry is a joint one (`additions.ts`).
+ * pending voter is an ordinary learner. Above `--max-learners`, the entry is a joint one (`capacity.ts`).
  */
 import type { MemberId } from "@quorate/base";
 import { type MemberRecord, memberKey, pendingKind, type StateMachine } from "@quorate/state";

@@ -122,7 +122,8 @@ export class MemberParts implements LoopParts {
     this.leaders = new LeaderMonitor(context);
     this.requests = new Requests(context, new ProposalErrors(context, this.leaders), () => this.applier.applied);
     this.changes = new ChangeQueue(context);
-    this.changeRequests = new MembershipChanges(context, this.changes, this.requests, this.leadership, this.readiness);
+    const changeParts = { queue: this.changes, requests: this.requests, leadership: this.leadership };
+    this.changeRequests = new MembershipChanges(context, changeParts, this.readiness);
     this.replacement = new Replacement(context, this.changeRequests, this.requests);
     this.blocked = new BlockedMachines(ports.clock);
     this.promoter = new VoterPromoter(context, this.changeRequests, this.readiness);

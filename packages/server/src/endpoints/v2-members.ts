@@ -121,7 +121,7 @@ async function add(member: Member, call: HttpCall): Promise<void> {
   const peerUrls = await peerUrlsOf(call);
   if (peerUrls === undefined) return;
   try {
-    const added = await member.changes.add(peerUrls, false, call.signal);
+    const added = await member.changes.add(peerUrls, false, { signal: call.signal });
     sendJson(call, 201, `${v2Member(added)}\n`);
   } catch (error) {
     if (error instanceof KvError && (error.code === "memberExist" || error.code === "peerUrlExist")) {
@@ -143,7 +143,7 @@ async function remove(member: Member, id: bigint, call: HttpCall): Promise<void>
     v2Error(call, 404, `No such member: ${hexId(toMemberId(id))}`);
     return;
   }
-  await member.changes.remove(toMemberId(id), call.signal);
+  await member.changes.remove(toMemberId(id), { signal: call.signal });
   call.answer(204, "", {});
 }
 
@@ -151,7 +151,7 @@ async function update(member: Member, id: bigint, call: HttpCall): Promise<void>
   const peerUrls = await peerUrlsOf(call);
   if (peerUrls === undefined) return;
   try {
-    await member.changes.update(toMemberId(id), peerUrls, call.signal);
+    await member.changes.update(toMemberId(id), peerUrls, { signal: call.signal });
     call.answer(204, "", {});
   } catch (error) {
     if (!call.answered) explain(call, error);

@@ -103,7 +103,7 @@ export class MemberPeerHost implements PeerHost {
       if (!member.isLeader) throw new KvError("notLeader");
       await this.#admitAdmin(authorization);
       // The other member gives up after this time. Without a quorum, the learner would otherwise be promoted much later.
-      await promoteHere(member, this.#metrics.requests, id, AbortSignal.timeout(member.requestTimeoutMs));
+      await promoteHere(member, this.#metrics.requests, id, { signal: AbortSignal.timeout(member.requestTimeoutMs) });
       const list = member.machine.membership.list();
       return { status: 200, body: `[${list.map(encodeMemberJson).join(",")}]\n`, contentType: "application/json" };
     } catch (error) {

@@ -27,7 +27,7 @@ function applierOf(clock: Clock, machine: StateMachine, waiter?: Waiter<ApplyRes
   };
   return new Applier(partialContext({ clock, storage, options: { memory: largestLimits } }), {
     requests,
-    changes: { take: () => undefined },
+    changes: { onApplied: () => undefined },
   });
 }
 

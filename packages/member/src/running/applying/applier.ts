@@ -25,7 +25,7 @@ export interface OutcomeWaiters {
     readonly proposals: Pick<Requests["proposals"], "take" | "takeLateAuthor">;
     readonly errors: Pick<Requests["errors"], "unknownAfterSnapshot">;
   };
-  readonly changes: Pick<ChangeQueue, "take">;
+  readonly changes: Pick<ChangeQueue, "onApplied">;
 }
 
 /** Observes changes while they are applied, for the audit log. Its methods must not throw. */

@@ -16,7 +16,7 @@ import type { MemberContext } from "../context.ts";
 import { labelsOf } from "../fencing/advice.ts";
 import { hasPublished } from "../handshake/own-handshake.ts";
 import type { Requests } from "../requests/requests.ts";
-import { allKnowSpares } from "../membership/2-decision/additions.ts";
+import { allKnowSpares } from "../membership/2-decision/capacity.ts";
 import { announcementAdvice, type ApplicantMatch, termsOf, whyNotAdmitted } from "./admission.ts";
 import { memberCommand } from "../membership/advice.ts";
 import { missedAnnouncement } from "./announcement.ts";

@@ -68,7 +68,8 @@ export class Loop {
 
   constructor(parts: LoopParts) {
     this.#parts = parts;
-    const changes = new ForwardedChanges(parts.context, parts.changes, parts.requests, parts.leadership);
+    const changeParts = { queue: parts.changes, requests: parts.requests, leadership: parts.leadership };
+    const changes = new ForwardedChanges(parts.context, changeParts);
     const { node, clock, options, requestTimeoutMs } = parts.context;
     const allows = (entry: Entry, from: MemberId): boolean => changes.allows(entry, from);
     this.forwarded = new ForwardedProposals(node, clock, requestTimeoutMs, allows, options.memory.forwardedProposals);

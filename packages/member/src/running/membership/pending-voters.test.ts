@@ -5,7 +5,7 @@ import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../../options.ts";
 import { Node, MemoryCluster } from "../../testing/cluster.ts";
-import { decideLearnerSlot } from "./2-decision/additions.ts";
+import { decideLearnerSlot } from "./2-decision/capacity.ts";
 import { isPendingVoter, listedForPeers } from "../../records/pending-voters.ts";
 
 async function start(count: number, overrides: Partial<MemberOptions> = {}) {

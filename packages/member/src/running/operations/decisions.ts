@@ -27,7 +27,7 @@ import {
 } from "@quorate/api";
 import { parseHexId } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
-import { checkRemovedCount, newMemberId } from "../membership/2-decision/additions.ts";
+import { checkRemovedCount, newMemberId } from "../membership/2-decision/capacity.ts";
 import { memberCommand } from "../membership/advice.ts";
 import { badUrls, refuseChange, toChangeError } from "../membership/2-decision/change-refusals.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";

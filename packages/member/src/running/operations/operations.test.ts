@@ -325,8 +325,7 @@ describe("operations", () => {
   test("the history has operations and changes through etcd's API in their order, at every member", async () => {
     const { cluster, leader, follower } = await started(3);
     await cluster.clock.advance(6000);
-    const signal = Object.assign(new AbortController().signal, { by: "10.0.0.9" });
-    const { id } = await cluster.settle(follower.changes.add(["http://m4:2380"], true, signal));
+    const { id } = await cluster.settle(follower.changes.add(["http://m4:2380"], true, { name: "10.0.0.9" }));
     await cluster.settle(leader.operations.apply(request([edit("remove", hexId(id))])));
     await ended(cluster);
     const history = await cluster.settle(follower.operations.history());

@@ -1,6 +1,6 @@
 import { ClusterMethods, type Member as ApiMember, type MemberListResponse } from "@quorate/api";
 import type { Call } from "@quorate/base";
-import { asRequested, type Member } from "@quorate/member";
+import { asRequested, type ChangeCaller, type Member } from "@quorate/member";
 import type { MemberRecord, Requester } from "@quorate/state";
 import { tokenOf } from "../../auth/users.ts";
 import { clientName } from "../../calls/admit.ts";
@@ -21,28 +21,31 @@ const apiMembers = (member: Member): ApiMember[] =>
   member.machine.membership.list().map((record) => toApiMember(asRequested(member.machine, record)));
 
 /** Lets the history show the client of a change, and the leader check its user. */
-const named = ({ signal, call, who }: { signal: AbortSignal; call: Call; who: Requester }): AbortSignal =>
-  Object.assign(signal, { by: clientName(call, who), token: tokenOf(call) });
+const callerOf = ({ signal, call, who }: { signal: AbortSignal; call: Call; who: Requester }): ChangeCaller => ({
+  name: clientName(call, who),
+  token: tokenOf(call),
+  signal,
+});
 
 /** `etcdserverpb.Cluster`. */
 export function registerCluster(routes: ServiceRoutes, { member, headers, metrics }: CallContext): void {
   const list = (): MemberListResponse => ({ header: headers.ofCluster(), members: apiMembers(member) });
   routes.async(ClusterMethods.memberAdd, async ({ peerUrls, isLearner }, parts) => {
-    const added = await member.changes.add(peerUrls, isLearner, named(parts));
+    const added = await member.changes.add(peerUrls, isLearner, callerOf(parts));
     return { ...list(), member: toApiMember(added) };
   });
   routes.async(ClusterMethods.memberRemove, async ({ id }, parts) => {
-    await member.changes.remove(id, named(parts));
+    await member.changes.remove(id, callerOf(parts));
     return list();
   });
   routes.async(ClusterMethods.memberUpdate, async ({ id, peerUrls }, parts) => {
-    await member.changes.update(id, peerUrls, named(parts));
+    await member.changes.update(id, peerUrls, callerOf(parts));
     return list();
   });
   routes.async(ClusterMethods.memberPromote, async ({ id }, parts) => {
-    if (member.isLeader) await promoteHere(member, metrics, id, named(parts));
+    if (member.isLeader) await promoteHere(member, metrics, id, callerOf(parts));
     else {
-      await member.changes.promote(id, named(parts));
+      await member.changes.promote(id, callerOf(parts));
       // The leader has applied the change. The list of this member should show it too.
       await member.whenLinearizable().catch(() => undefined);
     }

@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import { AbortError, type MemberId } from "@quorate/base";
-import type { Member } from "@quorate/member";
+import type { ChangeCaller, Member } from "@quorate/member";
 import type { RequestMetrics } from "../../metrics/requests.ts";
 
 /** Returns why a learner was not promoted. The texts are those of etcd's members. */
@@ -17,10 +17,10 @@ export async function promoteHere(
   member: Member,
   metrics: RequestMetrics,
   id: MemberId,
-  signal?: AbortSignal,
+  caller: ChangeCaller,
 ): Promise<void> {
   try {
-    await member.changes.promoteAsLeader(id, signal);
+    await member.changes.promoteAsLeader(id, caller);
     metrics.onPromotion(undefined);
   } catch (error) {
     metrics.onPromotion(promotionText(error));

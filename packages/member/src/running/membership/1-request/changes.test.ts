@@ -210,7 +210,7 @@ test("a learner that is not running is not promoted, because the cluster could l
 test("a change of members whose caller has already cancelled is not proposed", async () => {
   const cluster = await MemoryCluster.start(1);
   const leader = cluster.leader() as Member;
-  const cancelled = AbortSignal.abort();
+  const cancelled = { signal: AbortSignal.abort() };
   expect(await codeOf(cluster, leader.changes.add(["http://learner:1"], true, cancelled))).toContain("AbortError");
   await cluster.clock.advance(5000);
   expect(leader.machine.membership.list()).toHaveLength(1);

@@ -4,7 +4,7 @@ import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
 import { runningOperation } from "../../../records/operation-store.ts";
 import { probe } from "../facts/address-probe.ts";
-import { memberCommand, label } from "../advice.ts";
+import { type ChangeRefusal, memberCommand, label } from "../advice.ts";
 import type { MembershipChanges } from "./changes.ts";
 import { isPendingVoter } from "../../../records/pending-voters.ts";
 import { supports } from "../facts/support.ts";
@@ -17,13 +17,13 @@ const promotionPollMs = 10;
 export class VoterPromoter {
   readonly #readiness: Readiness;
   readonly #context: MemberContext;
-  readonly #changes: Pick<MembershipChanges, "promote" | "promoteIf">;
+  readonly #changes: MembershipChanges;
   readonly #repeats: RepeatFilter;
   /** For each pending voter: since when it is known here, and the time of the next attempt. */
   readonly #waiting: Map<MemberId, { readonly sinceMs: number; nextMs: number }> = new Map();
   #isStopped = false;
 
-  constructor(context: MemberContext, changes: Pick<MembershipChanges, "promote" | "promoteIf">, readiness: Readiness) {
+  constructor(context: MemberContext, changes: MembershipChanges, readiness: Readiness) {
     this.#context = context;
     this.#changes = changes;
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
@@ -97,8 +97,13 @@ export class VoterPromoter {
     const answer = await probe(this.#context, id, member.peerUrls);
     if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
     const obstacle = this.#readiness.whyNotReady(id, answer.handshake?.applied)?.text;
-    if (obstacle === undefined) await this.#changes.promoteIf(id, () => this.#readiness.whyNotReady(id)?.text);
+    if (obstacle === undefined) await this.#changes.proposePromotion(id, () => this.#checkReady(id));
     return obstacle;
+  }
+
+  #checkReady(id: MemberId): ChangeRefusal | undefined {
+    const why = this.#readiness.whyNotReady(id);
+    return why && { code: "learnerNotReady", explanation: `Member ${hexId(id)} ${why.text}.` };
   }
 
   /** A leader that runs etcd or an earlier release does not know the mark. It promotes on request, by etcd's rule. */

@@ -2,7 +2,6 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { MemberContext } from "../../context.ts";
 import { memberCommand, idsOf, label, labels, type ChangeRefusal, urlsText } from "../advice.ts";
 import {
   isReachable,
@@ -10,7 +9,6 @@ import {
   notStarted,
   type ReconfigurationView,
   thenPromote,
-  viewOf,
   whyUnreached,
 } from "./reconfiguration.ts";
 
@@ -22,16 +20,15 @@ export function refuseChange(refusal: ChangeRefusal | undefined): void {
 
 /** Explains why the members refused a change of the member `id` when they applied it. */
 export function appliedRefusal(
-  context: MemberContext,
+  view: ReconfigurationView,
   code: KvErrorCode,
   id: MemberId,
   peerUrls: readonly string[] = [],
 ): ChangeRefusal {
-  const view = viewOf(context);
-  const member = context.membership.get(id);
+  const member = view.members.find((one) => one.id === id);
   const details = { member: hexId(id) };
   if (code === "memberNotFound") {
-    const what = context.membership.isRemoved(id) ? "was removed already" : "is not in this cluster";
+    const what = view.isRemoved(id) ? "was removed already" : "is not in this cluster";
     const explanation = `Member ${hexId(id)} ${what}. The members are ${labels(view.members)}. ${memberCommand(view, "list")} shows their URLs.`;
     return { code, explanation, details };
   }
@@ -39,7 +36,7 @@ export function appliedRefusal(
     const explanation = `Member ${label(member ?? { id, name: "" })} is a voter already, so nothing is left to do. ${memberCommand(view, "status")} shows the roles.`;
     return { code, explanation, details };
   }
-  if (code === "tooManyLearners") return noLearnerSlot(view, context.options.learnersMax);
+  if (code === "tooManyLearners") return noLearnerSlot(view);
   const holder = code === "memberExist" ? member : urlHolder(view.members, peerUrls, id);
   if (holder !== undefined && (code === "memberExist" || code === "peerUrlExist")) return urlTaken(view, code, holder);
   const explanation = `This change does not fit the present members. Check them with ${memberCommand(view, "list")}, and try again.`;
@@ -70,7 +67,8 @@ function urlTaken(view: ReconfigurationView, code: KvErrorCode, holder: MemberRe
 }
 
 /** Says who holds the learner slots, and how to free one. */
-export function noLearnerSlot(view: ReconfigurationView, learnersMax: number): ChangeRefusal {
+export function noLearnerSlot(view: ReconfigurationView): ChangeRefusal {
+  const { learnersMax } = view;
   const learners = view.members.filter(({ isLearner }) => isLearner);
   const ordinary = learners.filter(({ id }) => view.spares?.includes(id) !== true);
   // Spares take slots only next to members of etcd or of an earlier release.

@@ -26,7 +26,7 @@ function view({ voters, started = voters, seconds, learners = 0, newLearners = f
     const up = seconds[Number(member) - 1] ?? 0;
     return up === 0 ? 0 : nowMs - up * 1000;
   };
-  return { local: id(1), members, nowMs, activeSince };
+  return { local: id(1), members, learnersMax: 1, nowMs, activeSince, isRemoved: () => false };
 }
 
 describe("strict checks for an addition", () => {

@@ -35,10 +35,12 @@ export interface ReconfigurationView extends AdviceEndpoint {
   readonly fenced?: readonly MemberId[];
   /** The members that are connected, but do not answer at their listed URLs. */
   readonly silent?: readonly MemberId[];
+  readonly learnersMax: number;
   /** With infinity, a connection of any age is healthy. */
   readonly nowMs: number;
   /** Returns the time since which a peer is reachable, or 0 if it is not. */
   activeSince(id: MemberId): number;
+  isRemoved(id: MemberId): boolean;
   dialError?(id: MemberId): string | undefined;
 }
 
@@ -54,8 +56,10 @@ export function viewOf(context: MemberContext, nowMs: number = context.clock.now
     spares: members.map(({ id }) => id).filter((id) => isSpare(storage.machine, id)),
     fenced: members.map(({ id }) => id).filter((id) => identity.peer(id).standing === "fenced"),
     endpoint: options.advertiseClientUrls[0],
+    learnersMax: options.learnersMax,
     nowMs,
     activeSince: (id) => link.activeSince(id),
+    isRemoved: (id) => membership.isRemoved(id),
     dialError: (id) => link.dialError?.(id),
   };
 }
@@ -72,6 +76,10 @@ const started = (members: readonly MemberRecord[]): MemberRecord[] => members.fi
 
 export const isReachable = (view: ReconfigurationView, id: MemberId): boolean =>
   view.silent?.includes(id) !== true && (id === view.local || view.activeSince(id) > 0);
+
+/** Tells whether a pending voter runs. Tools make their next change as soon as it answers. */
+export const isPromotionNear = (view: ReconfigurationView): boolean =>
+  view.pending?.some((id) => isReachable(view, id)) === true;
 
 function isConnected(view: ReconfigurationView, id: MemberId): boolean {
   if (id === view.local) return true;
@@ -222,6 +230,3 @@ export function notRunning(view: ReconfigurationView, learner: MemberRecord): Ch
     details: { member: hexId(learner.id) },
   };
 }
-
-/** A learner can be promoted on request if it has this share of the leader's log. */
-export const learnerReadyShare = 0.9;

@@ -1,9 +1,11 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
-import { AbortError, emptyBytes, noMember, type Signal } from "@quorate/base";
+import { AbortError, emptyBytes, invariant, noMember, sleepOn, type Signal } from "@quorate/base";
 import { type ConfChange, encodeConfChange } from "@quorate/raft";
 import { type ChangeMarks, withMarks } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
-import { asExtraLearner } from "../2-decision/additions.ts";
+import type { Leadership } from "../../elections/leadership.ts";
+import type { Requests } from "../../requests/requests.ts";
+import { asExtraLearner } from "../2-decision/capacity.ts";
 import { memberCommand, type ChangeRefusal } from "../advice.ts";
 import { appliedRefusal, toChangeError, tooManyChanges } from "../2-decision/change-refusals.ts";
 import { leaderRefusalOf } from "./leader-refusals.ts";
@@ -11,14 +13,27 @@ import { membershipFault } from "../../../records/membership-entries.ts";
 import { profileOf } from "../../../records/profiles.ts";
 import { viewOf } from "../2-decision/reconfiguration.ts";
 
-/** The outcome of a change of members. `refused` is the reason if the members refused it when they applied it. */
-export type MemberChangeOutcome = { readonly refused: KvErrorCode } | { readonly refused: undefined };
-
 /** Maximum of waiting changes, and of requests that wait for other members. Above it, requests are refused. */
 export const changesMax = 64;
 
-/** The signal of a request. `by` names its client for the history. */
-export type ChangeSignal = Signal & { readonly by?: string; readonly token?: string | undefined };
+/** The parts of a member that a change needs until it is in the log. */
+export interface ChangeParts {
+  readonly queue: ChangeQueue;
+  readonly requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  readonly leadership: Pick<Leadership, "beginSuccession" | "moveFrom" | "untilChange">;
+}
+
+/** Who asks for a change. Empty if this member asks. */
+export interface ChangeCaller {
+  /** The client, as the history shows it. */
+  readonly name?: string;
+  /** Lets the leader check the user of a forwarded promotion. */
+  readonly token?: string | undefined;
+  readonly signal?: Signal;
+}
+
+/** Checks a change against the current members before each proposal. Returns the reason if it must not be made now. */
+export type ChangeCheck = () => ChangeRefusal | undefined;
 
 /** A change that a caller wants. */
 export interface WantedChange extends Pick<ConfChange, "type" | "nodeId"> {
@@ -26,21 +41,20 @@ export interface WantedChange extends Pick<ConfChange, "type" | "nodeId"> {
   readonly marks?: ChangeMarks;
   /** The new URLs, for the text of a refusal. */
   readonly peerUrls?: readonly string[];
-  /** Checks the change against the current members. Returns the reason if it must not be made now. */
-  readonly check: () => ChangeRefusal | undefined;
+  readonly check: ChangeCheck;
   /** Tells whether the change has taken effect. */
   readonly isInForce: () => boolean;
 }
 
 interface PendingChange extends Pick<WantedChange, "check" | "isInForce"> {
   readonly change: ConfChange;
-  readonly settle: (outcome: MemberChangeOutcome) => void;
+  readonly settle: (refused: KvErrorCode | undefined) => void;
   readonly fail: (error: Error) => void;
   proposedMs: number;
   /** How often Raft has accepted the proposal. Each time, its entry may have reached the log. */
   copies: number;
   /** When, and in which term, this member first sent the change to another leader. */
-  forwarded: { readonly term: number; readonly sinceMs: number } | undefined;
+  forwarded?: { readonly term: number; readonly sinceMs: number } | undefined;
 }
 
 /** A change that was probably lost is proposed again after this time. Members refuse a change that is already made. */
@@ -76,43 +90,41 @@ export class ChangeQueue {
   }
 
   /** @throws the error of `stop`, or an `AbortError`. */
-  checkWanted(signal: Signal | undefined): void {
+  checkWanted({ signal }: ChangeCaller): void {
     if (this.#stopped !== undefined) throw this.#stopped;
     if (signal?.aborted === true)
       throw new AbortError("the request was cancelled; the change of members was not proposed");
   }
 
+  /** Lets a request wait before it enters the queue. Rejects like `checkWanted`. */
+  async pause(ms: number, caller: ChangeCaller): Promise<void> {
+    this.checkWanted(caller);
+    await sleepOn(this.#context.clock, ms);
+  }
+
   /** Resolves when the change is applied here. Rejects with a `KvError`, or with an `AbortError` if the signal fired. */
-  async propose(wanted: WantedChange, signal: ChangeSignal | undefined): Promise<void> {
-    this.checkWanted(signal);
+  async propose(wanted: WantedChange, caller: ChangeCaller): Promise<void> {
+    this.checkWanted(caller);
     if (this.#queue.length >= changesMax) throw toChangeError(tooManyChanges(viewOf(this.#context), changesMax));
     const { clock, ids, options } = this.#context;
     const { type, nodeId, check, isInForce } = wanted;
-    const marks = { ...wanted.marks, by: signal?.by ?? `member ${options.name}`, atMs: Math.floor(clock.wallMs()) };
+    const marks = { ...wanted.marks, by: caller.name ?? `member ${options.name}`, atMs: Math.floor(clock.wallMs()) };
     const context = withMarks(wanted.context ?? emptyBytes, marks);
     const change: ConfChange = { id: ids.whole(ids.nextSerial()), type, nodeId, context };
     // The leader would drop such a proposal of another member without an answer.
     const fault = membershipFault(encodeConfChange(change));
     if (fault !== undefined) {
-      if (nodeId === noMember) throw toChangeError(appliedRefusal(this.#context, "memberNotFound", nodeId));
+      if (nodeId === noMember) throw toChangeError(appliedRefusal(viewOf(this.#context), "memberNotFound", nodeId));
       throw new KvError("memberBadUrls", { explanation: `${fault}; give fewer or shorter URLs.` });
     }
-    const { refused } = await new Promise<MemberChangeOutcome>((resolve, reject) => {
-      const pending: PendingChange = {
-        change,
-        settle: resolve,
-        fail: reject,
-        check,
-        isInForce,
-        proposedMs: Number.NEGATIVE_INFINITY,
-        copies: 0,
-        forwarded: undefined,
-      };
+    const refused = await new Promise<KvErrorCode | undefined>((settle, fail) => {
+      const pending = { change, settle, fail, check, isInForce, proposedMs: Number.NEGATIVE_INFINITY, copies: 0 };
       this.#queue.push(pending);
-      signal?.addEventListener("abort", () => this.#abort(pending), { once: true });
+      caller.signal?.addEventListener("abort", () => this.#abort(pending), { once: true });
       this.proposeNext();
     });
-    if (refused !== undefined) throw toChangeError(appliedRefusal(this.#context, refused, nodeId, wanted.peerUrls));
+    if (refused !== undefined)
+      throw toChangeError(appliedRefusal(viewOf(this.#context), refused, nodeId, wanted.peerUrls));
   }
 
   #abort(pending: PendingChange): void {
@@ -127,6 +139,9 @@ export class ChangeQueue {
   proposeNext(): void {
     const first = this.#queue[0];
     if (first === undefined) return;
+    invariant(this.#stopped === undefined, "a stopped queue holds a membership change");
+    const isAlone = this.#queue.every((pending) => pending === first || pending.copies === 0);
+    invariant(isAlone, "two membership changes of this queue are in flight");
     const reported = leaderRefusalOf(this.#context, first.change.id);
     if (reported !== undefined) return this.#refuseFirst(first, reported, first.copies - 1);
     const now = this.#context.clock.nowMs();
@@ -137,14 +152,12 @@ export class ChangeQueue {
     if (this.#isRefusedByLeader(first)) {
       const list = memberCommand(viewOf(this.#context), "list");
       const explanation = `The leader did not apply this change in time, perhaps because it refused it; its log says why. Check the members with ${list} before you retry.`;
-      this.#failFirst(first, { code: "timeout", reason: "OUTCOME_UNKNOWN", explanation });
-      return;
+      return this.#failFirst(first, { code: "timeout", reason: "OUTCOME_UNKNOWN", explanation });
     }
     const result = this.#context.node.proposeConfChange(asExtraLearner(this.#context, first.change) ?? first.change);
     if (result.kind !== "accepted") return;
     if (result.replaced === "impossible" && first.copies === 0) {
-      this.#failFirst(first, appliedRefusal(this.#context, "unhealthy", first.change.nodeId));
-      return;
+      return this.#failFirst(first, appliedRefusal(viewOf(this.#context), "unhealthy", first.change.nodeId));
     }
     // Raft replaced the entry because another change is not applied yet. So try again soon.
     first.proposedMs = result.replaced === undefined ? now : now - reproposeMs + replacedRetryMs;
@@ -172,7 +185,8 @@ export class ChangeQueue {
 
   /** Removes the first change from the queue, and refuses it. */
   #failFirst(first: PendingChange, refusal: ChangeRefusal): void {
-    this.#queue.shift();
+    const removed = this.#queue.shift();
+    invariant(removed === first, "a membership change is refused out of order");
     first.fail(toChangeError(refusal));
     this.proposeNext();
   }
@@ -182,14 +196,14 @@ export class ChangeQueue {
     return this.#applied.includes(id);
   }
 
-  /** Called when the entry of a change is applied. Returns its waiter if the change was proposed here. */
-  take(id: bigint): { settle(outcome: MemberChangeOutcome): void } | undefined {
+  /** Called when the entry of a change is applied. @param refused the reason if the members refused the change. */
+  onApplied(id: bigint, refused?: KvErrorCode): void {
     if (this.#applied.push(id) > appliedMax) this.#applied.shift();
     const at = this.#queue.findIndex((pending) => pending.change.id === id);
-    if (at < 0) return undefined;
+    if (at < 0) return;
     const [pending] = this.#queue.splice(at, 1);
     this.#context.clock.nextTurn(() => this.proposeNext());
-    return pending;
+    pending?.settle(refused);
   }
 
   /**
@@ -198,7 +212,7 @@ export class ChangeQueue {
    */
   onStateReplaced(): void {
     for (const pending of this.#queue.filter(({ copies }) => copies > 0)) {
-      if (pending.isInForce()) this.take(pending.change.id)?.settle({ refused: undefined });
+      if (pending.isInForce()) this.onApplied(pending.change.id);
       else pending.proposedMs = Number.NEGATIVE_INFINITY;
     }
     this.proposeNext();

@@ -1,11 +1,9 @@
 import { LogLimit, type MemberId } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate/raft";
 import type { MemberContext } from "../../context.ts";
-import type { Leadership } from "../../elections/leadership.ts";
-import type { Requests } from "../../requests/requests.ts";
-import { asExtraLearner } from "../2-decision/additions.ts";
+import { asExtraLearner } from "../2-decision/capacity.ts";
 import type { ChangeRefusal } from "../advice.ts";
-import type { ChangeQueue } from "./change-queue.ts";
+import type { ChangeParts } from "./change-queue.ts";
 import { leaderRefusalRow } from "./leader-refusals.ts";
 import { parseConfChange, toMembershipChange } from "../../../records/membership-entries.ts";
 import { profileOf } from "../../../records/profiles.ts";
@@ -15,23 +13,14 @@ import { checkUnchanged } from "../2-decision/updates.ts";
 /** Checks the changes of members that other members have proposed to this leader. */
 export class ForwardedChanges {
   readonly #context: MemberContext;
-  readonly #changes: Pick<ChangeQueue, "hasApplied">;
-  readonly #requests: Pick<Requests, "proposeOwn">;
-  readonly #leadership: Pick<Leadership, "beginSuccession">;
+  readonly #parts: ChangeParts;
   readonly #log: LogLimit;
   /** For each sender, its last refused change. */
   readonly #refused: Map<MemberId, { readonly id: bigint; isReporting: boolean }> = new Map();
 
-  constructor(
-    context: MemberContext,
-    changes: Pick<ChangeQueue, "hasApplied">,
-    requests: Pick<Requests, "proposeOwn">,
-    leadership: Pick<Leadership, "beginSuccession">,
-  ) {
-    this.#leadership = leadership;
+  constructor(context: MemberContext, parts: ChangeParts) {
     this.#context = context;
-    this.#changes = changes;
-    this.#requests = requests;
+    this.#parts = parts;
     this.#log = new LogLimit(context.logger, context.clock);
   }
 
@@ -47,7 +36,7 @@ export class ForwardedChanges {
   allows({ type, data }: Entry, sender: MemberId): boolean {
     if (type !== EntryType.confChange) return true;
     const change = parseConfChange(data);
-    if (this.#changes.hasApplied(change.id)) return false;
+    if (this.#parts.queue.hasApplied(change.id)) return false;
     // The sender may have told its client already.
     if (this.#refused.get(sender)?.id === change.id) return false;
     const refusal = this.#check(change);
@@ -73,7 +62,8 @@ export class ForwardedChanges {
 
   /** A member of etcd does not move the leader before it proposes its removal. The proposal waits for the next leader. */
   #handOverBefore({ type, nodeId }: ConfChange): void {
-    if (type === ConfChangeType.removeNode && nodeId === this.#context.localId) this.#leadership.beginSuccession();
+    if (type === ConfChangeType.removeNode && nodeId === this.#context.localId)
+      this.#parts.leadership.beginSuccession();
   }
 
   #check(change: ConfChange): ChangeRefusal | undefined {
@@ -96,7 +86,7 @@ export class ForwardedChanges {
     if (profileOf(storage.machine, sender) === undefined || this.#refused.get(sender)?.isReporting === true) return;
     const refused = { id, isReporting: true };
     this.#refused.set(sender, refused);
-    this.#requests.proposeOwn([leaderRefusalRow(sender, id, refusal)]).then(
+    this.#parts.requests.proposeOwn([leaderRefusalRow(sender, id, refusal)]).then(
       () => {
         refused.isReporting = false;
       },

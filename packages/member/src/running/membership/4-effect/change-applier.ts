@@ -14,11 +14,11 @@ export class ChangeApplier {
   readonly #context: MemberContext;
   /** Clients can cause any number of refused changes of members. */
   readonly #rejections: LogLimit;
-  readonly #waiters: Pick<ChangeQueue, "take">;
+  readonly #queue: Pick<ChangeQueue, "onApplied">;
 
-  constructor(context: MemberContext, waiters: Pick<ChangeQueue, "take">) {
+  constructor(context: MemberContext, queue: Pick<ChangeQueue, "onApplied">) {
     this.#context = context;
-    this.#waiters = waiters;
+    this.#queue = queue;
     this.#rejections = new LogLimit(context.logger, context.clock);
   }
 
@@ -35,13 +35,13 @@ export class ChangeApplier {
       machine.membership.validate(parsed) ?? (impossible === undefined ? undefined : "unhealthy");
     if (refused !== undefined) {
       this.#reject(machine, entry, { "node-id": hexId(change.nodeId), reason: impossible ?? refused });
-      this.#waiters.take(change.id)?.settle({ refused });
+      this.#queue.onApplied(change.id, refused);
       return [];
     }
     const before = recordedMembers(machine);
     const wasSpare = isSpare(machine, change.nodeId);
     const effect = machine.applyMembership(entry.index, entry.term, parsed, node.applyConfChange(change));
-    this.#waiters.take(change.id)?.settle({ refused: undefined });
+    this.#queue.onApplied(change.id);
     if (effect === undefined) return [];
     // Only `quorate recover` and `--force-new-cluster` remove members without the ID of a request, in etcd too.
     const isForced = effect.kind === "removed" && change.id === 0n;
@@ -76,7 +76,7 @@ export class ChangeApplier {
     const effects = machine.applyJoint(entry.index, entry.term, change);
     if (change.kind === "learner" && change.request !== undefined) {
       const marks = change.request;
-      this.#waiters.take(parseHexId(String(marks.requestId)) ?? 0n)?.settle({ refused: undefined });
+      this.#queue.onApplied(parseHexId(String(marks.requestId)) ?? 0n);
       for (const effect of effects) recordChange(machine, entry.index, { effect, marks, before });
     }
     return effects;
