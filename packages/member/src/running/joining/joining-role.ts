@@ -13,12 +13,8 @@ export interface JoiningFacts {
   readonly isStandby: boolean;
 }
 
-export function decideJoiningRole({
-  former,
-  isSuccessor,
-  isUnderPolicy,
-  isStandby,
-}: JoiningFacts): "voter" | "learner" | "spare" {
+export function decideJoiningRole(facts: JoiningFacts): "voter" | "learner" | "spare" {
+  const { former, isSuccessor, isUnderPolicy, isStandby } = facts;
   if (former === "learner") return "learner";
   if (former === "spare" || former === "demoted") return "spare";
   return isSuccessor || (!isUnderPolicy && !isStandby) ? "voter" : "spare";

@@ -196,14 +196,10 @@ export class Replacement {
     if (this.#changes.whyNoPending(old)?.code !== "tooManyLearners") return undefined;
     const isComing = (id: MemberId): boolean =>
       this.#context.link.activeSince(id) > 0 || identity.peer(id).heardMs === 0;
-    const pending = membership
-      .list()
-      .filter(({ id }) => id !== old && isPendingVoter(storage.machine, id) && isComing(id));
+    const ids = membership.list().map(({ id }) => id);
+    const pending = ids.filter((id) => id !== old && isPendingVoter(storage.machine, id) && isComing(id));
     if (pending.length === 0) return undefined;
-    const names = labelsOf(
-      this.#context,
-      pending.map(({ id }) => id),
-    );
+    const names = labelsOf(this.#context, pending);
     return { kind: "wait", reason: `member ${names} holds the learner slot until it has caught up or is removed` };
   }
 

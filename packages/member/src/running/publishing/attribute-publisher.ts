@@ -1,10 +1,9 @@
 import { KvError, membershippb } from "@quorate/api";
-import { errorText, hexId } from "@quorate/base";
-import { goString, type ApplyResult, type OwnChange, RequestKind } from "@quorate/state";
+import { errorText, hexId, sleepOn } from "@quorate/base";
+import { goString, type OwnChange, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import { excludesV2Requests, memberVersions, needsV2Requests } from "../versions/member-versions.ts";
-import type { Waiter } from "../requests/pending-proposals.ts";
 import type { Requests } from "../requests/requests.ts";
 
 const joinPollMs = 20;
@@ -54,10 +53,6 @@ export class AttributePublisher {
     this.#context.logger.log("warn", message, { error: errorText(error) });
   }
 
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#context.clock.startTimer(ms, resolve));
-  }
-
   async #publish(): Promise<void> {
     const { options, localId, logger, clusterId, requestTimeoutMs } = this.#context;
     while (!this.#stopped) {
@@ -75,7 +70,7 @@ export class AttributePublisher {
       } catch (error) {
         if (this.#stopped || (error instanceof KvError && error.code === "stopped")) return;
         this.#warn("the cluster has not recorded this member's name and client URLs yet; retrying", error);
-        await this.#pause(retryMs);
+        await sleepOn(this.#context.clock, retryMs);
       }
     }
   }
@@ -86,26 +81,25 @@ export class AttributePublisher {
     await this.#leadership.whenLeaderKnown();
     await this.#whenJoined();
     const isV2 = await this.#needsV2Requests();
-    await new Promise<void>((resolve, reject) => {
-      const waiter: Waiter<ApplyResult> = { settle: () => resolve(), fail: reject };
+    await new Promise((settle, fail) => {
       if (isV2) {
         const urls = options.advertiseClientUrls.map(goString).join(",");
         const val = `{"name":${goString(options.name)},"clientURLs":[${urls}]}`;
-        this.#requests.proposeV2(`/0/members/${hexId(localId)}/attributes`, val, waiter);
+        this.#requests.proposeV2(`/0/members/${hexId(localId)}/attributes`, val, { settle, fail });
         return;
       }
       const body = membershippb.encodeClusterMemberAttrSetRequest({
         memberId: localId,
         memberAttributes: { name: options.name, clientUrls: [...options.advertiseClientUrls] },
       });
-      this.#requests.proposeWithOwn(RequestKind.clusterMemberAttrSet, body, this.#ownChange(), waiter);
+      this.#requests.proposeWithOwn(RequestKind.clusterMemberAttrSet, body, this.#ownChange(), { settle, fail });
     });
   }
 
   /** Waits until the entry that adds this member is applied here. Then the cluster version is known too. */
   async #whenJoined(): Promise<void> {
     while (!this.#stopped && this.#context.membership.get(this.#context.localId) === undefined) {
-      await this.#pause(joinPollMs);
+      await sleepOn(this.#context.clock, joinPollMs);
     }
   }
 

@@ -4,26 +4,20 @@ import {
   anonymous,
   clusterVersionText,
   compareMinor,
-  type ApplyResult,
   parseVersion,
   RequestKind,
   type SemanticVersion,
 } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberVersions, needsV2Requests } from "./member-versions.ts";
-import type { Waiter } from "../requests/pending-proposals.ts";
 import type { Requests } from "../requests/requests.ts";
 
 const intervalMs = 4000;
 
 /** Returns the lowest version, or undefined if one is unknown. */
 function lowestOf(versions: readonly (SemanticVersion | undefined)[]): SemanticVersion | undefined {
-  let lowest: SemanticVersion | undefined;
-  for (const version of versions) {
-    if (version === undefined) return undefined;
-    if (lowest === undefined || compareMinor(version, lowest) < 0) lowest = version;
-  }
-  return lowest;
+  const known = versions.filter((version) => version !== undefined);
+  return known.length < versions.length ? undefined : known.sort(compareMinor)[0];
 }
 
 /**
@@ -109,14 +103,10 @@ export class ClusterVersionMonitor {
     const fields = { "cluster-version": text.replace(/\.0$/, "") };
     const { logger } = this.#context;
     logger.log("info", `setting up initial cluster version using ${isV2 ? "v2" : "v3"} API`, fields);
-    await new Promise<void>((resolve, reject) => {
-      const waiter: Waiter<ApplyResult> = { settle: () => resolve(), fail: reject };
-      if (isV2) {
-        this.#requests.proposeV2("/0/version", text, waiter);
-        return;
-      }
+    await new Promise((settle, fail) => {
+      if (isV2) return this.#requests.proposeV2("/0/version", text, { settle, fail });
       const body = membershippb.encodeClusterVersionSetRequest({ ver: text });
-      this.#requests.propose(RequestKind.clusterVersionSet, body, waiter, anonymous);
+      this.#requests.propose(RequestKind.clusterVersionSet, body, { settle, fail }, anonymous);
     });
     logger.log("info", "cluster version is updated", fields);
   }

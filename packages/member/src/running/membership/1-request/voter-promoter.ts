@@ -43,12 +43,8 @@ export class VoterPromoter {
     const isOnlyNewcomer = (): boolean => {
       const edits = runningOperation(storage.machine.own)?.plan?.edits ?? [];
       const [first, second] = edits.filter(isAddition);
-      return (
-        first?.id === localId &&
-        actionOf(first) === "add" &&
-        second === undefined &&
-        this.#context.membership.get(localId)?.isLearner === true
-      );
+      if (first?.id !== localId || second !== undefined) return false;
+      return actionOf(first) === "add" && this.#context.membership.get(localId)?.isLearner === true;
     };
     while (isPendingVoter(storage.machine, localId) || isOnlyNewcomer()) {
       await new Promise<void>((resolve) => {

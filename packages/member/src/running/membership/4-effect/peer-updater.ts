@@ -77,19 +77,15 @@ export class PeerUpdater {
   /** Called when a change of members is applied. */
   onChange(effect: MembershipEffect): void {
     const { localId, clusterId } = this.#context;
+    const own = { "cluster-id": hexId(clusterId), "local-member-id": hexId(localId) };
     if (effect.kind === "removed") {
-      this.#log.log("info", "removed member", {
-        "cluster-id": hexId(clusterId),
-        "local-member-id": hexId(localId),
-        "removed-remote-peer-id": hexId(effect.id),
-      });
+      this.#log.log("info", "removed member", { ...own, "removed-remote-peer-id": hexId(effect.id) });
       if (effect.id !== localId) this.#removePeer(effect.id);
       return;
     }
     const { member } = effect;
     this.#log.log("info", effectMessages[effect.kind], {
-      "cluster-id": hexId(clusterId),
-      "local-member-id": hexId(localId),
+      ...own,
       "added-peer-id": hexId(member.id),
       "added-peer-peer-urls": [...member.peerUrls],
       "added-peer-is-learner": member.isLearner,

@@ -15,10 +15,7 @@ const checkIntervalMs = 250;
 const reportIntervalMs = 1500;
 
 /** A voter that remains in the cluster. */
-export interface RemainingVoter {
-  readonly id: MemberId;
-  readonly peerUrls: readonly string[];
-}
+type RemainingVoter = Pick<RemoteMember, "id" | "peerUrls">;
 
 /** Callbacks for the steps of a self removal. */
 export interface SelfRemovalListener {
