@@ -54,6 +54,39 @@ test("a boolean flag takes a value only after =", () => {
   expect(parse("--prefix=false")[0].bool("prefix")).toBe(false);
 });
 
+test.each([
+  [["-ppwp=x"], { prefix: true, "write-out": "p=x" }, [], undefined],
+  [["-pp=false", "k"], { prefix: false }, ["k"], undefined],
+  [["-w==", "-", ""], { "write-out": "=" }, ["-", ""], undefined],
+  [["-w=", "k"], { "write-out": "" }, ["k"], undefined],
+  [["--write-out=", "k"], { "write-out": "" }, ["k"], undefined],
+  [["--write-out=a=\nb"], { "write-out": "a=\nb" }, [], undefined],
+  [["-w", "--", "-p\r"], { prefix: true, "write-out": "--" }, [], undefined],
+  [["-wa", "--write-out", "-p"], { "write-out": "-p" }, [], undefined],
+  [["k", "--", "--", "-p"], {}, ["k", "--", "-p"], 1],
+  [["--"], {}, [], 0],
+])("the command line %j sets %j, and has the arguments %j", (args, values, words, wordsBeforeDashes) => {
+  const [options, found] = parse(...args);
+  const given = list.filter(({ name }) => options.given(name)).map(({ name }) => [name, options.string(name)]);
+  expect([Object.fromEntries(given), found, options.wordsBeforeDashes]).toEqual([values, words, wordsBeforeDashes]);
+});
+
+test.each([
+  [["---limit"], "bad flag syntax: ---limit"],
+  [["--=1"], "bad flag syntax: --=1"],
+  [["--\r"], "bad flag syntax: --\r"],
+  [["--p"], "unknown flag: --p"],
+  [["--limit =1"], "unknown flag: --limit "],
+  [["-=1"], "unknown shorthand flag: '=' in -=1"],
+  [["-p-w"], "unknown shorthand flag: '-' in -p-w"],
+  [["-x\r", "--bogus"], "unknown shorthand flag: 'x' in -x"],
+  [["-pw"], "flag needs an argument: 'w' in -pw"],
+  [["--prefix=2", "-x"], 'invalid argument "2" for "-p, --prefix" flag'],
+  [["-p=", "---"], 'invalid argument "" for "-p, --prefix" flag'],
+])("the command line %j is refused for its leftmost mistake", (args, message) => {
+  expect(() => parse(...args)).toThrow(message);
+});
+
 // Messages as printed by etcdctl 3.6.14.
 test.each([
   [["--bogus"], "unknown flag: --bogus"],
