@@ -103,11 +103,12 @@ export class Options {
   }
 
   /** Sets a value from the command line. */
-  give(option: Option, shown: string, text: string): void {
+  give(option: Option, text: string): void {
     try {
       this.set(option, text);
     } catch (error) {
       const why = errorText(error);
+      const shown = option.letter === undefined ? `--${option.name}` : `-${option.letter}, --${option.name}`;
       throw new UsageError(`invalid argument ${JSON.stringify(text)} for "${shown}" flag: ${why}`);
     }
   }
@@ -140,63 +141,71 @@ export class Options {
   }
 }
 
-/** Parses flags and arguments in any order. `--` ends the flags. Returns the arguments. */
+/** One use of a flag on the command line. The word `-pwjson` has two. */
+interface Mention {
+  /** Undefined if the command has no such flag. */
+  readonly option: Option | undefined;
+  /** The value, if it is in the same word. */
+  readonly text: string | undefined;
+  /** How errors call this use. */
+  readonly noun: "flag" | "shorthand flag";
+  readonly label: string;
+}
+
+/** `--name=text`, or `--name` with any white space after it. */
+const namedForm = /^--(?!-)(?:([^=]+)=(.*)|([^=]*[^=\s])\s*)$/s;
+
+/** Splits a word that starts with a dash into its flags. Returns none if the word is malformed. */
+function mentionsIn(word: string, options: Options): Mention[] {
+  if (word.startsWith("--")) {
+    const [, assigned, text, name = assigned] = namedForm.exec(word) ?? [];
+    return name === undefined ? [] : [{ option: options.find(name), text, noun: "flag", label: `--${name}` }];
+  }
+  // A boolean's letter stands alone unless `=` follows. Any other letter takes the rest of the word.
+  const booleans = options.list.map(({ kind, letter = "" }) => (kind === "bool" ? letter : "")).join("");
+  const parts = word.slice(1).match(new RegExp(`[${booleans}](?!=)|.+`, "gs")) ?? [];
+  return parts.map((part) => ({
+    option: options.list.find(({ letter }) => letter === part[0]),
+    text: part.length === 1 ? undefined : part.replace(/^.=?/s, ""),
+    noun: "shorthand flag",
+    label: `'${part[0]}' in ${word}`,
+  }));
+}
+
+/**
+ * Parses flags and arguments in any order. `--` ends the flags. Returns the arguments.
+ *
+ * @throws UsageError for the leftmost mistake.
+ */
 export function parseOptions(args: readonly string[], options: Options): string[] {
   const positional: string[] = [];
-  let at = 0;
-  const next = (what: string): string => {
-    const text = args[at];
-    if (text === undefined) throw new UsageError(`flag needs an argument: ${what}`);
-    at += 1;
-    return text;
-  };
-  while (at < args.length) {
-    const arg = args[at++] as string;
-    if (arg === "--") {
+  const unread = args.values();
+  for (const typed of unread) {
+    if (typed === "--") {
       options.wordsBeforeDashes = positional.length;
-      return [...positional, ...args.slice(at)];
+      break;
     }
-    if (arg.startsWith("--")) longOption(arg, options, next);
-    else if (arg.startsWith("-") && arg !== "-") letters(/^-\w\r$/.test(arg) ? arg.trimEnd() : arg, options, next);
-    else positional.push(arg);
+    if (!/^-./s.test(typed)) {
+      positional.push(typed);
+      continue;
+    }
+    // A script with Windows line ends leaves a carriage return after its last word.
+    const word = typed.replace(/^(-\w)\r$/, "$1");
+    const mentions = mentionsIn(word, options);
+    if (mentions.length === 0) throw new UsageError(`bad flag syntax: ${word}`);
+    for (const { option, text, noun, label } of mentions) {
+      if (option === undefined) throw unknownFlag(`unknown ${noun}: ${label}`, word, options);
+      const value = text ?? (option.kind === "bool" ? "true" : unread.next().value);
+      if (value === undefined) throw new UsageError(`flag needs an argument: ${label}`);
+      options.give(option, value);
+    }
   }
-  return positional;
+  return [...positional, ...unread];
 }
 
 function unknownFlag(message: string, arg: string, options: Options): UsageError {
   const names = options.list.map(({ name }) => name);
   return new UsageError(message, flagSuggestion(arg.replace(/=.*/s, ""), names));
-}
-
-function longOption(arg: string, options: Options, next: (what: string) => string): void {
-  const equals = arg.indexOf("=");
-  const name = equals < 0 ? arg.slice(2).trimEnd() : arg.slice(2, equals);
-  if (name === "" || name.startsWith("-")) throw new UsageError(`bad flag syntax: ${arg}`);
-  const option = options.find(name);
-  if (option === undefined) throw unknownFlag(`unknown flag: --${name}`, arg, options);
-  const shown = option.letter === undefined ? `--${name}` : `-${option.letter}, --${name}`;
-  if (equals >= 0) options.give(option, shown, arg.slice(equals + 1));
-  else if (option.kind === "bool") options.give(option, shown, "true");
-  else options.give(option, shown, next(`--${name}`));
-}
-
-function letters(arg: string, options: Options, next: (what: string) => string): void {
-  for (let i = 1; i < arg.length; i++) {
-    const letter = arg[i] as string;
-    const option = options.list.find((candidate) => candidate.letter === letter);
-    if (option === undefined) throw unknownFlag(`unknown shorthand flag: '${letter}' in ${arg}`, arg, options);
-    const shown = `-${letter}, --${option.name}`;
-    const rest = arg.slice(i + 1);
-    if (rest.startsWith("=")) {
-      options.give(option, shown, rest.slice(1));
-      return;
-    }
-    if (option.kind !== "bool") {
-      options.give(option, shown, rest === "" ? next(`'${letter}' in ${arg}`) : rest);
-      return;
-    }
-    options.give(option, shown, "true");
-  }
 }
 
 /** Warns of characters that count in an exact value, although they look like a mistake. */
