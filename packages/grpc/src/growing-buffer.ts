@@ -22,6 +22,11 @@ export class GrowingBuffer {
     return this.#length;
   }
 
+  /** The bytes to count in a budget. A buffer that has grown faster can be mostly empty, so it counts as a whole. */
+  get heldBytes(): number {
+    return this.#length > trustedBytes ? this.#bytes.length : this.#length;
+  }
+
   /** Appends `bytes[start, end)`. @param lengthMax maximum length of all pieces together. */
   append(bytes: Buffer, start: number, end: number, lengthMax: number): void {
     const length = this.#length + end - start;

@@ -106,3 +106,11 @@ describe("message reader", () => {
     );
   });
 });
+
+test("a large incomplete message counts with its whole buffer", () => {
+  const reader = new MessageReader({ takeMessage: () => undefined, takeFault: () => undefined }, 2_000_000, undefined);
+  const start = Buffer.alloc(200_000);
+  start.writeUInt32BE(1_000_000, 1);
+  reader.feed(start, 0, start.length);
+  expect(reader.heldBytes).toBe(1_000_000);
+});

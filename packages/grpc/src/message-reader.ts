@@ -60,9 +60,9 @@ export class MessageReader {
     this.#encoding = encoding;
   }
 
-  /** Number of buffered bytes of an incomplete message. */
+  /** The memory of an incomplete message. */
   get heldBytes(): number {
-    return this.#buffer.length;
+    return this.#buffer.heldBytes;
   }
 
   /** Length of the incomplete message, or 0 if there is none or if its length is not known yet. */
