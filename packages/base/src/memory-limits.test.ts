@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
 import {
+  burstMemoryLimits,
   largestLimits,
   memoryBytesMin,
   memoryLimits,
   proxyMemoryLimits,
   txnResponseBytesMax,
+  writeWindowBytes,
 } from "./memory-limits.ts";
 
 const mib = 1024 * 1024;
@@ -24,6 +26,20 @@ test("more memory never lowers a limit, and no limit grows above 13 GiB", () => 
     before = limits;
   }
   expect(memoryLimits(13 * 1024 * mib)).toEqual(largestLimits);
+});
+
+test.each([
+  [512, 50],
+  [1024, 100],
+  [12_288, 400],
+])("with %i MiB, a burst of %i MB fits each budget on its way", (totalMib, megabytes) => {
+  const limits = burstMemoryLimits(totalMib * mib);
+  // One connection is refused from seven eighths on.
+  expect(Math.min(limits.incompleteRequests, (limits.requests * 7) / 8)).toBeGreaterThan(megabytes * 1e6);
+  const { proposals, forwardedProposals, streamedChecks, log } = limits;
+  expect(Math.min(proposals, forwardedProposals, streamedChecks / 2, log / 3)).toBeGreaterThan(
+    writeWindowBytes(limits),
+  );
 });
 
 test("the largest request can arrive from a client and from a member, however small the memory is", () => {

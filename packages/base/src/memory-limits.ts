@@ -124,6 +124,23 @@ export const responseBurstBytes = (totalBytes: number): number =>
   Math.min(Math.floor(remainingBytes(totalBytes) / 3), 512 * mib);
 
 /**
+ * Returns `memoryLimits`, with the allowance of `responseBurstBytes` for requests too. A whole burst can be incomplete,
+ * and then complete, so each of the two budgets gets half. They overlap with the others, which are rarely full together.
+ */
+export function burstMemoryLimits(totalBytes: number, requestBytesMax = 0): MemorySizes {
+  const limits = memoryLimits(totalBytes, requestBytesMax);
+  const burstBytes = Math.floor(responseBurstBytes(totalBytes) / 2);
+  return {
+    ...limits,
+    incompleteRequests: Math.max(limits.incompleteRequests, burstBytes),
+    requests: Math.max(limits.requests, burstBytes),
+  };
+}
+
+/** Returns how much of a burst is proposed at a time. The rest waits in `requests`, so later budgets need no allowance. */
+export const writeWindowBytes = ({ proposals }: MemorySizes): number => Math.min(proposals / 4, 16 * mib);
+
+/**
  * Returns the memory budget of the key index, which has all keys and revisions. The others are rarely full together, so
  * it overlaps with them. No write is refused at this size, but `compact-near-quota` keeps the index below it.
  */

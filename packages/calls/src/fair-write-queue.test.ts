@@ -22,14 +22,14 @@ test.each([
 });
 
 /** 192 of these writes fill the window. */
-function setUp() {
+function setUp(bytesMax?: number) {
   const clock = new VirtualClock();
-  const queue = new FairWriteQueue(newScheduler(clock));
+  const queue = new FairWriteQueue(newScheduler(clock), bytesMax);
   const running: Write[] = [];
-  const send = (address: string, count: number): void => {
+  const send = (address: string, count: number, bytes = 3072): void => {
     const peer = { address };
     for (let i = 0; i < count; i++) {
-      const write = { peer, bytes: 3072, begin: () => void running.push(write) };
+      const write = { peer, bytes, begin: () => void running.push(write) };
       queue.add(write);
     }
   };
@@ -79,4 +79,26 @@ test("waiting writes all go on after a second without a success, and later ones 
   end();
   clock.runTurns();
   expect(counts("b")).toEqual([192]);
+});
+
+test("large writes of many connections wait for the window in their order, and small ones pass", () => {
+  const { clock, send, end, counts } = setUp(2_500_000);
+  for (let i = 0; i < 10; i++) send("burst", 1, 1_000_000);
+  send("quiet", 1);
+  expect(counts("burst", "quiet")).toEqual([3, 1]);
+  end();
+  send("late", 1, 1_000_000);
+  clock.runTurns();
+  expect(counts("burst", "late")).toEqual([3, 0]);
+});
+
+test("all waiting large writes begin after five seconds without a successful write", () => {
+  const { clock, send, counts } = setUp(2_500_000);
+  send("burst", 10, 1_000_000);
+  const begunAfter = (ms: number): number[] => {
+    clock.advanceSync(ms);
+    clock.runTurns();
+    return counts("burst");
+  };
+  expect([4999, 1].flatMap(begunAfter)).toEqual([3, 10]);
 });

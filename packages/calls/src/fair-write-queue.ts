@@ -3,7 +3,10 @@
  *
  * All members apply the log in its order, so a write waits for all that were proposed before it. Therefore only a window
  * of writes is proposed at a time. The others wait here, in one queue for each connection (round robin). A connection
- * with few writes in flight never waits.
+ * with few small writes in flight never waits.
+ *
+ * The window also has a limit in bytes, for large writes of many connections. A waiting write is in memory once. A
+ * proposed one has several copies on each member, and its timeout runs.
  */
 import { budgets, type CallPeer, Fifo, type Scheduler, type Timer, TurnBudget } from "@quorate/base";
 
@@ -18,6 +21,8 @@ const roundMsMin = 10;
 const roundMsMax = 200;
 /** If no write succeeds for this time, the cause is not the load. Then all go on, and meet the usual timeouts. */
 const stallMs = 1000;
+/** The limit in bytes holds for longer, because a busy member can need seconds for a window of large writes. */
+const largeStallMs = 5000;
 
 export interface Write {
   readonly peer: CallPeer;
@@ -51,6 +56,8 @@ export class FairWriteQueue {
   readonly #writers: WeakMap<CallPeer, Writer> = new WeakMap();
   /** The connections with waiting writes, the next one first. */
   readonly #waiting: Set<Writer> = new Set();
+  readonly #bytesMax: number;
+  #bytes = 0;
   #cost = 0;
   #roundMs = roundMsMin;
   /** A write that had no other before it. A flood after it also delays it, so it does not count then. */
@@ -58,9 +65,11 @@ export class FairWriteQueue {
   #isScheduled = false;
   #stallTimer: Timer | undefined;
   #hasProgress = false;
-  #isStalled = false;
+  #stalledMs = 0;
 
-  constructor(scheduler: Scheduler) {
+  /** @param bytesMax large writes wait while more than this is in flight. */
+  constructor(scheduler: Scheduler, bytesMax: number = Number.POSITIVE_INFINITY) {
+    this.#bytesMax = bytesMax;
     this.#scheduler = scheduler;
   }
 
@@ -69,7 +78,8 @@ export class FairWriteQueue {
     const writer = this.#writerOf(write);
     // A free part of the window belongs to the connections that wait already.
     const all = this.#waiting.size === 0 ? this.#cost : Number.POSITIVE_INFINITY;
-    if (writer.waiting.length === 0 && mayWrite(writer.cost, all, this.#roundMs)) return this.#begin(writer, write);
+    const bytes = this.#isScheduled ? Number.POSITIVE_INFINITY : this.#bytes;
+    if (writer.waiting.length === 0 && this.#fits(writer, write, all, bytes)) return this.#begin(writer, write);
     writer.waiting.push(write);
     this.#waiting.add(writer);
     this.#probe = undefined;
@@ -81,12 +91,18 @@ export class FairWriteQueue {
     const { clock } = this.#scheduler;
     this.#writerOf(write).cost -= costOf(write);
     this.#cost -= costOf(write);
+    this.#bytes -= write.bytes;
     this.#hasProgress ||= hasSucceeded;
     if (this.#probe?.write === write) {
       if (hasSucceeded) this.#roundMs = nextRoundMs(this.#roundMs, clock.nowMs() - this.#probe.startedMs);
       this.#probe = undefined;
     }
     if (this.#waiting.size > 0) this.#schedule();
+  }
+
+  /** @param cost and `bytes` are the used parts of the window. */
+  #fits(writer: Writer, write: Write, cost: number, bytes: number): boolean {
+    return mayWrite(writer.cost, cost, this.#roundMs) && (write.bytes <= ownCost || bytes <= this.#bytesMax);
   }
 
   #writerOf({ peer }: Write): Writer {
@@ -99,6 +115,7 @@ export class FairWriteQueue {
     if (this.#cost === 0 && this.#waiting.size === 0) this.#probe = { write, startedMs: this.#scheduler.clock.nowMs() };
     writer.cost += costOf(write);
     this.#cost += costOf(write);
+    this.#bytes += write.bytes;
     write.begin();
   }
 
@@ -113,15 +130,18 @@ export class FairWriteQueue {
     const time = new TurnBudget(this.#scheduler.clock, budgets.delivery);
     // The loop visits a connection again if it is added again.
     for (const writer of this.#waiting) {
-      if (!this.#isStalled && !mayWrite(writer.cost, this.#cost, this.#roundMs)) continue;
-      const write = writer.waiting.shift() as Write;
+      const write = writer.waiting.first as Write;
+      const cost = this.#stalledMs < stallMs ? this.#cost : 0;
+      const bytes = this.#stalledMs < largeStallMs ? this.#bytes : 0;
+      if (!this.#fits(writer, write, cost, bytes)) continue;
+      writer.waiting.shift();
       this.#waiting.delete(writer);
       if (writer.waiting.length > 0) this.#waiting.add(writer);
       this.#begin(writer, write);
       if (time.isOver) return this.#schedule();
     }
     if (this.#waiting.size > 0) return;
-    this.#isStalled = false;
+    this.#stalledMs = 0;
     this.#stallTimer?.cancel();
     this.#stallTimer = undefined;
   }
@@ -129,7 +149,7 @@ export class FairWriteQueue {
   #awaitProgress(): void {
     this.#hasProgress = false;
     this.#stallTimer = this.#scheduler.clock.startTimer(stallMs, () => {
-      this.#isStalled = !this.#hasProgress;
+      this.#stalledMs = this.#hasProgress ? 0 : this.#stalledMs + stallMs;
       this.#schedule();
       this.#awaitProgress();
     });

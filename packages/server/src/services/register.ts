@@ -1,4 +1,4 @@
-import type { Answers, CallServer, Random } from "@quorate/base";
+import { type Answers, type CallServer, type Random, writeWindowBytes } from "@quorate/base";
 import { Routes, FairWriteQueue } from "@quorate/calls";
 import { LockQueue } from "@quorate/locks";
 import type { KeyRing } from "@quorate/platform/cluster-key";
@@ -54,7 +54,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
     headers: new Headers(member),
     quota: new Quota(member),
     streams,
-    writeQueue: new FairWriteQueue(parts.scheduler),
+    writeQueue: new FairWriteQueue(parts.scheduler, writeWindowBytes(parts.member.options.memory)),
     whenElected: electionWait(member),
   };
   member.storage.events.onQuotaExceeded = () => context.quota.raiseNoSpace();

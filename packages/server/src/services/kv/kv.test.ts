@@ -231,10 +231,18 @@ test("another client's put and a revocation overtake a flood of puts, and a canc
   expect(await revisionOf(flood[599])).toBe(601);
 });
 
+test("a burst of large puts from many connections succeeds, although it exceeds the memory for proposals", async () => {
+  const served = await ServedMember.start(["--memory-limit=192MiB"]);
+  const calls = Array.from({ length: 80 }, () => served.begin(KVMethods.put, put("k", 100_000)));
+  for (const call of calls) await served.answerTo(call);
+  expect(served.member.machine.store.revision).toBe(81);
+});
+
 test("a revocation passes while the memory for proposals is full", async () => {
   const served = await ServedMember.start(["--memory-limit=192MiB"]);
   await served.call(LeaseMethods.leaseGrant, encodeLeaseGrantRequest({ id: 7n, ttl: 60 }));
-  for (const bytes of [1_000_000, 10_000, 100, 0])
+  // Larger writes would wait in the fair queue.
+  for (const bytes of [30_000, 10_000, 100, 0])
     while (served.begin(KVMethods.put, put("k", bytes)).answer === undefined);
   const [first, second] = [0, 1].map(() =>
     served.begin(LeaseMethods.leaseRevoke, encodeLeaseRevokeRequest({ id: 7n })),
