@@ -2,11 +2,6 @@
 // of their seeds. Each bug ("mutant") changes one place in one file (tests/mutants/mutants.json). It exists only in the
 // bundle of the checker. If no checker finds a mutant, the tests have a gap.
 //
-//   npm run mutants -- --only vote-not-persisted,learner-counts --checker raft,sim,test --effort 2 --jobs 2
-//
-//   --first     stops at the first checker that finds the mutant
-//   --effort N  multiplies the number of seeds (default 1)
-//
 // A checker runs until it has found the mutant a few times, to show how often it finds it. If it finds nothing, it uses
 // all its seeds. If another checker has already found the mutant, it uses at most a tenth of them.
 import { spawn } from "node:child_process";
@@ -145,7 +140,21 @@ async function runChecker(name, mutant, effort) {
   }
 }
 
-const { options } = parseArgs(process.argv.slice(2), ["only", "checker", "effort", "jobs"], ["first"]);
+const usage = `npm run mutants -- [--only ID,ID] [--checker NAME,NAME] [--first] [--effort N] [--jobs N]
+
+Plants one bug at a time, and shows which checkers find it.
+
+  --only ID,ID         plants only these bugs of tests/mutants/mutants.json
+  --checker NAME,NAME  runs only these checkers: ${[...Object.keys(checkers), testChecker].join(", ")}
+  --first              stops at the first checker that finds the bug
+  --effort N           multiplies the number of seeds (default 1)
+  --jobs N             checks this number of bugs at the same time (default 2)`;
+
+const { options } = parseArgs(process.argv.slice(2), ["only", "checker", "effort", "jobs"], ["first", "help"]);
+if (options["help"] === true) {
+  console.log(usage);
+  process.exit(0);
+}
 const listed = (value) => (typeof value === "string" ? value.split(",") : undefined);
 const only = listed(options["only"]);
 const asked = listed(options["checker"]);

@@ -53,6 +53,10 @@ export async function crashExplorer(
   print: (line: string) => void,
   nowMs: () => number,
 ): Promise<number> {
+  if (args.includes("--help")) {
+    print(usage());
+    return 0;
+  }
   let choice: Choice;
   try {
     choice = parse(args);
