@@ -101,7 +101,10 @@ export class InvariantChecks {
         const leads = this.#leading.get(name) === node.member?.term && node.member?.isLeader === true;
         this.#monotonicity.onTruncate(name, leads, index);
       },
-      onHardState: (state, before) => this.#monotonicity.onHardState(name, state, before),
+      onHardState: (state, before) => {
+        this.#monotonicity.onHardState(name, state, before);
+        this.#onOutput(node);
+      },
       onDurable: () => {
         const id = this.#ids.get(name);
         const { term, vote } = node.log.durableState;
@@ -166,6 +169,7 @@ export class InvariantChecks {
   onSend(from: Host, message: Message): void {
     const node = from as SimNode;
     const { log } = node;
+    this.#onOutput(node);
     switch (message.type) {
       case MessageType.heartbeat:
         this.#readQuorum.onHeartbeat(message.from, message.term, message.context);
@@ -238,6 +242,14 @@ export class InvariantChecks {
     this.#completeness.onLeader(node.name, node.log, term);
   }
 
+  /** A leader commits in the event in which it sends and stores that commit. Its process may not live to the end of it. */
+  #onOutput(node: SimNode): void {
+    const { member, name, log } = node;
+    if (member?.isLeader !== true || member.committed <= this.#globalLog.commit) return;
+    this.#completeness.onLeaderCommits(name, log, member.term, member.committed);
+    this.#onCommit(node, member.committed, member.raftStatus().config);
+  }
+
   /** Adds newly committed entries to the global log and the model. */
   #onCommit(node: SimNode, commit: LogIndex, config: ConfState): void {
     if (commit <= this.#globalLog.commit) return;
@@ -278,23 +290,12 @@ export class InvariantChecks {
     if (leads) this.#onLeads(node, lead, term);
     if (committed !== view.commit) {
       if (leads) this.#completeness.onLeaderCommits(name, log, term, committed);
-      this.#onCommit(node, committed, this.#configNow(view, log, applied));
+      // A turn commits before it applies, so a change of this event does not count yet.
+      this.#onCommit(node, committed, view.config);
       view.commit = committed;
     }
     if (applied !== view.applied) this.#onApplied(node, member, view, applied);
     this.#order.onProgress(name, { snapshot: 0, applied, commit: committed });
-  }
-
-  /**
-   * Returns the configuration for a commit in this event, which may include a change that was applied in the same
-   * event.
-   */
-  #configNow(view: MemberView, log: MemberLog, applied: LogIndex): ConfState {
-    for (let index = view.applied + 1; index <= applied; index++) {
-      const entry = log.entryAt(index);
-      if (entry !== undefined && isChange(entry)) return view.member.raftStatus().config;
-    }
-    return view.config;
   }
 
   #onApplied(node: SimNode, member: Member, view: MemberView, applied: LogIndex): void {
