@@ -1,8 +1,13 @@
 import { invariant, type MemberId } from "@quorate/base";
 import { type ConfState, MessageType, RawNode } from "@quorate/raft";
-import type { Cluster } from "./cluster.ts";
 import { lastIndexOf } from "./disk.ts";
-import type { Node } from "./node.ts";
+import type { Group, Node } from "./node.ts";
+
+interface Cluster extends Group {
+  readonly nodes: readonly Node[];
+  readonly leader: Node | undefined;
+  node(id: MemberId): Node;
+}
 
 /** Members with the shortest timeouts split their votes very often. */
 const electionsMax = 200;

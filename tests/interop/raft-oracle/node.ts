@@ -18,7 +18,7 @@ import type { Library } from "./library.ts";
 import { type Batch, LibraryCore } from "./library-core.ts";
 
 /** What the members of a schedule share. */
-interface Group {
+export interface Group {
   readonly config: ScheduleConfig;
   readonly library: Library;
   readonly judge: Judge;
