@@ -94,13 +94,14 @@ describe.skipIf(!canHaveOwnNetwork)("a join over a slow link", { timeout }, () =
   });
 
   test.each([
-    ["entries", 1, []],
-    ["a snapshot", 12, compacted],
+    ["the handshake", 1000, 12, compacted],
+    ["entries", 1500, 1, []],
+    ["a snapshot", 1500, 12, compacted],
   ])(
     "if %s cannot pass a small MTU, the advice names it, and the join succeeds after the repair",
-    async (_, megabytes, flags) => {
+    async (_, packetBytes, megabytes, flags) => {
       const cluster = await filled(megabytes, { flags });
-      await cluster.limitLink(100, 1400);
+      await cluster.limitLink(100, packetBytes);
       const command = await cluster.apply();
       await transferWith(cluster, ({ obstacle }) => obstacle === "blocked");
       await expectAdvice(cluster, /MTU/);

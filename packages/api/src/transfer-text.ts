@@ -12,7 +12,7 @@ const obstacles: Readonly<Record<string, { readonly text: string; readonly advic
     advice: "The writes outrun its link or its disk. Write less for a while, or give it a faster network or disk.",
   },
   blocked: {
-    text: "it answers heartbeats, but takes no larger messages",
+    text: "it is connected, but takes no larger messages",
     advice:
       "Check that the MTU is the same on the whole path from the leader, and that no firewall drops ICMP. " +
       "If both are right, check its disk and its log.",

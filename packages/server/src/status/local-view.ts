@@ -305,15 +305,19 @@ export class LocalView {
     const role: MemberRole = one.isLearner ? asLearner : "voter";
     const isLed = this.leader !== noMember;
     const planned = member.operations.running?.plan?.edits.find((edit) => edit.id === id && isAddition(edit));
+    const sent = member.transferTo(id);
+    // A new member with open streams has started, even if its handshake does not pass.
+    const isBlocked = one.name === "" && this.#activeSince(id) > 0 && sent?.obstacle === "blocked";
     const { state, reason } = judge({
       ...found,
+      silence: isBlocked ? undefined : found.silence,
       dialError: this.#dialError(id),
       // The first members have their names from the flags.
       isNew: one.name === "" || (one.clientUrls.length === 0 && !isMet),
       isBehind: isLed && (found.index ?? (member.isLeader ? 0 : commitIndex)) < this.#commits[0],
       restartsAgoMs: restartsMs.map((ms) => nowMs - ms),
     });
-    const transfer = state === "catching-up" ? member.transferTo(id) : undefined;
+    const transfer = state === "catching-up" ? sent : undefined;
     return {
       id,
       name: one.name || (id === member.id ? member.options.name : (planned?.member ?? "")),

@@ -14,8 +14,8 @@ const pauseMs = { first: 1000, max: 30_000 } as const;
 
 /** Where a transfer stands. The total grows with each write. */
 export interface TransferPosition {
-  /** `checking`: the receiver has the whole database, and has not answered yet. */
-  readonly phase: "database" | "checking" | "entries";
+  /** `waiting`: the member needs a snapshot. `checking`: it has the whole database, and has not answered yet. */
+  readonly phase: "waiting" | "database" | "checking" | "entries";
   readonly sentBytes: number;
   readonly totalBytes: number;
   /** The last entry that the member has stored. */
@@ -72,7 +72,8 @@ export class TransferMeter {
     let obstacle: TransferObstacle = "";
     if (last.atMs - first.atMs >= windowMs.verdict && -gainedBytes >= growthBytesMin) obstacle = "outrun";
     // While a database travels, the transport notices a standstill, and reports a failure.
-    if (position.phase === "entries" && nowMs - last.atMs >= blockedMs) obstacle = "blocked";
+    const shouldMove = position.phase === "entries" || (position.phase === "waiting" && this.#failures === 0);
+    if (shouldMove && nowMs - last.atMs >= blockedMs) obstacle = "blocked";
     if (isRepeating && obstacle !== "outrun") obstacle = this.#lastFailure?.kind ?? "failing";
     const isEnding = obstacle === "" && gainedBytes > 0;
     return {

@@ -15,6 +15,8 @@ test.each([
   ["database", 1, 2, 10, 0, "clients write faster", /outrun its link/],
   ["entries", 1, 2, 60, 0, "clients write faster", /outrun its link/],
   ["checking", 0, 2, 60, 0, "MB sent", /^Wait/],
+  ["waiting", 0, 0, 15, 0, "takes no larger messages", /MTU/],
+  ["waiting", 0, 0, 15, 1, "MB sent; 1 failed attempt", /^Wait/],
   ["entries", 0, 0, 14, 0, "MB sent", /^Wait/],
   ["entries", 0, 2, 15, 0, "takes no larger messages", /MTU/],
   ["database", 5, 0, 2, 1, "18 s left; 1 failed attempt, the last one: ENOSPC", /^Wait/],

@@ -8,6 +8,8 @@ import { TransferMeter, type TransferPosition } from "./transfer-meter.ts";
 import { WalBacklog, whyReleased } from "./wal-backlog.ts";
 
 const roundMs = 1000;
+/** After this time without a connection or a message, a member is away, and its standstill says nothing about its link. */
+const awayMs = 8000;
 
 /** A snapshot that is being sent, or has arrived. */
 interface Attempt {
@@ -23,6 +25,7 @@ interface Attempt {
 interface Receiver {
   readonly meter: TransferMeter;
   match: LogIndex;
+  seenMs: number;
   /** The position in the WAL from which its entries are counted. */
   startBytes: number;
   attempt: Attempt | undefined;
@@ -32,8 +35,8 @@ interface Receiver {
  * Follows each member from the moment at which it lags until it has caught up, while this member leads.
  *
  * ```
- *   database ──▶ checking ──▶ entries from the WAL ──▶ entries from memory ──▶ caught up
- *      ▲─── failure, pause ───────────┘
+ *   waiting ──▶ database ──▶ checking ──▶ entries from the WAL ──▶ entries from memory ──▶ caught up
+ *      ▲─── failure, pause ───────────────────────┘
  * ```
  *
  * Only the receiver of a snapshot gets entries from the WAL. Older entries may be unreadable for a member of etcd.
@@ -51,7 +54,13 @@ export class Transfers {
 
   #receiver(id: MemberId, match: LogIndex = 0): Receiver {
     const startBytes = this.#context.storage.wal.bytesBefore(match + 1);
-    const receiver = this.#receivers.get(id) ?? { meter: new TransferMeter(), match, startBytes, attempt: undefined };
+    const receiver = this.#receivers.get(id) ?? {
+      meter: new TransferMeter(),
+      match,
+      seenMs: 0,
+      startBytes,
+      attempt: undefined,
+    };
     this.#receivers.set(id, receiver);
     return receiver;
   }
@@ -117,14 +126,16 @@ export class Transfers {
   }
 
   #follow(id: MemberId, match: LogIndex): boolean {
-    const { clock, identity, options, storage } = this.#context;
+    const { clock, identity, link, storage } = this.#context;
     const nowMs = clock.nowMs();
     const receiver = this.#receiver(id, match);
     const { attempt, meter } = receiver;
     if (attempt !== undefined && (attempt.database !== undefined || match > receiver.match)) attempt.movedMs = nowMs;
     receiver.match = match;
-    if (nowMs - identity.peer(id).heardMs > roundMs + 2 * options.electionMs) meter.restart();
-    else meter.onPosition(this.#positionOf(receiver), nowMs);
+    // With a wrong MTU, the streams may keep breaking while heartbeats pass, or stay open while no handshake passes.
+    receiver.seenMs = link.activeSince(id) > 0 ? nowMs : Math.max(receiver.seenMs, identity.peer(id).heardMs);
+    if (nowMs - receiver.seenMs < awayMs) meter.onPosition(this.#positionOf(receiver), nowMs);
+    else meter.restart();
     if (attempt === undefined) return false;
     const wasRetained = attempt.backlog.releasedBecause === undefined;
     attempt.backlog.releasedBecause ??= whyReleased({
@@ -145,7 +156,7 @@ export class Transfers {
     const { node, storage } = this.#context;
     const { attempt, match, startBytes } = receiver;
     if (attempt === undefined && match < node.firstIndex - 1)
-      return { phase: "database", sentBytes: 0, totalBytes: storage.backend.size(), match };
+      return { phase: "waiting", sentBytes: 0, totalBytes: storage.backend.size(), match };
     const backlogBytes = this.#backlogBytes(receiver);
     const writtenBytes = Math.max(backlogBytes, storage.wal.bytesBefore(storage.wal.lastIndex + 1) - startBytes);
     const totalBytes = (attempt?.bytes ?? 0) + writtenBytes;
