@@ -67,6 +67,9 @@ function mayStayOut(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   const voters = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
   const isVoter = (rival: SimNode): boolean => voters.some(({ id }) => id === rival.data.owner?.id);
   if (rivals.some((rival) => isVoter(rival) && ranksHigh(rival.data))) return true;
+  const listsIt = (rival: SimNode): boolean => rival.member?.machine.membership.get(member.id) !== undefined;
+  const isSoleVoter = voters.length === 1 && voters[0]?.id === member.id;
+  if (isSoleVoter && !ranksHigh(data) && rivals.some((rival) => listsIt(rival) && ranksHigh(rival.data))) return true;
   const lost = voters.filter(({ id, peerUrls }) =>
     rivals.some((rival) => rival.data.owner?.id === id || network.hostAt(peerUrls) === rival),
   );
