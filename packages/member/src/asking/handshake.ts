@@ -97,7 +97,7 @@ export const isEmpty = (handshake: Pick<Handshake, "lastTerm" | "hasWrites">): b
 export const isAlone = ({ voters, id }: Pick<Handshake, "id" | "voters">): boolean =>
   voters.length === 1 && voters[0] === id;
 
-/** A learner never forgets its leader, so only the handshake of a voter shows a quorum. */
+/** Up to 0.5.0, a learner never forgets its leader, so only the handshake of a voter shows a quorum. */
 export const showsQuorum = ({ id, lead, voters }: Pick<Handshake, "id" | "lead" | "voters">): boolean =>
   lead !== noMember && voters.includes(id);
 

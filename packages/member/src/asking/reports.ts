@@ -179,6 +179,6 @@ export function clustersIn(reports: readonly At[]): SeenCluster[] {
   return [...urls].map(([clusterId, some]) => ({ clusterId, urls: some }));
 }
 
-/** A learner never forgets its leader, so the connection counts too. */
+/** Up to 0.5.0, a learner never forgets its leader, so the connection counts too. */
 export const isLed = ({ handshake, connected }: MemberReport): boolean =>
   handshake.lead !== noMember && (handshake.lead === handshake.id || connected.includes(handshake.lead));

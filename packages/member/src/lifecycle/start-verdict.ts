@@ -86,7 +86,7 @@ const answersAsLearner = ({ cluster, urls }: SeedPeerAnswer): boolean =>
 
 /** Returns the seed peer that decides about `--rejoin`. One that knows this member comes first, and then a leader. */
 function deciderOf(seedPeers: readonly SeedPeerAnswer[]): SeedPeerAnswer | undefined {
-  // A learner never forgets its leader. If the quorum needs this awaited member, that leader never answers.
+  // A learner may name a dead leader. If the quorum needs this awaited member, that leader never answers.
   const isAwaited = seedPeers.some(({ finding }) => finding?.state === "awaited");
   const led = seedPeers.filter((one) => one.finding?.hasLeader === true && !(isAwaited && answersAsLearner(one)));
   const knowing = led.filter(({ finding }) => finding?.state !== "absent");

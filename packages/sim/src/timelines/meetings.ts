@@ -8,7 +8,7 @@ import { meetingUs, sampleUs } from "./reachability.ts";
 import { ownerKey } from "./data-facts.ts";
 
 const hasWrites = ({ machine }: Member): boolean => machine.store.revision > 1 || machine.leases.size > 0;
-/** A learner never forgets its leader, so only a voter shows a quorum. */
+/** Members take only the leader of a voter as the sign of a quorum. */
 const hasQuorum = ({ lead, isLearner }: Member): boolean => lead !== noMember && !isLearner;
 
 export class Meetings {

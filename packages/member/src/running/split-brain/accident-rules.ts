@@ -41,7 +41,7 @@ export function isOutranked(own: Only<RankFields>, other: Only<RankFields>, fork
   return (theirs[at] ?? 0) > (ours[at] ?? 0);
 }
 
-/** A learner never forgets its leader, so only a voter proves a quorum. */
+/** Up to 0.5.0, a learner never forgets its leader, so only a voter proves a quorum. */
 function hasQuorumWithout(leaving: readonly MemberId[], { id, lead, voters }: Only<"id" | "lead" | "voters">): boolean {
   const staying = voters.filter((voter) => !leaving.includes(voter));
   return lead !== noMember && voters.includes(id) && staying.length * 2 > voters.length;

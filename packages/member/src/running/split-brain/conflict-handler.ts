@@ -87,7 +87,7 @@ export class ConflictHandler {
       })),
       storedUrls: membership.get(localId)?.peerUrls ?? [],
       voters: own.voters.length > 0 ? own.voters : [localId, ...this.#handshakes.urls.keys()],
-      // A learner never forgets its leader by itself.
+      // A learner may still name a dead leader.
       hasLeader: lead === localId || link.activeSince(lead) > 0,
       mayRejoin: this.#lostDisk.mayRejoin,
       mayHaveSuccessor: this.#listener.mayHaveSuccessor(),
