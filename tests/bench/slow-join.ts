@@ -51,9 +51,8 @@ async function measure(scope: Scope, server: string): Promise<object> {
     puts: writes.count,
     failedPuts: writes.failed,
     slowestPutMs: Math.round(writes.slowestMs),
-    peakMebibytes: Math.max(
-      ...cluster.processes.flatMap(({ pid, exit }) => (exit === undefined ? peakMebibytes(pid) : [])),
-    ),
+    // The removed member exits.
+    peakMebibytes: Math.max(...cluster.processes.flatMap(({ name, pid }) => (name === "m3" ? [] : peakMebibytes(pid)))),
   };
 }
 
