@@ -6,7 +6,7 @@ import { MemberPeerHost } from "./peer-host.ts";
 
 test("a promotion for another member ends with its time limit, so that it does not take effect hours later", async () => {
   let aborted = false;
-  const promoteAsLeader = (_id: MemberId, signal?: AbortSignal): Promise<void> =>
+  const promoteAsLeader = (_id: MemberId, { signal }: { signal?: AbortSignal }): Promise<void> =>
     new Promise((_resolve, reject) => {
       signal?.addEventListener("abort", () => {
         aborted = true;
