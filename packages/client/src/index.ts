@@ -86,6 +86,7 @@ export {
   type StatusResponse,
   type Tolerance,
   toleranceOf,
+  type Transfer,
   type TxnRequest,
   type TxnResponse,
   type Voter,
