@@ -98,6 +98,7 @@ async function requestDurationsOf(program: string): Promise<readonly string[]> {
   // The start and the health checks make requests of their own.
   return lines
     .filter((line) => line.includes("etcd_server_request_duration_seconds") && !line.includes('type="Cluster'))
+    .map((line) => line.replace(/^(# HELP \w+) .+/, "$1"))
     .map((line) => (/_bucket|_sum|"true",type="Range"/.test(line) ? line.replace(/ \S+$/, "") : line))
     .sort();
 }

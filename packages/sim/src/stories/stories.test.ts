@@ -40,7 +40,7 @@ test.each([
   "grown; move m1; wipe m2 m4; put-back m3 copy-1 without m4",
   "grown --rejoin; roll-back m1 copy-0 without m2; wait without m3; put-back m3 copy-1",
   "grown; wipe m1 m2 without m3; replace m2 without m3; put-back m1 copy-1 without m3",
-  "one start; grow; overwrite m1 copy-2 without m2",
+  "one start; grow; wait; overwrite m1 copy-2 without m2",
   "three start; wipe m1 m2",
   "grown start; init-from m1 m2 m3 twice; roll-back m1 copy-0 without m2",
   "three start; wipe m1 m2 m3",
@@ -102,7 +102,7 @@ test.each([
 });
 
 test.each([
-  ["standby start; split m4; keep m1 without m4", /other branch has w5\n.*m4: this member stops.*keep m\d/s],
+  ["standby start; split m4; wait; keep m1 without m4", /other branch has w5,w6\n.*m4: this member stops.*keep m\d/s],
   ["three start; reimage m2 m3", /the command has failed: no answer from http:..m1/],
   ["three start; init-from m2 m3; grow", /m1: this member stops serving.*m2, m3, m4 acknowledge/s],
   ["three start; split m1; restart m2 m3 m1", /step: restart(?!.*m2, m3 acknowledge.*end: all)/s],

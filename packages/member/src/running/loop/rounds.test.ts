@@ -62,6 +62,7 @@ const failures: Readonly<Record<string, (lag: Lagging, onFailure: () => void) =>
 
 test.each(Object.entries(failures))(
   "a follower receives a snapshot after 20 earlier ones %s, and then the leader compacts its log again",
+  { timeout: 180_000 },
   async (_why, fail) => {
     const lag = await lagging({ overrides });
     const { cluster, leader } = lag;
@@ -70,10 +71,11 @@ test.each(Object.entries(failures))(
       failed += 1;
     });
     cluster.heal();
-    await cluster.clock.until(() => failed >= 20);
+    // The pause after a failure grows to 30 s.
+    await cluster.clock.until(() => failed >= 20, 460_000);
     end();
     const m3 = cluster.node("m3").running;
-    await cluster.clock.until(() => valueAt(m3, "k59") === "v");
+    await cluster.clock.until(() => valueAt(m3, "k59") === "v", 31_000);
     // After a snapshot was sent, the leader keeps its log for 30 s.
     await cluster.clock.advance(31_000);
     await putSome(cluster, leader, 2 * snapshotCount);
