@@ -166,7 +166,7 @@ export class RawNode {
     this.#router.transfer(to);
   }
 
-  /** A message to `id` was not sent. The leader holds its entries back until that member answers. */
+  /** A message to `id` was not sent. The leader sends at most one more append with entries until that member answers. */
   reportUnreachable(id: MemberId): void {
     this.#roles.leader?.touch(id)?.onUnreachable();
   }

@@ -148,9 +148,9 @@ export class ReplicaState {
     this.#owesProbe = true;
   }
 
-  /** The cursor stays, because earlier appends may still arrive. */
+  /** The cursor stays, because earlier appends may still arrive. If none is open, the report may be late. */
   onUnreachable(): void {
-    if (this.#phase.kind === "streaming") this.#searchAt(this.#cursor);
+    if (this.#phase.kind === "streaming") this.#searchAt(this.#cursor).owesEntries = this.match === this.#cursor;
   }
 
   onSnapshotReported(ok: boolean): void {

@@ -401,3 +401,12 @@ test("rule 13: a late acknowledgement does not replace a newer one", () => {
   raw.step({ ...newMessage(MessageType.appResp, member(1), member(2), 2), index: 2 });
   expect(raw.status().progress[1]).toMatchObject({ match: 4, next: 5 });
 });
+
+test("after a late report of an unreachable member, the next entry does not wait for a heartbeat", () => {
+  const cluster = clusterWithLeader();
+  cluster.node(1).raw.reportUnreachable(member(3));
+  cluster.settle();
+  cluster.propose(1, "a");
+  cluster.settle();
+  expect(cluster.applied.get(member(3))).toEqual(["a"]);
+});

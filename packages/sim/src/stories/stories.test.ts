@@ -40,7 +40,7 @@ test.each([
   "grown; move m1; wipe m2 m4; put-back m3 copy-1 without m4",
   "grown --rejoin; roll-back m1 copy-0 without m2; wait without m3; put-back m3 copy-1",
   "grown; wipe m1 m2 without m3; replace m2 without m3; put-back m1 copy-1 without m3",
-  "one start; grow; wait; overwrite m1 copy-2 without m2",
+  "one start; grow; overwrite m1 copy-2 without m2",
   "three start; wipe m1 m2",
   "grown start; init-from m1 m2 m3 twice; roll-back m1 copy-0 without m2",
   "three start; wipe m1 m2 m3",
