@@ -53,8 +53,9 @@ function converges(cluster: Cluster): boolean {
     }
     for (const node of nodes) {
       const isVoter = votesIn(judge.confState, node.id);
+      const isMember = isVoter || judge.confState.learners.includes(node.id);
       // A removed member is shut down, unless the others need it for their election.
-      if (isVoter || leader === undefined || leader === node) node.raw.tick();
+      if (isMember || leader === undefined || leader === node) node.raw.tick();
       if (!isVoter && node.raw.role === "leader" && tick % config.electionTicks === 0) node.restart(true);
     }
   }
