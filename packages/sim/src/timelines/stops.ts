@@ -88,10 +88,19 @@ function hasMoved({ data, formerData }: SimNode, member: Member, nodes: readonly
   return hasSuccessor && nodes.some((other) => urlsAt(other.member).some((url) => !known.has(url)));
 }
 
+/** Whether it runs an older copy in which it is the only voter, and its cluster has removed it since. */
+function wasRemovedSince({ data }: SimNode, { id, clusterId, machine }: Member, nodes: readonly SimNode[]): boolean {
+  const isAlone = machine.membership.list().every((one) => one.id === id || one.isLearner);
+  const knowsRemoval = ({ member }: SimNode): boolean =>
+    member?.clusterId === clusterId && member.machine.membership.isRemoved(id);
+  return data.rollback !== undefined && isAlone && nodes.some(knowsRemoval);
+}
+
 /** A member has stopped because of another disk or timeline. */
 export function checkStop(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
   node.data.isTakenForMoved = hasMoved(node, member, nodes);
-  const hasReason = node.data.isTakenForMoved || mayStayOut(node, member, nodes, network);
+  const hasReason =
+    node.data.isTakenForMoved || wasRemovedSince(node, member, nodes) || mayStayOut(node, member, nodes, network);
   check(hasReason, "I22", () => `${node.name} stops, although it has its own disk and no timeline outweighs its own`);
   node.data.hasStayedOut = true;
 }
