@@ -45,11 +45,26 @@ test.each([1, 2 ** 32 - 50_000])("a walk skips 50,000 deleted keys, with revisio
   }
 });
 
+/** Builds the index as a start does, from the rows that a compaction to `compacted` leaves. */
+function restored(histories, compacted) {
+  const rows = histories.flatMap((history, number) =>
+    history
+      .filter(
+        ({ revision, exists }, at) => revision >= compacted || (exists && !(history[at + 1]?.revision <= compacted)),
+      )
+      .map((row) => ({ ...row, number })),
+  );
+  const index = new KeyIndex();
+  for (const { revision, number, exists } of rows.sort((a, b) => a.revision - b.revision))
+    index.restore(keyOf(number), revision, number, revision, 1, !exists);
+  return index;
+}
+
 test.each(seeds(2, 40))(
-  "walks at any revision find the keys of a model while the tree grows and shrinks, seed %i",
+  "walks at any revision find the keys of a model while the tree grows, shrinks and is restored, seed %i",
   (seed) => {
     const random = new SeededRandom(seed);
-    const index = new KeyIndex();
+    let index = new KeyIndex();
     const histories = Array.from({ length: 12_000 }, () => []);
     let compacted = 1;
     for (let revision = 2; revision < 120; revision++) {
@@ -67,6 +82,7 @@ test.each(seeds(2, 40))(
         index.startCompaction();
         while (!index.compactSome(compacted, 1000, { drop: () => undefined }));
       }
+      if (revision % 15 === 0) index = restored(histories, compacted);
       const at = compacted + random.below(revision - compacted + 1);
       const [from, to] = [random.below(5000), 7000 + random.below(6000)];
       const kind = ["ascending", "descending", "changed"][random.below(3)];

@@ -72,6 +72,17 @@ const query = fc.record({
   maxCreateRevision: bound,
 });
 
+const plainQuery = {
+  limit: 0,
+  keysOnly: false,
+  sortOrder: 0,
+  sortTarget: 0,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+};
+
 function open(rows: MemoryRows, meta: MemoryMeta, slice: number): MvccStore {
   const store = new MvccStore(rows, meta, { logger: silentLogger });
   const job = store.restore();
@@ -187,6 +198,25 @@ describe("mvcc store", () => {
       }),
       { numRuns: 250 },
     );
+  });
+
+  test("a restored store with many leaves counts the keys of each old revision like the model", () => {
+    const names = Array.from({ length: 600 }, (_, at) => `k${1000 + at}`);
+    const puts = (keys) => ({ kind: "txn", ops: keys.map((key) => ({ kind: "put", key, value: "", lease: 0n })) });
+    const deletion = (key, rangeEnd) => ({ kind: "txn", ops: [{ kind: "delete", key, rangeEnd }] });
+    const steps = [
+      puts(names),
+      deletion("k1100", "k1400"),
+      puts(names.slice(200, 210)),
+      deletion("k1500", "k1503"),
+      puts(["z"]),
+    ];
+    run([...steps, { kind: "reopen" }], 100, (store, model) => {
+      for (let revision = 2; revision <= store.revision; revision++) {
+        const ask = { key: bytes("k"), rangeEnd: bytes("l"), countOnly: true, revision };
+        expect(store.range({ ...plainQuery, ...ask }).count).toBe(model.range({ ...plainQuery, ...ask }).count);
+      }
+    });
   });
 
   test("the store computes HashKV like the model, at each revision and at any point of a compaction", () => {

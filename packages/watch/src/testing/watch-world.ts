@@ -95,7 +95,7 @@ export class WatchWorld {
     const random = new SeededRandom(seed);
     // Each reading takes some time, so that turns sometimes exceed their budget.
     this.clock = new VirtualClock({ readingMs: () => random.below(3) });
-    this.feed = new ChangeFeed(newStore());
+    this.feed = new ChangeFeed(openStore(new MemoryRows(), new MemoryMeta()));
     this.hub = new WatchHub(this.feed, this.clock, (error) => this.failures.push(error), {
       ...largestLimits,
       watchEvents,
@@ -121,7 +121,8 @@ export class WatchWorld {
 
   /** Replaces the store with one that has the additional transactions `missed` and is compacted to a revision. */
   installSnapshot(missed: readonly (readonly Op[])[], compactRevision: number | undefined): void {
-    const next = newStore();
+    const [rows, meta] = [new MemoryRows(), new MemoryMeta()];
+    const next = openStore(rows, meta);
     for (const ops of this.#transactions) execute(next, ops);
     for (const ops of missed) {
       this.#transactions.push(ops);
@@ -129,7 +130,8 @@ export class WatchWorld {
     }
     const revision = Math.max(compactRevision ?? 0, this.store.compactRevision);
     if (revision > 0) compact(next, revision);
-    this.feed.replaceStore(next);
+    // As in a member, the index of the new store is restored from its rows.
+    this.feed.replaceStore(openStore(rows, meta));
   }
 
   compact(revision: number): void {
@@ -155,8 +157,8 @@ export class WatchWorld {
   }
 }
 
-function newStore(): MvccStore {
-  const store = new MvccStore(new MemoryRows(), new MemoryMeta(), { logger: silentLogger });
+function openStore(rows: MemoryRows, meta: MemoryMeta): MvccStore {
+  const store = new MvccStore(rows, meta, { logger: silentLogger });
   const job = store.restore();
   while (!job.step(1000));
   return store;
