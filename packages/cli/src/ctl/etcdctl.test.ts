@@ -37,9 +37,15 @@ function ourReplier(one: Case): ReturnType<typeof replier> {
   return replier(canNameMember(one) ? { ...one, replies: { ...one.replies, ...list } } : one);
 }
 
+/** etcdctl 3.6.14 prints the term of a status twice in the format `fields`. Later releases have corrected that. */
+const withOneTerm = (recording: Recording): Recording => ({
+  ...recording,
+  stdout: recording.stdout.replaceAll(/(?<="RaftIndex" : \d+\n)"RaftTerm" : \d+\n/g, ""),
+});
+
 /** Returns the recording together with what names add: one request before, and an explanation after the error. */
 function expected(at: number, one: Case): Recording | undefined {
-  const recording = recorded[at];
+  const recording = recorded[at] && withOneTerm(recorded[at]);
   if (recording === undefined || !canNameMember(one)) return recording;
   const word = /parsing ("\w+")/.exec(recording.stderr)?.[1];
   const explanation = `No member has the name ${word}. Give the name or the ID of one of these:\n`;

@@ -126,7 +126,6 @@ export class FieldsPrinter implements Printer {
       this.#line("Leader", BigInt.asUintN(64, s.leader));
       this.#line("IsLearner", s.isLearner);
       this.#line("RaftIndex", s.raftIndex);
-      this.#line("RaftTerm", s.raftTerm);
       this.#line("RaftAppliedIndex", s.raftAppliedIndex);
       this.#line("Errors", `[${s.errors.join(" ")}]`);
       this.#line("Endpoint", goQuote(endpoint));
