@@ -110,9 +110,14 @@ export async function printHistory(c: Context): Promise<number> {
     return true;
   };
   const history = await withProgress(io, "Searching revisions:", (progress) =>
-    historyOf(client, range, { ...progress, silenceMs, ...(warning !== undefined && { confirmScan }) }),
+    historyOf(client, range, {
+      ...progress,
+      silenceMs,
+      countsOmitted: isJson,
+      ...(warning !== undefined && { confirmScan }),
+    }),
   );
-  const { versions, compactRevision, isComplete, omitted, unsearchedBefore } = history;
+  const { versions, compactRevision, isComplete, omitted, isOmittedExact, unsearchedBefore } = history;
   const revisions = new Set(versions.map(({ kv }) => kv.modRevision));
   const authors: Authors =
     revisions.size === 0 ? new Map() : await findAuthors(client, await c.callerOptions(), revisions);
@@ -136,7 +141,7 @@ export async function printHistory(c: Context): Promise<number> {
     throw new CommandError(Exit.incomplete, problem, advice);
   }
   if (omitted === 0) return Exit.success;
-  const problem = `left out the older changes (at least ${omitted}), because the history is too large`;
+  const problem = `left out the older changes (${isOmittedExact ? "" : "at least "}${omitted}), because the history is too large`;
   throw new CommandError(
     Exit.incomplete,
     problem,

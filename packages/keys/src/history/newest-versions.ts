@@ -36,7 +36,7 @@ export class NewestVersions {
     }
   }
 
-  /** Returns a lower bound of the older versions. Most were never read, but each put tells how many came before it. */
+  /** Counts the older versions. If some were never added, it is a lower bound: each put tells how many came before it. */
   omitted(compactRevision: number): number {
     if (!this.isFull) return 0;
     const older = new Map<string, number>();

@@ -17,6 +17,8 @@ interface ScanOptions extends ReadOptions {
   readonly silenceMs: number;
   /** The range is one key, and a request for each version costs less than further watches. */
   readonly prefersReads: boolean;
+  /** Also reads the versions that do not fit, so that they are counted. */
+  readonly countsAll: boolean;
 }
 
 /** Adds the versions up to the revision `newest`. */
@@ -25,23 +27,26 @@ export async function scanVersions(
   range: RequestRange,
   newest: number,
   versions: NewestVersions,
-  { silenceMs, signal, onProgress, prefersReads }: ScanOptions,
+  { silenceMs, signal, onProgress, prefersReads, countsAll }: ScanOptions,
 ): Promise<SearchEnd> {
   const end = { first: 1, isComplete: true };
 
   async function scan(first: number, last: number): Promise<void> {
-    if (versions.isFull) return;
+    if (versions.isFull && !countsAll) return;
     const found: KeyVersion[] = [];
     let bytes = 0;
     let stoppedAt: number | undefined;
     const onEvents = (events: readonly WatchEvent[]): void => {
       for (const event of events) {
         if (event.kv.modRevision > last) return;
-        found.push(event);
-        bytes += versionBytesOf(event);
+        if (versions.isFull) versions.add(event);
+        else {
+          found.push(event);
+          bytes += versionBytesOf(event);
+        }
       }
       const from = found[0]?.kv.modRevision ?? first;
-      const reached = found.at(-1)?.kv.modRevision ?? first;
+      const reached = events.at(-1)?.kv.modRevision ?? first;
       onProgress?.(newest - last + reached - first, newest);
       const factor = (last - from + 1) / (reached - from + 1);
       if (bytes >= sampleBytes && !versions.hasRoomFor(factor * found.length, factor * bytes)) stoppedAt = reached;

@@ -109,3 +109,31 @@ test(
     expect(watch).toHaveBeenCalledTimes(2);
   }),
 );
+
+test(
+  "a history counts exactly what it omits, also after a compaction, unless a scan harms the cluster",
+  withMember(async ({ net }) => {
+    const client = net.client();
+    for (let i = 0; i < 300; i++) await client.put({ key: Buffer.from(`k${i % 250}`), value: Buffer.alloc(50_000) });
+    await client.deleteRange({ key: Buffer.from("k0") });
+    const read = async (options) => {
+      const all = { silenceMs, bytesMax: 1e6, countsOmitted: true, ...options };
+      const { versions, omitted, isOmittedExact } = await historyOf(client, { key, rangeEnd: Buffer.from("l") }, all);
+      return { kept: versions.length, omitted, isOmittedExact };
+    };
+    expect(await read()).toEqual({ kept: 20, omitted: 281, isOmittedExact: true });
+    for (const options of [{ confirmScan: () => true }, { countsOmitted: false }]) {
+      const bound = await read(options);
+      expect(bound).toMatchObject({ kept: 20, isOmittedExact: false });
+      expect(bound.omitted).toBeLessThan(281);
+    }
+    expect(await read({ confirmScan: () => true, bytesMax: 1e9 })).toEqual({
+      kept: 301,
+      omitted: 0,
+      isOmittedExact: true,
+    });
+    // This drops the first versions of ten keys.
+    await client.compact({ revision: 261 });
+    expect(await read()).toEqual({ kept: 20, omitted: 271, isOmittedExact: true });
+  }),
+);

@@ -25,6 +25,8 @@ export interface KeyHistory {
   readonly isComplete: boolean;
   /** At least this many older versions were left out because of a limit. 0 if none were. */
   readonly omitted: number;
+  /** False if `omitted` is only a lower bound, because some revisions were not searched. */
+  readonly isOmittedExact: boolean;
   /** Set if a scan was avoided. The key may have had versions, and a deletion, before this revision. */
   readonly unsearchedBefore?: number;
 }
@@ -36,6 +38,8 @@ export interface HistoryOptions extends ReadOptions {
   /** Limits the memory of the result. Default: 256 MiB. */
   readonly bytesMax?: number;
   readonly versionsMax?: number;
+  /** Scans all revisions to count the omitted versions. It has no effect with `versionsMax` or `confirmScan`. */
+  readonly countsOmitted?: boolean;
   /**
    * Set it if a scan harms the cluster. An existing key is then read backwards to its creation. A missing key or a
    * range is scanned only if this returns true.
@@ -70,6 +74,7 @@ async function readBackwards(
     compactRevision,
     isComplete: true,
     omitted: versions.omitted(compactRevision),
+    isOmittedExact: !versions.isFull && createRevision <= compactRevision,
     ...(!versions.isFull && createRevision > compactRevision && { unsearchedBefore: createRevision }),
   };
 }
@@ -81,10 +86,16 @@ async function readByScan(
   revision: number,
   options: HistoryOptions,
 ): Promise<Found> {
-  const prefersReads = range.rangeEnd === undefined && (options.confirmScan ?? options.versionsMax) !== undefined;
+  const isSparing = (options.confirmScan ?? options.versionsMax) !== undefined;
+  const prefersReads = isSparing && range.rangeEnd === undefined;
+  const countsAll = !isSparing && options.countsOmitted === true;
   const { signal, versionsMax = prefersReads ? backwardVersionsMax : Infinity, bytesMax = historyBytesMax } = options;
   const versions = new NewestVersions(versionsMax, bytesMax);
-  const { first, isComplete } = await scanVersions(client, range, last, versions, { ...options, prefersReads });
+  const { first, isComplete } = await scanVersions(client, range, last, versions, {
+    ...options,
+    prefersReads,
+    countsAll,
+  });
   const compactRevision = first > 1 ? first : 0;
   if (compactRevision > 0) {
     const oldest = Math.min(first, versions.kept.at(-1)?.kv.modRevision ?? first);
@@ -96,6 +107,7 @@ async function readByScan(
     compactRevision,
     isComplete,
     omitted: versions.omitted(compactRevision),
+    isOmittedExact: isComplete && (countsAll || !versions.isFull),
   };
 }
 
@@ -106,7 +118,15 @@ async function readHistory(client: Client, range: RequestRange, options: History
   if (newest !== undefined && (confirmScan !== undefined || newest.version > versionsMax))
     return { revision, ...(await readBackwards(client, newest, revision, options)) };
   if (confirmScan?.() === false)
-    return { revision, versions: [], compactRevision: 0, isComplete: true, omitted: 0, unsearchedBefore: revision + 1 };
+    return {
+      revision,
+      versions: [],
+      compactRevision: 0,
+      isComplete: true,
+      omitted: 0,
+      isOmittedExact: false,
+      unsearchedBefore: revision + 1,
+    };
   return { revision, ...(await readByScan(client, range, newest?.modRevision ?? revision, revision, options)) };
 }
 
