@@ -1,7 +1,7 @@
 /** The cluster and its backup disagree. Each test follows the printed advice. */
 import { cpSync, mkdirSync, renameSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { openTarget } from "@quorate/backup";
+import { openTarget, verifyTarget } from "@quorate/backup";
 import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
 import { afterEach, expect, test, vi } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
@@ -125,7 +125,9 @@ test(
     expect(await operator.ctl("undo --all-keys --from TARGET --to-time now")).toContain("Nothing to undo");
     await second.stop();
     await client.auth.userAdd("ada", undefined);
-    expect(await operator.ctl("backup verify TARGET", 1)).toContain("lacks the latest change of users");
+    expect(await operator.ctl("backup verify TARGET", 1)).toMatch(
+      /lacks the latest change of users.*needs a new snapshot/s,
+    );
     await member.kill();
     operator.env["ETCDCTL_COMMAND_TIMEOUT"] = "1s";
     expect(await operator.ctl("backup verify TARGET", 7)).toMatch(/^warning +not compared with the cluster/m);
@@ -348,4 +350,19 @@ test("the last segment of a lost cluster has the TTL of a lease from within a lo
   await operator.shipped(revision);
   const [{ segments }] = await target.timelines();
   expect((await target.readEvents(segments.at(-1))).leases).toEqual(new Map([[id, 9999]]));
+});
+
+test("after a change of roles, verify waits for the next snapshot of a large database", slow, async () => {
+  const { client, operator } = await setUp();
+  const first = await runAgentHere(scope, client, operator.target);
+  await operator.shipped(client);
+  await first.stop();
+  await client.auth.roleAdd("readers");
+  const status = vi.spyOn(client, "status").mockResolvedValueOnce({ dbSize: 312e6 });
+  const work = { signal: new AbortController().signal, onProgress: () => undefined, graceMs: 0 };
+  const verifying = verifyTarget(first.target, client, work);
+  await waitFor("verify to miss the role", () => status.mock.calls.length > 0, patient);
+  await pause(1500);
+  await runAgentHere(scope, client, operator.target);
+  expect((await verifying).filter(({ level }) => level !== "ok")).toEqual([]);
 });

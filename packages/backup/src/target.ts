@@ -85,7 +85,10 @@ export class BackupTarget {
   async existingTimelines(options: ListingOptions = {}): Promise<Timeline[]> {
     const timelines = await this.timelines(options);
     if (timelines.length > 0) return timelines;
-    throw new BackupError(`${this.store.name} has no backup`, "Name the same target as for `quoratectl backup run`.");
+    throw new BackupError(
+      `${this.store.name} has no backup`,
+      'Name the same target as for `quoratectl backup run`. If that agent is new, wait until it has logged "saved a snapshot".',
+    );
   }
 
   /** Lists the segments again. */

@@ -12,6 +12,15 @@ export interface AgentWait extends LongTask {
 
 const graceMsDefault = 10_000;
 const pollMs = 500;
+/** A slow rate, which leaves time to receive, compact and store a snapshot, and for the agent's pause before it. */
+const snapshotBytesPerMs = 3000;
+const snapshotWaitMsMax = 300_000;
+
+/** Extends a wait by the time for a snapshot of a database with this size. */
+export const withTimeForSnapshot = (work: AgentWait, databaseBytes: number): AgentWait => ({
+  ...work,
+  graceMs: (work.graceMs ?? graceMsDefault) + Math.min(databaseBytes / snapshotBytesPerMs, snapshotWaitMsMax),
+});
 
 export const storedSettings = ({ store }: BackupTarget): Promise<StoredSettings> =>
   readRecord(store, settingsFile).catch(emptyIfDamaged);

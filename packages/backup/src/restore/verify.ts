@@ -12,7 +12,7 @@ import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
 import { skewMsMax, timeText } from "../times.ts";
 import type { LongTask } from "../work.ts";
-import { isBehindCluster, storedSettings, waitForAgent, type AgentWait } from "./catching-up.ts";
+import { isBehindCluster, storedSettings, waitForAgent, withTimeForSnapshot, type AgentWait } from "./catching-up.ts";
 import { lastRevisionOf, retainedAdvice, retainedTimelines, retainedText } from "./retained.ts";
 import { chooseTimeline } from "./point.ts";
 import { rebuild } from "./rebuild.ts";
@@ -71,7 +71,7 @@ function checkAge(timeline: Timeline, goal: ClusterBaseline): Check {
     );
   if (isBehindCluster(timeline, goal))
     return failed(
-      `the backup ends at revision ${lastRevisionOf(timeline)}, but the cluster is at revision ${goal.revision}. ${seeLog}`,
+      `the backup ends at revision ${lastRevisionOf(timeline)}, but the cluster is at revision ${goal.revision}. ${seeLog} After a gap, the agent first takes a new snapshot.`,
     );
   return { level: "ok", text: `the backup has every write from before ${timeText(goal.atMs)}` };
 }
@@ -98,7 +98,10 @@ async function compare(client: Client, revision: number, rows: Map<string, strin
 const isOlder = (a: AuthState, b: AuthState): boolean =>
   (a.authRevision - b.authRevision || Number(a.enabled) - Number(b.enabled)) < 0;
 
-const lacksUsers = failed(`the backup lacks the latest change of users, roles or authentication. ${seeLog}`);
+const lacksUsers = failed(
+  "the backup lacks the latest change of users, roles or authentication. That needs a new snapshot, which the agent may " +
+    `still be taking. Repeat this command after it has logged "saved a snapshot". ${seeLog}`,
+);
 
 /** Tells what keeps a member from serving the rebuilt database. */
 type Inspect = (path: string) => Promise<readonly Check[]>;
@@ -175,7 +178,9 @@ export async function verifyTarget(
   if (checks.includes(lacksUsers)) {
     const setupOf = ({ segments }: Timeline): string | undefined => snapshotsOf(segments).at(-1)?.setup;
     const old = setupOf(chooseTimeline(timelines, {}));
-    timelines = await waitForAgent(target, (newest) => setupOf(newest) !== old, work);
+    const status = await client.status({ signal: work.signal }).catch(() => undefined);
+    const wait = withTimeForSnapshot(work, status?.dbSize ?? 0);
+    timelines = await waitForAgent(target, (newest) => setupOf(newest) !== old, wait);
     checks = await checkNewest(verifying, timelines);
   }
   checks.push(...checkSnapshots(chooseTimeline(timelines, {}), (await storedSettings(target)).snapshotIntervalMs));
