@@ -1,12 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  callFailureOf,
-  closedReason,
-  dialingText,
-  lastErrorIn,
-  lastErrorText,
-  notReadyReason,
-} from "./call-failures.ts";
+import { callFailureOf, closedReason, dialingText, notReadyReason } from "./call-failures.ts";
 
 test.each([
   [closedReason, "closed", true],
@@ -26,8 +19,4 @@ test.each([
 
 test("the failure of an established connection is no failure to dial", () => {
   expect(callFailureOf(closedReason)).toMatchObject({ isDialing: false, cause: closedReason, fault: "closed" });
-});
-
-test("only the explanation of a deadline has a last error", () => {
-  expect([lastErrorText("a:1: down"), "There is no quorum."].map(lastErrorIn)).toEqual(["a:1: down", undefined]);
 });

@@ -19,10 +19,6 @@ export const dialingText = (reason: string): string => `connection error: desc =
 /** The explanation of a deadline. @param failure the endpoint and the message of the last attempt. */
 export const lastErrorText = (failure: string): string => lastErrorWords + failure;
 
-/** Returns the failure in such an explanation. */
-export const lastErrorIn = (explanation: string): string | undefined =>
-  explanation.startsWith(lastErrorWords) ? explanation.slice(lastErrorWords.length).split("\n", 1)[0] : undefined;
-
 export interface CallFailure {
   /** No connection was established. */
   readonly isDialing: boolean;
@@ -53,3 +49,7 @@ export function callFailureOf(message: string): CallFailure {
     isBrokenOff: message.includes(closedReason) || /closed|reset|EPIPE/i.test(message),
   };
 }
+
+/** Whether something listens at the endpoint, but the handshake has failed, as it does without the right certificates. */
+export const isFailedHandshake = (message: string): boolean =>
+  message.includes(dialingWords) && ["tls", "closed", "reset"].includes(faultOf(message));

@@ -21,7 +21,7 @@ export interface Tool<C> extends ToolShape<Command<C>> {
   /** Creates the context of a command after the flags were parsed. */
   prepare(io: Io, options: Options, words: readonly string[], command: CommandShape): C | Promise<C>;
   /** Changes the explanation of an error before it is printed. */
-  adapt?(context: C, explanation: string): string;
+  adapt?(context: C, explanation: string | undefined): string | undefined;
   /** Closes everything that `prepare` and the command opened. */
   release(context: C): Promise<void>;
 }
@@ -80,7 +80,7 @@ async function runCommand<C>(tool: Tool<C>, command: Command<C>, args: readonly 
   try {
     return await command.run(context);
   } catch (error) {
-    if (!(error instanceof CommandError) || error.explanation === undefined || tool.adapt === undefined) throw error;
+    if (!(error instanceof CommandError) || tool.adapt === undefined) throw error;
     throw new CommandError(error.exitCode, error.message, tool.adapt(context, error.explanation));
   } finally {
     await tool.release(context);

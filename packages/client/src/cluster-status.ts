@@ -6,7 +6,7 @@ import {
   MembershipMethods,
   Status,
 } from "@quorate/api";
-import { timedOut } from "@quorate/base";
+import { isFailedHandshake, timedOut } from "@quorate/base";
 import { bestStatus } from "./best-status.ts";
 import type { Caller } from "./caller.ts";
 import type { CallerRequest } from "./calling/options.ts";
@@ -75,16 +75,21 @@ export async function readClusterStatus(caller: Caller, request: CallerRequest =
   }
 }
 
+const isLate = ({ status }: ClientError): boolean => status === Status.deadlineExceeded;
+
+function summaryOf(failures: readonly ClientError[]): string {
+  if (failures.some(isLate)) return "The status is unknown. Ask again, with a longer timeout or at another endpoint.";
+  return failures.some(({ message }) => isFailedHandshake(message))
+    ? "An endpoint listens, but the handshake fails. Check its URL, and the certificates of this client."
+    : "No endpoint answers. Start a member, or give the client URL of one that runs.";
+}
+
 function noAnswer(caller: Caller, errors: readonly unknown[], timeoutMs: number): ClientError {
   const failures = errors.filter((error) => error instanceof ClientError);
-  const isLate = ({ status }: ClientError): boolean => status === Status.deadlineExceeded;
   const causes = failures.map(
     (one) => `\n  ${one.endpoint}: ${isLate(one) ? timedOut(timeoutMs, false).why : one.message}`,
   );
-  const summary = failures.some(isLate)
-    ? "The status is unknown. Ask again, with a longer timeout or at another endpoint."
-    : "No endpoint answers. Start a member, or give the client URL of one that runs.";
-  const explanation = summary + causes.join("");
+  const explanation = summaryOf(failures) + causes.join("");
   const unsent = failures.find((error) => failureOf(error)?.unsent);
   return deadlineError(failures[0]?.endpoint, {
     explanation,

@@ -1,14 +1,11 @@
 /** Adapts the commands in an explanation to this invocation, so that they work when they are pasted. */
 import { type AdvisedCommand, shellWord, splitAtCommands } from "@quorate/api";
-import { callFailureOf, cleanSetting, lastErrorIn, typedVariableName } from "@quorate/base";
+import { cleanSetting, typedVariableName } from "@quorate/base";
 import type { Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { tlsFileFlags, userName } from "./credentials.ts";
 
 const variableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().replaceAll("-", "_")}`;
-
-const keyAdvice =
-  "If the members have a cluster key, add --cluster-key FILE or --credentials FOLDER, or set QUORATE_CLUSTER_KEY.";
 
 const hasVariable = (flag: string, variables: Io["variables"]): boolean => (variables[variableOf(flag)] ?? "") !== "";
 
@@ -87,10 +84,7 @@ export function adaptAdvice(explanation: string, options: Options, variables: Io
       after.push(`--peers ${shellWord(options.strings("peers").join())}`);
     return [...before, "quoratectl", ...after, ...tls].join(" ");
   };
-  const text = splitAtCommands(explanation)
+  return splitAtCommands(explanation)
     .map((part) => (typeof part === "string" ? part : commandText(part)))
     .join("");
-  const { fault } = callFailureOf(lastErrorIn(explanation) ?? "");
-  const mayNeedKey = ["tls", "closed", "reset"].includes(fault) && !tlsFileFlags.some((flag) => options.given(flag));
-  return mayNeedKey ? `${text}\n${keyAdvice}` : text;
 }

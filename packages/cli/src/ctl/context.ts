@@ -6,7 +6,8 @@ import type { Options } from "../pflag.ts";
 import { makePrinter } from "../print/forms.ts";
 import type { Printer } from "../print/printer.ts";
 import { adaptAdvice } from "./advice.ts";
-import { openTls, readUser, type FlagPrefix } from "./credentials.ts";
+import { openTls, readUser, tlsFileFlags, type FlagPrefix } from "./credentials.ts";
+import { KeyHint } from "./key-hint.ts";
 
 /** Converts the error of a call to the message and the exit status of etcdctl. */
 export function toCommandError(error: unknown, exitCode: number = Exit.error): CommandError {
@@ -38,6 +39,7 @@ export class Context {
   readonly #users: Partial<Record<FlagPrefix, Promise<User | undefined>>> = {};
   readonly #tls: Partial<Record<FlagPrefix, Promise<TlsOptions | undefined>>> = {};
   readonly #explained: Set<string> = new Set();
+  readonly #keyHint: KeyHint;
 
   constructor(
     io: Io,
@@ -49,6 +51,7 @@ export class Context {
     this.io = io;
     this.options = options;
     this.args = args;
+    this.#keyHint = new KeyHint(io);
   }
 
   /** The arguments before `--`, and the command after it. `command` is undefined without `--`. */
@@ -82,10 +85,11 @@ export class Context {
     const token = flagPrefix === "" ? this.options.string("auth-jwt-token") : "";
     const requestBytesMax = this.options.number("max-request-bytes");
     const responseBytesMax = this.options.number("max-recv-bytes");
+    const mayLackKey = flagPrefix === "" && !tlsFileFlags.some((flag) => this.options.given(flag));
     return {
       endpoints,
       followMembers,
-      connect: io.connect,
+      connect: mayLackKey ? this.#keyHint.observedConnect(timeoutMs) : io.connect,
       tls: await (this.#tls[flagPrefix] ??= openTls(io, this.options, flagPrefix)),
       timeoutMs,
       ...(this.options.given("dial-timeout") && { dialTimeoutMs: this.options.number("dial-timeout") }),
@@ -166,6 +170,12 @@ export class Context {
     return adaptAdvice(explanation, this.options, this.io.variables);
   }
 
+  /** Returns the explanation of the error that ends the command. */
+  finalExplanation(explanation: string | undefined): string | undefined {
+    const parts = [explanation && this.adapt(explanation), this.#keyHint.take()].filter((part) => part !== undefined);
+    return parts.length === 0 ? undefined : parts.join("\n");
+  }
+
   /** Prints the explanation of an error that does not end the command. Each text is printed once. */
   explain(explanation: string | undefined): void {
     if (explanation === undefined || this.#explained.has(explanation)) return;
@@ -174,6 +184,7 @@ export class Context {
   }
 
   async close(): Promise<void> {
+    this.#keyHint.printIfDue();
     await Promise.all(this.#open.splice(0).map((client) => client.close()));
   }
 }

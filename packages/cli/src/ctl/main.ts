@@ -191,7 +191,7 @@ const quoratectl: Tool<Context> = {
   commands: ctlCommands,
   options: globalOptions,
   prepare: prepareContext,
-  adapt: (context, explanation) => context.adapt(explanation),
+  adapt: (context, explanation) => context.finalExplanation(explanation),
   release: (context) => context.close(),
 };
 
