@@ -28,7 +28,7 @@ tls:
   keySecret: ""
   # Each user gets the Secret NAME-user-USER, unless it exists.
   users: [app]
-  # Creates the Secret NAME-login for clients that log in with a password, as those of the JSON gateway do.
+  # Creates the Secret NAME-login for clients that log in with a password, and for HTTP proxies.
   login: false
   # More names at which clients call the members, such as that of a load balancer.
   hosts: []

@@ -17,7 +17,8 @@ import { StallDetector } from "./disk/stall-detector.ts";
 import { Router } from "./endpoints/router.ts";
 import { versionJsonOf } from "./endpoints/version-json.ts";
 import type { ServerConfig } from "./flags/index.ts";
-import { JsonGateway } from "./gateway/gateway.ts";
+import { type CommonNameRule, JsonGateway } from "./gateway/gateway.ts";
+import { peerUnlessPage } from "./http/page-requests.ts";
 import { ClientListeners } from "./listeners/client-listeners.ts";
 import { MemberPeerHost } from "./listeners/peer-host.ts";
 import { listenToPeers } from "./listeners/peer-listener.ts";
@@ -147,7 +148,7 @@ export class QuorateServer {
       admitAdmin: (call) =>
         admitHttpAdmin(this.#users, this.#passwords, {
           authorization: call.header("authorization"),
-          peer: call.peer,
+          peer: tls.ring === undefined ? call.peer : peerUnlessPage(call),
           signal: call.signal,
         }),
       notReady: () => this.#whyNotReady(),
@@ -163,8 +164,11 @@ export class QuorateServer {
       tls,
       observer: metrics.calls,
     });
-    const namesUsers = (): boolean => config.clientTls.clientCertAuth && this.#users.auth.isEnabled;
-    this.#gateway = config.enableGrpcGateway ? new JsonGateway(this.#listeners.grpc, namesUsers) : undefined;
+    const commonNameRule = (): CommonNameRule => {
+      if (tls.ring !== undefined) return "user";
+      return config.clientTls.clientCertAuth && this.#users.auth.isEnabled ? "refused" : "ignored";
+    };
+    this.#gateway = config.enableGrpcGateway ? new JsonGateway(this.#listeners.grpc, commonNameRule) : undefined;
     this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer }, tls.ring);
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.

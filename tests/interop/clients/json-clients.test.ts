@@ -2,6 +2,7 @@
 import { chmodSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
+import { KeyCluster } from "../../e2e/support/key-cluster.ts";
 import { addUsers, cheapHashes, clientAs, root } from "../../e2e/support/users.ts";
 import {
   freePorts,
@@ -66,7 +67,10 @@ interface Node {
   again(): Node;
 }
 
-async function startNode(name: string, endpoints: readonly string[]): Promise<Node> {
+// Without `use_proxies`, this version would list the members before it has a token.
+const withPassword = { use_proxies: true, username: root.name, password: root.password };
+
+async function startNode(name: string, endpoints: readonly string[], access: object = withPassword): Promise<Node> {
   const dir = scope.dir(name);
   const [apiPort, port] = await freePorts(2);
   const bin = `/usr/lib/postgresql/${readdirSync("/usr/lib/postgresql").sort().at(-1)}/bin`;
@@ -76,13 +80,7 @@ async function startNode(name: string, endpoints: readonly string[]): Promise<No
     scope: "db",
     name,
     restapi: { listen: api, connect_address: api },
-    // This version would list the members before it has a token.
-    etcd3: {
-      hosts: endpoints.map((url) => new URL(url).host),
-      use_proxies: true,
-      username: root.name,
-      password: root.password,
-    },
+    etcd3: { hosts: endpoints.map((url) => new URL(url).host), ...access },
     bootstrap: { dcs: { ttl: 20, loop_wait: 1, retry_timeout: 6 }, initdb: ["no-sync", { auth: "trust" }] },
     postgresql: {
       listen: address,
@@ -178,6 +176,31 @@ test.skipIf(patroni === undefined)(
     });
     expect(await second.sql("update t set answer = 43")).toBe("UPDATE 1");
     await becomes(restarted, "replica");
+  },
+  180_000,
+);
+
+test.skipIf(patroni === undefined)(
+  "Patroni leads with the credentials of a cluster key and no password, until its user is revoked",
+  async () => {
+    const cluster = await KeyCluster.found(scope, ["quorate"]);
+    const folder = scope.dir("credentials");
+    await cluster.run(`
+      quorateutl cluster-key issue cluster.pem --user db --out ${folder}; chmod -R a+rX ${folder}
+      export ETCDCTL_CLUSTER_KEY=cluster.pem
+      quoratectl user add root --no-password; quoratectl user add db --no-password; quoratectl role add db
+      quoratectl role grant-permission db readwrite /service/db/ --prefix; quoratectl user grant-role db db
+      quoratectl auth enable`);
+    const [cacert, cert, key] = ["ca", "cert", "key"].map((name) => join(folder, `${name}.pem`));
+    const node = await startNode("pg1", cluster.servers.endpoints, { protocol: "https", cacert, cert, key });
+    await becomes(node, "primary");
+    await node.process.waitForOutput(/the leader with the lock/, 60_000);
+    const history = await cluster.run("quoratectl --cluster-key cluster.pem history /service/db/leader -w json");
+    expect(JSON.parse(history).versions[0]).toMatchObject({ user: "db", certificate: "db" });
+
+    await cluster.run("quorateutl cluster-key revoke cluster.pem --user db");
+    await cluster.distribute();
+    await becomes(node, "replica");
   },
   180_000,
 );

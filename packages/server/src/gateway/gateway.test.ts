@@ -67,14 +67,28 @@ describe("routes", () => {
     expect([(await open(path, undefined, head)).http.sent, observed]).toEqual([sent, []]);
   });
 
-  test("a client certificate names no user, and is refused if it would name one over gRPC", async () => {
+  test("without a cluster key, a certificate names no user, and is refused if it would name one over gRPC", async () => {
     const { open, state, calls } = setUpGateway();
     const from = (commonName?: string) => open(putPath, undefined, { peer: { address: "10.0.0.9", commonName } });
     (await from("root")).send("{}");
     expect(calls.map(({ peer }) => peer)).toEqual([{ address: "10.0.0.9", shownName: "root" }]);
-    state.namesUsers = true;
+    state.commonNameRule = "refused";
     expect((await from("root")).http.sent).toEqual([expect.stringMatching(/^400 CommonName of client/)]);
     for (const name of ["", undefined]) expect((await from(name)).http.sent).toEqual([]);
+  });
+
+  test.for([
+    [{}, "app"],
+    [{ "sec-fetch-mode": "cors" }, "app"],
+    [{ origin: "https://example.com" }, undefined],
+    [{ origin: "null" }, undefined],
+    [{ origin: "" }, undefined],
+    [{ "sec-fetch-site": "same-origin" }, undefined],
+  ])("with a cluster key and the headers %j, a certificate names the user %s", async ([headers, user]) => {
+    const { open, state } = setUpGateway();
+    state.commonNameRule = "user";
+    const { call } = await open(putPath, "{}", { headers, peer: { address: "10.0.0.9", commonName: "app" } });
+    expect([call.peer.commonName, call.peer.commonName ?? call.peer.shownName]).toEqual([user, "app"]);
   });
 
   test("a handler gets the header Authorization and the headers Grpc-Metadata-* as metadata", async () => {

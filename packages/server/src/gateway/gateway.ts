@@ -1,7 +1,6 @@
 import { methodSchemas, Status } from "@quorate/api";
 import {
   type Call,
-  type CallPeer,
   type CallServer,
   EvictingMemoryBudget,
   type SharedMemoryBudget,
@@ -12,6 +11,7 @@ import { methods } from "@quorate/calls";
 import { type GrpcServer, parseTimeout } from "@quorate/grpc";
 import type { HttpCall } from "../http/http-call.ts";
 import type { HttpStream } from "../http/http-stream.ts";
+import { peerUnlessPage, withoutUser } from "../http/page-requests.ts";
 import { sendError } from "../http/responses.ts";
 import { GatewayCall, type GatewayParts, type GatewayRoute, jsonBytesOf } from "./gateway-call.ts";
 import { jsonFailure } from "./json-errors.ts";
@@ -34,21 +34,25 @@ function webSocketToken(call: HttpCall): string | undefined {
   return protocol ?? /(?:^|; *)token=([^;]+)/.exec(call.header("cookie") ?? "")?.[1];
 }
 
+/**
+ * What the common name of a client certificate means. With a cluster key, it is a `user`, as over gRPC. Otherwise etcd's
+ * rule holds: it is `refused` while it would be a user over gRPC, and `ignored` at other times.
+ */
+export type CommonNameRule = "user" | "refused" | "ignored";
+
 /** Serves the methods as JSON over HTTP, with the handlers and the limits of the gRPC server. */
 export class JsonGateway implements CallServer {
   readonly #handlers: Map<string, Pick<GatewayRoute, "method" | "handler">> = new Map();
   readonly #routes: Map<string, GatewayRoute> = new Map();
-  readonly #peers: WeakMap<CallPeer, CallPeer> = new WeakMap();
   readonly #parts: GatewayParts;
-  readonly #namesUsers: () => boolean;
+  readonly #commonNameRule: () => CommonNameRule;
 
-  /** @param namesUsers tells whether the common name of a client certificate is a user over gRPC now. */
-  constructor({ settings, incoming, requests }: GrpcServer, namesUsers: () => boolean) {
+  constructor({ settings, incoming, requests }: GrpcServer, commonNameRule: () => CommonNameRule) {
     const { clock, observer, scheduler, receiveMessageBytesMax: messageBytesMax } = settings;
     const unread = new EvictingMemoryBudget<HttpStream>(settings.answerBytesMax, "older", (http) => http.destroy());
     const answers = new JsonAnswers(clock, settings.answerBytesMax);
     this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, incoming, requests, unread, answers };
-    this.#namesUsers = namesUsers;
+    this.#commonNameRule = commonNameRule;
   }
 
   get responses(): SharedMemoryBudget {
@@ -81,8 +85,11 @@ export class JsonGateway implements CallServer {
 
   /** @param path the result of `gatewayPath`. */
   async handle(call: HttpCall, path: string): Promise<void> {
-    const { peer } = call;
-    if (this.#namesUsers() && (peer.commonName ?? "") !== "") return sendError(call, 400, ignoredName);
+    const rule = this.#commonNameRule();
+    // Without a name, the refusal must be "user name is empty", at which clients log in.
+    const hasName = (call.peer.commonName ?? "") !== "";
+    if (hasName && rule === "refused") return sendError(call, 400, ignoredName);
+    const peer = hasName && rule === "user" ? peerUnlessPage(call) : withoutUser(call.peer);
     const route = this.#route(path);
     const isWebSocket = call.webSocket !== undefined && call.header("upgrade")?.toLowerCase() === "websocket";
     if (route === undefined) return refuse(call, Status.notFound, "Not Found");
@@ -97,14 +104,6 @@ export class JsonGateway implements CallServer {
       pairs: () => [],
     };
     const http = isWebSocket ? await call.webSocket?.(jsonBytesOf(this.#parts.messageBytesMax)) : call.stream();
-    if (http !== undefined)
-      new GatewayCall(http, route, this.#parts, { metadata, peer: this.#withoutRights(peer), timeoutMs }).start();
-  }
-
-  /** As in etcd, a certificate names no user here. */
-  #withoutRights(peer: CallPeer): CallPeer {
-    const plain = this.#peers.get(peer) ?? { address: peer.address, port: peer.port, shownName: peer.commonName };
-    this.#peers.set(peer, plain);
-    return plain;
+    if (http !== undefined) new GatewayCall(http, route, this.#parts, { metadata, peer, timeoutMs }).start();
   }
 }

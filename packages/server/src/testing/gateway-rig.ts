@@ -9,7 +9,7 @@ import {
 import { concatBytes, newScheduler, type Steps, type StreamCall, type UnaryCall } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { GrpcServer } from "@quorate/grpc";
-import { JsonGateway } from "../gateway/gateway.ts";
+import { type CommonNameRule, JsonGateway } from "../gateway/gateway.ts";
 import type { HttpCall } from "../http/http-call.ts";
 import { type Body, type HeaderValues, type HttpStream, type HttpStreamListener, joined } from "../http/http-stream.ts";
 
@@ -61,7 +61,7 @@ export type ScriptedRequest = Partial<HttpCall> & { readonly headers?: Record<st
 
 export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) {
   const clock = new VirtualClock();
-  const state = { namesUsers: false, turns: 0 };
+  const state = { commonNameRule: "ignored" as CommonNameRule, turns: 0 };
   // Each part of a long job takes a turn of its own.
   const lane = {
     continue: (run: () => void) => clock.nextTurn(run),
@@ -78,7 +78,7 @@ export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0]
   const note = (...facts: unknown[]): void => void observed.push(facts);
   const scheduler = { ...newScheduler(clock), clients: lane as never };
   const grpc = new GrpcServer({ clock, scheduler, observer: { callStarted: note, callEnded: note }, ...limits });
-  const gateway = new JsonGateway(grpc, () => state.namesUsers);
+  const gateway = new JsonGateway(grpc, () => state.commonNameRule);
   /** The calls that have reached their handler, and what the handlers were told. */
   const calls = [] as Handled[];
   const events = [] as unknown[];
