@@ -2,3 +2,4 @@ import { testSecuredUpgrade } from "./secured-upgrade.ts";
 
 testSecuredUpgrade("b8a1d962", "plain");
 testSecuredUpgrade("911ef1ac", "plain");
+testSecuredUpgrade("52c47564", "encrypted");
