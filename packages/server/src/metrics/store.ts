@@ -36,7 +36,7 @@ export class StoreMetrics {
     const { backend, machine } = member.storage;
     w.gauge(
       "etcd_mvcc_db_total_size_in_bytes",
-      "Size of the database with its free pages. The quota limits this size.",
+      "Size of the database with its free pages. The quota limits it, except for growth during a snapshot.",
       backend.size(),
     );
     w.gauge(
