@@ -1,4 +1,4 @@
-// The layers: a package imports only packages below it, only through their index.ts, and without circles.
+// The layers: a package imports only packages below it, only through their entry points, and without circles.
 // scripts/layers.mjs runs these rules, and checks with examples that they still work.
 "use strict";
 

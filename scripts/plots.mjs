@@ -1,5 +1,4 @@
-// npm run plots: draws docs/figures/*.svg from the recordings of `npm run bench -- --growth --json
-// docs/figures/….json`.
+// npm run plots: draws the curves of the manual from docs/figures/values.json.
 import { becomeProgram } from "./lib/program.mjs";
 
 await becomeProgram("tests/bench/plots.ts", process.argv.slice(2));

@@ -194,7 +194,6 @@ test("a plot has a line for each name, a mark for each point, and powers of ten 
   const svg = linePlot({
     title: "Memory & more",
     xTitle: "keys",
-    linearX: false,
     lines: [
       {
         name: "quorate",

@@ -6,7 +6,9 @@ const left = 70;
 const right = 190;
 const top = 40;
 const bottom = 50;
-const colours: readonly string[] = ["#1f77b4", "#d62728", "#2ca02c", "#ff7f0e", "#9467bd", "#8c564b"];
+
+/** Quorate is blue in every figure, and etcd is orange. */
+const colourOf = (name: string): string => (name.startsWith("etcd") ? "#ff7f0e" : "#1f77b4");
 
 export interface Place {
   readonly x: number;
@@ -18,8 +20,6 @@ export interface LinePlot {
   readonly xTitle: string;
   /** All values must be above 0. */
   readonly lines: readonly { readonly name: string; readonly points: readonly Place[] }[];
-  /** Whether the x axis is linear instead of logarithmic. */
-  readonly linearX: boolean;
 }
 
 const escape = (text: string): string =>
@@ -43,16 +43,15 @@ function decades(values: readonly number[]): number[] {
 }
 
 /** Returns the plot as SVG text. */
-export function linePlot({ title, xTitle, lines, linearX }: LinePlot): string {
+export function linePlot({ title, xTitle, lines }: LinePlot): string {
   const all = lines.flatMap(({ points }) => points);
   const xs = [...new Set(all.map(({ x }) => x))].sort((a, b) => a - b);
   const yTicks = decades(all.map(({ y }) => y));
-  const scale = (value: number): number => (linearX ? value : Math.log10(value));
-  const firstX = scale(xs[0] ?? 1);
-  const lastX = scale(xs.at(-1) ?? 10);
+  const firstX = Math.log10(xs[0] ?? 1);
+  const lastX = Math.log10(xs.at(-1) ?? 10);
   const firstY = Math.log10(yTicks[0] ?? 1);
   const lastY = Math.log10(yTicks.at(-1) ?? 10);
-  const xAt = (x: number): number => left + ((scale(x) - firstX) / (lastX - firstX || 1)) * (width - left - right);
+  const xAt = (x: number): number => left + ((Math.log10(x) - firstX) / (lastX - firstX || 1)) * (width - left - right);
   const yAt = (y: number): number =>
     height - bottom - ((Math.log10(y) - firstY) / (lastY - firstY)) * (height - top - bottom);
   const at = ({ x, y }: Place): string => `${xAt(x).toFixed(1)},${yAt(y).toFixed(1)}`;
@@ -74,7 +73,7 @@ export function linePlot({ title, xTitle, lines, linearX }: LinePlot): string {
   const middle = (left + width - right) / 2;
   parts.push(`<text x="${middle}" y="${height - 10}" text-anchor="middle">${escape(xTitle)}</text>`);
   lines.forEach(({ name, points }, i) => {
-    const colour = colours[i % colours.length];
+    const colour = colourOf(name);
     parts.push(`<polyline points="${points.map(at).join(" ")}" fill="none" stroke="${colour}" stroke-width="2"/>`);
     for (const place of points) {
       const [x, y] = at(place).split(",");
