@@ -21,7 +21,7 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
     for (const [line, name = ""] of (await machines.run(grow.replaceAll("https:", "http:"))).matchAll(
       /quorate join .* --name (\w+) .*/g,
     )) {
-      machines.serve(`${line} --data-dir /var/lib/quorate/${name}`, name);
+      machines.serve(`${line} --data-dir /var/lib/quorate/data`, name);
     }
     await machines.healthy(["m1", "m2", "m4", "m5", "m6"]);
     await machines.expectValue("a", "kept", ["m4", "m5", "m6"]);
@@ -84,7 +84,7 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
     await machines.healthy();
     await machines.expectValue("only-new", "y");
     const [salvage = ""] = blocksOf("split-brain.md", "Get the dropped writes back");
-    await machines.run(salvage.replaceAll("ASIDE", "/var/lib/quorate/m2/member.aside-*"), "m2");
+    await machines.run(salvage.replaceAll("ASIDE", "/var/lib/quorate/data/member.aside-*"), "m2");
     expect(await machines.run("grep -aoE 'only-(old|new)' dropped.db | sort -u")).toBe("only-old\n");
 
     await machines.process("m3").kill();

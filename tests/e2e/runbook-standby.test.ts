@@ -30,7 +30,7 @@ test.runIf(canPlayMachines)(
     await machines.expectValue("a", "switched", ["m4"]);
     await machines.run("quoratectl --command-timeout=20s put a recovered");
 
-    await machines.run("rm -r /var/lib/quorate/m3", "m3");
+    await machines.run("rm -r /var/lib/quorate/data", "m3");
     await machines.onEach(restart);
     await machines.healthy(distant, main);
     await machines.run(back);

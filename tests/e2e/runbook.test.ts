@@ -18,7 +18,7 @@ const start = "systemctl start quorate";
 
 async function wipe(machines: Machines, name: string): Promise<void> {
   await machines.process(name).kill();
-  await machines.run(`rm -r /var/lib/quorate/${name}`, name);
+  await machines.run("rm -r /var/lib/quorate/data", name);
 }
 
 describe.skipIf(!canPlayMachines)("the runbooks", () => {
@@ -73,7 +73,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
       expect(await machines.run("quoratectl member list")).not.toBe(before);
       await machines.expectValue("a", "kept");
     }
-    expect(await machines.run("ls /var/lib/quorate/m3.*/member/snap/db", "m3")).not.toBe("");
+    expect(await machines.run("ls /var/lib/quorate/data.*/member/snap/db", "m3")).not.toBe("");
 
     await wipe(machines, "m3");
     const [remove = "", add = ""] = lines(blocksOf(repairsPage, "Replace a member without `--rejoin`")[0] ?? "");
@@ -87,7 +87,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
   test("the runbook for a restored machine keeps a write that the copy has forgotten, and can end the wait", async () => {
     const page = recoveryPage;
     const machines = await Machines.start(scope);
-    await machines.run(`${stop}\ncp -a /var/lib/quorate/m2 /var/lib/quorate/older\n${start}`, "m2");
+    await machines.run(`${stop}\ncp -a /var/lib/quorate/data /var/lib/quorate/older\n${start}`, "m2");
     await machines.healthy();
     await machines.run(stop, "m3");
     await machines.run("ETCDCTL_ENDPOINTS=10.0.0.1:2379 quoratectl --command-timeout=20s get a");
@@ -95,7 +95,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await Promise.all(["m1", "m2"].map((name) => machines.process(name).kill()));
     // As with the snapshot of a volume, the files stay the same ones. Only the log and the database get their old content.
     await machines.run(
-      "cd /var/lib/quorate/older\nfor f in member/snap/db member/wal/*.wal; do cat $f > ../m2/$f; done",
+      "cd /var/lib/quorate/older\nfor f in member/snap/db member/wal/*.wal; do cat $f > ../data/$f; done",
       "m2",
     );
 
