@@ -169,6 +169,20 @@ describe("variables", () => {
     },
   );
 
+  test.each([
+    "ETCD_ROOT_PASSWORD",
+    "ETCD_ROOT_PASSWORD_FILE",
+    "ALLOW_NONE_AUTHENTICATION",
+    "ALLOW_NONE_AUTHENTICATION_FILE",
+  ])("the warning about Bitnami's %s says that it enables no authentication, and what does", (name) => {
+    const advice = expect.stringMatching(/enables no authentication.*quoratectl auth enable/);
+    expect(load([], { [name]: "no" }).notices).toContainEqual({
+      level: "warn",
+      message: "unrecognized environment variable",
+      fields: { "environment-variable": name, advice },
+    });
+  });
+
   test("a flag and its variable cannot both be set", () => {
     const [message, exitCode] = flagRefusal(["--name", "y"], { ETCD_NAME: "x" });
     expect(message).toContain("conflicting environment variable is shadowed by corresponding command-line flag");
