@@ -3,6 +3,7 @@ name: tests
 on:
   push:
     branches: ["**"]
+  pull_request:
   workflow_call: # For a tag, release.yml calls the gate.
   schedule:
     - cron: "17 2 * * *"
@@ -18,6 +19,9 @@ jobs:
     container:
       image: golang:1.26-bookworm
       options: --privileged --init
+      # The tests keep Podman's storage there, and an overlay cannot write to the overlay of this container.
+      volumes:
+        - /tmp
     steps:
       - uses: actions/checkout@v5
         with:
@@ -27,7 +31,7 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
-      - if: github.event_name == 'push'
+      - if: github.event_name != 'schedule'
         run: .ci/run
       - if: github.event_name == 'schedule'
         run: .ci/install && npm run test:long
