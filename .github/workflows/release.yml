@@ -87,25 +87,3 @@ jobs:
           else
             gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md files/*
           fi
-
-  npm:
-    needs: attach
-    if: vars.PUBLISH_NPM == 'true'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    # npm takes a version only once, so each package has a job that can be repeated alone.
-    strategy:
-      fail-fast: false
-      matrix:
-        file: [quorate, quorate-client]
-    steps:
-      - uses: actions/download-artifact@v5
-        with:
-          name: release
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-          registry-url: https://registry.npmjs.org
-      - env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
-        run: npm publish --access public "./files/${{ matrix.file }}-${GITHUB_REF_NAME#v}.tgz"
