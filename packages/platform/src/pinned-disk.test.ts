@@ -40,16 +40,20 @@ test("a pinned disk changes nothing in a directory that has taken the place of i
   expect(readdirSync(log)).toEqual(["file"]);
 });
 
-test("a new directory is no reason to close deleted files, which may be the last copy", () => {
-  const { disk, data, log } = pinned();
-  renameSync(`${data}.hidden`, data);
-  const file = disk.open(join(log, "file"), "create");
-  renameSync(data, `${data}.hidden`);
-  mkdirSync(log, { recursive: true });
-  expect(disk.replacedPath()).toBe(log);
-  rmSync(`${data}.hidden`, { recursive: true });
-  expect(disk.replacedPath()).toBeUndefined();
-  expect(() => disk.open(join(log, "next"), "create")).toThrow("ESTALE");
-  file.close();
-  expect(disk.replacedPath()).toBe(log);
-});
+// Windows forbids renaming a folder with an open file.
+test.skipIf(process.platform === "win32")(
+  "a new directory is no reason to close deleted files, which may be the last copy",
+  () => {
+    const { disk, data, log } = pinned();
+    renameSync(`${data}.hidden`, data);
+    const file = disk.open(join(log, "file"), "create");
+    renameSync(data, `${data}.hidden`);
+    mkdirSync(log, { recursive: true });
+    expect(disk.replacedPath()).toBe(log);
+    rmSync(`${data}.hidden`, { recursive: true });
+    expect(disk.replacedPath()).toBeUndefined();
+    expect(() => disk.open(join(log, "next"), "create")).toThrow("ESTALE");
+    file.close();
+    expect(disk.replacedPath()).toBe(log);
+  },
+);
