@@ -2,7 +2,8 @@
 # Another base image needs node, npm, sh, env and install.
 ARG BASE=node:24-slim
 
-FROM $BASE AS build
+# The result is only JavaScript, so this stage needs no emulation.
+FROM --platform=$BUILDPLATFORM $BASE AS build
 WORKDIR /source
 COPY . .
 # For --version: --build-arg SOURCE_COMMIT=$(git rev-parse HEAD)
