@@ -10,6 +10,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "packages/",
     "tests/console/server.test.ts",
     "tests/e2e/other-cluster.test.ts",
+    "tests/e2e/started-file.test.ts",
     "tests/endurance/judges.test.ts",
     "tests/gate/",
     "tests/interop/clients/server-name.test.ts",

@@ -1,12 +1,12 @@
 /**
- * Tells systemd that this process is ready.
+ * Tells systemd that this process has started, or is ready.
  *
  * systemd waits for a datagram on a unix socket, and accepts it only from the process that it started. Node cannot create
  * such a socket. So Perl connects one, and passes it to this process over the channel for messages of a child process.
  * Node does not know this kind of socket and does not report it, but keeps it open as long as the channel.
  */
 import { spawn } from "node:child_process";
-import { readdirSync, statSync, writeSync } from "node:fs";
+import { appendFileSync, readdirSync, statSync, writeSync } from "node:fs";
 import { errorText, type Logger } from "@quorate/base";
 
 /** The number of Linux's system call `sendmsg`, for which Perl has no function. */
@@ -84,5 +84,21 @@ export async function notifyReady(
     const error = `cannot send to ${socket}: ${errorText(cause)}`;
     const advice = "if the unit has Type=notify, change it to Type=exec, or systemd stops this process";
     logger.log("error", "failed to notify systemd for readiness", { error, advice });
+  }
+}
+
+/**
+ * Creates the file for which `systemctl start` waits with deploy/quorate.service. Does nothing without that unit.
+ * Never throws.
+ *
+ * @param variables the environment.
+ */
+export function notifyStarted(variables: Readonly<Record<string, string | undefined>>, logger: Logger): void {
+  const { QUORATE_STARTED_FILE: path = "" } = variables;
+  if (path === "") return;
+  try {
+    appendFileSync(path, "");
+  } catch (error) {
+    logger.log("warn", "cannot tell systemd that the member has started", { error: errorText(error) });
   }
 }

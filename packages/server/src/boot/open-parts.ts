@@ -55,6 +55,7 @@ export async function openServerParts(
 ): Promise<ServerParts> {
   const { hooks, portFor, clock = new NodeClock() } = overrides;
   await checkAddresses(config);
+  overrides.onAddressesFree?.();
   const tls = overrides.tls ?? (await (hooks?.tls?.(config, logger) ?? openTlsPolicies(config, logger)));
   const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
   logLocalAddress(config, logger);

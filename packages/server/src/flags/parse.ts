@@ -59,6 +59,7 @@ const knownVariables: ReadonlySet<string> = new Set([
   "ETCD_CONFIG_FILE",
   "ETCD_UNSUPPORTED_ARCH",
   "ETCD_VERIFY",
+  "QUORATE_STARTED_FILE",
   "ETCD_VERSION",
 ]);
 

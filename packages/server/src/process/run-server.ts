@@ -1,7 +1,7 @@
 import { isatty } from "node:tty";
 import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, diskErrorText, type MemberStopReason } from "@quorate/member";
-import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
+import { LogOutputs, NodeDisk, notifyReady, notifyStarted, tuneV8, ZapLogger } from "@quorate/platform";
 import { AuditOutput } from "../audit/audit-output.ts";
 import { hasWalFiles } from "../boot/member-options.ts";
 import type { ServerOverrides } from "../boot/overrides.ts";
@@ -145,8 +145,9 @@ async function serve(
     logger.log("fatal", "cannot open the audit log", { error: `--audit-log ${auditLog}: ${goErrorText(error)}` });
     return 1;
   }
+  const onAddressesFree = (): void => notifyStarted(env, logger);
   for (let once: Restart["once"]; ; ) {
-    const end = await serveOnce(config, logger, env, { hooks, once, audit }, terminal);
+    const end = await serveOnce(config, logger, env, { hooks, once, audit, onAddressesFree }, terminal);
     if (typeof end === "number") {
       await audit?.drain();
       return end;
