@@ -1,4 +1,4 @@
-/** Turns docs/client.md into the README of the client's package, which contains no other document. */
+/** Turns docs/client.md into the README of the client's package, which contains no other guide. */
 import { join } from "node:path/posix";
 
 /** Code comes first, so that text in it is never taken for a link. */

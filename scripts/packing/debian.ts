@@ -9,6 +9,7 @@
  */
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { commands, launcherOf } from "./server-files.ts";
 import { manifestOf, newStage, outputOf, sha256Of } from "./support.ts";
 
@@ -84,6 +85,8 @@ export function writeDebianPackage(root: string, archive: string, architecture: 
   outputOf(manual, "tar", "-xzf", archive, "--strip-components=1");
   // Two builds can have the same version.
   write(tree, [...derivedFiles(manual, `${version}-${sha256Of(archive).slice(0, 12)}`), ...completions(root)]);
+  // Debian's tools look for this name. The manual links to the other one.
+  writeFileSync(join(manual, "changelog.gz"), gzipSync(readFileSync(join(manual, "CHANGELOG.md")), { level: 9 }));
   renameSync(join(manual, "lib"), join(tree, "usr/lib/quorate/package"));
   for (const folder of ["bin", "licenses", "deploy/debian"]) rmSync(join(manual, folder), { recursive: true });
   write(tree, [["DEBIAN/control", controlOf(root, tree, architecture)]]);

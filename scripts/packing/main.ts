@@ -13,7 +13,7 @@ function declareClient(root: string): void {
 
 function completeClient(root: string): void {
   const client = join(root, "packages/client");
-  for (const name of ["LICENSE", "NOTICE"]) copyFileSync(join(root, name), join(client, name));
+  for (const name of ["LICENSE", "NOTICE", "CHANGELOG.md"]) copyFileSync(join(root, name), join(client, name));
   writeFileSync(join(client, "README.md"), clientReadme(readFileSync(join(root, "docs/client.md"), "utf8")));
 }
 
