@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { clusterOfTest, scopeOfTest } from "../library/support.ts";
 import { freePort, planDevCluster, repositoryRoot, Scope } from "../support/index.ts";
 import { takeWarnings } from "../support/node-warnings.ts";
+import { publishAs, startRegistry } from "./registry.ts";
 import { installPacked, newProject, pack, type Packed, run, timeoutMs } from "./install.ts";
 
 const scope = new Scope();
@@ -181,6 +182,35 @@ test.each([
   expect(await node(tsc, "--strict", "--noEmit", ...flags, write(file, typed + fakes))).toBe("");
 });
 
+test("under other names in a registry, npm's aliases keep the imports, the types and the commands", {
+  timeout: timeoutMs,
+}, async () => {
+  const registry = await startRegistry(scope);
+  const [client, server] = packed.archives;
+  await publishAs(scope, registry, server, "@other/server");
+  await publishAs(scope, registry, client, "@other/client");
+  const other = newProject(scope);
+  await run(other, "npm", "install", ...registry, "quorate@npm:@other/server", "@quorate/client@npm:@other/client");
+  const { packages } = JSON.parse(readFileSync(join(other, "package-lock.json"), "utf8"));
+  expect(packages).toMatchObject({
+    "node_modules/quorate": { name: "@other/server" },
+    "node_modules/@quorate/client": { name: "@other/client" },
+  });
+  for (const prefix of ["@quorate/", "quorate/"]) {
+    const file = (name: string, text: string): string => (
+      writeFileSync(join(other, name), text.replaceAll("@quorate/", prefix)), name
+    );
+    for (const [name, head] of Object.entries({ "a.mjs": imports.esm, "a.cjs": imports.cjs })) {
+      const text = `${head} ${await story()} story().then(() => console.log("done"));`;
+      expect(await run(other, process.execPath, file(name, text))).toBe("done\n");
+    }
+    const tsc = [ownTool("typescript/bin/tsc"), "--strict", "--noEmit", "--module", "nodenext"];
+    await run(other, process.execPath, ...tsc, file("typed.mts", typed));
+  }
+  for (const name of ["quorate", "quoratectl", "quorateutl"])
+    expect(await run(other, join(other, "node_modules/.bin", name), "--version")).toContain("Quorate");
+});
+
 const compile = (...files: string[]): Promise<string> =>
   node(
     ownTool("typescript/bin/tsc"),
@@ -283,6 +313,10 @@ describe("a project with nothing else", () => {
     expect(
       readFileSync(join(bare, "node_modules/quorate/packages/cli/dist/THIRD-PARTY-LICENSES.txt"), "utf8"),
     ).toContain("yaml");
+  });
+
+  test.each(["quorate", "@quorate/client"])("the package %s has the changelog", (name) => {
+    expect(readFileSync(join(bare, "node_modules", name, "CHANGELOG.md"), "utf8")).toMatch(/^# Changelog/);
   });
 
   test("the README of the installed client links only to its own headings", () => {
