@@ -3,13 +3,25 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { blocksOf, documentedSettings } from "../e2e/support/machines.ts";
+import { blocksOf, documentedSettings, read } from "../e2e/support/machines.ts";
 import { scopeOfTest } from "../library/support.ts";
 import { copyRepository, run as runHere } from "../packages/install.ts";
 import { buildRelease, hasRelease } from "../releases/program.ts";
 import { realBinary, repositoryRoot, Scope } from "../support/index.ts";
 import { allowsContainers } from "./host.ts";
-import { bootSystemd, follows, forOneMember, logs, member, restart, serves, waits, write } from "./systemd.ts";
+import {
+  bootSystemd,
+  failsToStart,
+  follows,
+  forOneMember,
+  logs,
+  member,
+  restart,
+  serves,
+  until,
+  waits,
+  write,
+} from "./systemd.ts";
 
 const canRun =
   allowsContainers && ["podman", "systemctl", "apt", "helm"].every((name) => realBinary(name) !== undefined);
@@ -23,7 +35,7 @@ let commit = "";
 
 /** Boots a machine without Quorate, which has the files of the release in the working directory. */
 async function newMachine(prepare = "") {
-  const shell = await bootSystemd(
+  const { shell, reboot } = await bootSystemd(
     scopeOfTest(),
     `
     mkdir -p etc/apt/apt.conf.d etc/apt/preferences.d var/lib/dpkg var/lib/apt/lists var/cache/apt/archives/partial var/log/apt
@@ -32,8 +44,9 @@ async function newMachine(prepare = "") {
     ln '${files}'/* root; ${prepare}`,
   );
   await shell("ip address add 10.0.0.1/32 dev lo");
-  return (...lines) =>
+  const run = (...lines: string[]): Promise<string> =>
     shell(forOneMember(["cd /root; export ETCDCTL_COMMAND_TIMEOUT=1m ETCDCTL_DIAL_TIMEOUT=1m", ...lines]));
+  return { run, reboot };
 }
 
 const [install] = blocksOf("install.md", "On Debian and Ubuntu");
@@ -48,6 +61,7 @@ const setUp = [
   bootstrap,
   addUser,
   health,
+  blocksOf("systemd.md", "Keep the variables")[0],
   "quoratectl put k v",
 ];
 const pids = "systemctl show -P MainPID quorate quorate-backup";
@@ -60,6 +74,26 @@ const upgrade = (number) => `
   sed -i -E 's/${version}-[0-9a-f]{12}/99.${number}/' next/DEBIAN/p* next/usr/bin/*
   echo 'throw new Error("another build")' > next/usr/lib/quorate/package/dist/password-thread.cjs
   dpkg-deb -Znone -b next next.deb; apt install ./next.deb`;
+
+/** Packs Debian's etcd again from its installed files, with its unit and its scripts. */
+const packEtcd = `
+  mkdir -p ~/etcd/DEBIAN
+  cp --parents /usr/bin/etcd /lib/systemd/system/etcd.service /etc/default/etcd /etc/init.d/etcd ~/etcd
+  for name in postinst prerm postrm conffiles; do cp /var/lib/dpkg/info/etcd-server.$name ~/etcd/DEBIAN/$name; done
+  dpkg-query -W -f 'Package: etcd-server\\nVersion: \${Version}\\nArchitecture: \${Architecture}\\n' etcd-server > ~/etcd/DEBIAN/control
+  dpkg-deb -Znone -b ~/etcd root/etcd.deb`;
+
+const [edit, restartEtcd] = blocksOf("migrate.md", "Keep etcd's unit");
+const keepUnit = [
+  write("typed", /```ini\n(.*?)```/s.exec(read("migrate.md"))[1]),
+  // The command needs a terminal.
+  `SYSTEMD_EDITOR='cp /root/typed' script -qec '${edit}' /dev/null`,
+  restartEtcd,
+];
+const moveUnit = blocksOf("migrate.md", "Move to Quorate's unit");
+/** The guide says to repeat the status until it is good. */
+const patiently = (block: string): string =>
+  block.replace(/^quoratectl member status$/m, (status) => until(`${status} | grep ^OK`));
 
 describe.skipIf(!canRun)("a release", { timeout }, () => {
   afterAll(() => scope.close(), timeout);
@@ -97,13 +131,15 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
   });
 
   test("the package starts nothing, runs the guides, leaves a running member alone, and keeps all data in a purge", async () => {
-    const run = await newMachine();
+    const { run } = await newMachine();
     await run(install);
+    expect(await run("zcat /usr/share/doc/quorate/changelog.gz")).toContain(`\n## ${version}`);
+    expect(documentedSettings("systemd.md")).toContain(await run("grep ^ETCD_DATA_DIR= /etc/quorate/member.env"));
     expect(await run(pids, "systemctl is-enabled quorate quorate-backup || true")).toBe("0\n\n0\ndisabled\ndisabled\n");
     expect(await run("bash -c '. /usr/share/bash-completion/completions/quoratectl; complete -p'")).toContain(
       "quoratectl",
     );
-    await run(restart("quorate", "failed to verify flags"), "systemctl stop quorate");
+    await run(failsToStart("failed to verify flags"), "systemctl stop quorate");
     expect(await run("ls -A /var/lib/quorate")).toBe("");
 
     const [target, settings, issue, start, check] = blocksOf("backup.md", "Run the agent");
@@ -135,10 +171,36 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
   });
 
   test("the block for the archive sets up a machine, and keeps its settings in a second run", async () => {
-    const run = await newMachine();
+    const { run } = await newMachine();
     await run(installArchive, ...setUp);
     await run(installArchive, restart("quorate", serves));
+    expect(await run("cd /; bash --login -c 'quoratectl get k'")).toBe("k\nv\n");
     expect(await run(variables, "quoratectl get k")).toBe("k\nv\n");
+  });
+
+  test.skipIf(realBinary("etcd-3.4") === undefined).each([
+    ["keeps etcd's unit", keepUnit, "etcd"],
+    ["moves to Quorate's unit", moveUnit, "quorate"],
+    ["keeps etcd's unit first and moves later", [...keepUnit, ...moveUnit], "quorate"],
+  ])("a migration from Debian's etcd that %s survives an update of etcd and a reboot", async (_, steps, unit) => {
+    const { run, reboot } = await newMachine(packEtcd);
+    const url = "http://127.0.0.1:4001";
+    const endpoints = `export ETCDCTL_ENDPOINTS=${url}`;
+    await run(
+      "dpkg -i etcd.deb; systemctl is-enabled etcd",
+      `printf '%s="${url}"\\n' ETCD_LISTEN_CLIENT_URLS ETCD_ADVERTISE_CLIENT_URLS >> /etc/default/etcd`,
+      "systemctl restart etcd",
+    );
+    const members = await run(endpoints, "etcdctl put a before > /dev/null; etcdctl member list");
+    await run(endpoints, install, ...steps.map(patiently), "etcdctl put b after", "dpkg -i etcd.deb");
+    // The unit of a client may ask for etcd.
+    await run("echo Wants=etcd.service >> /etc/systemd/system/multi-user.target; touch /run/first-boot");
+    await reboot();
+    await run("test ! -e /run/first-boot", endpoints, patiently("quoratectl member status"));
+    expect(await run(endpoints, "etcdctl get a c; etcdctl member list")).toBe(`a\nbefore\nb\nafter\n${members}`);
+    expect(await run("ls /etc/systemd/system/multi-user.target.wants")).toBe(`${unit}.service\n`);
+    expect(await run(commandLine.replace("quorate", unit))).toContain("/lib/quorate/builds/");
+    expect(await run("pgrep -x etcd || true; find /var/lib -name db -printf '%u\\n'")).toBe(`${unit}\n`);
   });
 
   test.skipIf(!hasRelease(lastWithoutPackage))(
@@ -156,7 +218,7 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
       });
       await runHere(old, process.execPath, outfile, old);
       const guide = await runHere(repositoryRoot, "git", "show", `${lastWithoutPackage}:docs/install.md`);
-      const run = await newMachine(`mv '${old}/dist' root/old`);
+      const { run } = await newMachine(`mv '${old}/dist' root/old`);
       await run(
         `(cd old; ${/```sh\n(.*?)```/s.exec(guide)[1]})`,
         "useradd quorate; mkdir /etc/quorate; cp /opt/quorate-0.4.0/deploy/*.service /etc/systemd/system",

@@ -7,6 +7,7 @@ import { realBinary, repositoryRoot, Scope } from "../support/index.ts";
 import { allowsContainers } from "./host.ts";
 import {
   bootSystemd,
+  failsToStart,
   follows,
   forOneMember,
   logs,
@@ -29,7 +30,7 @@ const run = (...lines: string[]): Promise<string> => shell(forOneMember(lines));
 
 describe.skipIf(!canRun)("under systemd", { timeout }, () => {
   beforeAll(async () => {
-    shell = await bootSystemd(scope);
+    ({ shell } = await bootSystemd(scope));
     await run("ip address add 10.0.0.1/32 dev lo; install -d -o quorate /home/quorate");
   }, timeout);
   afterEach(async () => {
@@ -90,7 +91,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     "the member's unit bootstraps no cluster with the mistaken line %s",
     async (line) => {
       const settings = `${line}\nETCD_DATA_DIR=/var/lib/quorate/m1\nETCD_PEER_AUTO_TLS=true`;
-      await run(member(settings), restart("quorate", "failed to verify flags"), "test ! -e /var/lib/quorate/m1/member");
+      await run(member(settings), failsToStart("failed to verify flags"), "test ! -e /var/lib/quorate/m1/member");
     },
   );
 
@@ -172,6 +173,47 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     await run(`systemctl stop ${unit}; systemctl stop ${mount}; rm /etc/systemd/system/${mount}`);
   });
 
+  const withPeers = "QUORATE_PEERS=10.0.0.1\nQUORATE_INSECURE=true\nETCD_DATA_DIR=/var/lib/quorate/data";
+
+  test.each([
+    [2379, "etcd's flags", documentedSettings("etcd-flags.md"), serves],
+    [2380, "peers", withPeers, waits],
+  ])(
+    "the start fails while port %d is taken, and a member with %s starts once it is free",
+    async (port, _, settings, line) => {
+      await run(member(settings), restart("quorate", line), "systemctl stop quorate; : > /var/quorate.log");
+      await run(
+        `systemd-run --unit=other node -e 'net.createServer().listen(${port}, () => console.log("listens"))'`,
+        logs("other", "listens"),
+        failsToStart("address already in use"),
+        // systemd is restarting the member by now.
+        failsToStart("address already in use"),
+        "systemctl stop other",
+        logs("quorate", line),
+      );
+    },
+  );
+
+  test.each([
+    ["its cluster", withPeers],
+    ["its address", withPeers.replace("10.0.0.1", "10.9.0.1")],
+    ["a quorum", documentedSettings("etcd-flags.md")],
+  ])("the start succeeds before its time limit while the member waits for %s", async (_, settings) => {
+    await shell(`${member(settings)}\nsystemctl start quorate; systemctl is-active quorate`);
+    expect(await run("systemctl show -P ExecStartPost quorate")).toContain("code=exited ; status=0");
+    expect(await run("cat /var/quorate.log")).not.toContain(serves);
+  });
+
+  test("the member's unit keeps a program running that does not report its start, as earlier releases", async () => {
+    await run(
+      member(""),
+      "cd /etc/systemd/system; mkdir quorate.service.d",
+      write("quorate.service.d/own.conf", "[Service]\nExecStart=\nExecStart=sleep 600"),
+      "systemctl daemon-reload; systemctl start quorate",
+    );
+    expect(await run("systemctl is-active quorate")).toBe("active\n");
+  });
+
   test("a member returns after SIGHUP, and gets a folder back that root has restored", async () => {
     await run(member("ETCD_DATA_DIR=/var/lib/quorate/m1"), restart("quorate", serves));
     await run(": > /var/quorate.log; systemctl kill --signal=HUP quorate", logs("quorate", serves));
@@ -182,12 +224,15 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run("stat -c '%U %G %a' /var/lib/quorate")).toBe("quorate quorate 700\n");
   });
 
-  test("the member's unit stays off after exit code 80", async () => {
+  test.each([
+    ["during", ""],
+    ["after", "touch $$QUORATE_STARTED_FILE; sleep 2; "],
+  ])("the member's unit stays off if the member exits with 80 %s its start", async (_, before) => {
     await run(
       member(""),
       "cd /etc/systemd/system; mkdir quorate.service.d",
-      write("quorate.service.d/own.conf", "[Service]\nExecStart=\nExecStart=sh -c 'exit 80'"),
-      "systemctl daemon-reload; systemctl start quorate",
+      write("quorate.service.d/own.conf", `[Service]\nExecStart=\nExecStart=sh -c '${before}exit 80'`),
+      "systemctl daemon-reload; systemctl start --no-block quorate",
       until("systemctl is-failed quorate"),
     );
     expect(await run("systemctl show -P ExecMainStatus quorate; systemctl show -P NRestarts quorate")).toBe("80\n0\n");
@@ -198,7 +243,8 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     ["quorate-backup", "backup.env", "BACKUP_TARGET", "mkdir"],
     ["quorate-backup", "backup.env", "ETCDCTL_CREDENTIALS", "mkdir -m 700"],
   ])("the start of %s fails if %s has a %s of root, and its log has the remedy", async (unit, file, name, create) => {
-    await run(`${create} /var/${name}; echo ${name}=/var/${name} > /etc/quorate/${file}`);
+    await run(member(documentedSettings("systemd.md")), ": > /etc/quorate/backup.env");
+    await run(`${create} /var/${name}; echo ${name}=/var/${name} >> /etc/quorate/${file}`);
     await expect(run(`systemctl start ${unit}`)).rejects.toThrow("journalctl");
     const [, remedy] = /run: (.*)/.exec(await run(`cat /var/${unit}.log`));
     await run(remedy, `systemctl restart ${unit}`);
