@@ -1,7 +1,7 @@
 /** A registry for npm on the loopback device. It keeps one version of each package. */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -11,7 +11,7 @@ import { run } from "./install.ts";
 /** Returns the flags that make npm use only this registry. */
 export async function startRegistry(scope: Scope): Promise<string[]> {
   const files = new Map<string, string | Buffer>();
-  const server = createServer(async (request, response) => {
+  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const path = decodeURIComponent(request.url ?? "");
     if (request.method === "PUT") {
       const { _attachments: archives, ...manifest } = JSON.parse(await text(request));
@@ -20,7 +20,8 @@ export async function startRegistry(scope: Scope): Promise<string[]> {
         files.set(`${path}/-/${name}`, Buffer.from(data, "base64"));
     }
     response.writeHead(files.has(path) ? 200 : 404).end(files.get(path) ?? "{}");
-  });
+  };
+  const server = createServer((request, response) => void answer(request, response));
   await once(server.listen(0, "127.0.0.1"), "listening");
   scope.defer(() => server[Symbol.asyncDispose]());
   const address = `//127.0.0.1:${(server.address() as AddressInfo).port}/`;
