@@ -24,6 +24,7 @@ export function heal(cluster: Cluster): void {
     // A leader of the library never sends acknowledged entries again.
     if (node.isLibrary && judge.counts["losses of durable entries"] > 0) node.restart(true);
     node.takeBatch();
+    judge.observe(node.raw, node.isLibrary);
     // A real transport reports the end of each snapshot.
     if (node.raw.role === "leader") for (const { id } of nodes) node.raw.reportSnapshot(id, false);
   }

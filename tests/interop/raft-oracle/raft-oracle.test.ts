@@ -21,6 +21,10 @@ describe.skipIf(realBinary("raft-oracle") === undefined)("Quorate's Raft core an
     expect(code).toBe(0);
   });
 
+  test("the judge sees a commit that a sole voter makes in its first output after the faults", async () => {
+    expect(await main(["--schedules", "1", "--seed", "13780"], () => undefined)).toBe(0);
+  });
+
   test("random schedules reach each situation that the judge of the mixed groups counts", () => {
     const met = lines.flatMap((line) => /^ +([\d,]+) {2}/.exec(line)?.slice(1) ?? []);
     expect(met.length).toBeGreaterThan(0);
