@@ -214,6 +214,17 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run("systemctl is-active quorate")).toBe("active\n");
   });
 
+  test("each of 40 starts fails if the member exits before it has reported its start", async () => {
+    await run(
+      member(""),
+      "cd /etc/systemd/system; mkdir quorate.service.d",
+      write("quorate.service.d/own.conf", "[Service]\nRestart=no\nExecStart=\nExecStart=sh -c 'sleep 0.3; exit 1'"),
+      "systemctl daemon-reload",
+    );
+    const start = "systemctl start quorate || echo failed; systemctl stop quorate";
+    expect(await run(`for round in $(seq 40); do ${start}; done`)).toBe("failed\n".repeat(40));
+  });
+
   test("a member returns after SIGHUP, and gets a folder back that root has restored", async () => {
     await run(member("ETCD_DATA_DIR=/var/lib/quorate/m1"), restart("quorate", serves));
     await run(": > /var/quorate.log; systemctl kill --signal=HUP quorate", logs("quorate", serves));
