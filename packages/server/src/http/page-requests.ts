@@ -15,8 +15,8 @@ export function withoutUser(peer: CallPeer): CallPeer {
  * Returns the client of a request, without the user of its certificate if a web page has made the request. A browser
  * shows its certificate for the requests of any page, which would allow cross-site request forgery.
  *
- * Browsers send `Origin` with each POST and each WebSocket, and a page can remove neither header. `Sec-Fetch-Mode` is no
- * sign of a page, because Node's `fetch` sends it too.
+ * Browsers send `Origin` with each POST and each WebSocket, and `Sec-Fetch-Site` with other requests. A page can remove
+ * neither. `Sec-Fetch-Mode` is no sign of a page, because Node's `fetch` sends it too.
  */
 export function peerUnlessPage(call: HttpCall): CallPeer {
   const isFromPage = (call.header("origin") ?? call.header("sec-fetch-site")) !== undefined;
