@@ -60,7 +60,7 @@ describe("the configuration", () => {
     expect(command.config.featureGates.InitialCorruptCheck).toBe(true);
     const warnings = command.notices.map((notice) => notice.message);
     expect(warnings).toContain("--experimental-corrupt-check-time is deprecated; write --corrupt-check-time");
-    expect(warnings).toContain("--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.");
+    expect(warnings).toContain("--max-snapshots is deprecated in etcd, but still works in Quorate");
   });
 
   test.each([

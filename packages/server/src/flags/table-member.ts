@@ -31,7 +31,7 @@ export const memberFlags: readonly FlagDefinition[] = [
       "uint",
       "5",
       "Number of snapshot files to keep. 0 keeps all.",
-      { deprecation: "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8." },
+      { deprecation: "--max-snapshots is deprecated in etcd, but still works in Quorate" },
     ],
     ["max-wals", "uint", "5", "Number of WAL segments to keep. 0 keeps all."],
     ["memory-mlock", "bool", "false", "Lock the database into memory."],
@@ -156,8 +156,7 @@ export const memberFlags: readonly FlagDefinition[] = [
       "Stage of the removal of the v2 store.",
       {
         choices: ["not-yet", "write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
-        deprecation:
-          "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",
+        deprecation: "--v2-deprecation is deprecated and has no effect; remove it",
       },
     ],
   ]),
