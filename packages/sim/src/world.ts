@@ -289,6 +289,10 @@ export class World implements NodeWorld, NodeWatcher {
     this.note(text);
   }
 
+  onEnding(node: SimNode): void {
+    this.#guardOneLog(() => this.checks.onEnding(node));
+  }
+
   onDown(node: SimNode): void {
     this.checks.onDown(node);
     this.timelines.onDown(node);

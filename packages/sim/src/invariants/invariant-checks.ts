@@ -103,7 +103,7 @@ export class InvariantChecks {
       },
       onHardState: (state, before) => {
         this.#monotonicity.onHardState(name, state, before);
-        this.#onOutput(node);
+        this.#noticeCommit(node);
       },
       onDurable: () => {
         const id = this.#ids.get(name);
@@ -140,6 +140,11 @@ export class InvariantChecks {
       this.#agreement.onConfig(name, view.changeIndex, membership, appliedState.confState ?? config);
   }
 
+  /** A sole voter can answer its clients before it has sent or stored the commit. */
+  onEnding(node: SimNode): void {
+    this.#noticeCommit(node, this.#views.get(node.name)?.config);
+  }
+
   onDown(node: SimNode): void {
     this.#views.delete(node.name);
     this.#leading.delete(node.name);
@@ -169,7 +174,7 @@ export class InvariantChecks {
   onSend(from: Host, message: Message): void {
     const node = from as SimNode;
     const { log } = node;
-    this.#onOutput(node);
+    this.#noticeCommit(node);
     switch (message.type) {
       case MessageType.heartbeat:
         this.#readQuorum.onHeartbeat(message.from, message.term, message.context);
@@ -243,11 +248,11 @@ export class InvariantChecks {
   }
 
   /** A leader commits in the event in which it sends and stores that commit. Its process may not live to the end of it. */
-  #onOutput(node: SimNode): void {
+  #noticeCommit(node: SimNode, config?: ConfState): void {
     const { member, name, log } = node;
     if (member?.isLeader !== true || member.committed <= this.#globalLog.commit) return;
     this.#completeness.onLeaderCommits(name, log, member.term, member.committed);
-    this.#onCommit(node, member.committed, member.raftStatus().config);
+    this.#onCommit(node, member.committed, config ?? member.raftStatus().config);
   }
 
   /** Adds newly committed entries to the global log and the model. */

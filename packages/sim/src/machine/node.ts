@@ -44,6 +44,8 @@ export interface NodeWatcher extends LogReaders {
   onBooting(node: SimNode, options: MemberOptions): void;
   onBoot(node: SimNode, member: Member): void;
   onStopServing(node: SimNode, member: Member): void;
+  /** The process is about to end, possibly in the middle of an event. */
+  onEnding(node: SimNode): void;
   /** `--rejoin` discards the directory. */
   onDiscard(node: SimNode): void;
   onDown(node: SimNode): void;
@@ -363,6 +365,7 @@ export class SimNode implements Host {
   }
 
   #end(downReason: DownReason): void {
+    this.#world.watcher.onEnding(this);
     if (this.process !== undefined) this.process.alive = false;
     this.#onEnd?.();
     this.process = undefined;

@@ -86,6 +86,7 @@ export class Site implements NodeWorld {
         onDataLoss: ignore,
         onBooting: ignore,
         onStopServing: ignore,
+        onEnding: ignore,
         onDiscard: ignore,
       },
       readerOf: () => ({ onEntry: ignore, onTruncate: ignore, onHardState: ignore, onDurable: ignore }),
