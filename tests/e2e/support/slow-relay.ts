@@ -6,6 +6,8 @@ for (const [from, port] of process.argv.slice(2).map((pair) => pair.split(":").m
   createServer({ noDelay: true }, (caller) => {
     caller.on("error", () => undefined);
     setTimeout(() => {
+      // `pipeline` throws for a closed socket.
+      if (caller.destroyed) return;
       // Its own address keeps this connection from being redirected again.
       const target = connect({ host: "127.0.0.1", port, localAddress: "127.0.0.2", noDelay: true });
       pipeline(caller, target, caller, () => undefined);
