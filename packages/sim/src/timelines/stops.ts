@@ -1,4 +1,5 @@
 /** I22: no member is fenced or stopped by mistake. */
+import { noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
@@ -96,11 +97,23 @@ function wasRemovedSince({ data }: SimNode, { id, clusterId, machine }: Member, 
   return data.rollback !== undefined && isAlone && nodes.some(knowsRemoval);
 }
 
+/** Whether it has no leader, and most of its voters have run with its backup and were then restored from it again. */
+function isOutnumberedByRestores({ data }: SimNode, { lead, machine }: Member, nodes: readonly SimNode[]): boolean {
+  const origin = data.last?.origin;
+  if (lead !== noMember || origin === undefined || origin.root.index === 0) return false;
+  const restored = nodes.filter((other) => isLaterDisk(other.data) && other.data.applied === origin.root);
+  const { voters } = machine.membership.confState();
+  return voters.filter((id) => restored.some((other) => other.data.owner?.id === id)).length > voters.length / 2;
+}
+
 /** A member has stopped because of another disk or timeline. */
 export function checkStop(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
   node.data.isTakenForMoved = hasMoved(node, member, nodes);
   const hasReason =
-    node.data.isTakenForMoved || wasRemovedSince(node, member, nodes) || mayStayOut(node, member, nodes, network);
+    node.data.isTakenForMoved ||
+    wasRemovedSince(node, member, nodes) ||
+    isOutnumberedByRestores(node, member, nodes) ||
+    mayStayOut(node, member, nodes, network);
   check(hasReason, "I22", () => `${node.name} stops, although it has its own disk and no timeline outweighs its own`);
   node.data.hasStayedOut = true;
 }
