@@ -5,7 +5,7 @@ import { afterAll, expect, test } from "vitest";
 import { Scope } from "../support/index.ts";
 import { linePlot } from "./line-plot.ts";
 import { parseReport } from "./load.ts";
-import { parseMemory } from "./memory.ts";
+import { memoryOf, parseMemory } from "./memory.ts";
 import { functionShares } from "./profile.ts";
 import { formatSizes } from "./sizes-table.ts";
 import { type Cell, formatTable, median } from "./table.ts";
@@ -188,6 +188,18 @@ test("the CPU time of a process includes its child processes", async () => {
   const usage = usageOf([pid]);
   expect(usage.cpuMicros).toBeGreaterThan(0);
   expect(usage.peakMegabytes).toBeGreaterThan(0.1);
+});
+
+test("children may end while a process is measured, but the process itself may not", async () => {
+  const program = scope.spawn({ name: "parent", command: "sh", args: ["-c", "echo runs; while :; do (:); done"] });
+  await program.waitForOutput(/runs/);
+  for (let round = 0; round < 2000; round++) {
+    expect(usageOf([program.pid]).peakMegabytes).toBeGreaterThan(0);
+    expect(memoryOf(program.pid).rssMegabytes).toBeGreaterThan(0);
+  }
+  await program.kill();
+  expect(() => usageOf([program.pid])).toThrow("ENOENT");
+  expect(() => memoryOf(program.pid)).toThrow("ENOENT");
 });
 
 test("a plot has a line for each name, a mark for each point, and powers of ten on its axes", () => {

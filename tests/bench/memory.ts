@@ -1,5 +1,4 @@
-import { readFileSync } from "node:fs";
-import { processTreeOf } from "./usage.ts";
+import { readOfProcessTree } from "./usage.ts";
 
 /** The memory of processes, in megabytes (2^20 bytes). */
 export interface Memory {
@@ -25,7 +24,7 @@ export function parseMemory(status: string): Memory {
 
 /** Returns the current memory of a process and its children. */
 export function memoryOf(pid: number): Memory {
-  const parts = processTreeOf(pid).map((one) => parseMemory(readFileSync(`/proc/${one}/status`, "utf8")));
+  const parts = readOfProcessTree(pid, "status").map(parseMemory);
   const sum = (name: keyof Memory): number => parts.reduce((total, part) => total + part[name], 0);
   return {
     rssMegabytes: sum("rssMegabytes"),

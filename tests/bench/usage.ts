@@ -11,41 +11,55 @@ export interface Usage {
   readonly peakMegabytes: number;
 }
 
-/** Returns the process and all its descendants. */
-export function processTreeOf(pid: number): number[] {
-  const children = readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
-    try {
-      return readFileSync(`/proc/${pid}/task/${thread}/children`, "utf8").trim().split(" ").filter(Boolean).map(Number);
-    } catch {
-      return []; // The thread has just ended.
-    }
-  });
-  return [pid, ...children.flatMap(processTreeOf)];
+/** A thread or a child can end at any time after the kernel has listed it. */
+function unlessEnded(read: () => string[]): string[] {
+  try {
+    return read();
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT" || code === "ESRCH") return [];
+    throw error;
+  }
 }
 
-function cpuTicks(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+/** Reads a file of `/proc` for each thread of a process. */
+function readOfThreads(pid: number, file: string): string[] {
+  return readdirSync(`/proc/${pid}/task`).flatMap((thread) =>
+    unlessEnded(() => [readFileSync(`/proc/${pid}/task/${thread}/${file}`, "utf8")]),
+  );
+}
+
+/** Reads a file of `/proc` for a process and each of its descendants. @throws Error if the process itself is gone. */
+export function readOfProcessTree(pid: number, file: string): string[] {
+  const children = readOfThreads(pid, "children").flatMap((list) => list.match(/\d+/g) ?? []);
+  return [
+    readFileSync(`/proc/${pid}/${file}`, "utf8"),
+    ...children.flatMap((child) => unlessEnded(() => readOfProcessTree(Number(child), file))),
+  ];
+}
+
+function cpuTicks(stat: string): number {
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" "); // These start at field 3. utime is 14, stime is 15.
   return Number(fields[11]) + Number(fields[12]);
 }
 
-function peakKilobytes(pid: number): number {
-  return Number(/^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0);
+function peakKilobytes(status: string): number {
+  return Number(/^VmHWM:\s+(\d+) kB/m.exec(status)?.[1] ?? 0);
 }
 
 /** Reads the usage of processes and their children so far. */
 export function usageOf(pids: readonly number[]): Usage {
-  const all = pids.flatMap(processTreeOf);
+  const read = (file: string): string[] => pids.flatMap((pid) => readOfProcessTree(pid, file));
   return {
-    cpuMicros: all.reduce((ticks, pid) => ticks + cpuTicks(pid), 0) * microsecondsPerTick,
-    peakMegabytes: Math.max(...all.map(peakKilobytes)) / 1024,
+    cpuMicros: read("stat").reduce((ticks, stat) => ticks + cpuTicks(stat), 0) * microsecondsPerTick,
+    peakMegabytes: Math.max(...read("status").map(peakKilobytes)) / 1024,
   };
 }
 
 /** Reads the exact CPU time of the threads that run now. */
 export function threadMicrosOf(pids: readonly number[]): number {
-  const threads = pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
-  return threads.reduce((sum, path) => sum + Number.parseInt(readFileSync(`${path}/schedstat`, "utf8")) / 1000, 0);
+  const stats = pids.flatMap((pid) => readOfThreads(pid, "schedstat"));
+  return stats.reduce((sum, stat) => sum + Number.parseInt(stat) / 1000, 0);
 }
 
 export function mainThreadMicrosOf(pid: number): number {
