@@ -136,7 +136,7 @@ spec:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 3
             timeoutSeconds: 10
-          # A CPU limit would delay heartbeats.
+          # On a busy node, raise the request for CPU to 1. A CPU limit would delay heartbeats.
           resources:
             requests: { cpu: 250m, memory: 1Gi }
             limits: { memory: 1Gi }

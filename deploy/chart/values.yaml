@@ -84,7 +84,7 @@ autoCompactionRetention: 24h
 # More flags of `quorate start`, such as --quota-backend-bytes=4000000000.
 extraArgs: []
 
-# Of a member. A CPU limit would delay heartbeats.
+# Of a member. The request for CPU is its share of a busy node, so raise it to 1 there. A CPU limit would delay heartbeats.
 resources:
   requests: { cpu: 250m, memory: 1Gi }
   limits: { memory: 1Gi }

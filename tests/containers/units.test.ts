@@ -48,6 +48,12 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(status).toMatch(/^Name:\t(?!sh$).*^CapBnd:\t0+$.*^NoNewPrivs:\t1$.*^Seccomp:\t2$/ms);
   });
 
+  test("the member's unit asks for more CPU, and starts in a container that may not raise priorities", async () => {
+    expect(await run("nice -n -1 nice 2>/dev/null")).toBe(await run("nice"));
+    await run(member("ETCD_DATA_DIR=/var/lib/quorate/m1"), restart("quorate", serves));
+    expect(await run("systemctl show --value -p CPUWeight quorate")).toBe("1000\n");
+  });
+
   test("both units run the manual's set-up, also with earlier settings of the agent and with the strict drop-in", async () => {
     const [, settings, issue, start] = blocksOf("backup.md", "Run the agent");
     await run(
