@@ -125,7 +125,16 @@ async function started(member: ServerMember): Promise<KvClient> {
 
 test("there is a data directory of each release", () => {
   expect(releases).toEqual(
-    expect.arrayContaining(["52c47564", "7aa57b88", "911ef1ac", "b358a180", "b8a1d962", "bf08261d", "f625f28"]),
+    expect.arrayContaining([
+      "0745835f",
+      "52c47564",
+      "7aa57b88",
+      "911ef1ac",
+      "b358a180",
+      "b8a1d962",
+      "bf08261d",
+      "f625f28",
+    ]),
   );
 });
 

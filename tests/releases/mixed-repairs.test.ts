@@ -6,7 +6,7 @@ import { ownBinary, Scope, waitFor } from "../support/index.ts";
 import { canHaveOwnNetwork, OwnNetwork } from "../support/own-network.ts";
 import { buildRelease, hasRelease } from "./program.ts";
 
-const releases = ["911ef1ac", "52c47564", "bf08261d"];
+const releases = ["911ef1ac", "52c47564", "bf08261d", "0745835f"];
 const canRun = canHaveOwnNetwork && releases.every(hasRelease);
 const patient = { timeoutMs: 90_000, intervalMs: 500 };
 const serves = /ready to serve client requests/;
@@ -15,7 +15,7 @@ const builds = new Scope();
 const commandsOf = {};
 beforeAll(async () => {
   if (canRun) for (const release of releases) commandsOf[release] = dirname(await buildRelease(builds, release));
-}, 180_000);
+}, 240_000);
 afterAll(() => builds.close());
 
 const mixes = releases.flatMap((release) => [

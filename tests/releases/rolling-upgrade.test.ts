@@ -1,4 +1,4 @@
-/** Follows docs/upgrade.md with bf08261d, 52c47564 and 7aa57b88, and with b358a180, which lacks zones and identities. */
+/** Follows docs/upgrade.md with earlier releases. The oldest, b358a180, lacks zones and identities. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { addUsers, clientAs } from "../e2e/support/users.ts";
 import { Writers } from "../e2e/support/writers.ts";
@@ -90,7 +90,7 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
   }, 120_000);
 });
 
-describe.each(["7aa57b88", "52c47564", "bf08261d"])("a cluster of %s", (commit) => {
+describe.each(["7aa57b88", "52c47564", "bf08261d", "0745835f"])("a cluster of %s", (commit) => {
   test.skipIf(!haveCtl || !hasRelease(commit))(
     `a rolling upgrade from ${commit} and the way back keep writes, zones and the operations of both releases`,
     async () => {

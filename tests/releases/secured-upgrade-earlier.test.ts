@@ -3,3 +3,4 @@ import { testSecuredUpgrade } from "./secured-upgrade.ts";
 testSecuredUpgrade("b8a1d962", "plain");
 testSecuredUpgrade("911ef1ac", "plain");
 testSecuredUpgrade("52c47564", "encrypted");
+testSecuredUpgrade("bf08261d", "encrypted");

@@ -1,4 +1,4 @@
 /** The last release. The earlier ones have their own file, which the gate does not run. */
 import { testSecuredUpgrade } from "./secured-upgrade.ts";
 
-testSecuredUpgrade("bf08261d", "encrypted");
+testSecuredUpgrade("0745835f", "encrypted");
