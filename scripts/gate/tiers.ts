@@ -69,6 +69,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/backup/commands.test.ts",
     "tests/backup/disagreements.test.ts",
     "tests/bench/bench.test.ts",
+    "tests/bench/failed-calls.test.ts",
     "tests/e2e/absent-member.test.ts",
     "tests/e2e/admission.test.ts",
     "tests/e2e/failover.test.ts",

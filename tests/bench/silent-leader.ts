@@ -1,6 +1,7 @@
 /** A leader that stops answering while its connections stay open, as after a loss of power. */
 import { hexId } from "@quorate/base";
 import { pause, realBinary, Scope, type ServerCluster } from "../support/index.ts";
+import type { FailedCalls } from "./failed-calls.ts";
 import { untilWritten, withClient } from "./member-calls.ts";
 
 export const lockCount = 24;
@@ -9,7 +10,10 @@ const ttlSeconds = 5;
 const expiredMs = (ttlSeconds + 3) * 1000;
 
 /** Freezes the leader while Go clients renew locks at the followers. Then it restarts that member. */
-export async function silenceLeader(cluster: ServerCluster): Promise<{ firstWriteMs: number; lostLocks: number }> {
+export async function silenceLeader(
+  cluster: ServerCluster,
+  calls: FailedCalls,
+): Promise<{ firstWriteMs: number; lostLocks: number }> {
   const etcdctl = realBinary("etcdctl-3.6");
   if (etcdctl === undefined) throw new Error('etcdctl is missing; "npm run peers" builds it');
   const leader = await cluster.leader();
@@ -25,9 +29,11 @@ export async function silenceLeader(cluster: ServerCluster): Promise<{ firstWrit
         // This spreads the renewals over their interval.
         await pause((ttlSeconds * 1000) / 3 / lockCount);
       }
-      const silentMs = performance.now();
-      leader.process.signal("SIGSTOP");
-      const firstWriteMs = (await untilWritten(followers)) - silentMs;
+      const firstWriteMs = await calls.during(followers, async () => {
+        const silentMs = performance.now();
+        leader.process.signal("SIGSTOP");
+        return (await untilWritten(followers)) - silentMs;
+      });
       await pause(expiredMs);
       const { count } = await client.range({ key: Buffer.from("lock/"), rangeEnd: Buffer.from("lock0") });
       return { firstWriteMs, lostLocks: lockCount - count };

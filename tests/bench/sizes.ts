@@ -3,6 +3,7 @@
 import { pause, realBinary, runProgram, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { decodeKeyValue } from "@quorate/api";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
+import { FailedCalls } from "./failed-calls.ts";
 import { databaseStatus, untilAnswered, untilWritten, withClient } from "./member-calls.ts";
 import { memoryOf } from "./memory.ts";
 import { lockCount, silenceLeader } from "./silent-leader.ts";
@@ -28,8 +29,6 @@ const sizes = ["--key-size=32", "--val-size=256"];
 /** The memory of a member is measured after this time without requests. */
 const settleMs = 10_000;
 const freshStarts = 5;
-/** The time between the start of a leader and its kill, so that all members are connected. */
-const settledMs = 500;
 const rangeLimit = 10_000;
 const anyKey: Uint8Array = Buffer.from("a key");
 
@@ -139,6 +138,12 @@ async function measureStart(server: string, options: SizeOptions, sink: Sink): P
   }
 }
 
+function recordFailures(fault: string, calls: FailedCalls, sink: Sink): void {
+  for (const kind of ["puts", "gets"] as const) {
+    sink(`${fault}, failed ${kind}`, calls[kind].failed, `of ${calls[kind].sent}`);
+  }
+}
+
 async function measureFailover(server: string, options: SizeOptions, sink: Sink): Promise<void> {
   const scope = new Scope();
   try {
@@ -151,23 +156,28 @@ async function measureFailover(server: string, options: SizeOptions, sink: Sink)
       flags,
       nodeOptions,
     });
+    const atKills = new FailedCalls();
     for (let i = 0; i < options.kills; i++) {
       const leader = await cluster.leader();
       const others = cluster.endpoints.filter((url) => url !== leader.clientUrl);
-      await pause(settledMs);
-      const killedMs = performance.now();
-      await leader.kill();
-      sink("leader killed until a write succeeds, ms", (await untilWritten(others)) - killedMs);
+      await atKills.during(others, async () => {
+        const killedMs = performance.now();
+        await leader.kill();
+        sink("leader killed until a write succeeds, ms", (await untilWritten(others)) - killedMs);
+      });
       leader.start();
       await cluster.ready();
     }
+    recordFailures("leader killed", atKills, sink);
+    const atSilences = new FailedCalls();
     let lost = 0;
     const silences = Math.ceil(options.kills / 4);
     for (let i = 0; i < silences; i++) {
-      const { firstWriteMs, lostLocks } = await silenceLeader(cluster);
+      const { firstWriteMs, lostLocks } = await silenceLeader(cluster, atSilences);
       sink("leader silent until a write succeeds, ms", firstWriteMs);
       lost += lostLocks;
     }
+    recordFailures("leader silent", atSilences, sink);
     sink(`leader silent, lost locks of ${silences * lockCount}`, lost);
     await cluster.stop();
   } finally {
