@@ -67,6 +67,15 @@ describe.skipIf(helm === undefined)("Helm", () => {
     await expect(render(`--set=${values}`)).rejects.toThrow(message);
   });
 
+  test("the advice for a busy node raises the request for CPU, and keeps the memory", async () => {
+    const [, values] = /`--set (resources\S+)`/.exec(textOf("docs/reference/chart.md"));
+    const { of } = await render(`--set=${values}`);
+    expect(of("StatefulSet").spec.template.spec.containers[0].resources).toEqual({
+      requests: { cpu: 1, memory: "1Gi" },
+      limits: { memory: "1Gi" },
+    });
+  });
+
   test("the agent and the job of a restore get service accounts with the role of AWS, and need no Secret", async () => {
     const [, values] = /^```yaml\n(backup:.*?)^```/ms.exec(textOf("docs/reference/chart.md"));
     const { backup } = parse(values);
