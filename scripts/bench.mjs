@@ -3,7 +3,7 @@ import { becomeProgram } from "./lib/program.mjs";
 import { setup } from "./setup.mjs";
 
 const usage = `usage: npm run bench -- [--quick] [options]
-       npm run bench -- --bounds | --light | --overload | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --slow-join | --large | --export | --standby | --lifecycle | --usage | --library [options]
+       npm run bench -- --bounds | --light | --overload | --busy | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --slow-join | --large | --export | --standby | --lifecycle | --usage | --library [options]
 
 docs/internals/benchmarks.md describes the method, and what each of these measures.
 
@@ -47,6 +47,13 @@ With --overload, compared with etcd 3.7:
   start             the CPU of a new member until its first put
   handshakes        the CPU for a new connection with mutual TLS
   ceiling           the leader's CPU for a request of 1,000 clients: Quorate's main thread, and all threads of etcd
+
+With --busy, three warm members get 100 puts per second, of 1 kB and then of 50 kB:
+
+  no-loops          on an idle machine
+  nice-loops        next to four busy loops for each core, at nice 10
+  loops             next to four busy loops for each core, at the priority of the members
+  many-loops        the same with eight loops for each core
 
 Leases, if --only names them. The results also show the longest turn of Quorate's event loop, in
 milliseconds of CPU time:

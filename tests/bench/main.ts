@@ -7,6 +7,7 @@ import { runAged } from "./aged.ts";
 import { runAgentBench } from "./agent.ts";
 import { runBackup } from "./backup.ts";
 import { runBounds } from "./bounds/run.ts";
+import { busyWorkloads } from "./busy-host.ts";
 import { runExport } from "./export.ts";
 import { runGrowth } from "./growth.ts";
 import { runLarge } from "./large-store.ts";
@@ -73,6 +74,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
       runLibrary({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 2000 : 10_000 });
   if (values["light"] === true) return () => runLight(readLightOptions(values, lightWorkloads));
   if (values["overload"] === true) return () => runLight(readLightOptions(values, overloadWorkloads));
+  if (values["busy"] === true) return () => runLight(readLightOptions(values, busyWorkloads));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));
   return undefined;

@@ -44,6 +44,7 @@ export function readValues(): Values {
       library: { type: "boolean", default: false },
       light: { type: "boolean", default: false },
       overload: { type: "boolean", default: false },
+      busy: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },
       points: { type: "string" },
@@ -176,7 +177,7 @@ export function readOwnClientsOptions(values: Values): OwnClientsOptions {
   };
 }
 
-/** Reads the options of `--light` and `--overload`. */
+/** Reads the options of `--light`, `--overload` and `--busy`. */
 export function readLightOptions(values: Values, table: Workloads): LightOptions {
   const all = Object.keys(table);
   const unknown = list(textOf(values["only"]))?.find((name) => !all.includes(name));

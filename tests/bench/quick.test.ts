@@ -17,6 +17,8 @@ test.skipIf(realBinary("benchmark") === undefined).each([
   [oneOf(ownClientsWorkloads), []],
   // That one needs an API server.
   [oneOf(Object.keys(lightWorkloads).filter((name) => name !== "kubernetes")), ["--light"]],
+  // At a low priority, the loops do not starve other tests.
+  ["nice-loops", ["--busy"]],
 ])("a short round of the benchmark %s measures etcd and Quorate", { timeout: timeoutMs }, async (workload, flags) => {
   const args = [program, "--quick", "--servers=etcd-3.7,quorate", `--only=${workload}`, ...flags];
   const { code, stdout, stderr } = await runProgram(process.execPath, args, { timeoutMs });
