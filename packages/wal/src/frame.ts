@@ -96,10 +96,10 @@ export class FrameBuffer {
   }
 
   /** Returns the frames, and removes them from this object. The caller can keep them. Keeps the checksum. */
-  take(): readonly Uint8Array[] {
-    const parts = this.parts();
+  take(): Uint8Array[] {
+    // Next to large data, the buffer has only a few bytes. To copy them costs much less than a new buffer.
+    const parts = this.parts().map((part) => (part.buffer === this.#buffer.buffer ? part.slice() : part));
     this.clear();
-    this.#buffer = new Uint8Array(bufferBytes);
     return parts;
   }
 

@@ -10,15 +10,25 @@ export interface WriteObserver {
   onWrite(bytes: number, ms: number): void;
 }
 
+/** Consecutive frames for one write in a thread. */
+interface MergedWrite {
+  readonly file: DiskFile;
+  readonly position: number;
+  readonly parts: Uint8Array[];
+  length: number;
+}
+
 /**
  * Writes frames in order. Short ones are written synchronously, and long ones in a thread, because a busy disk would
  * block the event loop. During a write in a thread, all later frames wait. So a killed process leaves no gap in the
- * file.
+ * file. Waiting frames share the next write, because each change of threads takes long on a busy host.
  */
 export class OrderedWrites {
   readonly #threadBytesMin: number;
   readonly #onFailure: (error: unknown) => void;
   #last: Promise<void> | undefined;
+  /** The last write, until it begins. */
+  #waiting: MergedWrite | undefined;
 
   readonly #observer: WriteObserver | undefined;
 
@@ -49,10 +59,21 @@ export class OrderedWrites {
       return;
     }
     const parts = frames.take();
+    const waiting = this.#waiting;
+    if (waiting?.file === file && waiting.position + waiting.length === position) {
+      for (const part of parts) waiting.parts.push(part);
+      waiting.length += length;
+    } else this.#queue({ file, position, parts, length });
+  }
+
+  #queue(merged: MergedWrite): void {
+    const observer = this.#observer;
+    this.#waiting = merged;
     const write = async (): Promise<void> => {
+      if (this.#waiting === merged) this.#waiting = undefined;
       const startedMs = observer?.nowMs() ?? 0;
-      await file.writeAllAt(parts, position);
-      observer?.onWrite(length, observer.nowMs() - startedMs);
+      await merged.file.writeAllAt(merged.parts, merged.position);
+      observer?.onWrite(merged.length, observer.nowMs() - startedMs);
     };
     const done = this.#last === undefined ? write() : this.#last.then(write);
     this.#last = done;

@@ -237,6 +237,42 @@ describe("large writes in a thread", () => {
     expect(readWal(disk, directory, logStart).entries.map((entry) => entry.index)).toEqual([1, 2, 3]);
   });
 
+  test("all writes that wait for a large write share one write, and later ones do not join it after its start", async () => {
+    const { disk, pause, resume } = pausableDisk();
+    const kilobytes: number[] = [];
+    const writeObserver = { nowMs: () => 0, onWrite: (bytes: number) => kilobytes.push(Math.floor(bytes / 1000)) };
+    const wal = await Wal.create(disk, directory, metadata, { ...large, writeObserver });
+    const entries = [50_000, 1000, 50_000, 20_000, 2000, 3000].map((size, i) => entryAt(i + 1, 1, size));
+    pause();
+    for (const entry of entries.slice(0, 4)) wal.append(stateAt(1, entry.index - 1), [entry]);
+    resume();
+    pause();
+    await settle();
+    expect(kilobytes).toEqual([50]);
+    for (const entry of entries.slice(4)) wal.append(undefined, [entry]);
+    resume();
+    await wal.close();
+    expect(kilobytes).toEqual([50, 71, 5]);
+    expect(readWal(disk, directory, logStart).entries.map(bare)).toEqual(entries.map(bare));
+  });
+
+  test("waiting writes go to their own segments if the WAL changes its segment among them", async () => {
+    const { disk, pause, resume } = pausableDisk();
+    await disk.syncDirectory("/");
+    const wal = await Wal.create(disk, directory, metadata, { ...large, segmentBytes: 40_000 });
+    const entries = [21_000, 12_000, 10, 12_000, 10, 10].map((size, i) => entryAt(i + 1, 1, size));
+    wal.append(stateAt(1, 0), entries.slice(0, 1));
+    await wal.sync();
+    await settle();
+    pause();
+    for (const entry of entries.slice(1)) wal.append(undefined, [entry]);
+    resume();
+    await wal.sync();
+    expect(wal.openPaths).toHaveLength(2);
+    disk.crash();
+    expect(readWal(disk, directory, logStart).entries.map(bare)).toEqual(entries.map(bare));
+  });
+
   test("an fsync covers a large write also if the WAL changes to the next segment meanwhile", async () => {
     const { disk, pause, resume } = pausableDisk();
     await disk.syncDirectory("/");
