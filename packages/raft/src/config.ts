@@ -23,11 +23,6 @@ export interface RaftConfig {
   readonly uncommittedBytesMax: number;
   /** Encoded bytes of the committed entries that the caller has taken and not applied. The first entry always fits. */
   readonly committedBytesPerReadyMax: number;
-  readonly disableProposalForwarding?: boolean;
-  /** A leader steps down when it applies the loss of its own vote. Otherwise the caller ends its leadership. */
-  readonly stepDownOnRemoval: boolean;
-  /** Requests for votes and refusals name a committed entry (`voting.ts`). */
-  readonly tellsCommitToCandidates?: boolean;
   /** Fencing: false forbids the vote in `term` for a candidate with this log, also if that is the member itself. */
   readonly allowsVote?: (term: Term, lastIndex: LogIndex, lastTerm: Term) => boolean;
   /**

@@ -134,31 +134,28 @@ describe("votes and logs (§3.6.1)", () => {
     expect(refuse(2, 3, 5)).toBe(3);
   });
 
-  test("with tellsCommitToCandidates, a refused vote contains the commit index up to the end of the candidate's log", () => {
-    const answers = [true, false].map((tellsCommitToCandidates) => {
-      const cluster = new Cluster([1, 2, 3], { preVote: false, tellsCommitToCandidates });
-      const { raw } = cluster.node(1);
-      const append = newMessage(MessageType.app, member(1), member(2), 5);
-      append.index = 1;
-      append.logTerm = 1;
-      append.commit = 4;
-      append.entries = [2, 3, 4].map((index) => newEntry(EntryType.normal, 5, index, new Uint8Array(0)));
-      raw.step(append);
-      cluster.node(1).work();
-      raw.forgetLeader();
-      const request = newMessage(MessageType.vote, member(1), member(3), 6);
-      request.index = 3;
-      request.logTerm = 5;
-      raw.step(request);
-      cluster.node(1).work();
-      return cluster.sentOf(MessageType.voteResp).map(({ reject, commit, logTerm }) => ({ reject, commit, logTerm }));
-    });
-    expect(answers).toEqual([[{ reject: true, commit: 3, logTerm: 5 }], [{ reject: true, commit: 0, logTerm: 0 }]]);
+  test("a refused vote contains the commit index up to the end of the candidate's log", () => {
+    const cluster = new Cluster([1, 2, 3], { preVote: false });
+    const { raw } = cluster.node(1);
+    const append = newMessage(MessageType.app, member(1), member(2), 5);
+    append.index = 1;
+    append.logTerm = 1;
+    append.commit = 4;
+    append.entries = [2, 3, 4].map((index) => newEntry(EntryType.normal, 5, index, new Uint8Array(0)));
+    raw.step(append);
+    cluster.node(1).work();
+    raw.forgetLeader();
+    const request = newMessage(MessageType.vote, member(1), member(3), 6);
+    request.index = 3;
+    request.logTerm = 5;
+    raw.step(request);
+    cluster.node(1).work();
+    expect(cluster.sentOf(MessageType.voteResp)).toMatchObject([{ reject: true, commit: 3, logTerm: 5 }]);
   });
 
   test("a candidate gives up if it learns that an unapplied change of members is committed", () => {
     for (const preVote of [true, false]) {
-      const cluster = new Cluster([1, 2, 3], { preVote, tellsCommitToCandidates: true });
+      const cluster = new Cluster([1, 2, 3], { preVote });
       const node = cluster.node(3);
       const { raw } = node;
       const append = newMessage(MessageType.app, member(3), member(1), 5);

@@ -5,7 +5,7 @@ export type CampaignCause = "timeout" | "requested" | "transfer";
 export type CampaignObstacle = "notVoter" | "installingSnapshot" | "unappliedChange" | "fenced" | "lastTerm";
 export type VoteRefusal = "oldTerm" | "hasLeader" | "alreadyVoted" | "logBehind" | "fenced";
 /** Why a leader or a candidate becomes a follower. */
-export type RetreatCause = "newerTerm" | "otherLeader" | "noQuorum" | "removed" | "outvoted" | "mayNotCampaign";
+export type RetreatCause = "newerTerm" | "otherLeader" | "noQuorum" | "outvoted" | "mayNotCampaign";
 /** Why no correct member can have sent a message. */
 export type InputFault = "gap" | "termOrder" | "beyondLog" | "configuration" | "withoutReceiver" | "secondLeader";
 

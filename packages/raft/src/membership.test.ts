@@ -116,13 +116,6 @@ describe("changes of members (§4)", () => {
     expect(cluster.leaders().filter((id) => id !== 1)).toHaveLength(1);
   });
 
-  test("with stepDownOnRemoval, a removed leader steps down at once", () => {
-    const cluster = clusterWithLeader([1, 2, 3], { stepDownOnRemoval: true });
-    cluster.node(1).raw.proposeConfChange(one(removeNode, 1));
-    cluster.settle();
-    expect(cluster.node(1).raw.role).toBe("follower");
-  });
-
   test("the removal of a member reduces the quorum for later entries", () => {
     const cluster = clusterWithLeader([1, 2, 3, 4]);
     cluster.partition([1, 2, 3]);
@@ -300,7 +293,7 @@ describe("cases that elected two leaders in older algorithms", () => {
 });
 
 test("a learner with the longest log learns of its promotion from a request for its vote", () => {
-  const cluster = new Cluster([1, 2], { tellsCommitToCandidates: true }, [3]);
+  const cluster = new Cluster([1, 2], {}, [3]);
   cluster.elect(1);
   const { raw } = cluster.node(1);
   raw.proposeConfChange({ id: 1n, type: ConfChangeType.addNode, nodeId: member(3), context: new Uint8Array(0) });

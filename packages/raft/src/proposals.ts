@@ -10,7 +10,7 @@ export type ProposeResult =
   | { readonly kind: "accepted"; readonly forwarded: boolean; readonly replaced: ReplaceReason | undefined }
   | {
       readonly kind: "dropped";
-      readonly reason: "noLeader" | "notForwarded" | "transferring" | "notInConfiguration" | "tooManyUncommittedBytes";
+      readonly reason: "noLeader" | "transferring" | "notInConfiguration" | "tooManyUncommittedBytes";
     };
 
 /** The part of the log that a leader writes in its own term. It decides what may enter, and what may be committed. */

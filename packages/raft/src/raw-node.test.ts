@@ -18,7 +18,6 @@ test("very many batches can become durable together, as after the installation o
       inflightBytesMax: 1024,
       uncommittedBytesMax: 1024,
       committedBytesPerReadyMax: 1024,
-      stepDownOnRemoval: false,
       snapshot: () => undefined,
     },
     {

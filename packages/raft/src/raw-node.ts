@@ -3,7 +3,7 @@ import { OutputBatches, type Ready } from "./batches.ts";
 import { encodeConfChange, encodeConfChangeV2 } from "./codec/index.ts";
 import type { RaftConfig } from "./config.ts";
 import { type ChangeFault, tableAfter, toChangeV2 } from "./member-change.ts";
-import { hasVote, toConfState } from "./member-table.ts";
+import { toConfState } from "./member-table.ts";
 import { NodeState } from "./node-state.ts";
 import type { ProposeResult } from "./proposals.ts";
 import { type InitialState, recoverHardState } from "./recovery.ts";
@@ -251,9 +251,7 @@ export class RawNode {
     const members = tableAfter(this.#node.members, change);
     if (typeof members === "string") return;
     this.#node.setMembers(members);
-    const { leader } = this.#roles;
-    if (leader === undefined) return;
-    if (this.#node.config.stepDownOnRemoval && !hasVote(members.seats.get(this.id))) this.#roles.retreat("removed");
-    else leader.onMembersChanged(change.changes);
+    // A leader that has lost its vote goes on, so that the others learn the commit. The caller ends its leadership.
+    this.#roles.leader?.onMembersChanged(change.changes);
   }
 }

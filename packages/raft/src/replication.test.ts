@@ -191,11 +191,9 @@ describe("proposals", () => {
     expect(cluster.sentOf(MessageType.prop).map(({ entries }) => entries.length)).toEqual([messageEntriesMax, 1]);
   });
 
-  test("proposals are dropped without a leader, or if forwarding is disabled", () => {
+  test("proposals are dropped without a leader", () => {
     const withoutLeader = new Cluster([1, 2, 3]);
     expect(withoutLeader.propose(1, "a")).toEqual({ kind: "dropped", reason: "noLeader" });
-    const cluster = clusterWithLeader({ disableProposalForwarding: true });
-    expect(cluster.propose(2, "a")).toEqual({ kind: "dropped", reason: "notForwarded" });
   });
 
   test("proposals are dropped if too much data is uncommitted, but one of any size is accepted if there is none", () => {

@@ -81,7 +81,6 @@ export class InputRouter {
     const { leader } = this.#roles;
     if (leader !== undefined) return leader.propose(proposals);
     if (!this.#hasLeaderFor("proposal")) return { kind: "dropped", reason: "noLeader" };
-    if (this.#node.config.disableProposalForwarding === true) return { kind: "dropped", reason: "notForwarded" };
     for (let at = 0; at < proposals.length; at += messageEntriesMax) {
       this.#forward(MessageType.prop, from, proposals.slice(at, at + messageEntriesMax));
     }

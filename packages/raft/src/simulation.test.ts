@@ -26,11 +26,7 @@ describe("random simulations (§3.6.3)", () => {
   });
 
   test("clusters with random changes of members keep all Raft invariants with random faults", () => {
-    runs(40, { voters: 3, membersMax: 6, changes: true });
-  });
-
-  test("clusters with stepDownOnRemoval keep all Raft invariants with random faults", () => {
-    runs(15, { voters: 3, membersMax: 5, changes: true, node: { stepDownOnRemoval: true } });
+    runs(55, { voters: 3, membersMax: 6, changes: true });
   });
 
   test("two simulations with the same seed send the same messages", () => {

@@ -46,7 +46,6 @@ export function requestVote(node: NodeState, to: MemberId, kind: BallotKind): vo
   if (kind === "transfer") request.context = transferMark;
   request.index = log.lastIndex;
   request.logTerm = log.lastTerm;
-  if (node.config.tellsCommitToCandidates !== true) return;
   request.commit = log.commit;
   request.rejectHint = log.termAt(log.commit) ?? 0;
 }
@@ -69,7 +68,7 @@ export function answerVote(node: NodeState, request: Message, isGranted: boolean
   const answer = node.sendWhenDurable(type, request.from);
   answer.reject = !isGranted;
   if (isGranted) answer.term = request.term;
-  if (isGranted || node.config.tellsCommitToCandidates !== true) return;
+  if (isGranted) return;
   const commit = Math.min(node.log.commit, request.index);
   answer.logTerm = node.log.termAt(commit) ?? 0;
   if (answer.logTerm > 0) answer.commit = commit;

@@ -20,10 +20,7 @@ export interface ScheduleConfig {
   readonly learners: number;
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
-  /**
-   * Sum of flags: 1 pre-vote, 2 check quorum, 4 step down on removal, 8 do not forward proposals, 16 disks lose durable
-   * entries.
-   */
+  /** Sum of flags: 1 pre-vote, 2 check quorum, 16 disks lose durable entries. */
   readonly flags: number;
   readonly sizePerMessage: number;
   readonly inflightMessages: number;
@@ -144,7 +141,7 @@ export function drawConfig(random: SeededRandom): ScheduleConfig {
   const learners = pick(0, 0, 0, 1, 2);
   const sizePerMessage = pick(0, 24, 60, 200, 1024, 2 ** 40);
   const electionTicks = pick(2, 3, 3, 4, 5, 10);
-  const flags = pick(0, 1, 2, 3, 3, 3) + pick(0, 4) + pick(0, 0, 0, 8) + pick(0, 0, 0, 0, 0, 16);
+  const flags = pick(0, 1, 2, 3, 3, 3) + pick(0, 0, 0, 0, 0, 16);
   const members = Math.max(2, Math.min(7, voters + learners + pick(0, 0, 1, 2, 3)));
   // Both programs are among the members with which the group begins, unless there is only one.
   const first = 2 ** Math.max(2, voters + learners);

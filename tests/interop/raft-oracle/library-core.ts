@@ -32,8 +32,6 @@ const settingsOf = (config: RaftConfig): string =>
     HeartbeatTick: config.heartbeatTicks,
     PreVote: config.preVote,
     CheckQuorum: config.checkQuorum,
-    StepDownOnRemoval: config.stepDownOnRemoval,
-    DisableProposalForwarding: config.disableProposalForwarding,
     MaxSizePerMsg: config.sizePerMessageMax,
     MaxInflightMsgs: config.inflightMessagesMax,
     MaxInflightBytes: config.inflightBytesMax,

@@ -25,8 +25,6 @@ export function raftConfig(
     inflightBytesMax: Math.max(mib, options.memory.log / 4),
     uncommittedBytesMax: 1024 * mib,
     committedBytesPerReadyMax: 64 * mib,
-    stepDownOnRemoval: false,
-    tellsCommitToCandidates: true,
     ...hooks,
   };
 }

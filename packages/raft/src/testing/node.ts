@@ -98,7 +98,6 @@ export class TestNode {
       inflightBytesMax: 16 * 1024,
       uncommittedBytesMax: 64 * 1024,
       committedBytesPerReadyMax: 1024,
-      stepDownOnRemoval: false,
       ...this.#options,
       id: this.id,
       snapshot: () => this.makeSnapshot(),

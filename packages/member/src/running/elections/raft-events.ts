@@ -29,7 +29,6 @@ const retreats = {
   newerTerm: "another member has a newer term",
   otherLeader: "it supports another member as leader",
   noQuorum: "no quorum has answered for an election timeout",
-  removed: "it is no longer a voter",
   outvoted: "too many voters have refused",
   mayNotCampaign: "a membership change or fencing forbids it now",
 } as const;
