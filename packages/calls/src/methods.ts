@@ -40,8 +40,6 @@ export interface MethodRule {
   readonly isLocal?: true;
   /** Waits on purpose, so its duration says nothing about the load. */
   readonly waits?: true;
-  /** Frequent, and answered within seconds. So a proxy need not tell the cluster that a client has given up. */
-  readonly isBrief?: true;
   /** Refuses requests above `shortBytesMax` before they are decoded. */
   readonly ifLong?: { readonly code: KvErrorCode; readonly explanation: string };
 }
@@ -67,8 +65,8 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [KVMethods.txn]: write("keys", "kv/txn"),
   [KVMethods.compact]: write("admin", "kv/compaction"),
   [WatchMethods.watch]: read("handler", "watch"),
-  [LeaseMethods.leaseGrant]: { ...write("user", "lease/grant"), isBrief: true },
-  [LeaseMethods.leaseRevoke]: { ...write("user", "lease/revoke", "kv/lease/revoke"), isBrief: true },
+  [LeaseMethods.leaseGrant]: write("user", "lease/grant"),
+  [LeaseMethods.leaseRevoke]: write("user", "lease/revoke", "kv/lease/revoke"),
   [LeaseMethods.leaseKeepAlive]: read("handler", "lease/keepalive"),
   [LeaseMethods.leaseTimeToLive]: read("user", "lease/timetolive", "kv/lease/timetolive"),
   [LeaseMethods.leaseLeases]: read("user", "lease/leases", "kv/lease/leases"),

@@ -185,8 +185,7 @@ export class Caller {
   }
 
   /**
-   * The same as `call`, with callbacks. Without a signal it needs less time, because it creates promises only after a
-   * failed attempt.
+   * The same as `call`, with callbacks. It needs less time, because it creates promises only after a failed attempt.
    *
    * @throws (at once) the errors of `call` that need no attempt.
    */
@@ -199,15 +198,15 @@ export class Caller {
     failed: (error: unknown) => void,
   ): void {
     const connection = this.#failover.connections.current;
-    const isSpecial = this.#login !== undefined || request.isForOneMember === true || request.signal !== undefined;
+    const isSpecial = this.#login !== undefined || request.isForOneMember === true || request.signal?.aborted === true;
     if (isSpecial || connection === undefined) {
       this.call(path, message, repeat, request).then(answered, failed);
       return;
     }
     this.#check(message);
     const startedMs = this.nowMs();
-    const { timeoutMs = this.timeoutMs, metadata = [] } = request;
-    const options = { metadata: this.metadataWith(metadata), timeoutMs, isRead: repeat === "read" };
+    const { timeoutMs = this.timeoutMs, metadata = [], signal } = request;
+    const options = { metadata: this.metadataWith(metadata), timeoutMs, signal, isRead: repeat === "read" };
     this.#failover.silence.unary(connection, path, message, options, options.isRead, (outcome, from) => {
       if (outcome.ok) {
         this.#failover.onAnswer(from);

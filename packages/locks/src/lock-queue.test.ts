@@ -92,7 +92,8 @@ describe("a lock", () => {
 
   test("a lock is free again if a client without a lease gives up while its key is written", async () => {
     const served = await start();
-    lock(served, 0n).cancel();
+    const call = lock(served, 0n);
+    served.member.listen({ onRequest: (_request, _outcome, _author, revision) => revision > 0 && call.cancel() });
     await served.clock.advance(200);
     expect(keyOf(await served.answerTo(lock(served, 1n)))).toBe("name/1");
     expect(served.member.machine.leases.size).toBe(4);

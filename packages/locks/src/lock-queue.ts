@@ -15,7 +15,7 @@ import {
   type TxnResponse,
 } from "@quorate/api";
 import { AbortError, concatBytes, type LeaseId, runAtOnce, type Steps, utf8Encode } from "@quorate/base";
-import type { Member, Requester } from "@quorate/member";
+import { type Member, patientCaller, type Proposer } from "@quorate/member";
 import { decodeKeyValue, type KeyValue, SortOrder, SortTarget } from "@quorate/mvcc";
 import { checkTxn, RequestKind, txnCost } from "@quorate/state";
 import { EventQueue } from "./event-queue.ts";
@@ -95,7 +95,7 @@ export class LockQueue {
     this.#oldest = new SharedReadings(member, (prefix) => this.#readOldest(prefix));
   }
 
-  async #grantLease(who: Requester): Promise<LeaseId> {
+  async #grantLease(who: Proposer): Promise<LeaseId> {
     this.#host.quota.checkLease();
     const id = this.#member.newLeaseId();
     const body = encodeLeaseGrantRequest({ id, ttl: leaseSecondsDefault });
@@ -105,7 +105,7 @@ export class LockQueue {
 
   /** Runs a transaction. @throws KvError. */
   async txn(
-    who: Requester,
+    who: Proposer,
     request: TxnRequest,
   ): Promise<{ readonly response: TxnResponse; readonly revision: number }> {
     const cost = txnCost(request);
@@ -143,7 +143,7 @@ export class LockQueue {
   }
 
   /** Creates the client's key, or finds the existing key of its lease. */
-  async enter(who: Requester, name: Uint8Array, asked: LeaseId, value: Uint8Array): Promise<QueueEntry> {
+  async enter(who: Proposer, name: Uint8Array, asked: LeaseId, value: Uint8Array): Promise<QueueEntry> {
     const prefix = this.prefixOf(name);
     const lease = asked === noLease ? await this.#grantLease(who) : asked;
     // A negative lease has a minus sign, as in the keys of etcd's clients.
@@ -231,7 +231,7 @@ export class LockQueue {
    */
   async #tryToLeave(name: Uint8Array, entry: QueueEntry): Promise<boolean> {
     // The token of the client may have ended while it waited.
-    const { root } = this.#member.machine.auth;
+    const root = { ...this.#member.machine.auth.root, caller: patientCaller };
     const success = [op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: entry.key } })];
     if (entry.isAnonymous) return (await this.txn(root, { compare: [], success, failure: [] })).response.succeeded;
     const { older } = await this.#positions.ask(this.prefixOf(name), entry.revision);

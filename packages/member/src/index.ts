@@ -71,6 +71,7 @@ export type {
 } from "./options.ts";
 export type { ApplyListener } from "./running/applying/applier.ts";
 export { type Author, newAuthor, type Proposer } from "./running/requests/author.ts";
+export { patientCaller, type WriteCaller } from "./running/requests/caller.ts";
 export type { ChangeCaller } from "./running/membership/3-proposal/change-queue.ts";
 export type { ReadWaiter } from "./running/requests/reads.ts";
 export type { Waiter } from "./running/requests/pending-proposals.ts";

@@ -258,3 +258,10 @@ test("a forwarded stream leaves a silent member, unless it is a snapshot, which 
   );
   expect(leaves).toEqual([true, false]);
 });
+
+test("a proxy cancels a forwarded write when its client gives up", async () => {
+  const { world, call } = await forwardedCall();
+  expect(world.members.last.isCancelled).toBe(false);
+  call.cancel();
+  expect(world.members.last.isCancelled).toBe(true);
+});

@@ -1,7 +1,7 @@
 /** Forwards calls to the cluster without looking into them. */
 import { MaintenanceMethods } from "@quorate/api";
 import { type Call, copyBytes, type StreamCall, type UnaryCall } from "@quorate/base";
-import { failCall } from "@quorate/calls";
+import { failCall, signalOf } from "@quorate/calls";
 import { type CallerRequest, type CallerStream, failureOf, type Repeat } from "@quorate/client";
 import { smallMessageBytes } from "@quorate/grpc";
 import type { Converted } from "./message-parts.ts";
@@ -23,6 +23,7 @@ export interface ForwardOptions {
   readonly convert?: ConvertAnswer;
   /** Called before the client gets the answer or an error. */
   readonly onEnd?: (isAnswered: boolean) => void;
+  /** Cancels a read. A write always ends with its client's call, because a member would otherwise propose it later. */
   readonly signal?: AbortSignal | undefined;
   /** See `CallerRequest`. */
   readonly mayWait?: boolean;
@@ -59,7 +60,8 @@ export function respond(context: ProxyContext, call: UnaryCall, response: Uint8A
 
 /** Answers a call with the answer of the cluster. */
 export function forward(context: ProxyContext, call: UnaryCall, options: ForwardOptions): void {
-  const { repeat, message = call.message, convert = unchanged, onEnd, signal, mayWait } = options;
+  const { repeat, message = call.message, convert = unchanged, onEnd, mayWait } = options;
+  const signal = repeat === "read" ? options.signal : signalOf(call);
   const fail = (error: unknown): void => {
     onEnd?.(false);
     failCall(context, call, error);

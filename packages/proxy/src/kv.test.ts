@@ -94,6 +94,7 @@ function txnProxy(namespace: string, leasing?: Leasing) {
       peer: { address: "" },
       message,
       metadata: new Metadata(),
+      onCancel: () => undefined,
       fail,
     } as unknown as ServerCall);
     await clock.advance(100);

@@ -89,7 +89,7 @@ export class KvProxy {
     );
     const onEnd = (): void => this.#permits.clear();
     for (const path of restrictions)
-      routes.rawUnary(path, (call) => forward(this.#context, call, { repeat: "write", signal: signalOf(call), onEnd }));
+      routes.rawUnary(path, (call) => forward(this.#context, call, { repeat: "write", onEnd }));
   }
 
   #range(request: RangeRequest, call: UnaryCall): void {
@@ -309,7 +309,7 @@ export class KvProxy {
         KVMethods.txn,
         message,
         "write",
-        requestOptions(this.#context, call),
+        requestOptions(this.#context, call, signalOf(call)),
       );
       const response = decodeTxnResponse(answer);
       return namespace.isEmpty ? response : namespace.stripTxn(response);

@@ -22,7 +22,7 @@ import {
   type LeaderKey,
   LockMethods,
 } from "@quorate/api";
-import { type MethodPath, signalOf } from "@quorate/calls";
+import type { MethodPath } from "@quorate/calls";
 import type { ProxyContext, ProxyRoutes } from "./context.ts";
 import { type Convert, forward, forwardStream, unchanged } from "./forward.ts";
 import type { Namespace } from "./namespace.ts";
@@ -100,9 +100,8 @@ export function registerLocks(routes: ProxyRoutes, context: ProxyContext): void 
       continue;
     }
     routes.rawUnary(path, (call) => {
-      // The call may wait for long. If its client gives up, the cluster learns it at once.
       const message = request(call.message);
-      forward(context, call, { repeat: "write", message, convert, signal: signalOf(call), mayWait: true });
+      forward(context, call, { repeat: "write", message, convert, mayWait: true });
     });
   }
 }

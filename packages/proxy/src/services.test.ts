@@ -84,7 +84,7 @@ function forwarding(): ProxyWorld {
 }
 
 test.each([
-  [LeaseMethods.leaseGrant, false, false],
+  [LeaseMethods.leaseGrant, false, true],
   [LeaseMethods.leaseTimeToLive, true, false],
   [LeaseMethods.leaseLeases, true, true],
   [MaintenanceMethods.defragment, false, true],

@@ -15,10 +15,12 @@ export function registerForwarded(routes: ProxyRoutes, context: ProxyContext): v
   const convert: ConvertAnswer = (answer) =>
     namespace.isEmpty ? answer : convertMessage(context.scheduler, answer, namespace.encodedLeaseResponse);
   routes.rawUnary(LeaseMethods.leaseTimeToLive, (call) => forward(context, call, { repeat: "read", convert }));
-  for (const { path, kind, repeat, isBrief } of routes.unserved) {
+  for (const { path, kind, repeat } of routes.unserved) {
     if (kind !== "unary") routes.rawStream(path, (stream) => forwardStream(context, stream));
     // Most calls can wait for hours, for example for a quorum. If a client gives up, the cluster must know it.
     else
-      routes.rawUnary(path, (call) => forward(context, call, { repeat, signal: isBrief ? undefined : signalOf(call) }));
+      routes.rawUnary(path, (call) =>
+        forward(context, call, { repeat, signal: repeat === "read" ? signalOf(call) : undefined }),
+      );
   }
 }

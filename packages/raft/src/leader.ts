@@ -12,6 +12,7 @@ import { type ConfChangeSingle, ConfChangeType, type Entry, type Message, Messag
 interface HandOver {
   readonly target: ReplicaState;
   readonly deadline: number;
+  /** The target ignores the request until it has applied its own promotion. So each heartbeat repeats it. */
   isTold: boolean;
 }
 
@@ -78,6 +79,7 @@ export class LeaderRole {
     if (now >= this.#heartbeatAt) {
       this.#heartbeatAt = now + config.heartbeatTicks;
       this.#owesHeartbeat = true;
+      if (this.#handOver !== undefined) this.#handOver.isTold = false;
     }
     if (this.#handOver !== undefined && now >= this.#handOver.deadline) {
       this.#node.emit({ kind: "transferExpired", to: this.transferTarget });

@@ -143,9 +143,15 @@ export class RawNode {
     this.#router.onMessage(message);
   }
 
-  /** A leader appends one entry for each item at once. A follower forwards them. */
+  /** A leader appends one entry for each item at once. A follower forwards them. They enter the log in this term or never. */
   propose(data: readonly Uint8Array[]): ProposeResult {
-    return this.#router.propose(this.id, data.map(toProposal));
+    return this.#router.propose(data.map(toProposal));
+  }
+
+  /** Proposes the entries of another member's proposal that has no term, as if they were this member's. */
+  adopt({ term, entries }: Message): void {
+    invariant(term === 0, "a proposal is moved to another term");
+    this.#router.propose(entries);
   }
 
   proposeConfChange(change: ConfChange | ConfChangeV2): ProposeResult {
@@ -153,7 +159,7 @@ export class RawNode {
       "changes" in change
         ? newEntry(EntryType.confChangeV2, 0, 0, encodeConfChangeV2(change))
         : newEntry(EntryType.confChange, 0, 0, encodeConfChange(change));
-    return this.#router.propose(this.id, [proposal]);
+    return this.#router.propose([proposal]);
   }
 
   /** Asks for a read index, which arrives in `readStates` with `context`. An accepted request can still be lost. */

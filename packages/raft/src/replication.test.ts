@@ -178,7 +178,7 @@ describe("proposals", () => {
     const cluster = clusterWithLeader();
     expect(cluster.propose(2, "a", "b")).toMatchObject({ kind: "accepted", forwarded: true });
     cluster.node(2).drain();
-    expect(cluster.sentOf(MessageType.prop)).toMatchObject([{ to: member(1), from: member(2), term: 0 }]);
+    expect(cluster.sentOf(MessageType.prop)).toMatchObject([{ to: member(1), from: member(2), term: 2 }]);
     cluster.settle();
     expect(cluster.applied.get(member(3))).toEqual(["a", "b"]);
   });

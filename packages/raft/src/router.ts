@@ -68,30 +68,36 @@ export class InputRouter {
     return term === this.#node.term;
   }
 
-  /** A forwarded request needs no term, and can return to the member that made it. */
+  /** A forwarded request needs no term. A read or a transfer can travel on, also back to the member that made it. */
   #onForwarded(message: Message): void {
     const { type, from, entries } = message;
     if (message.term !== 0 && !this.#joinTermOf(message)) return;
-    if (type === MessageType.prop) this.propose(from, entries);
+    // Rule 15: a proposal never travels on, because it would arrive after its sender has given it up.
+    if (type === MessageType.prop) this.#roles.leader?.propose(entries);
     else if (type === MessageType.transferLeader) this.transfer(from);
     else if (isSingle(entries)) this.read(from, entries[0].data);
   }
 
-  propose(from: MemberId, proposals: readonly Entry[]): ProposeResult {
-    const { leader } = this.#roles;
+  propose(proposals: readonly Entry[]): ProposeResult {
+    const { leader, current } = this.#roles;
     if (leader !== undefined) return leader.propose(proposals);
     if (!this.#hasLeaderFor("proposal")) return { kind: "dropped", reason: "noLeader" };
     for (let at = 0; at < proposals.length; at += messageEntriesMax) {
-      this.#forward(MessageType.prop, from, proposals.slice(at, at + messageEntriesMax));
+      // Rule 15: unlike in etcd, the message has the term. Each program ignores it in a later one.
+      const message = this.#node.send(MessageType.prop, current.lead);
+      message.entries = proposals.slice(at, at + messageEntriesMax);
     }
     return { kind: "accepted", forwarded: true, replaced: undefined };
   }
 
   read(from: MemberId, context: Uint8Array): ReadIndexResult {
-    const { leader } = this.#roles;
+    const { leader, current } = this.#roles;
     if (leader !== undefined) return leader.read(from, context);
     if (!this.#hasLeaderFor("read")) return "noLeader";
-    this.#forward(MessageType.readIndex, from, [newEntry(EntryType.normal, 0, 0, context)]);
+    const message = this.#node.send(MessageType.readIndex, current.lead);
+    message.from = from;
+    message.term = 0;
+    message.entries = [newEntry(EntryType.normal, 0, 0, context)];
     return "accepted";
   }
 
@@ -106,13 +112,6 @@ export class InputRouter {
     if (this.#roles.current.lead !== noMember) return true;
     this.#node.emit({ kind: "noLeader", term: this.#node.term, dropped: request });
     return false;
-  }
-
-  #forward(type: MessageType, from: MemberId, entries: readonly Entry[]): void {
-    const message = this.#node.send(type, this.#roles.current.lead);
-    message.from = from;
-    message.term = 0;
-    message.entries = entries;
   }
 }
 

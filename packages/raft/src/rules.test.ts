@@ -169,3 +169,19 @@ test("rule 14: a leader ignores and reports an answer beyond its log, and a seco
   expect(node.hear(2, "appResp", { index: 3 }).hear(2, "heartbeat").raw.status()).toEqual(before);
   expect(node.events.slice(-2)).toMatchObject([{ fault: "beyondLog" }, { fault: "secondLeader" }]);
 });
+
+test("rule 15: a leader appends a proposal of its own term or without a term, and none of an earlier term", () => {
+  const node = new Script().lead();
+  const grown = [2, 0, 1].map((term) => {
+    const before = node.raw.lastIndex;
+    return node.hear(2, "prop", { term, entries: entriesOf(0, 0) }).raw.lastIndex - before;
+  });
+  expect(grown).toEqual([1, 1, 0]);
+});
+
+test("rule 15: a follower sends its own proposals with its term, and passes on none of another member", () => {
+  const node = new Script().hear(2, "heartbeat", { term: 5 });
+  for (const term of [0, 4, 5]) node.hear(3, "prop", { term, entries: entriesOf(0, 0) });
+  const sent = node.propose(1).sentTo(2);
+  expect(sent.filter(({ entries }) => entries.length > 0)).toMatchObject([{ from: 1n, term: 5 }]);
+});

@@ -32,6 +32,17 @@ describe("leadership transfer (§3.10)", () => {
     expect(cluster.applied.get(member(2))).toEqual(["a"]);
   });
 
+  test("a leader repeats its request to take over with the next heartbeat", () => {
+    const cluster = clusterWithLeader();
+    cluster.passes = ({ type }) => type !== MessageType.timeoutNow;
+    cluster.node(1).raw.transferLeader(member(2));
+    cluster.settle();
+    expect(cluster.sentOf(MessageType.timeoutNow)).toHaveLength(1);
+    cluster.heal();
+    cluster.tick(1);
+    expect(cluster.leaders()).toEqual([2]);
+  });
+
   test("a follower forwards the request for a leadership transfer", () => {
     const cluster = clusterWithLeader();
     cluster.node(3).raw.transferLeader(member(2));

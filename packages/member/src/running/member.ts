@@ -23,7 +23,7 @@ import type { MemberOptions, MemberPorts, PeerCaller, PeerLink } from "../option
 import { isPendingVoter, listedForPeers } from "../records/pending-voters.ts";
 import { isSpareWith } from "../records/spares.ts";
 import type { ApplyListener } from "./applying/applier.ts";
-import type { EarlyElection } from "./elections/early-election.ts";
+import type { ElectionPause } from "./elections/election-pause.ts";
 import type { Leadership } from "./elections/leadership.ts";
 import type { Identity } from "./identity/identity.ts";
 import type { LeaseRequests } from "./leases/lease-requests.ts";
@@ -67,7 +67,7 @@ export class Member {
   /** The stored URLs that this member must not call. */
   readonly left: Pick<LeftUrls, "bars">;
   readonly leadership: Leadership;
-  readonly earlyElection: Pick<EarlyElection, "isRunning" | "whenOver">;
+  readonly election: Pick<ElectionPause, "isRunning" | "whenOver">;
   /** Revokes and renews leases while this member is the leader. */
   readonly lessor: Lessor;
   /** Renews leases and returns their remaining time. Forwards these requests to the leader. */
@@ -132,7 +132,7 @@ export class Member {
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
     this.leadership = parts.leadership;
-    this.earlyElection = parts.earlyElection;
+    this.election = parts.election;
     this.lessor = parts.lessor;
     this.leases = parts.leases;
   }
@@ -303,6 +303,7 @@ export class Member {
       if (this.#stopped) return;
       leaders.onTick();
       loop.tick();
+      this.#parts.election.onTick();
       requests.expire();
       changes.proposeNext();
       this.#parts.readiness.onTick();
@@ -334,7 +335,7 @@ export class Member {
     return new Promise((resolve, fail) => {
       const settle = (outcome: ApplyResult): void =>
         outcome.kind === "refused" ? fail(new KvError(outcome.code)) : resolve(outcome);
-      this.propose(kind, body, { settle, fail, author: who.author }, who);
+      this.propose(kind, body, { settle, fail, author: who.author, caller: who.caller }, who);
     });
   }
 
@@ -455,6 +456,7 @@ export class Member {
     this.watches.stop();
     this.#parts.firstElection.stop();
     this.#parts.earlyElection.stop();
+    this.#parts.election.end();
     this.#endService();
   }
 

@@ -11,6 +11,7 @@ import { DowngradeMonitor } from "./versions/downgrade-monitor.ts";
 import { RunningContext } from "./context.ts";
 import type { Storage } from "../data-dir/index.ts";
 import { EarlyElection } from "./elections/early-election.ts";
+import { ElectionPause } from "./elections/election-pause.ts";
 import { FirstElection } from "./elections/first-election.ts";
 import { Replacement } from "./joining/replacement.ts";
 import type { SelfStop } from "./stop-reason.ts";
@@ -77,6 +78,7 @@ export class MemberParts implements LoopParts {
   readonly leaders: LeaderMonitor;
   readonly leadership: Leadership;
   readonly earlyElection: EarlyElection;
+  readonly election: ElectionPause;
   readonly firstElection: FirstElection;
   readonly lessor: Lessor;
   readonly leases: LeaseRequests;
@@ -117,8 +119,8 @@ export class MemberParts implements LoopParts {
     );
     this.context = context;
     this.listener = listener;
-    this.leadership = new Leadership(context);
     this.readiness = new Readiness(context, (id) => this.snapshots.transfers.reportOn(id));
+    this.leadership = new Leadership(context, (id) => this.readiness.isHealthy(id));
     this.leaders = new LeaderMonitor(context);
     this.requests = new Requests(context, new ProposalErrors(context, this.leaders), () => this.applier.applied);
     this.changes = new ChangeQueue(context);
@@ -138,6 +140,7 @@ export class MemberParts implements LoopParts {
     this.voteWait = new VoteWait(context, this.policy);
     this.settings = new ClusterSettings(context, this.requests, this.leadership);
     this.earlyElection = new EarlyElection(context);
+    this.election = new ElectionPause(context);
     this.firstElection = new FirstElection(
       context,
       {

@@ -19,6 +19,7 @@ import { openMember } from "../lifecycle/start-opening.ts";
 import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { ownFeatures } from "../records/features.ts";
 import { Member } from "../running/member.ts";
+import { patientCaller, type WriteCaller } from "../running/requests/caller.ts";
 import type { MemberStopReason } from "../running/stop-reason.ts";
 
 /** Delivery time of a message. */
@@ -327,10 +328,10 @@ export class MemoryCluster {
   }
 
   /** Proposes a put at `member`, and resolves with its outcome. */
-  put(member: Member, key: string, value: string): Promise<ApplyResult> {
+  put(member: Member, key: string, value: string, caller: WriteCaller = patientCaller): Promise<ApplyResult> {
     const body = encodePutRequest({ ...newPutRequest(), key: utf8Encode(key), value: utf8Encode(value) });
     return new Promise((resolve, reject) => {
-      member.propose(RequestKind.put, body, { settle: resolve, fail: reject }, anonymous);
+      member.propose(RequestKind.put, body, { settle: resolve, fail: reject, caller }, anonymous);
     });
   }
 

@@ -4,6 +4,9 @@ import type { PeerBinaryAnswer } from "../host.ts";
 /** After this time, another member may already be the leader. The next dial gets longer. */
 const dialTimeoutMs = 1000;
 
+/** A leader of etcd takes no batches, so each connection renews one lease per round trip. */
+const connectionsMax = 32;
+
 /** The response can contain all keys of a lease. */
 const answerBytesMax = 16 * 1024 * 1024;
 
@@ -14,7 +17,7 @@ export class LeaseQueries {
   readonly #dialer: Dialer;
 
   constructor(dial: DialSettings) {
-    this.#dialer = new Dialer({ ...dial, dialTimeoutMs });
+    this.#dialer = new Dialer({ ...dial, dialTimeoutMs, connectionsMax });
   }
 
   /** Returns the first response from any of `urls`. Rejects with the last error if there is none. */

@@ -28,7 +28,7 @@ function refusal(
   keyWait?: { reason: string },
 ): string | undefined {
   const context = {
-    member: { isLearner: false, lead: toMemberId(1n), earlyElection: { isRunning: false }, ...member },
+    member: { isLearner: false, lead: toMemberId(1n), election: { isRunning: false }, ...member },
     keyWait,
     users: { admit: () => anonymous },
     metrics: new RequestMetrics(new ApplyMetrics(100)),
@@ -97,7 +97,7 @@ test.each([
   "only a call that needs a leader waits for the end of an early election (%#)",
   async (isRunning, hasleader, path, waits) => {
     const who = { username: "ann", authRevision: 1 };
-    const member = { lead: isRunning ? noMember : toMemberId(1n), earlyElection: { isRunning } };
+    const member = { lead: isRunning ? noMember : toMemberId(1n), election: { isRunning } };
     const whenElected = vi.fn(async () => {
       await Promise.resolve();
       member.lead = toMemberId(1n);
@@ -114,7 +114,7 @@ test.each([
 test("a member with a leader identifies the user of each call, and counts its kind and client version", () => {
   const onRequest = vi.fn();
   const who = { username: "ann", authRevision: 1 };
-  const member = { lead: toMemberId(1n), earlyElection: { isRunning: false } };
+  const member = { lead: toMemberId(1n), election: { isRunning: false } };
   const context = { member, users: { admit: () => who }, metrics: { onRequest } } as unknown as CallContext;
   for (const path of [MembershipMethods.status, MembershipMethods.watch]) {
     const { serverCall } = new TestCall(path, new Uint8Array(), new Metadata().add("client-api-version", "3.6"));

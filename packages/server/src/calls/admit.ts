@@ -18,7 +18,7 @@ export function admit(context: CallContext, call: Call, method: Method): Request
   // Any client can mark its connection as one for the status, also with revoked credentials.
   const explanation = context.keyWait?.reason;
   if (explanation !== undefined && !statusPaths.includes(call.path)) throw new KvError("stopped", { explanation });
-  const mustWait = context.member.earlyElection.isRunning && requiresLeader(call) && method.isLeaderless !== true;
+  const mustWait = context.member.election.isRunning && requiresLeader(call) && method.isLeaderless !== true;
   return mustWait ? context.whenElected().then(() => admitNow(context, call, method)) : admitNow(context, call, method);
 }
 

@@ -1,4 +1,4 @@
-import { bytesOfText, type CallPeer, utf8Decode } from "@quorate/base";
+import { bytesOfText, type Call, type CallPeer, utf8Decode } from "@quorate/base";
 import { type Author, newAuthor, type Proposer, type Requester } from "@quorate/member";
 
 const nameLengthMax = 256;
@@ -24,4 +24,8 @@ export function authorOf(peer: CallPeer, { username }: Requester): Author {
   return author;
 }
 
-export const withAuthor = (peer: CallPeer, who: Requester): Proposer => ({ ...who, author: authorOf(peer, who) });
+export const proposerOf = (call: Call, who: Requester): Proposer => ({
+  ...who,
+  author: authorOf(call.peer, who),
+  caller: call,
+});

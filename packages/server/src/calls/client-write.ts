@@ -18,10 +18,10 @@ export interface WriteRequest {
 class ClientWrite implements Write, Waiter<ApplyResult> {
   readonly peer: CallPeer;
   readonly author: Author;
+  readonly caller: UnaryCall;
   readonly bytes: number;
   readonly startedMs: number;
   readonly #context: CallContext;
-  readonly #call: UnaryCall;
   readonly #answer: WriteRequest["answer"];
   /** Undefined when it is proposed, because the proposal has a copy of the body. */
   #request: WriteRequest | undefined;
@@ -32,7 +32,7 @@ class ClientWrite implements Write, Waiter<ApplyResult> {
     this.bytes = request.body.length;
     this.startedMs = context.scheduler.clock.nowMs();
     this.#context = context;
-    this.#call = request.call;
+    this.caller = request.call;
     this.#answer = request.answer;
     this.#request = request;
   }
@@ -41,7 +41,7 @@ class ClientWrite implements Write, Waiter<ApplyResult> {
     const { kind, body, who } = this.#request as WriteRequest;
     this.#request = undefined;
     try {
-      if (this.#call.cancelled) throw new AbortError("the call was cancelled");
+      if (this.caller.cancelled) throw new AbortError("the call was cancelled");
       this.#context.member.propose(kind, body, this, who);
     } catch (error) {
       this.fail(error);
@@ -50,12 +50,12 @@ class ClientWrite implements Write, Waiter<ApplyResult> {
 
   settle(outcome: ApplyResult): void {
     this.#context.writeQueue.end(this, true);
-    this.#answer(this.#call, outcome);
+    this.#answer(this.caller, outcome);
   }
 
   fail(error: unknown): void {
     this.#context.writeQueue.end(this, false);
-    failCall(this.#context, this.#call, error);
+    failCall(this.#context, this.caller, error);
   }
 }
 

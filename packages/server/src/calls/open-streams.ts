@@ -109,7 +109,7 @@ export class OpenStreams {
 
   #look(): void {
     this.#looksWithoutLeader = this.#member.lead === noMember ? this.#looksWithoutLeader + 1 : 0;
-    if (this.#looksWithoutLeader >= looksWithoutLeaderMax) {
+    if (this.#looksWithoutLeader >= looksWithoutLeaderMax && !this.#member.election.isRunning) {
       const streams = [...this.#needLeader];
       this.#needLeader.clear();
       this.#member.scheduler.clients.each(streams, (stream) => this.#end(stream, new KvError("noLeader")));

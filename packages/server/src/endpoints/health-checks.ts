@@ -53,7 +53,7 @@ async function unhealthyReason(member: Member, query: URLSearchParams): Promise<
   }
   if (member.isPendingVoter) return "PENDING VOTER";
   const serializable = query.get("serializable") === "true";
-  if (!serializable && member.lead === noMember && !member.earlyElection.isRunning) return "RAFT NO LEADER";
+  if (!serializable && member.lead === noMember && !member.election.isRunning) return "RAFT NO LEADER";
   try {
     if (serializable) localRead(member);
     else await linearizableRead(member);

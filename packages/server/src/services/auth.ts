@@ -26,7 +26,7 @@ import {
 import { checkPassword } from "../auth/login.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import { refuse, storedName } from "../auth/users.ts";
-import { withAuthor } from "../calls/author.ts";
+import { proposerOf } from "../calls/author.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -60,7 +60,7 @@ function registerChanges(routes: ServiceRoutes, context: CallContext, passwords:
     }
     checkAuthRequest(body, kind);
     if (kind === RequestKind.authEnable) context.users.checkKey();
-    return { header: headers.at((await member.whenProposed(kind, body, withAuthor(call.peer, who))).revision) };
+    return { header: headers.at((await member.whenProposed(kind, body, proposerOf(call, who))).revision) };
   };
   for (const [path, kind] of plainChanges) {
     routes.async(path, (request, { call, who }) =>
@@ -141,10 +141,10 @@ function registerReads(routes: ServiceRoutes, context: CallContext): void {
 export function registerAuth(routes: ServiceRoutes, context: CallContext, passwords: Passwords): void {
   const { member, headers, users } = context;
   const log = new LogLimit(context.logger, context.clock);
-  const simpleToken = async (name: string): Promise<string> => {
+  const simpleToken = async (name: string, caller: Call): Promise<string> => {
     const prefix = Array.from({ length: 16 }, () => letters[randomInt(letters.length)]).join("");
     const body = encodeInternalAuthenticateRequest({ name, simpleToken: prefix });
-    const outcome = await member.whenProposed(RequestKind.authenticate, body, anonymous);
+    const outcome = await member.whenProposed(RequestKind.authenticate, body, { ...anonymous, caller });
     const index = outcome.kind === "login" ? outcome.index : 0;
     // The form that the members of etcd in this cluster know.
     return `${prefix}.${minorOf(context) < 5 ? index : index - 1}`;
@@ -161,7 +161,7 @@ export function registerAuth(routes: ServiceRoutes, context: CallContext, passwo
         },
       );
       users.checkKey();
-      const token = await (users.jwt?.sign(who, hash) ?? simpleToken(name));
+      const token = await (users.jwt?.sign(who, hash) ?? simpleToken(name, call));
       // The password may have changed meanwhile.
       if (users.auth.users.get(who.username)?.hash === hash) return { header: headers.now(), token };
     }

@@ -1,26 +1,23 @@
 import {
   encodeLeaseGrantRequest,
   encodeLeaseGrantResponse,
-  encodeLeaseKeepAliveResponse,
   encodeLeaseLeasesResponse,
   encodeLeaseRevokeResponse,
   encodeLeaseTimeToLiveResponse,
   KvError,
-  type LeaseKeepAliveRequest,
   LeaseMethods,
 } from "@quorate/api";
-import type { Call, LeaseId, Steps, StreamCall, UnaryCall } from "@quorate/base";
-import { failCall, type StreamReceiver } from "@quorate/calls";
+import type { Call, LeaseId, Steps, UnaryCall } from "@quorate/base";
+import { failCall } from "@quorate/calls";
 import type { Requester, Waiter } from "@quorate/member";
 import { type ApplyResult, RequestKind } from "@quorate/state";
 import { refuse } from "../auth/users.ts";
 import { authorOf } from "../calls/author.ts";
 import { queueWrite } from "../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
+import { registerRenewals } from "./keep-alive.ts";
 
 const noLease = 0n as LeaseId;
-/** Maximum number of renewals of one stream that wait for an answer. Then the server stops reading from the client. */
-const renewalsMax = 1000;
 
 /** Answers a call after its request was applied. Creates no promise, because these calls are frequent. */
 function answerWhenApplied(
@@ -32,6 +29,7 @@ function answerWhenApplied(
   const fail = (error: Error): void => failCall(context, call, error);
   return {
     peer: call.peer,
+    caller: call,
     author: authorOf(call.peer, who),
     settle: (outcome) => (outcome.kind === "refused" ? fail(new KvError(outcome.code)) : call.respond(encode(outcome))),
     fail,
@@ -81,80 +79,5 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
     const parts = await member.leases.list();
     return [encodeLeaseLeasesResponse({ header: headers.now() }), ...parts];
   });
-  routes.stream(LeaseMethods.leaseKeepAlive, (stream) => new KeepAliveStream(stream, context));
-}
-
-/** A keep-alive stream. It answers renewals in the order of the requests. */
-class KeepAliveStream implements StreamReceiver<LeaseKeepAliveRequest> {
-  readonly #stream: StreamCall;
-  readonly #context: CallContext;
-  readonly #controller = new AbortController();
-  #ids: LeaseId[] = [];
-  #isRunning = false;
-  #isHalfClosed = false;
-
-  constructor(stream: StreamCall, context: CallContext) {
-    this.#stream = stream;
-    this.#context = context;
-    this.#stream.onDrain(() => this.#go());
-    this.#stream.onHalfClose(() => {
-      this.#isHalfClosed = true;
-      this.#endWhenDone();
-    });
-    this.#context.streams.add(this.#stream, (error) => this.#fail(error));
-  }
-
-  take({ id }: LeaseKeepAliveRequest): void {
-    this.#ids.push(id);
-    if (this.#ids.length >= renewalsMax) this.#stream.pause();
-    this.#go();
-  }
-
-  #go(): void {
-    if (this.#isRunning) return;
-    this.#isRunning = true;
-    this.#run().catch((error: unknown) => this.#fail(error));
-  }
-
-  async #run(): Promise<void> {
-    let takesMore = true;
-    while (this.#ids.length > 0 && takesMore && !this.#controller.signal.aborted) {
-      const ids = this.#ids;
-      this.#ids = [];
-      this.#stream.resume();
-      for (const id of ids) {
-        const later = this.#context.scheduler.renewals.enter(this.#stream.peer);
-        if (later !== undefined) await later;
-        if (this.#controller.signal.aborted) return;
-        const { headers, users } = this.#context;
-        if (users.auth.isEnabled)
-          await users.permitted(this.#stream, (auth, who) => auth.checkUser(who) ?? auth.checkLease(who, "write", id));
-        const header = headers.now();
-        const ttl = await this.#context.member.leases.keepAlive(id, this.#controller.signal);
-        if (this.#controller.signal.aborted) return;
-        takesMore = this.#stream.write(encodeLeaseKeepAliveResponse({ header, id, ttl }));
-      }
-    }
-    this.#isRunning = false;
-    if (takesMore && this.#ids.length > 0) this.#go();
-    this.#endWhenDone();
-  }
-
-  #endWhenDone(): void {
-    if (!this.#isHalfClosed || this.#isRunning || this.#ids.length > 0) return;
-    this.#context.streams.remove(this.#stream);
-    this.#stream.end();
-  }
-
-  #fail(error: unknown): void {
-    if (this.#controller.signal.aborted) return;
-    this.close();
-    failCall(this.#context, this.#stream, error);
-  }
-
-  close(): void {
-    this.#controller.abort();
-    this.#ids = [];
-    this.#context.streams.remove(this.#stream);
-  }
+  registerRenewals(routes, context);
 }

@@ -74,6 +74,7 @@ export class TestCall {
   /** Cancels the call, as the client. */
   cancel(): void {
     this.answer ??= new Error("cancelled");
+    Object.assign(this.serverCall, { cancelled: true });
     this.#onCancel?.();
   }
 }

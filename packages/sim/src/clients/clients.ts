@@ -4,12 +4,11 @@ import type { ApplyResult } from "@quorate/state";
 import { type HistoryRequest, HistoryRecorder, type TxnRequest, type TxnStep } from "@quorate/history";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
-import { withOperationNumber } from "./operation-number.ts";
+import { proposeJudged } from "./judged-write.ts";
 import type { SimNode } from "../machine/node.ts";
 import { proposalOf, seenOutcome, wireRange, wireTxn } from "./requests.ts";
 import { check } from "../invariants/violation.ts";
 import type { World } from "../world.ts";
-import { anonymous } from "@quorate/member";
 
 /** An operation that has no result yet. */
 interface Call {
@@ -25,6 +24,8 @@ interface Call {
 
 /** A client waits this long for a response. After that, the result of the operation is unknown. */
 const patienceUs = 9_000_000;
+/** Some writes are cancelled within this time, which is about that of an election. */
+const cancelUsMax = 2_000_000;
 const keyOf = (number: number): string => `k${String(number).padStart(3, "0")}`;
 
 /** Clients that read and write during the faults. Each response is compared with the committed history. */
@@ -42,10 +43,12 @@ export class Clients {
    * entries.
    */
   #answers: { readonly call: Call; readonly outcome: ApplyResult }[] = [];
+  readonly #cancellations: RandomStream;
   #values = 0;
 
   constructor(world: World) {
     this.world = world;
+    this.#cancellations = new RandomStream(world.plan.seed, "cancellations");
     world.onNodeDown.push((node) => this.#onDown(node));
     world.afterEvent.push(() => this.#handleAnswers());
   }
@@ -79,14 +82,14 @@ export class Clients {
     this.#calls.add(call);
     world.scheduler.after(patienceUs, EventKind.client, undefined, () => this.#giveUp(call, "the client gave up"));
     try {
-      this.#send(member, call);
+      this.#send(node.name, member, call);
     } catch (error) {
       if (process.alive) world.fail(error);
     }
     return call;
   }
 
-  #send(member: Member, call: Call): void {
+  #send(origin: string, member: Member, call: Call): void {
     const { request } = call;
     if (request.kind === "range") {
       const read = (): void => this.#read(call, () => member.machine.kv.range(wireRange(request)));
@@ -102,15 +105,14 @@ export class Clients {
     }
     const proposal = proposalOf(request);
     if (proposal === undefined) return;
-    member.propose(
-      proposal.kind,
-      withOperationNumber(proposal.body, call.id),
-      {
-        settle: (outcome) => this.#answer(call, outcome),
-        fail: (error) => this.#giveUp(call, error.message),
-      },
-      anonymous,
-    );
+    proposeJudged(this.world, member, {
+      ...proposal,
+      id: call.id,
+      origin,
+      cancelUs: this.#cancellations.chance(250) ? this.#cancellations.below(cancelUsMax) : undefined,
+      settle: (outcome) => this.#answer(call, outcome),
+      fail: (error) => this.#giveUp(call, error.message),
+    });
   }
 
   #whenFresh(member: Member, call: Call, read: () => void): void {

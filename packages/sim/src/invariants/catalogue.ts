@@ -32,6 +32,8 @@ export type InvariantId =
   | "I22"
   | "I23"
   | "I24"
+  | "I25"
+  | "I26"
   | "G1"
   | "G2"
   | "G3"
@@ -166,6 +168,17 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
     statement: "No action of the policy lowers the tolerance. After the faults have ended, its actions end too.",
     source: "this project",
     files: ["invariants/policy-actions.ts", "operators/policy-site.ts"],
+  },
+  I25: {
+    statement: "A write enters a log only in a term in which its own member has proposed it.",
+    source: "docs/adr/0004",
+    files: ["invariants/proposal-terms.ts"],
+  },
+  I26: {
+    statement:
+      "A member proposes a write again only if no earlier copy can be committed. After its call has ended, it proposes the write in no later term.",
+    source: "docs/adr/0004",
+    files: ["invariants/proposal-terms.ts"],
   },
   G1: {
     statement: "What clients saw is strictly serializable.",

@@ -13,6 +13,7 @@ import { MembershipAgreement } from "./membership-agreement.ts";
 import { Monotonicity } from "./monotonicity.ts";
 import { OneChange } from "./one-change.ts";
 import { Order } from "./order.ts";
+import { ProposalTerms } from "./proposal-terms.ts";
 import { Reads } from "./reads.ts";
 import { Resources } from "./resources.ts";
 import { ReadQuorum } from "./read-quorum.ts";
@@ -58,6 +59,7 @@ export class InvariantChecks {
   readonly elections: ElectionSafety = new ElectionSafety();
   readonly reads: Reads;
   readonly amnesia: Amnesia;
+  readonly proposals: ProposalTerms;
   /** The term that each member leads, according to its messages. */
   readonly #leading: Map<string, Term> = new Map();
   readonly #globalLog: GlobalLog;
@@ -87,6 +89,7 @@ export class InvariantChecks {
     this.#oneChange = new OneChange(globalLog);
     this.#agreement = new MembershipAgreement();
     this.reads = new Reads(model);
+    this.proposals = new ProposalTerms(globalLog);
     this.amnesia = new Amnesia(globalLog);
   }
 
@@ -96,6 +99,7 @@ export class InvariantChecks {
       onEntry: (entry, hash, previousTerm) => {
         this.#matching.onEntry(name, entry, hash, previousTerm);
         this.#oneChange.onEntry(name, node.log, entry);
+        this.proposals.onEntry(name, entry);
       },
       onTruncate: (index) => {
         const leads = this.#leading.get(name) === node.member?.term && node.member?.isLeader === true;
@@ -202,6 +206,9 @@ export class InvariantChecks {
         this.amnesia.onVote(node.name, message.from, log);
         this.#promises.onVote(node.name, log, message.term, message.to);
         return;
+      case MessageType.prop:
+        this.proposals.onForwarded(node.name, node.member?.term ?? 0, message);
+        return;
       case MessageType.readIndex:
         for (const { data } of message.entries) this.#readQuorum.onAsk(data, this.#globalLog.commit);
         return;
@@ -243,6 +250,7 @@ export class InvariantChecks {
     if (this.#leading.get(node.name) === term) return;
     this.#leading.set(node.name, term);
     this.elections.onLeader(id, term);
+    this.proposals.onLeader(node.name, term);
     if (node.member !== undefined) this.elections.onElected(id, term, node.member.raftStatus().config);
     this.#completeness.onLeader(node.name, node.log, term);
   }
@@ -271,6 +279,7 @@ export class InvariantChecks {
       check(entry !== undefined, "I7", () => `${node.name} commits entry ${index}, which its log does not hold`);
       this.#globalLog.commitNext(entry);
       this.#model.commit(entry);
+      this.proposals.onCommitted(entry);
       last = entry;
     }
     // The first entries of a new cluster are committed from the start.

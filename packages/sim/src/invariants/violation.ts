@@ -17,7 +17,7 @@ type StoryRule =
   | "quorum";
 
 /** What a check can report: a broken invariant, a scenario that went wrong, or an error in the scenario itself. */
-export type CheckId = InvariantId | `${"M" | "D" | "N" | "T" | "P"}${number}` | StoryRule | "script";
+export type CheckId = InvariantId | `${"L" | "M" | "D" | "N" | "T" | "P"}${number}` | StoryRule | "script";
 
 /** A broken invariant, or another failed check. */
 export class Violation extends Error {

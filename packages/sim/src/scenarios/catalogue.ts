@@ -2,8 +2,10 @@ import { badLineScenarios } from "./bad-lines.ts";
 import { clockScenarios } from "./clocks.ts";
 import { crashScenarios } from "./crashes.ts";
 import { diskScenarios } from "./disks.ts";
+import { handOverScenarios } from "./hand-overs.ts";
 import { identityScenarios } from "./identity.ts";
 import { jointScenarios } from "./joint.ts";
+import { leaderChangeScenarios } from "./leader-changes.ts";
 import { learnerScenarios } from "./learners.ts";
 import { leavingScenarios } from "./leaving.ts";
 import { partitionScenarios } from "./partitions.ts";
@@ -28,6 +30,8 @@ export const catalogue: readonly Scenario[] = [
   ...partitionScenarios,
   ...badLineScenarios,
   ...readScenarios,
+  ...leaderChangeScenarios,
+  ...handOverScenarios,
   ...snapshotScenarios,
   ...diskScenarios,
   ...clockScenarios,

@@ -1,4 +1,6 @@
 /** Load on the cluster during a scenario. */
+import type { CheckId } from "../invariants/violation.ts";
+import type { Attempt } from "./attempt.ts";
 import type { ScenarioCluster } from "./scenario-cluster.ts";
 
 export const busyPlan = { clients: 3, thinkUs: 20_000, keys: 5, operations: ["put", "get", "txn", "range"] } as const;
@@ -36,4 +38,25 @@ export async function writeContinuously(
     await cluster.wait(100);
   }
   return { written, leaders };
+}
+
+/** Starts a put and a read at each of these members every 50 ms. Rejects if one fails. */
+export async function expectServed(
+  cluster: ScenarioCluster,
+  id: CheckId,
+  names: readonly string[],
+  ms: number,
+): Promise<void> {
+  const { scheduler } = cluster.world;
+  const calls: Attempt<unknown>[] = [];
+  for (const endUs = scheduler.nowUs + ms * 1000; scheduler.nowUs < endUs; await cluster.wait(50)) {
+    for (const name of names) {
+      for (const call of [cluster.put(name, name, `${name} ${scheduler.count}`), cluster.get(name, name)]) {
+        calls.push(cluster.attempt<unknown>(call));
+      }
+    }
+  }
+  await cluster.until("all calls to end", () => calls.every(({ state }) => state !== "open"));
+  const failed = calls.filter(({ state }) => state === "failed");
+  cluster.expect(failed.length === 0, id, `${failed.length} of ${calls.length} calls failed: ${failed[0]?.reason}`);
 }

@@ -67,7 +67,7 @@ const freshLeaderReads: Scenario = {
 const changeAndAnswer: Scenario = {
   id: "M32",
   title:
-    "a read fails when its response arrives together with a new leader, and returns the newest value when it is repeated",
+    "a read succeeds when its response arrives together with a new leader, and the next one returns the newest value",
   members: 5,
   run: async (cluster) => {
     const [leader, reader, ...rest] = await cluster.ready();
@@ -98,12 +98,8 @@ const changeAndAnswer: Scenario = {
     cluster.expect(sent.includes(MessageType.app), "script", "the reader cannot learn of the new leader");
     await cluster.until("the read to end", () => read.state !== "open");
     cluster.expect(read.endUs - wakesUs < 50_000, "M32", "the read ended in a later turn");
-    cluster.expect(
-      read.state === "failed" && read.reason.includes("leader changed"),
-      "M32",
-      `${read.state}: ${read.value} ${read.reason}`,
-    );
-    cluster.expect((await cluster.get(reader, "x")) === "new", "G1", "the read that was asked again is old");
+    cluster.expect(read.state === "done", "M32", `${read.state}: ${read.value} ${read.reason}`);
+    cluster.expect((await cluster.get(reader, "x")) === "new", "G1", "the next read is old");
     cluster.heal();
     await cluster.converged();
   },

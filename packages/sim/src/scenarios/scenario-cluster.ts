@@ -6,7 +6,7 @@ import { Clients } from "../clients/clients.ts";
 import type { CrashMode } from "../disk/disk.ts";
 import { checkClientHistory } from "../clients/history-check.ts";
 import type { Link } from "../network/link.ts";
-import { withOperationNumber } from "../clients/operation-number.ts";
+import { proposeJudged } from "../clients/judged-write.ts";
 import type { SimNode } from "../machine/node.ts";
 import { Operators } from "../operators/operators.ts";
 import { drawPlan, type RunPlan } from "../plan.ts";
@@ -192,14 +192,16 @@ export class ScenarioCluster implements Steppable {
   }
 
   /** Proposes a put and records it in the history of the clients. Rejects when the outcome is unknown. */
-  async put(name: string, key: string, value: string): Promise<ApplyResult> {
+  async put(name: string, key: string, value: string, cancelUs?: number): Promise<ApplyResult> {
     const request = { kind: "put", key, value } as const;
     const proposal = proposalOf(request) as { kind: number; body: Uint8Array };
     const { recorder } = this.clients;
     const { scheduler } = this.world;
     this.#puts += 1;
     const id = recorder.invoke(`script ${this.#puts}`, scheduler.nowUs, request);
-    const outcome = await this.propose(name, proposal.kind, withOperationNumber(proposal.body, id));
+    const outcome = await new Promise<ApplyResult>((settle, fail) =>
+      proposeJudged(this.world, this.member(name), { ...proposal, id, origin: name, cancelUs, settle, fail }),
+    );
     if (outcome.kind === "put") {
       const { revision } = outcome;
       recorder.finish(id, scheduler.nowUs, { status: "ok", revision, response: { kind: "put" } });

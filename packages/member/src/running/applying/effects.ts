@@ -13,5 +13,5 @@ export type Effect =
   | { readonly kind: "membersChanged"; readonly index: LogIndex; readonly change: MembershipEffect }
   /** The entry at `index` is one that etcd cannot read. */
   | { readonly kind: "jointEntryApplied"; readonly index: LogIndex }
-  /** A received snapshot replaced the state. It may contain proposals up to the serial number `lastIncluded`. */
+  /** A received snapshot replaced the state. It may contain proposals up to the ordinal `lastIncluded`. */
   | { readonly kind: "stateReplaced"; readonly lastIncluded: number };

@@ -100,36 +100,6 @@ describe("early election in a cluster", () => {
     expect(cluster.leader()?.term).toBe(oldTerm + 1);
   });
 
-  test("an early election is over with the next leader, and after two election timeouts without a quorum", async () => {
-    const cluster = await MemoryCluster.start(3);
-    /** Kills the leader, and returns how long the election runs at a follower. */
-    const electionMs = async (): Promise<number> => {
-      const old = cluster.leader() as NonNullable<ReturnType<MemoryCluster["leader"]>>;
-      cluster.kill(cluster.nameOf(old));
-      await cluster.clock.advance(5);
-      const diedMs = cluster.clock.nowMs();
-      for (const member of cluster.up()) member.reportGone(old.id);
-      await cluster.clock.advance(1);
-      const { earlyElection } = cluster.up()[0] as typeof old;
-      expect(earlyElection.isRunning).toBe(true);
-      const overMs = new Promise<number>((resolve) => earlyElection.whenOver(() => resolve(cluster.clock.nowMs())));
-      const tookMs = (await cluster.settle(overMs)) - diedMs;
-      expect(earlyElection.isRunning).toBe(false);
-      await cluster.clock.advance(500);
-      return tookMs;
-    };
-    expect(await electionMs()).toBeLessThan(300);
-    expect(await electionMs()).toBeCloseTo(2000);
-  });
-
-  test("a member that has lost its leader by a timeout runs no early election", async () => {
-    const cluster = await MemoryCluster.start(3);
-    const follower = cluster.up().find(({ isLeader }) => !isLeader) as NonNullable<ReturnType<MemoryCluster["leader"]>>;
-    cluster.isolate(cluster.nameOf(follower));
-    await cluster.clock.until(() => follower.lead === noMember);
-    expect(follower.earlyElection.isRunning).toBe(false);
-  });
-
   test("a follower that alone believes that the leader has ended does not depose it or start a new term", async () => {
     const cluster = await MemoryCluster.start(3);
     const leading = cluster.leader() as NonNullable<ReturnType<MemoryCluster["leader"]>>;

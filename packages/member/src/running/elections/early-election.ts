@@ -1,9 +1,6 @@
 import { compareIds, hexId, type MemberId, noMember, type Timer } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 
-/** After this number of election timeouts, every follower of etcd has noticed that its leader is gone. */
-const runningElectionsMax = 2;
-
 /**
  * Starts an election soon after the process of the leader has ended, without waiting for an election timeout.
  *
@@ -24,46 +21,20 @@ const runningElectionsMax = 2;
 export class EarlyElection {
   readonly #context: MemberContext;
   #timer: Timer | undefined;
-  /** Set while an election runs. The election has failed when it fires. */
-  #limit: Timer | undefined;
-  readonly #listeners: (() => void)[] = [];
 
   constructor(context: MemberContext) {
     this.#context = context;
   }
 
-  /** Tells whether this member has no leader only because it has not waited for an election timeout. */
-  get isRunning(): boolean {
-    return this.#limit !== undefined && this.#context.lead === noMember;
-  }
-
-  /** Calls `listener` once, when the running election has given a leader or has failed, or when the member stops. */
-  whenOver(listener: () => void): void {
-    if (this.isRunning) this.#listeners.push(listener);
-    else listener();
-  }
-
-  onLeadChanged(lead: MemberId): void {
-    if (lead !== noMember) this.#end();
-  }
-
-  #end(): void {
-    this.#limit?.cancel();
-    this.#limit = undefined;
-    for (const listener of this.#listeners.splice(0)) listener();
-  }
-
   /** Called when all ports of the member `id` are closed. */
   onGone(id: MemberId): void {
-    const { clock, logger, node, localId, options } = this.#context;
+    const { logger, node, localId, options } = this.#context;
     if (!options.preVote || id === noMember || id === localId || node.lead !== id) return;
     logger.log("info", "the process of the leader has ended; starting an election early", {
       "local-member-id": hexId(localId),
       "former-leader-member-id": hexId(id),
     });
     node.forgetLeader();
-    this.#limit?.cancel();
-    this.#limit = clock.startTimer(runningElectionsMax * options.electionMs, () => this.#end());
     this.#context.schedule();
     // The short delay gives the other members time to notice it too.
     this.campaignInTurn(0.1 * options.heartbeatMs, [id]);
@@ -96,6 +67,5 @@ export class EarlyElection {
 
   stop(): void {
     this.#timer?.cancel();
-    this.#end();
   }
 }

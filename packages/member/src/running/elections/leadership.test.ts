@@ -14,23 +14,34 @@ function leader(members: readonly MemberId[] = [local, other]) {
   const clock = new VirtualClock();
   const messages: string[] = [];
   const transfers: MemberId[] = [];
-  const world = { otherActiveSinceMs: 1, lead: local };
+  const world = { otherActiveSinceMs: 1, otherMatch: 5, lead: local };
   const records = members.map(
     (id): MemberRecord => ({ id, name: `${id}`, peerUrls: [], clientUrls: [], isLearner: false }),
   );
   const context = partialContext({
     clock,
     logger: { log: (_level: string, message: string) => messages.push(message) },
-    node: { transferLeader: (target: MemberId) => transfers.push(target) },
+    node: {
+      role: "leader",
+      lastIndex: 5,
+      propose: () => undefined,
+      status: () => ({ progress: [{ id: other, match: world.otherMatch }] }),
+      transferLeader: (target: MemberId) => transfers.push(target),
+    },
+    identity: { peer: () => ({ standing: "trusted" }) },
     link: { activeSince: () => world.otherActiveSinceMs },
     localId: local,
     options: { electionMs: 1_000 },
-    membership: { list: () => records, get: (id: MemberId) => records.find((record) => record.id === id) },
+    membership: {
+      confState: () => ({ voters: members }),
+      list: () => records,
+      get: (id: MemberId) => records.find((record) => record.id === id),
+    },
     get lead() {
       return world.lead;
     },
   });
-  return { clock, messages, transfers, world, leadership: new Leadership(context) };
+  return { clock, messages, transfers, world, leadership: new Leadership(context, () => true) };
 }
 
 /** Returns the duration of a handover in virtual milliseconds. */
@@ -46,10 +57,10 @@ async function duration(clock: VirtualClock, handOver: Promise<void>): Promise<n
 
 describe("stopping a leader", () => {
   test("a stopping leader waits until its successor is elected, and then 100 ms for proposals that still arrive", async () => {
-    const { clock, messages, transfers, leadership } = leader();
+    const { clock, messages, transfers, world, leadership } = leader();
     const handOver = leadership.handOver();
-    await clock.advance(200);
-    leadership.onLeadChanged(other);
+    await clock.advance(190);
+    world.lead = other;
     expect(await duration(clock, handOver)).toBe(300);
     expect(transfers).toEqual([other]);
     expect(messages).toContain("leadership transfer finished");
@@ -68,6 +79,13 @@ describe("stopping a leader", () => {
     world.otherActiveSinceMs = 0;
     expect(await duration(clock, handOver)).toBeLessThan(200);
     expect(messages).toContain("leadership transfer failed");
+  });
+
+  test("a stopping leader starts no hand-over if no voter stores its last entry within an election timeout", async () => {
+    const { clock, transfers, world, leadership } = leader();
+    world.otherMatch = 4;
+    expect(await duration(clock, leadership.handOver())).toBe(1000);
+    expect(transfers).toEqual([]);
   });
 
   test("a stopping leader does not hand over if it was removed or is the only member", async () => {
@@ -105,35 +123,46 @@ describe("a leader with a slow disk", () => {
   function slowLeader(matches: readonly number[], active: readonly bigint[] = [2n, 3n, 4n]) {
     const transfers: MemberId[] = [];
     const clock = new VirtualClock();
+    const commit = matches.slice(0, 3).sort((a, b) => a - b)[1];
     const status = {
-      leadTransferee: 0n,
-      config: { voters: [1n, 2n, 3n] },
       progress: matches.map((match, i) => ({ id: BigInt(i + 1), match })),
     };
     const context = partialContext({
       clock,
-      node: { status: () => status, transferLeader: (target: MemberId) => transfers.push(target) },
+      membership: { confState: () => ({ voters: [1n, 2n, 3n] }) },
+      identity: { peer: () => ({ standing: "trusted" }) },
+      node: {
+        role: "leader",
+        lastIndex: commit,
+        commit,
+        status: () => status,
+        transferLeader: (target: MemberId) => transfers.push(target),
+      },
       link: { activeSince: (id: MemberId) => (active.includes(id) ? 1 : 0) },
       localId: local,
       lead: local,
-      options: { electionMs: 1_000 },
+      options: { electionMs: 1_000, heartbeatMs: 100 },
     });
-    return { clock, transfers, leadership: new Leadership(context) };
+    const leadership = new Leadership(context, () => true);
+    const stallUntil = (ms) => {
+      while (clock.nowMs() < ms) {
+        clock.advanceSync(100);
+        leadership.onTick(clock.nowMs());
+      }
+    };
+    return { transfers, stallUntil };
   }
 
-  test("a leader with a slow disk hands over to the voter with the most entries on disk, once per election timeout", async () => {
-    const { clock, transfers, leadership } = slowLeader([5, 7, 9, 11]);
-    leadership.onTick(1_000);
+  test("a leader with a slow disk hands over to the voter with the most entries on disk, and pauses after a failed attempt", () => {
+    const { transfers, stallUntil } = slowLeader([5, 7, 9, 11]);
+    stallUntil(1_000);
     expect(transfers).toEqual([]);
-    leadership.onTick(1_001);
-    leadership.onTick(1_100);
+    stallUntil(1_100);
     expect(transfers).toEqual([3n]);
-    await clock.advance(1_000);
-    leadership.onTick(2_100);
+    stallUntil(3_100);
     // The third member did not take over, perhaps because it is installing a snapshot.
     expect(transfers).toEqual([3n, 2n]);
-    await clock.advance(1_000);
-    leadership.onTick(3_200);
+    stallUntil(5_100);
     expect(transfers).toEqual([3n, 2n, 3n]);
   });
 
@@ -142,8 +171,8 @@ describe("a leader with a slow disk", () => {
       { matches: [5, 5, 5, 11], active: [2n, 3n, 4n] },
       { matches: [5, 4, 9, 5], active: [2n, 4n] },
     ]) {
-      const { transfers, leadership } = slowLeader(matches, active);
-      leadership.onTick(60_000);
+      const { transfers, stallUntil } = slowLeader(matches, active);
+      stallUntil(60_000);
       expect(transfers).toEqual([]);
     }
   });

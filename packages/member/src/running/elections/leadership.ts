@@ -1,11 +1,13 @@
 import { KvError } from "@quorate/api";
-import { AbortError, hexId, type MemberId, noMember, type Signal } from "@quorate/base";
+import { AbortError, emptyBytes, hexId, type MemberId, noMember, type Signal, sleepOn } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
+import { DiskStall } from "./disk-stall.ts";
+import { chooseHeir, type HandOverCause, type PossibleHeir } from "./heir.ts";
 
 /** A stopping leader waits up to this number of election timeouts for a new leader. */
 const handOverElections = 1.5;
-const handOverCheckMs = 20;
-/** Members that have not heard of the new leader yet still send proposals to the old one, which passes them on. */
+const handOverCheckMs = 10;
+/** Members of etcd that have not heard of the new leader yet send proposals to the old one, which passes them on. */
 const lateProposalsMs = 100;
 
 interface LeadWaiter {
@@ -16,21 +18,21 @@ interface LeadWaiter {
 /** Moves leadership to another member: on request, before a leader stops, and if its disk is too slow. */
 export class Leadership {
   readonly #context: MemberContext;
+  readonly #isHealthy: (id: MemberId) => boolean;
+  readonly #disk: DiskStall;
   readonly #waiters: Set<LeadWaiter> = new Set();
   #stopped: Error | undefined;
-  /** A leader with a slow disk makes its next attempt to hand over after this time. */
-  #nextSlowHandOverMs = 0;
-  /** The member to which this leader last tried to hand over because of its slow disk. */
-  #slowTarget: MemberId = noMember;
-  /** The last member that was asked to take over from a leader that leaves, and the earliest time of the next attempt. */
+  /** The last member that was asked to take over, and the earliest time of the next attempt. */
   #heir: { readonly id: MemberId; readonly nextMs: number } = { id: noMember, nextMs: 0 };
 
-  constructor(context: MemberContext) {
+  /** @param isHealthy tells a leader whether a member answers and keeps up with the log. */
+  constructor(context: MemberContext, isHealthy: (id: MemberId) => boolean) {
     this.#context = context;
+    this.#isHealthy = isHealthy;
+    this.#disk = new DiskStall(context.options);
   }
 
   onLeadChanged(lead: MemberId): void {
-    this.#slowTarget = noMember;
     this.#heir = { id: noMember, nextMs: 0 };
     for (const waiter of [...this.#waiters]) waiter.onLead(lead);
   }
@@ -80,41 +82,82 @@ export class Leadership {
     await this.#transfer(target, signal);
   }
 
-  /**
-   * Asks a connected voter to take over from the leader, which is about to lose its vote. Writes wait during an attempt, so
-   * a failed one is followed by a pause. A follower knows no positions, and proposes itself first.
-   *
-   * @returns the voter, or undefined if no attempt starts.
-   */
-  beginSuccession(mayLead: (id: MemberId) => boolean = () => true): MemberId | undefined {
-    const { clock, lead, link, localId, logger, membership, node, options } = this.#context;
-    if (clock.nowMs() < this.#heir.nextMs || node.isTransferring) return undefined;
+  /** Returns the voters other than the leader. A follower knows only its own position, so it prefers itself. */
+  #possibleHeirs(): PossibleHeir[] {
+    const { identity, lead, link, localId, membership, node } = this.#context;
     const { progress } = node.status();
-    const rank = (id: MemberId): number =>
-      id === this.#heir.id ? -1 : (progress.find((one) => one.id === id)?.match ?? Number(id === localId));
-    const [heir] = membership
+    const isStalled = (id: MemberId): boolean => {
+      if (id === localId) return this.#disk.isStalled || !identity.mayVote;
+      if (link.activeSince(id) === 0 || identity.peer(id).standing === "fenced") return true;
+      return lead === localId && !this.#isHealthy(id);
+    };
+    return membership
       .confState()
-      .voters.filter((id) => id !== lead && (id === localId || link.activeSince(id) > 0) && mayLead(id))
-      .sort((a, b) => rank(b) - rank(a));
+      .voters.filter((id) => id !== lead)
+      .map((id) => ({
+        id,
+        match: id === localId ? node.lastIndex : (progress.find((one) => one.id === id)?.match ?? 0),
+        isStalled: isStalled(id),
+        hasFailed: id === this.#heir.id,
+      }));
+  }
+
+  /** Starts an attempt, and returns its heir. Writes wait during an attempt, so a failed one is followed by a pause. */
+  #maybeBegin(cause: HandOverCause, others: readonly PossibleHeir[]): MemberId | undefined {
+    const { clock, node, options } = this.#context;
+    if (clock.nowMs() < this.#heir.nextMs || node.isTransferring) return undefined;
+    const heir = chooseHeir(cause, others);
     if (heir === undefined) return undefined;
     this.#heir = { id: heir, nextMs: clock.nowMs() + 2 * options.electionMs };
-    logger.log("info", "leadership transfer starting, because the leader leaves", {
-      "current-leader-member-id": hexId(lead),
-      "transferee-member-id": hexId(heir),
-    });
     node.transferLeader(heir);
     this.#context.schedule();
     return heir;
   }
 
+  /**
+   * Asks a voter to take over from the leader, which is about to lose its vote.
+   *
+   * @returns the voter, or undefined if no attempt starts.
+   */
+  beginSuccession(mayLead: (id: MemberId) => boolean = () => true): MemberId | undefined {
+    const others = this.#possibleHeirs().filter(({ id }) => mayLead(id));
+    const heir = this.#maybeBegin({ kind: "leaving", index: 0 }, others);
+    if (heir === undefined) return undefined;
+    this.#context.logger.log("info", "leadership transfer starting, because the leader leaves", {
+      "current-leader-member-id": hexId(this.#context.lead),
+      "transferee-member-id": hexId(heir),
+    });
+    return heir;
+  }
+
   /** Resolves when another member than `leader` leads, or when the attempt has failed. Never rejects. */
   async moveFrom(leader: MemberId): Promise<void> {
-    const { clock, options } = this.#context;
+    if (leader === this.#context.localId && (await this.#findCurrentHeir()) === undefined) return;
     if (this.beginSuccession() === undefined) return;
-    const endMs = clock.nowMs() + handOverElections * options.electionMs;
-    while ([leader, noMember].includes(this.#context.lead) && clock.nowMs() < endMs && this.#stopped === undefined) {
-      await new Promise<void>((resolve) => clock.startTimer(handOverCheckMs, resolve));
-    }
+    await this.#until(handOverElections, () => ![leader, noMember].includes(this.#context.lead));
+  }
+
+  /** Waits until `isOver`, for at most this number of election timeouts, and only while the member runs. */
+  async #until(elections: number, isOver: () => boolean): Promise<void> {
+    const { clock, options } = this.#context;
+    const endMs = clock.nowMs() + elections * options.electionMs;
+    while (this.#stopped === undefined && clock.nowMs() < endMs && !isOver()) await sleepOn(clock, handOverCheckMs);
+  }
+
+  /**
+   * Appends an empty entry, and returns one of the first voters that store it. In an idle cluster, a voter whose disk
+   * hangs looks current otherwise. Writes go on meanwhile.
+   */
+  async #findCurrentHeir(): Promise<MemberId | undefined> {
+    const { link, node } = this.#context;
+    const isHopeless = (): boolean =>
+      node.role !== "leader" || this.#possibleHeirs().every(({ id }) => link.activeSince(id) === 0);
+    if (isHopeless()) return undefined;
+    node.propose([emptyBytes]);
+    this.#context.schedule();
+    const cause = { kind: "leaving", index: node.lastIndex } as const;
+    await this.#until(1, () => isHopeless() || chooseHeir(cause, this.#possibleHeirs()) !== undefined);
+    return isHopeless() || this.#stopped !== undefined ? undefined : chooseHeir(cause, this.#possibleHeirs());
   }
 
   #transfer(target: MemberId, signal: Signal | undefined): Promise<void> {
@@ -141,33 +184,23 @@ export class Leadership {
   }
 
   /**
-   * Called at each tick. If one fsync of the WAL takes longer than an election timeout, the leader hands over to a voter
-   * that has more entries on disk. Otherwise all writes would wait for the leader's disk. If all disks are equally
-   * slow, the leader stays.
+   * Called at each tick. A leader whose disk stalls hands over, because it can apply nothing and end no lease meanwhile.
    *
    * @param syncingMs duration of the current fsync of the WAL.
    */
   onTick(syncingMs: number): void {
-    const { localId, options, node, clock } = this.#context;
-    const { electionMs } = options;
-    if (syncingMs <= electionMs || this.#context.lead !== localId || clock.nowMs() < this.#nextSlowHandOverMs) return;
-    const { progress, config, leadTransferee } = node.status();
-    const own = progress.find(({ id }) => id === localId)?.match ?? 0;
-    const candidates = progress
-      .filter(({ id, match }) => match > own && config.voters.includes(id) && this.#context.link.activeSince(id) > 0)
-      .sort((a, b) => b.match - a.match);
-    // The last target has not become leader. Perhaps it cannot, because it is installing a snapshot.
-    const best = candidates.find(({ id }) => id !== this.#slowTarget) ?? candidates[0];
-    if (best === undefined || leadTransferee !== noMember) return;
-    this.#nextSlowHandOverMs = clock.nowMs() + electionMs;
-    this.#slowTarget = best.id;
-    this.#context.logger.log("warn", "the disk of the log is slow; handing over leadership", {
+    const { localId, logger, node } = this.#context;
+    this.#disk.onTick(syncingMs, node);
+    if (!this.#disk.isStalled || node.role !== "leader") return;
+    const durable = node.status().progress.find(({ id }) => id === localId)?.match ?? 0;
+    const cause = { kind: "slow-disk", isBypassed: this.#disk.isBypassed(durable) } as const;
+    const heir = this.#maybeBegin(cause, this.#possibleHeirs());
+    if (heir === undefined) return;
+    logger.log("warn", "the disk of the log is slow; handing over leadership", {
       "local-member-id": hexId(localId),
-      "transferee-member-id": hexId(best.id),
+      "transferee-member-id": hexId(heir),
       took: `${syncingMs.toFixed(3)}ms`,
     });
-    node.transferLeader(best.id);
-    this.#context.schedule();
   }
 
   /** Fails all current and later transfers. */
@@ -177,25 +210,9 @@ export class Leadership {
     this.#waiters.clear();
   }
 
-  /** Resolves with false when the transfer has failed. Raft aborts a transfer after one election timeout. */
-  #whenFailed(target: MemberId): Promise<false> {
-    const { clock, link, options } = this.#context;
-    const endMs = clock.nowMs() + handOverElections * options.electionMs;
-    return new Promise((resolve) => {
-      // If all members are stopped together, the target may stop before it receives the request.
-      const check = (): void => {
-        if (clock.nowMs() >= endMs || link.activeSince(target) === 0) resolve(false);
-        else clock.startTimer(handOverCheckMs, check);
-      };
-      check();
-    });
-  }
-
-  /**
-   * Called before a stop. Hands leadership to the voter that has been connected for the longest time. Never rejects.
-   */
+  /** Called before a stop. Hands leadership to a voter that is current. Never rejects. */
   async handOver(): Promise<void> {
-    const { localId, logger, link, clock } = this.#context;
+    const { localId, logger, link, clock, node } = this.#context;
     const facts = { "local-member-id": hexId(localId), "current-leader-member-id": hexId(this.#context.lead) };
     if (this.#context.lead !== localId) {
       logger.log("info", "no leadership transfer is needed: this member does not lead", facts);
@@ -210,28 +227,24 @@ export class Leadership {
       logger.log("info", "no leadership transfer is possible: this member is the only voter", facts);
       return;
     }
-    let target = noMember;
-    for (const { id } of others) {
-      const since = link.activeSince(id);
-      if (since > 0 && (target === noMember || since < link.activeSince(target))) target = id;
-    }
-    if (target === noMember) {
+    const target = await this.#findCurrentHeir();
+    if (target === undefined) {
       logger.log("warn", "leadership transfer failed", { ...facts, error: "etcdserver: unhealthy cluster" });
       return;
     }
     logger.log("info", "leadership transfer starting", { ...facts, "transferee-member-id": hexId(target) });
     const startedMs = clock.nowMs();
-    const moved = this.#transfer(target, undefined).then(
-      () => true,
-      () => false,
-    );
-    if (await Promise.race([moved, this.#whenFailed(target)])) {
+    node.transferLeader(target);
+    this.#context.schedule();
+    // If all members are stopped together, the target may stop before it receives the request.
+    await this.#until(handOverElections, () => this.#context.lead === target || link.activeSince(target) === 0);
+    if (this.#context.lead === target) {
       logger.log("info", "leadership transfer finished", {
         ...facts,
         "transferee-member-id": hexId(target),
         took: `${(clock.nowMs() - startedMs).toFixed(3)}ms`,
       });
-      await new Promise<void>((resolve) => clock.startTimer(lateProposalsMs, resolve));
+      await sleepOn(clock, lateProposalsMs);
       return;
     }
     logger.log("warn", "leadership transfer failed", {

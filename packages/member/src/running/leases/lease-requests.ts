@@ -7,6 +7,7 @@ import {
   encodeLeaseLeasesResponse,
   encodeLeaseTimeToLiveResponse,
   KvError,
+  type KvErrorCode,
   leasepb,
   ProtoError,
 } from "@quorate/api";
@@ -36,6 +37,9 @@ import { Retries } from "../requests/retries.ts";
 const leaderWithoutLeases = (leader: MemberRecord, localId: MemberId): string =>
   "The leader runs the first build of Quorate 0.1.0, which neither renews nor ends leases. Upgrade it, or run " +
   `${ctlAdvice(leader.clientUrls.slice(0, 1), "move-leader", hexId(localId))}.`;
+
+/** With these errors, the lessor or its proposal has lost the leadership. */
+const leaderLosses: ReadonlySet<KvErrorCode> = new Set(["notPrimaryLessor", "notLeader", "timeoutDueToLeaderFail"]);
 
 /** Maximum number of lists of keys that other members wait for. */
 const listsMax = 1000;
@@ -195,7 +199,7 @@ export class LeaseRequests {
           if (!(error instanceof KvError)) throw error;
           if (error.code === "leaseNotFound") return undefined;
           // Another member has become leader meanwhile, so ask that one.
-          if (error.code !== "notPrimaryLessor" || lessor.isPrimary) throw error;
+          if (!leaderLosses.has(error.code) || lessor.isPrimary) throw error;
         }
       }
       const leader = this.#context.membership.get(this.#context.lead);

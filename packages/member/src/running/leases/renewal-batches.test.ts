@@ -57,3 +57,11 @@ test.each([7, 129 * 8])("a leader refuses a batch of %i bytes", async (bytes) =>
   const { leader } = await start();
   expect((await leader.leases.answer(leasePaths.renewBatch, new Uint8Array(bytes))).status).toBe(400);
 });
+
+test("a batch waits for a confirmation of the leader that takes longer than a heartbeat", async () => {
+  const { cluster, leader, renew, paths } = await start();
+  const confirmed = new Promise((resolve) => cluster.clock.startTimer(250, () => resolve(7)));
+  vi.spyOn(leader.lessor, "renew").mockReturnValue(confirmed);
+  expect(await renew([100, 101])).toEqual([7, 7]);
+  expect(paths()).toEqual([leasePaths.renewBatch]);
+});

@@ -77,7 +77,10 @@ export class RenewalBatches {
   }
 }
 
-/** The leader's side. It waits for at most a heartbeat, so that a lease that is being revoked does not hold up the others. */
+/**
+ * The leader's side. All renewals wait for the same confirmation of the leader. After the first has ended, it waits for at
+ * most a heartbeat, so that a lease that is being revoked does not hold up the others.
+ */
 export async function answerBatch(
   { clock, options }: MemberContext,
   lessor: Pick<Lessor, "renew">,
@@ -95,6 +98,7 @@ export async function answerBatch(
       if (!(error instanceof KvError)) throw error;
     }
   });
+  if (renewals.length > 0) await Promise.race(renewals);
   await new Promise<void>((resolve, reject) => {
     const timer = clock.startTimer(options.heartbeatMs, resolve);
     Promise.all(renewals)

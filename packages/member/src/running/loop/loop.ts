@@ -5,7 +5,7 @@ import type { Applier } from "../applying/applier.ts";
 import type { ChangeQueue } from "../membership/3-proposal/change-queue.ts";
 import type { ClusterVersionMonitor } from "../versions/cluster-version-monitor.ts";
 import type { RunningContext } from "../context.ts";
-import type { EarlyElection } from "../elections/early-election.ts";
+import type { ElectionPause } from "../elections/election-pause.ts";
 import type { Effect } from "../applying/effects.ts";
 import type { FirstElection } from "../elections/first-election.ts";
 import { ForwardedChanges } from "../membership/3-proposal/forwarded-changes.ts";
@@ -30,7 +30,7 @@ export interface LoopParts {
   readonly snapshots: Snapshots;
   readonly changes: ChangeQueue;
   readonly clusterVersion: ClusterVersionMonitor;
-  readonly earlyElection: EarlyElection;
+  readonly election: ElectionPause;
   readonly firstElection: FirstElection;
   readonly leaders: LeaderMonitor;
   readonly leadership: Leadership;
@@ -70,9 +70,9 @@ export class Loop {
     this.#parts = parts;
     const changeParts = { queue: parts.changes, requests: parts.requests, leadership: parts.leadership };
     const changes = new ForwardedChanges(parts.context, changeParts);
-    const { node, clock, options, requestTimeoutMs } = parts.context;
+    const { node, clock, options } = parts.context;
     const allows = (entry: Entry, from: MemberId): boolean => changes.allows(entry, from);
-    this.forwarded = new ForwardedProposals(node, clock, requestTimeoutMs, allows, options.memory.forwardedProposals);
+    this.forwarded = new ForwardedProposals(node, clock, options.electionMs, allows, options.memory.forwardedProposals);
     parts.context.schedule = () => this.schedule();
   }
 
@@ -163,11 +163,13 @@ export class Loop {
         requests.reads.onLeadChanged(effect.lead);
         this.#parts.leaders.onLeadChanged(effect.lead, node.term);
         leadership.onLeadChanged(effect.lead);
-        this.#parts.earlyElection.onLeadChanged(effect.lead);
+        this.#parts.election.onLeadChanged(effect.lead);
         if (effect.lead !== localId) lessor.demote();
         return;
       case "leaderEntryApplied":
-        requests.onNewTerm(effect.term, node.term === effect.term && node.wasTransferred);
+        requests.proposals.repeatBefore(effect.term);
+        changes.repeatBefore(effect.term);
+        this.schedule();
         if (context.lead !== localId || effect.term !== node.term) return;
         lessor.promote(effect.term);
         this.#parts.clusterVersion.check();
@@ -206,7 +208,9 @@ export class Loop {
     proposals.failOtherTerms(node.role === "leader" ? node.term : 0);
     // Without a leader, proposals wait until there is one or until they time out.
     if (proposals.queuedCount === 0 || node.lead === noMember || this.#waitsForReachableLeader()) return;
+    proposals.failAbandoned();
     const some = proposals.queuedData(proposedMax);
+    if (some.length === 0) return;
     const result = node.propose(some);
     if (result.kind === "accepted") {
       proposals.markProposed(node.term, some.length);

@@ -4,6 +4,7 @@ import type { OwnRow } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import { profileOf, zoneOf } from "../../records/profiles.ts";
+import type { WriteCaller } from "../requests/caller.ts";
 import type { Requests } from "../requests/requests.ts";
 import { checkSettings, listSettings, settingRow, settingsOf } from "../../records/settings.ts";
 import { pinnedTermKey, pinRow } from "../../records/spares.ts";
@@ -30,7 +31,7 @@ export class ClusterSettings {
   }
 
   /** Stores all or none, and returns all settings. */
-  async set(given: readonly Setting[]): Promise<Setting[]> {
+  async set(given: readonly Setting[], caller?: WriteCaller): Promise<Setting[]> {
     await this.#requests.whenLinearizable();
     const { machine } = this.#context.storage;
     const ids = machine.membership.list().map(({ id }) => id);
@@ -46,7 +47,7 @@ export class ClusterSettings {
       if (name === "voters") return ids.map((id) => pinRow(id, ""));
       return name === "leader-zone" ? [{ key: pinnedTermKey, value: "" }] : [];
     };
-    await this.#requests.proposeOwn([...settings.map(settingRow), ...settings.flatMap(unpinned)]);
+    await this.#requests.proposeOwn([...settings.map(settingRow), ...settings.flatMap(unpinned)], { caller });
     this.#context.logger.log("info", "changed settings of the cluster", {
       settings: settings.map(({ name, value }) => `${name}=${value}`),
     });

@@ -43,7 +43,7 @@ export class OwnStateKeeper {
     const { rows, copyFor } = this.ownChange();
     this.#isProposing = true;
     this.#requests
-      .proposeOwn(askers.length > 0 ? [...own.rows(), ...rows] : rows, copyFor)
+      .proposeOwn(askers.length > 0 ? [...own.rows(), ...rows] : rows, { copyFor })
       .catch(() => {
         for (const asker of askers) own.askers.add(asker);
       })

@@ -1,4 +1,5 @@
 import type { Requester } from "@quorate/state";
+import type { WriteCaller } from "./caller.ts";
 
 /** The origin of a write. Only the member that received the write knows it, because log entries do not contain it. */
 export interface Author {
@@ -14,8 +15,8 @@ export interface Author {
   readonly key: string;
 }
 
-/** A user, and the author if a client has made the request. */
-export type Proposer = Requester & { readonly author?: Author };
+/** A user, and the author and the call if a client has made the request. */
+export type Proposer = Requester & { readonly author?: Author; readonly caller?: WriteCaller };
 
 export function newAuthor(kind: Author["kind"], user = "", certificate = "", address = ""): Author {
   return { kind, user, certificate, address, key: JSON.stringify([kind, user, certificate, address]) };

@@ -1,7 +1,7 @@
 import { emptyBytes, toMemberId } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import { MemoryCluster } from "../../testing/cluster.ts";
 
@@ -40,32 +40,71 @@ const emptyEntries: Message = {
   entries: new Array(65_536).fill(newEntry(0, 0, 0, emptyBytes)),
 };
 
+/** Returns a leader of term 3 that has begun to hand over. `passed` lists what it does with proposals. */
+function handingOver() {
+  const passed = [];
+  const clock = new VirtualClock();
+  const node = {
+    role: "leader",
+    term: 3,
+    lastIndex: 5,
+    applied: 5,
+    isTransferring: true,
+    step: () => passed.push("appended"),
+    adopt: () => passed.push("passed on"),
+  };
+  const isAllowed = vi.fn(() => true);
+  const proposals = new ForwardedProposals(node, clock, 1000, isAllowed);
+  proposals.release();
+  const end = (state) => Object.assign(node, { isTransferring: false }, state);
+  return { clock, proposals, passed, isAllowed, end };
+}
+
+const succeeded = { role: "follower", term: 4, wasTransferred: true };
+const proposalIn = (term) => ({ ...emptyEntries, term, entries: [newEntry(0, 0, 0, emptyBytes)] });
+
 test("empty proposals that wait for a new leader count as memory", () => {
-  let passed = 0;
-  const node = { id: toMemberId(1n), role: "follower", lastIndex: 5, applied: 5, isTransferring: true } as const;
-  const changing = { ...node, isTransferring: true, step: () => void (passed += 1) };
-  const proposals = new ForwardedProposals(changing, new VirtualClock(), 7000, () => true);
+  const { proposals, passed, end } = handingOver();
   for (let i = 0; i < 100; i++) expect(proposals.take(emptyEntries)).toBe(true);
-  changing.isTransferring = false;
+  end(succeeded);
   // One per turn, because each has many entries.
-  expect([proposals.release(), passed]).toEqual([true, 1]);
+  expect([proposals.release(), passed.length]).toEqual([true, 1]);
   while (proposals.release());
-  expect(passed).toBe(3);
+  expect(passed).toHaveLength(3);
 });
 
-test("a proposal that was kept for hours, because the member was suspended, has no effect", async () => {
-  let passed = 0;
-  const node = { id: toMemberId(1n), role: "follower", lastIndex: 5, applied: 5, isTransferring: true } as const;
-  const changing = { ...node, isTransferring: true, step: () => void (passed += 1) };
-  const clock = new VirtualClock();
-  const proposals = new ForwardedProposals(changing, clock, 7000, () => true);
-  const proposal = { ...emptyEntries, entries: [newEntry(0, 0, 0, emptyBytes)] };
-  proposals.take(proposal);
-  await clock.advance(3_600_000);
-  proposals.take(proposal);
-  changing.isTransferring = false;
+test.each([
+  [3, "has failed", ["appended"], {}, 1100],
+  [0, "has failed", ["appended"], {}, 1100],
+  [0, "has failed after a suspension", [], {}, 3_600_000],
+  [3, "has succeeded", [], succeeded, 10],
+  [0, "has succeeded", ["passed on"], succeeded, 10],
+  [0, "has succeeded during a pause", [], succeeded, 2500],
+  [0, "has lost against an election", [], { ...succeeded, wasTransferred: false }, 10],
+  [0, "was followed by another one", [], { ...succeeded, term: 5 }, 10],
+])("a held proposal with term %i, after a hand-over that %s: %j", async (term, _, expected, state, ms) => {
+  const { clock, proposals, passed, end } = handingOver();
+  expect(proposals.take(proposalIn(term))).toBe(true);
+  await clock.advance(ms);
+  end(state);
   proposals.release();
-  expect(passed).toBe(1);
+  expect(passed).toEqual(expected);
+});
+
+test("a former leader passes on a proposal without a term only directly after its hand-over", async () => {
+  const { clock, proposals, passed, end } = handingOver();
+  end(succeeded);
+  proposals.take(proposalIn(0));
+  await clock.advance(1001);
+  proposals.take(proposalIn(0));
+  expect(passed).toEqual(["passed on"]);
+});
+
+test("a re-elected leader drops a proposal of its earlier term before it acts on its entries", () => {
+  const { proposals, isAllowed, end } = handingOver();
+  end({ term: 5 });
+  expect(proposals.take(proposalIn(3))).toBe(true);
+  expect(isAllowed).not.toHaveBeenCalled();
 });
 
 test("a leader drops proposals of other members while a million entries are not applied", () => {

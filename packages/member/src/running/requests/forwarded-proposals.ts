@@ -1,4 +1,4 @@
-import { type Clock, Fifo, largestLimits, type MemberId, MemoryBudget } from "@quorate/base";
+import { type Clock, Fifo, largestLimits, type MemberId, MemoryBudget, type Term } from "@quorate/base";
 import { type Entry, entryMemory, type Message, MessageType, type RawNode } from "@quorate/raft";
 
 /** Approximate memory of a message without its entries. */
@@ -10,8 +10,13 @@ const releasedBytesMax = 1024 * 1024;
  * the size of their data, as in etcd.
  */
 const unappliedMax = 1_000_000;
+/** A hand-over takes at most one election timeout. A proposal gets this old only if the member was suspended. */
+const heldElectionsMax = 5;
 
-type ProposalNode = Pick<RawNode, "id" | "role" | "lastIndex" | "applied" | "isTransferring" | "step">;
+type ProposalNode = Pick<
+  RawNode,
+  "role" | "term" | "lastIndex" | "applied" | "isTransferring" | "wasTransferred" | "step" | "adopt"
+>;
 
 interface HeldProposal {
   readonly message: Message;
@@ -20,70 +25,89 @@ interface HeldProposal {
 }
 
 /**
- * Limits the proposals that other members send to this one. It keeps them while the leader is handing over. Raft would
- * drop them, and their clients would get an error.
+ * Limits the proposals that other members send to this one, and keeps them while it hands over. Raft would drop them.
+ *
+ * If the hand-over fails, this leader appends them. If it succeeds, those with a term are dropped, and their senders repeat
+ * them (rules 15 and 16). etcd and earlier releases send no term and repeat nothing, so theirs go to the next leader.
  */
 export class ForwardedProposals {
   readonly #node: ProposalNode;
   readonly #isAllowed: (entry: Entry, sender: MemberId) => boolean;
   readonly #clock: Clock;
-  readonly #timeoutMs: number;
+  readonly #electionMs: number;
   readonly #held: Fifo<HeldProposal> = new Fifo();
-  /** Proposals that do not fit are dropped. Their senders get an error after a timeout. */
+  /** The hand-over that this member runs, or during which its last leadership has ended. */
+  #handOver: { readonly term: Term; readonly startedMs: number } | undefined;
+  /** Proposals that do not fit are dropped. */
   readonly memory: MemoryBudget;
 
-  /**
-   * @param timeoutMs Older proposals are not passed on, for example if this member was suspended. Their clients have got
-   *   an error.
-   * @param isAllowed tells whether a leader may append an entry.
-   */
+  /** @param isAllowed tells whether a leader may append an entry. */
   constructor(
     node: ProposalNode,
     clock: Clock,
-    timeoutMs: number,
+    electionMs: number,
     isAllowed: (entry: Entry, sender: MemberId) => boolean,
     bytesMax: number = largestLimits.forwardedProposals,
   ) {
     this.memory = new MemoryBudget(bytesMax);
-    this.#timeoutMs = timeoutMs;
+    this.#electionMs = electionMs;
     this.#node = node;
     this.#clock = clock;
     this.#isAllowed = isAllowed;
   }
 
-  /** @returns whether the message is kept or dropped. Otherwise pass it to Raft. */
+  /** @returns whether the message is kept, passed on or dropped. Otherwise pass it to Raft. */
   take(message: Message): boolean {
     if (message.type !== MessageType.prop) return false;
-    const { isTransferring, role, lastIndex, applied } = this.#node;
-    if (!isTransferring) {
-      if (role !== "leader") return false;
-      if (lastIndex - applied > unappliedMax) return true;
-      if (!message.entries.every((entry) => this.#isAllowed(entry, message.from))) return true;
-      // The removal of this leader starts a transfer.
-      if (!this.#node.isTransferring) return false;
+    const node = this.#node;
+    // This comes before `isAllowed`, which can append an entry or start a hand-over.
+    if (message.term !== 0 && message.term !== node.term) return true;
+    if (node.role !== "leader") {
+      if (message.term !== 0 || !this.#hasJustHandedOver()) return true;
+      if (node.isTransferring) this.#hold(message);
+      else node.adopt(message);
+      return true;
     }
+    if (!node.isTransferring) {
+      if (node.lastIndex - node.applied > unappliedMax) return true;
+      if (!message.entries.every((entry) => this.#isAllowed(entry, message.from))) return true;
+    }
+    // The removal of this leader may just have started a hand-over.
+    if (node.isTransferring) this.#hold(message);
+    return node.isTransferring;
+  }
+
+  #hold(message: Message): void {
     const bytes = messageBytes + entryMemory(message.entries);
     if (this.memory.tryAdd(bytes)) this.#held.push({ message, bytes, atMs: this.#clock.nowMs() });
-    return true;
+  }
+
+  /** Later, the sender may have failed the write. It would then overwrite the client's next one. */
+  #hasJustHandedOver(): boolean {
+    if (this.#handOver?.term !== this.#node.term - 1 || !this.#node.wasTransferred) return false;
+    return this.#clock.nowMs() - this.#handOver.startedMs <= this.#electionMs;
   }
 
   /**
-   * Passes some of the proposals to Raft if there is a leader again.
+   * Call this in each turn. After a hand-over, it passes some of the proposals to Raft.
    *
    * @returns whether others must follow in the next turn.
    */
   release(): boolean {
+    const node = this.#node;
+    if (node.role === "leader") {
+      if (!node.isTransferring) this.#handOver = undefined;
+      else if (this.#handOver?.term !== node.term) this.#handOver = { term: node.term, startedMs: this.#clock.nowMs() };
+    }
     let left = releasedBytesMax;
-    while (left > 0 && !this.#node.isTransferring) {
+    while (left > 0 && !node.isTransferring) {
       const held = this.#held.shift();
       if (held === undefined) return false;
       this.memory.add(-held.bytes);
       left -= held.bytes;
-      const { message, atMs } = held;
-      if (this.#clock.nowMs() - atMs > this.#timeoutMs || this.take(message)) continue;
-      // The original sender may have been removed meanwhile. The next leader would then tell this member that it was removed.
-      this.#node.step({ ...message, from: this.#node.id });
+      const isStale = this.#clock.nowMs() - held.atMs > heldElectionsMax * this.#electionMs;
+      if (!isStale && !this.take(held.message)) node.step(held.message);
     }
-    return this.#held.length > 0 && !this.#node.isTransferring;
+    return this.#held.length > 0 && !node.isTransferring;
   }
 }

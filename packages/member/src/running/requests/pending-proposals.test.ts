@@ -25,7 +25,7 @@ test("a proposal counts towards the byte limit until its outcome, and each waite
   proposals.take(ids.origin, 0)?.settle("");
   expect(proposals.take(ids.origin, 0)).toBeUndefined();
   expect(proposals.bytes).toBe(20);
-  proposals.failBefore(2, new KvError("timeout"));
+  proposals.repeatBefore(2);
   expect(proposals.bytes).toBe(0);
   proposals.queue(3, data, waiter("refused"));
   proposals.failQueued(new KvError("timeout"));
@@ -77,7 +77,7 @@ test("thousands of proposals that were lost with a leader fail over several turn
     proposals.queue(serial, new Uint8Array(10), { settle: () => undefined, fail });
     if (serial === 49) proposals.markProposed(1, 50);
   }
-  proposals.failBefore(2, new KvError("timeoutDueToLeaderFail"));
+  proposals.repeatBefore(2);
   proposals.failQueued(new KvError("raftProposalDropped"));
   expect(failed.length).toBeLessThan(20);
   expect(proposals.bytes).toBe(0);
@@ -137,4 +137,57 @@ test("the observer gets the latency of applied and of failed proposals, with the
     [4, true, 25],
     [6, false, 20],
   ]);
+});
+
+/** Returns proposals with a time limit of 1 s. Raft has accepted one of them in term 1. */
+function withProposal(caller, onlyTerm = 0) {
+  const clock = new VirtualClock();
+  const ids = new RequestIds(7n as MemberId, 0);
+  const proposals = new PendingProposals<string>(newScheduler(clock), ids, 1000);
+  const errors = [];
+  const waiter = { caller, fail: ({ code }) => errors.push(code) };
+  proposals.queue(1, new Uint8Array(1), waiter, onlyTerm);
+  proposals.markProposed(1, 1);
+  return { clock, proposals, waiter, errors };
+}
+
+test.each([
+  ["a waiting caller", 1, [], { caller: { deadlineMs: 501 } }],
+  ["no later term", 0, [], { caller: {}, term: 1 }],
+  ["a cancelled call", 0, ["contextDeadlineExceeded"], { caller: { cancelled: true } }],
+  ["a passed deadline", 0, ["contextDeadlineExceeded"], { caller: { deadlineMs: 500 } }],
+  ["a passed time limit", 0, ["contextDeadlineExceeded"], { caller: {}, ms: 1000 }],
+  ["no caller", 0, ["timeoutDueToLeaderFail"], {}],
+  ["onlyTerm", 0, ["timeoutDueToLeaderFail"], { caller: {}, onlyTerm: 1 }],
+])(
+  "rule 16: a missing proposal with %s is queued %i times",
+  (_, queued, expected, { caller, onlyTerm, term = 2, ms = 500 }) => {
+    const { clock, proposals, errors } = withProposal(caller, onlyTerm);
+    clock.advanceSync(ms);
+    proposals.repeatBefore(term);
+    proposals.failAbandoned();
+    expect([proposals.queuedCount, errors]).toEqual([queued, expected]);
+    proposals.verify();
+  },
+);
+
+test("a repeated proposal keeps its first time limit", () => {
+  const { clock, proposals, errors } = withProposal({});
+  clock.advanceSync(900);
+  proposals.repeatBefore(2);
+  proposals.markProposed(2, 1);
+  clock.advanceSync(100);
+  proposals.expire(() => new KvError("timeout"));
+  expect(errors).toEqual(["timeout"]);
+});
+
+test("a snapshot leaves the outcome of a newer proposal unknown, also if an older one was repeated after it", () => {
+  const { proposals, waiter, errors } = withProposal({});
+  proposals.queue(2, new Uint8Array(1), waiter);
+  proposals.markProposed(2, 1);
+  proposals.repeatBefore(2);
+  proposals.markProposed(2, 1);
+  proposals.failUpTo(proposals.lastProposed, () => new KvError("timeout"));
+  proposals.repeatBefore(3);
+  expect([proposals.queuedCount, errors]).toEqual([0, ["timeout", "timeout"]]);
 });

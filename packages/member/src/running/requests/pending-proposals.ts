@@ -3,6 +3,7 @@ import { type CallPeer, type Clock, IntegerMap, invariant, type Lane, type Sched
 import type { MemberObserver } from "../../options.ts";
 import type { RequestIds } from "../../records/ids.ts";
 import type { Author } from "./author.ts";
+import { hasGivenUp, type WriteCaller } from "./caller.ts";
 
 /** The number of timed-out proposals whose authors are remembered. */
 const lateAuthorsMax = 10_000;
@@ -13,6 +14,8 @@ export interface Waiter<T> {
   readonly peer?: CallPeer;
   /** Undefined if no client has made the request. */
   readonly author?: Author | undefined;
+  /** Without it, a proposal that is lost with its leader fails, and the member decides again with the new facts. */
+  readonly caller?: WriteCaller | undefined;
   /** When the request began, if it has waited before its proposal. For the metrics. */
   readonly startedMs?: number;
   settle(outcome: T): void;
@@ -26,10 +29,12 @@ export interface Proposal<T> {
   readonly kind: number;
   readonly data: Uint8Array;
   readonly waiter: Waiter<T>;
-  /** Time at which the proposal was queued. */
+  /** Time at which the proposal was first queued. */
   readonly startedMs: number;
-  /** The term in which Raft accepted it. */
+  /** The term in which Raft last accepted it. It can enter the log only in this term (rule 15). */
   term: Term;
+  /** Counts the proposals that Raft has accepted, up to this one. A repetition gets a new number. */
+  ordinal: number;
   /** If not 0, only the leader of this term may append the proposal. */
   readonly onlyTerm: Term;
 }
@@ -38,8 +43,13 @@ export interface Proposal<T> {
 export type TimeoutReason = (startedMs: number) => KvError;
 
 /**
- * Proposals without an outcome. All have the same time limit, so the oldest always expires first, and proposals need no
- * timers.
+ * Proposals without an outcome. Each tick checks their time limit, so they need no timers.
+ *
+ * ```
+ *   queued ── Raft accepts it ─▶ waiting ── its entry is applied ─▶ settled
+ *      ▲                            │
+ *      └── a later term is applied ─┘
+ * ```
  */
 export class PendingProposals<T> {
   readonly #clock: Clock;
@@ -68,7 +78,7 @@ export class PendingProposals<T> {
   queue(serial: number, data: Uint8Array, waiter: Waiter<T>, onlyTerm: Term = 0, kind = 0): void {
     this.#bytes += data.length;
     if (onlyTerm > 0) this.#hasOnlyTerm = true;
-    this.#queued.push({ serial, kind, data, waiter, startedMs: this.#clock.nowMs(), term: 0, onlyTerm });
+    this.#queued.push({ serial, kind, data, waiter, startedMs: this.#clock.nowMs(), term: 0, ordinal: 0, onlyTerm });
   }
 
   /** Fails queued proposals for the leader of another term. @param term 0 if this member is not the leader. */
@@ -78,6 +88,17 @@ export class PendingProposals<T> {
     this.#queued = this.#queued.filter(({ onlyTerm }) => onlyTerm === 0 || onlyTerm === term);
     this.#hasOnlyTerm = this.#queued.some(({ onlyTerm }) => onlyTerm > 0);
     for (const proposal of failed) this.#remove(proposal).fail(new KvError("notLeader"));
+  }
+
+  /** Fails the queued proposals that nobody waits for. Call this directly before `queuedData`. */
+  failAbandoned(): void {
+    const nowMs = this.#clock.nowMs();
+    const isAbandoned = ({ startedMs, waiter: { caller } }: Proposal<T>): boolean =>
+      startedMs <= nowMs - this.#timeoutMs || (caller !== undefined && hasGivenUp(caller, nowMs));
+    if (!this.#queued.some(isAbandoned)) return;
+    const failed = this.#queued.filter(isAbandoned);
+    this.#queued = this.#queued.filter((proposal) => !isAbandoned(proposal));
+    this.#fail(failed, () => new KvError("contextDeadlineExceeded"));
   }
 
   get queuedCount(): number {
@@ -118,12 +139,13 @@ export class PendingProposals<T> {
     for (const proposal of proposed) {
       proposal.term = term;
       this.#waiting.set(proposal.serial, proposal);
-      this.#lastProposed = proposal.serial;
+      this.#lastProposed += 1;
+      proposal.ordinal = this.#lastProposed;
     }
     this.#queued = proposed === this.#queued ? [] : this.#queued.slice(count);
   }
 
-  /** The serial number of the last proposal that Raft accepted, or 0. */
+  /** The ordinal of the last proposal that Raft accepted, or 0. */
   get lastProposed(): number {
     return this.#lastProposed;
   }
@@ -159,22 +181,29 @@ export class PendingProposals<T> {
     this.#lane.each(proposals, (proposal) => proposal.waiter.fail(error(proposal)));
   }
 
-  /** Fails the proposals that Raft accepted before `term`. */
-  failBefore(term: Term, error: KvError): void {
+  /**
+   * Call this after an entry of `term` was applied. Terms never fall along a log, so the proposals of earlier terms that
+   * still wait can never be applied. Those with a caller are queued again (rule 16), and the others fail.
+   */
+  repeatBefore(term: Term): void {
+    const lost = this.#waiting.values().filter((proposal) => proposal.term < term);
+    const repeated = lost.filter(({ waiter, onlyTerm }) => waiter.caller !== undefined && onlyTerm === 0);
+    for (const { serial } of repeated) this.#waiting.delete(serial);
+    this.#queued = [...repeated, ...this.#queued].sort((a, b) => a.serial - b.serial);
     this.#failWaiting(
       (proposal) => proposal.term < term,
-      () => error,
+      () => new KvError("timeoutDueToLeaderFail"),
     );
   }
 
   /**
-   * Fails the proposals up to `serial` after a snapshot was installed. Their entries may be in the snapshot, so their
+   * Fails the proposals up to `ordinal` after a snapshot was installed. Their entries may be in the snapshot, so their
    * outcome is unknown.
    *
    * @param error creates the error of each proposal.
    */
-  failUpTo(serial: number, error: () => KvError): void {
-    this.#failWaiting((proposal) => proposal.serial <= serial, error);
+  failUpTo(ordinal: number, error: () => KvError): void {
+    this.#failWaiting((proposal) => proposal.ordinal <= ordinal, error);
   }
 
   /** Fails the queued proposals after Raft refused them. */
@@ -209,9 +238,7 @@ export class PendingProposals<T> {
       (proposal) => proposal.startedMs <= limit,
       (proposal) => reason(proposal.startedMs),
     );
-    let expired = 0;
-    while (expired < this.#queued.length && (this.#queued[expired] as Proposal<T>).startedMs <= limit) expired += 1;
-    this.#fail(this.#queued.splice(0, expired), () => new KvError("contextDeadlineExceeded"));
+    this.failAbandoned();
   }
 
   /** Checks the byte counter. For tests and simulation. */

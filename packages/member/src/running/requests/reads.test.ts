@@ -94,7 +94,7 @@ test("thousands of reads that wait for a lost leader fail over several turns", (
   reads.ask(leader, () => undefined);
   add(50, 50);
   reads.onLeadChanged(2n as MemberId);
-  expect(failed.length).toBeLessThan(10);
+  expect(failed).toEqual([]);
   clock.spend(2_000);
   reads.expire();
   expect(failed.length).toBeLessThan(20);

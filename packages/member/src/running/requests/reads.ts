@@ -13,7 +13,7 @@ import type { RequestIds } from "../../records/ids.ts";
 
 /** A read that waits until this member has applied all entries that were committed at the start of the read. */
 export interface ReadWaiter {
-  /** A majority has confirmed the leader. The entries may not be applied yet. */
+  /** A majority has confirmed the leader. The entries may not be applied yet. Such a waiter fails with its leader. */
   confirmed?(): void;
   ready(): void;
   fail(error: KvError): void;
@@ -51,7 +51,7 @@ export class LinearizableReads {
   #next: ReadWaiter[] = [];
   #nextSinceMs = 0;
   #requested: Batch | undefined;
-  /** Counters for metrics: failed batches, and read indexes that came too late or not at all. */
+  /** Counters for metrics: requests that were lost with a leader, and read indexes that came too late or not at all. */
   failed = 0;
   slow = 0;
   /** Reads that can be answered, starting at `#readyAt`. */
@@ -169,13 +169,15 @@ export class LinearizableReads {
     this.#readyAt = 0;
   };
 
-  /** Called when the leader changes. Fails the reads that wait for the old leader. Clients repeat them. */
+  /** Called when the leader changes. The reads that wait for the old one ask the next one, and keep their time limit. */
   onLeadChanged(lead: MemberId): void {
     const batch = this.#requested;
     if (batch === undefined || batch.lead === noMember || batch.lead === lead) return;
-    this.#requested = undefined;
     this.failed += 1;
-    this.#fail(batch.waiters, "leaderChanged");
+    const reads = batch.waiters.filter((waiter) => waiter.confirmed === undefined);
+    const confirmations = batch.waiters.filter((waiter) => waiter.confirmed !== undefined);
+    this.#requested = { ...batch, waiters: reads, lead: noMember };
+    this.#fail(confirmations, "leaderChanged");
   }
 
   #fail(waiters: readonly ReadWaiter[], code: KvErrorCode): void {

@@ -13,6 +13,7 @@ import {
 } from "@quorate/state";
 import { recordBytesMax } from "@quorate/wal";
 import type { MemberContext } from "../context.ts";
+import type { WriteCaller } from "./caller.ts";
 import { FeatureCheck } from "./feature-check.ts";
 import { neededFeature } from "../../records/features.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
@@ -31,6 +32,12 @@ const readsMax = 100_000;
 /** `own` is an encoded `OwnChange`. */
 type OwnRequester = Requester & { readonly own?: Uint8Array };
 
+interface OwnOptions {
+  /** See `OwnChange`. */
+  readonly copyFor?: string | undefined;
+  readonly caller?: WriteCaller | undefined;
+}
+
 const noRows = encodeOwnChange({ rows: [] });
 
 /** Accepts proposals and linearizable reads while this member serves clients. The loop passes them to Raft. */
@@ -43,8 +50,6 @@ export class Requests {
   readonly #applied: () => LogIndex;
   /** False after the member was removed or has stopped. */
   isServing = true;
-  /** Proposals to leaders before this term fail at this time. */
-  #lost: { readonly term: Term; readonly atMs: number } | undefined;
 
   constructor(context: MemberContext, errors: ProposalErrors, applied: () => LogIndex) {
     const { scheduler, ids, requestTimeoutMs } = context;
@@ -113,11 +118,11 @@ export class Requests {
     );
   }
 
-  /** Resolves when the rows are applied here. @param copyFor see `OwnChange`. */
-  proposeOwn(rows: readonly OwnRow[], copyFor?: string): Promise<void> {
+  /** Resolves when the rows are applied here. */
+  proposeOwn(rows: readonly OwnRow[], { copyFor, caller }: OwnOptions = {}): Promise<void> {
     const change = copyFor === undefined ? { rows } : { rows, copyFor };
     return new Promise((resolve, reject) => {
-      this.proposeWithOwn(RequestKind.range, emptyBytes, change, { settle: () => resolve(), fail: reject });
+      this.proposeWithOwn(RequestKind.range, emptyBytes, change, { settle: () => resolve(), fail: reject, caller });
     });
   }
 
@@ -163,26 +168,8 @@ export class Requests {
     });
   }
 
-  /**
-   * Called after the first entry of the leader of `term` is applied here. Earlier proposals that are still missing were
-   * probably lost with the old leader, but their outcome is unknown. If the old leader has handed over, it passes them
-   * on, so they get more time.
-   */
-  onNewTerm(term: Term, wasTransferred: boolean): void {
-    const { clock, options } = this.#context;
-    this.#lost = { term, atMs: clock.nowMs() + (wasTransferred ? options.electionMs / 2 : 0) };
-    this.#failLost();
-  }
-
-  #failLost(): void {
-    if (this.#lost === undefined || this.#context.clock.nowMs() < this.#lost.atMs) return;
-    this.proposals.failBefore(this.#lost.term, new KvError("timeoutDueToLeaderFail"));
-    this.#lost = undefined;
-  }
-
   /** Fails all timed-out requests. */
   expire(): void {
-    this.#failLost();
     this.proposals.expire((startedMs) => this.errors.timeout(startedMs));
     this.reads.expire();
   }

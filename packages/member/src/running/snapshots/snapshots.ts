@@ -58,7 +58,7 @@ class ReceivedSnapshots {
   }
 
   /**
-   * Returns the serial number of the last proposal before the snapshot at `index` arrived. Removes it and older ones.
+   * Returns the ordinal of the last proposal before the snapshot at `index` arrived. Removes it and older ones.
    */
   take(index: LogIndex): number {
     const lastProposed = this.#lastProposed.get(index) ?? Number.MAX_SAFE_INTEGER;
@@ -313,7 +313,7 @@ export class Snapshots {
   }
 
   /**
-   * Called after the received snapshot at `index` was installed. Returns the serial number of the last proposal that it
+   * Called after the received snapshot at `index` was installed. Returns the ordinal of the last proposal that it
    * may contain.
    */
   onInstalled(index: LogIndex): number {

@@ -322,6 +322,7 @@ export class KvService {
       RequestKind.compaction,
       call.message,
       {
+        caller: call,
         settle: (outcome) => {
           member.storage.whenCompacted().then(
             () => this.answer(call, outcome),

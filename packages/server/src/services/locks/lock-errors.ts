@@ -1,6 +1,6 @@
 import { KvError, type KvErrorCode, Status } from "@quorate/api";
 import type { Call } from "@quorate/base";
-import { withAuthor } from "../../calls/author.ts";
+import { proposerOf } from "../../calls/author.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 
 /**
@@ -15,7 +15,7 @@ export function failContest({ refusals }: Pick<CallContext, "refusals">, call: C
   throw error;
 }
 
-/** Returns a function that registers the methods of the lock and election services. Their `who` includes the author. */
+/** Returns a function that registers the methods of the lock and election services. Their `who` is a `Proposer`. */
 export function contestRoutes(routes: ServiceRoutes, context: CallContext): ServiceRoutes["async"] {
   return (path, run) =>
     routes.async(path, async (request, parts) => {
@@ -24,7 +24,7 @@ export function contestRoutes(routes: ServiceRoutes, context: CallContext): Serv
         const who = users.auth.isEnabled
           ? await users.permitted(parts.call, (auth, user) => auth.checkUser(user))
           : parts.who;
-        return await run(request, { ...parts, who: withAuthor(parts.call.peer, who) });
+        return await run(request, { ...parts, who: proposerOf(parts.call, who) });
       } catch (error) {
         return failContest(context, parts.call, error);
       }

@@ -224,7 +224,11 @@ test("with authentication, a lock call needs a user, and its requests are made a
   checkUser.mockReturnValue(undefined);
   await expect(unlock()).rejects.toThrow("request timed out");
   expect(propose.mock.calls.map(([, , who]) => who)).toEqual([
-    { ...alice, author: expect.objectContaining({ user: "alice", address: "127.0.0.1" }) },
+    {
+      ...alice,
+      caller: expect.objectContaining({ path: LockMethods.unlock }),
+      author: expect.objectContaining({ user: "alice", address: "127.0.0.1" }),
+    },
   ]);
 });
 

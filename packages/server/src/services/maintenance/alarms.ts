@@ -6,7 +6,7 @@ import {
   KvError,
   MaintenanceMethods,
 } from "@quorate/api";
-import type { Member, Requester } from "@quorate/member";
+import type { Member, Proposer } from "@quorate/member";
 import { parseVersion, RequestKind } from "@quorate/state";
 import { refuse } from "../../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
@@ -28,11 +28,11 @@ function checkType({ machine }: Member, type: number): void {
 export function registerAlarm(routes: ServiceRoutes, { member, headers, users }: CallContext): void {
   /** Activations of alarms that are not applied yet. */
   let activations = 0;
-  const propose = async (request: Uint8Array, who: Requester): Promise<readonly AlarmMember[]> => {
+  const propose = async (request: Uint8Array, who: Proposer): Promise<readonly AlarmMember[]> => {
     const outcome = await member.whenProposed(RequestKind.alarm, request, who);
     return outcome.kind === "alarm" ? (outcome.response.alarms ?? []) : [];
   };
-  const activate = async (type: number, request: Uint8Array, who: Requester): Promise<readonly AlarmMember[]> => {
+  const activate = async (type: number, request: Uint8Array, who: Proposer): Promise<readonly AlarmMember[]> => {
     if (type === AlarmType.NONE) {
       // This has no effect, but it would end members of etcd 3.4. A read needs a quorum in the same way.
       await propose(encodeAlarmRequest({ action: AlarmAction.GET }), who);
@@ -47,7 +47,9 @@ export function registerAlarm(routes: ServiceRoutes, { member, headers, users }:
       activations -= 1;
     });
   };
-  routes.async(MaintenanceMethods.alarm, async ({ action, alarm }, { call: { message }, who }) => {
+  routes.async(MaintenanceMethods.alarm, async ({ action, alarm }, { call, who: user }) => {
+    const { message } = call;
+    const who = { ...user, caller: call };
     if (action !== AlarmAction.GET) refuse(users.auth.checkAdmin(who));
     const alarms = await (action === AlarmAction.ACTIVATE ? activate(alarm, message, who) : propose(message, who));
     return { header: headers.now(), alarms: [...alarms] };

@@ -1,6 +1,6 @@
 /** `Maintenance.Downgrade`: prepares a cluster for members of the previous minor version. */
 import { DowngradeAction as Action, type Explained, KvError, MaintenanceMethods, membershippb } from "@quorate/api";
-import type { Member, Requester } from "@quorate/member";
+import type { Member, Proposer } from "@quorate/member";
 import { clusterVersionText, isDowngradeTarget, parseVersion, RequestKind, type SemanticVersion } from "@quorate/state";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { adviceHere } from "../../calls/refusals/members.ts";
@@ -57,14 +57,15 @@ async function validate(member: Member, text: string, action: Step): Promise<Sem
   return target;
 }
 
-async function set(member: Member, who: Requester, target: SemanticVersion | undefined): Promise<void> {
+async function set(member: Member, who: Proposer, target: SemanticVersion | undefined): Promise<void> {
   const ver = target === undefined ? "" : clusterVersionText(target);
   const body = membershippb.encodeDowngradeInfoSetRequest({ enabled: target !== undefined, ver });
   await member.whenProposed(RequestKind.downgradeInfoSet, body, who);
 }
 
 export function registerDowngrade(routes: ServiceRoutes, { member, headers }: CallContext): void {
-  routes.async(MaintenanceMethods.downgrade, async ({ action, version }, { who }) => {
+  routes.async(MaintenanceMethods.downgrade, async ({ action, version }, { call, who: user }) => {
+    const who = { ...user, caller: call };
     if (action === Action.VALIDATE) {
       await validate(member, version, "validate");
       // The other actions get this check with their proposals.

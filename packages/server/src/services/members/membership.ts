@@ -76,7 +76,7 @@ export function registerMembership(
   routes.async(MembershipMethods.getSettings, async () => ({ settings: await member.settings.get() }));
   routes.async(MembershipMethods.setSettings, async ({ settings }, { call, who }) => {
     const author = authorOf(call.peer, who);
-    const stored = await member.settings.set(settings);
+    const stored = await member.settings.set(settings, call);
     const changed = stored.filter(({ name }) => settings.some((one) => one.name === name));
     audit?.record("settings-changed", author, { settings: changed });
     return { settings: stored };

@@ -1,8 +1,10 @@
 import type { Member } from "@quorate/member";
 import type { ApplyResult } from "@quorate/state";
-import { anonymous } from "@quorate/member";
+import { anonymous, patientCaller } from "@quorate/member";
 
 /** Proposes a request. Rejects when its outcome is unknown. */
 export function proposeAndWait(member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> {
-  return new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous));
+  return new Promise((resolve, reject) =>
+    member.propose(kind, body, { settle: resolve, fail: reject, caller: patientCaller }, anonymous),
+  );
 }

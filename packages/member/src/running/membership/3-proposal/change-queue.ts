@@ -1,5 +1,5 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
-import { AbortError, emptyBytes, invariant, noMember, sleepOn, type Signal } from "@quorate/base";
+import { AbortError, emptyBytes, invariant, noMember, sleepOn, type Signal, type Term } from "@quorate/base";
 import { type ConfChange, encodeConfChange } from "@quorate/raft";
 import { type ChangeMarks, withMarks } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
@@ -51,6 +51,8 @@ interface PendingChange extends Pick<WantedChange, "check" | "isInForce"> {
   readonly settle: (refused: KvErrorCode | undefined) => void;
   readonly fail: (error: Error) => void;
   proposedMs: number;
+  /** The term of its last proposal. */
+  term?: Term;
   /** How often Raft has accepted the proposal. Each time, its entry may have reached the log. */
   copies: number;
   /** When, and in which term, this member first sent the change to another leader. */
@@ -161,8 +163,15 @@ export class ChangeQueue {
     }
     // Raft replaced the entry because another change is not applied yet. So try again soon.
     first.proposedMs = result.replaced === undefined ? now : now - reproposeMs + replacedRetryMs;
+    first.term = this.#context.node.term;
     if (result.replaced === undefined) first.copies += 1;
     this.#context.schedule();
+  }
+
+  /** Called after an entry of `term` was applied. The next tick checks and proposes a change of an earlier term again. */
+  repeatBefore(term: Term): void {
+    const first = this.#queue[0];
+    if (first?.term !== undefined && first.term < term) first.proposedMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Tells whether the same leader has received the change several times, but has not applied it. */
