@@ -77,6 +77,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/e2e/hash.test.ts",
     "tests/e2e/hostile-peer.test.ts",
     "tests/e2e/late-boot.test.ts",
+    "tests/e2e/leader-changes.test.ts",
     "tests/e2e/membership.test.ts",
     "tests/e2e/metric-values.test.ts",
     "tests/e2e/start-init-recover.test.ts",
