@@ -381,14 +381,14 @@ describe("a follower that lost its log", () => {
   });
 });
 
-test("a proposal in the receiver's own name is appended by a leader, and forwarded by a follower", () => {
+test("a proposal in the receiver's own name is appended by a leader, and dropped by a follower", () => {
   const cluster = clusterWithLeader();
   for (const id of [1, 2]) {
     const entries = [newEntry(EntryType.normal, 0, 0, Uint8Array.of(48 + id))];
     cluster.node(id).raw.step({ ...newMessage(MessageType.prop, member(id), member(id), 0), entries });
   }
   cluster.settle();
-  expect(cluster.applied.get(member(3))).toEqual(["1", "2"]);
+  expect(cluster.applied.get(member(3))).toEqual(["1"]);
 });
 
 test("rule 13: a late acknowledgement does not replace a newer one", () => {

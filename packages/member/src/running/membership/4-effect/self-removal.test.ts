@@ -4,7 +4,10 @@ import type { Member } from "../../member.ts";
 import { MemoryCluster } from "../../../testing/cluster.ts";
 
 // A leader commits its own removal only if nobody takes over.
-beforeEach(() => void vi.spyOn(Leadership.prototype, "beginSuccession").mockReturnValue(undefined));
+beforeEach(() => {
+  vi.spyOn(Leadership.prototype, "beginSuccession").mockReturnValue(undefined);
+  vi.spyOn(Leadership.prototype, "moveFrom").mockResolvedValue();
+});
 afterEach(() => void vi.restoreAllMocks());
 
 interface TwoMembers {
