@@ -1,5 +1,17 @@
 import { type Disk, DiskError } from "./ports.ts";
 
+/**
+ * The free space that belongs to the WAL, because a member stops if its WAL cannot grow. With less, the member keeps its
+ * WAL short, retains none of it for other members, and aborts snapshots that make its database grow.
+ */
+export const diskReserveBytes: number = 512 * 1024 * 1024;
+
+/**
+ * The part of the reserve that a temporary copy of the database leaves: two segments of the WAL. Such a copy may borrow
+ * the rest, or a member on a small disk could never be defragmented or restored.
+ */
+export const diskReserveBytesMin: number = 128_000_000;
+
 /** The free bytes on the file system of a directory. */
 export interface FreeSpace {
   readonly path: string;

@@ -105,8 +105,9 @@ export class NodeDisk implements Disk {
   }
 
   freeBytes(path: string): number {
-    const { bavail, bsize } = run("statfs", path, () => fs.statfsSync(path));
-    return bavail * bsize;
+    const stats: fs.StatsFs & { readonly frsize?: number } = run("statfs", path, () => fs.statfsSync(path));
+    // Blocks are counted in `frsize`, which older versions of Node lack. `bsize` can be much larger, as on virtiofs.
+    return stats.bavail * (stats.frsize || stats.bsize);
   }
 
   oldestOperation(): DiskOperation | undefined {

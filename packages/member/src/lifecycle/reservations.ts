@@ -1,5 +1,5 @@
 /** An empty machine's part of `quorate init`. `init-plan.ts` has the protocol. */
-import { DiskError, invariant, toHex } from "@quorate/base";
+import { DiskError, diskReserveBytesMin, invariant, toHex } from "@quorate/base";
 import { type InitPlan, chunkHeadBytes, type Reservation } from "../asking/init-plan.ts";
 import { done, type OrderReply } from "../asking/orders.ts";
 import { reach } from "../asking/reach.ts";
@@ -11,8 +11,6 @@ import type { StartPorts } from "./start-ports.ts";
 
 /** An init that was heard within this time still runs, so no other one replaces it. */
 const activeMs = 2000;
-/** The first two files of the log. */
-const logBytes = 128_000_000;
 
 const overtaken: OrderReply = { kind: "overtaken", why: "another quorate init is running" };
 
@@ -75,7 +73,7 @@ export class Reservations {
     const { disk } = this.#ports;
     const earlier = disk.info(receivedBackup(this.#options))?.size ?? 0;
     const free = (disk.freeBytes?.(dataDir) ?? Number.POSITIVE_INFINITY) + earlier;
-    const needed = 2 * (backup?.bytes ?? 0) + logBytes;
+    const needed = 2 * (backup?.bytes ?? 0) + diskReserveBytesMin;
     return backup === undefined || free >= needed
       ? undefined
       : `the restore needs ${needed} bytes in ${dataDir}, but only ${free} are free`;

@@ -3,6 +3,7 @@ import {
   CorruptError,
   type DatabaseSink,
   DiskError,
+  diskReserveBytes,
   emptyBytes,
   errorText,
   hexId,
@@ -13,6 +14,7 @@ import {
 } from "@quorate/base";
 import type { ConfState, Message, Snapshot } from "@quorate/raft";
 import { clusterVersionText, compareMinor, encodeV2Store, newestClusterVersion, parseVersion } from "@quorate/state";
+import { segmentBytesDefault } from "@quorate/wal";
 import type { Applier } from "../applying/applier.ts";
 import type { MemberContext } from "../context.ts";
 import { firstWithoutV2Requests, isProvisional } from "../versions/member-versions.ts";
@@ -89,6 +91,10 @@ export class Snapshots {
   #purging: Promise<void> | undefined;
   /** Number of WAL segments that the next removal may free. It grows while there are more. */
   #purgedSegments = 1;
+  /** The bytes that the WAL had taken at the last look at its disk. */
+  #lookedAtBytes = 0;
+  /** The disk lacks its reserve, so the next snapshot and the purge after it do not wait. */
+  #mustShortenWal = false;
   #stopped = false;
   /** The newest cluster version that the log after the last snapshot may name. */
   #loggedVersion: string;
@@ -129,6 +135,7 @@ export class Snapshots {
     const isDue =
       index - this.#lastIndex > options.snapshotCount ||
       this.#hasLargeEntries() ||
+      this.#mustShortenWal ||
       this.hasJointEntries ||
       this.#isLogOutdated();
     if (this.#saving !== undefined || !isDue) return;
@@ -231,6 +238,11 @@ export class Snapshots {
     logger.log("info", "saved snapshot", { "snapshot-index": index });
     this.#compact(index, catchUpEntries);
     this.#lastLogBytes = this.#context.node.logBytes;
+    if (this.#mustShortenWal) {
+      this.#mustShortenWal = false;
+      this.#purgedSegments = purgedSegmentsMax;
+      this.#nextPurgeMs = 0;
+    }
   }
 
   /**
@@ -322,12 +334,22 @@ export class Snapshots {
     return this.#received.take(index);
   }
 
+  /** Looks at the disk once for each segment. Between two ordinary purges, the WAL could outgrow the reserve. */
+  #watchReserve(): void {
+    const { options, storage } = this.#context;
+    const bytes = storage.wal.bytesBefore(storage.wal.lastIndex + 1);
+    if (bytes - this.#lookedAtBytes < (options.walSegmentBytes ?? segmentBytesDefault)) return;
+    this.#lookedAtBytes = bytes;
+    this.#mustShortenWal = storage.wal.freeBytes < diskReserveBytes;
+  }
+
   /** Removes old files from time to time. */
   onTick(): void {
     const { clock, logger, storage } = this.#context;
     // Another snapshot was being saved when the joint entry was applied.
     if (this.hasJointEntries && this.#context.node.pendingSnapshotIndex === 0 && !this.#applier.isInEntry)
       this.onApplied(this.#applier.applied);
+    this.#watchReserve();
     if (this.transfers.onTick()) this.#nextPurgeMs = 0;
     if (this.#purging !== undefined || clock.nowMs() < this.#nextPurgeMs) return;
     this.#nextPurgeMs = clock.nowMs() + purgeIntervalMs;

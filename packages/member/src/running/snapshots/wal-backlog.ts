@@ -1,11 +1,10 @@
-import { CorruptError, DiskError, errorText, type LogIndex } from "@quorate/base";
+import { CorruptError, DiskError, diskReserveBytes, errorText, type LogIndex } from "@quorate/base";
 import type { Entry } from "@quorate/raft";
 import type { MemberContext } from "../context.ts";
 
 const mib = 1024 * 1024;
 /** A receiver may stand still for this time, for example while it opens its database. */
 const stillMsMax = 120_000;
-const freeBytesMin = 512 * mib;
 
 export interface BacklogFacts {
   readonly backlogBytes: number;
@@ -18,7 +17,7 @@ export interface BacklogFacts {
 
 /** Returns why the leader keeps no further WAL segments for the receiver of a snapshot. */
 export function whyReleased({ backlogBytes, snapshotBytes, stillMs, freeBytes }: BacklogFacts): string | undefined {
-  if (freeBytes < freeBytesMin) return `the leader's disk had less than ${freeBytesMin / mib} MiB free`;
+  if (freeBytes < diskReserveBytes) return `the leader's disk had less than ${diskReserveBytes / mib} MiB free`;
   if (stillMs > stillMsMax) return `the member made no progress for ${stillMsMax / 1000} s`;
   // On a link that is faster than the writes, the backlog stays below the size of the snapshot.
   return backlogBytes > 2 * snapshotBytes + 512 * mib ? "the writes had outrun the link" : undefined;

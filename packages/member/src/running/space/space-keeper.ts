@@ -39,6 +39,7 @@ export class SpaceKeeper {
   #nextLookMs = 0;
   #restsUntilMs = 0;
   #isBusy = false;
+  #lastSizeBytes = 0;
 
   constructor(
     context: MemberContext,
@@ -96,9 +97,11 @@ export class SpaceKeeper {
   /** The quota does not limit the space that snapshots hold, so the disk must. */
   #protectDisk(): void {
     const { logger, options, storage } = this.#context;
+    const isGrowing = storage.backend.size() > this.#lastSizeBytes;
+    this.#lastSizeBytes = storage.backend.size();
     const heldBytes = storage.backend.sizeHeldBySnapshots();
     const [free] = heldBytes === 0 ? [] : freeSpaceOf(this.#ports.disk, [options.dataDir]);
-    if (free === undefined || !mustAbortSnapshots(heldBytes, free.bytes)) return;
+    if (free === undefined || !mustAbortSnapshots({ heldBytes, freeBytes: free.bytes, isGrowing })) return;
     const reason =
       `${options.name} has aborted the snapshot, because its database grows during the transfer, and its disk has only ` +
       `${Math.floor(free.bytes / 1e6)} MB free; enlarge that disk, write less, or use a faster connection`;

@@ -9,7 +9,14 @@ import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import { bootstrapRow } from "../../records/settings.ts";
 import { MemoryCluster } from "../../testing/cluster.ts";
-import { allHaveHeadroom, hasHeadroom, isWorthDefragmenting, type OtherMember, whyNotItsTurn } from "./verdict.ts";
+import {
+  allHaveHeadroom,
+  hasHeadroom,
+  isWorthDefragmenting,
+  mustAbortSnapshots,
+  type OtherMember,
+  whyNotItsTurn,
+} from "./verdict.ts";
 
 const mebibyte = 2 ** 20;
 
@@ -291,3 +298,46 @@ test.each([false, true])(
     expect(backend.openReads()).toBe(0);
   },
 );
+
+test.each([
+  [5000, 512, true, false],
+  [128, 511, true, true],
+  [127, 511, true, false],
+  [5000, 123, false, false],
+  [31, 122, false, true],
+  [30, 122, false, false],
+])(
+  "snapshots that hold %i MiB with %i MiB free, in a file that grows (%s), are aborted: %s",
+  (held, free, isGrowing, is) => {
+    expect(mustAbortSnapshots({ heldBytes: held * mebibyte, freeBytes: free * mebibyte, isGrowing })).toBe(is);
+  },
+);
+
+test("a snapshot may hold much of the reserve until the database grows", async () => {
+  const { cluster, write, leader } = await compactingCluster();
+  const { backend } = leader.storage;
+  await cluster.clock.advance(1000);
+  backend.snapshot();
+  vi.spyOn(backend, "sizeHeldBySnapshots").mockReturnValue(200e6);
+  Object.assign(cluster.node("m1").disk, { freeBytes: () => 500e6 });
+  await cluster.clock.advance(1000);
+  expect(backend.openReads()).toBe(1);
+  await write(5, String);
+  expect(backend.openReads()).toBe(0);
+});
+
+test.each([
+  [511, true],
+  [512, false],
+])("with %i MiB free, the WAL stays near --max-wals during a burst of writes: %s", async (free, isShort) => {
+  const { cluster, write, leader } = await compactingCluster({
+    walSegmentBytes: 80_000,
+    walFilesMax: 3,
+    snapshotCount: 1000,
+  });
+  const { disk } = cluster.node("m1");
+  Object.assign(disk, { freeBytes: () => free * mebibyte });
+  await write(60, () => "k");
+  const segments = disk.list(`${leader.options.dataDir}/member/wal`).filter((name) => name.endsWith(".wal"));
+  expect(segments.length <= 4).toBe(isShort);
+});

@@ -1,4 +1,5 @@
 /** The decisions of `--auto-defrag` and `compact-near-quota`. */
+import { diskReserveBytes, diskReserveBytesMin } from "@quorate/base";
 import type { SpaceReport } from "../../asking/questions.ts";
 
 export interface SpaceFacts {
@@ -37,15 +38,20 @@ export function isWorthDefragmenting(facts: SpaceFacts): boolean {
   return sizeBytes >= sizeBytesMin && wastes(wasteMin.large);
 }
 
-/** The WAL must be able to start two more files. */
-const reserveBytes = 128_000_000;
-
 /** The copy can be larger than the used pages. */
-export const freeBytesNeeded = ({ inUseBytes }: SpaceFacts): number => Math.ceil(1.15 * inUseBytes) + reserveBytes;
+export const freeBytesNeeded = ({ inUseBytes }: SpaceFacts): number =>
+  Math.ceil(1.15 * inUseBytes) + diskReserveBytesMin;
 
-/** A snapshot that holds little goes on, because it may be the backup of a member whose disk is nearly full. */
-export const mustAbortSnapshots = (heldBytes: number, freeBytes: number): boolean =>
-  freeBytes < reserveBytes && heldBytes > freeBytes / 4;
+export interface SnapshotCost {
+  readonly heldBytes: number;
+  readonly freeBytes: number;
+  /** The database file has just grown. An abort does not return that space, so it must come early. */
+  readonly isGrowing: boolean;
+}
+
+/** A snapshot that holds little goes on, because it may be the backup of a member whose disk is small or nearly full. */
+export const mustAbortSnapshots = ({ heldBytes, freeBytes, isGrowing }: SnapshotCost): boolean =>
+  freeBytes < (isGrowing ? diskReserveBytes : diskReserveBytesMin) && heldBytes > freeBytes / 4;
 
 /** What a member says after a quorum has confirmed that it is up to date. */
 export interface OtherMember {
