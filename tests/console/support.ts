@@ -36,10 +36,11 @@ export async function startConsole(
   return { url: (await program.waitForOutput(/http:\S+/))[0], program };
 }
 
+export const sharedBrowser = (): Promise<Browser> => (browser ??= chromium.launch({ executablePath }));
+
 /** The test fails if the page throws, opens an alert, breaks its own policy, or asks another server. */
 export async function open(url: string): Promise<Page> {
-  browser ??= chromium.launch({ executablePath });
-  const context = await (await browser).newContext({ viewport: { width: 1200, height: 760 } });
+  const context = await (await sharedBrowser()).newContext({ viewport: { width: 1200, height: 760 } });
   context.setDefaultTimeout(30_000);
   const page = await context.newPage();
   const surprises: string[] = [];

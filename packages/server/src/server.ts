@@ -18,7 +18,6 @@ import { Router } from "./endpoints/router.ts";
 import { versionJsonOf } from "./endpoints/version-json.ts";
 import type { ServerConfig } from "./flags/index.ts";
 import { type CommonNameRule, JsonGateway } from "./gateway/gateway.ts";
-import { peerUnlessPage } from "./http/page-requests.ts";
 import { ClientListeners } from "./listeners/client-listeners.ts";
 import { MemberPeerHost } from "./listeners/peer-host.ts";
 import { listenToPeers } from "./listeners/peer-listener.ts";
@@ -88,7 +87,7 @@ export class QuorateServer {
       versionJson,
       admitAdmin: (authorization) =>
         admitHttpAdmin(this.#users, this.#passwords, {
-          authorization,
+          header: (name) => (name === "authorization" ? authorization : undefined),
           peer: { address: "" },
           signal: AbortSignal.timeout(this.member.requestTimeoutMs),
         }),
@@ -145,12 +144,7 @@ export class QuorateServer {
       versionJson,
       metricsText: () => this.#metricsText(),
       gateway: () => this.#gateway,
-      admitAdmin: (call) =>
-        admitHttpAdmin(this.#users, this.#passwords, {
-          authorization: call.header("authorization"),
-          peer: tls.ring === undefined ? call.peer : peerUnlessPage(call),
-          signal: call.signal,
-        }),
+      admitAdmin: (call) => admitHttpAdmin(this.#users, this.#passwords, call),
       notReady: () => this.#whyNotReady(),
       notReached: podArrival(options.advertisePeerUrls, this.#status, this.#transport),
       stall: () => stalls.refusal,

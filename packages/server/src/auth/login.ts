@@ -1,6 +1,8 @@
 import { KvError } from "@quorate/api";
 import type { Call, Signal } from "@quorate/base";
 import type { Requester } from "@quorate/state";
+import type { HttpCall } from "../http/http-call.ts";
+import { isCredentialHeader } from "../http/credential-headers.ts";
 import type { Passwords } from "./passwords.ts";
 import { refuse, storedName, type Users } from "./users.ts";
 
@@ -24,23 +26,18 @@ export async function checkPassword(
 /**
  * Rejects with `KvError` unless authentication is off, or the user is an administrator.
  *
- * @param authorization the HTTP header: a token, or a name and a password as the tools for API version 2 send them.
+ * The header `Authorization` may have a token, or a name and a password as the tools for API version 2 send them.
  */
 export async function admitHttpAdmin(
   users: Users,
   passwords: Passwords,
-  {
-    authorization,
-    peer,
-    signal,
-  }: { readonly authorization: string | undefined; readonly peer: Call["peer"]; readonly signal: Signal },
+  call: Pick<HttpCall, "header" | "peer" | "signal">,
 ): Promise<void> {
-  const basic = /^Basic (\S+)$/i.exec(authorization ?? "")?.[1];
+  const { peer, signal } = call;
+  const basic = /^Basic (\S+)$/i.exec(call.header("authorization") ?? "")?.[1];
   if (basic === undefined || !users.auth.isEnabled) {
-    await users.admit(
-      { peer, metadata: { get: (name) => (name === "authorization" ? authorization : undefined) } },
-      "admin",
-    );
+    const get = (name: string): string | undefined => (isCredentialHeader(name) ? call.header(name) : undefined);
+    await users.admit({ peer, metadata: { get } }, "admin");
     return;
   }
   const [name = "", ...password] = Buffer.from(basic, "base64").toString().split(":");

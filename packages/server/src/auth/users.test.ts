@@ -97,6 +97,24 @@ describe("identifying the user of a call", () => {
     ]);
   });
 
+  test.for([
+    [{}, "root"],
+    [{ "sec-fetch-mode": "cors" }, "root"],
+    [{ origin: "https://example.com" }, "userEmpty"],
+    [{ origin: "null" }, "userEmpty"],
+    [{ origin: "" }, "userEmpty"],
+    [{ "sec-fetch-site": "same-origin" }, "userEmpty"],
+    [{ origin: "https://example.com", authorization: "root.1" }, "root"],
+  ])("root's certificate with the headers %j gives %s, over gRPC and over HTTP", async ([headers, result]) => {
+    const { users, admitted } = await lagging();
+    const call = callWith(headers, "root");
+    const overHttp = admitHttpAdmin(users, {}, { header: call.metadata.get, peer: call.peer }).then(
+      () => "root",
+      codeOf,
+    );
+    expect([await admitted(call, "admin"), await overHttp]).toEqual([result, result]);
+  });
+
   test("each kind of access admits its users, and a permitted call does not wait", async () => {
     const { admitted, users } = await lagging();
     const calls = [{}, { token: "none.1" }, { token: "ann.1" }, { token: "root.1" }].map((headers) =>
@@ -175,10 +193,11 @@ describe("identifying the user of a call", () => {
     const passwords = { matches: async (password: string, hash: string) => runJob({ password, hash }) } as Passwords;
     const { signal } = new AbortController();
     const verdict = (authorization?: string, commonName?: string) =>
-      admitHttpAdmin(users, passwords, { authorization, peer: { address: "", commonName }, signal }).then(
-        () => "ok",
-        codeOf,
-      );
+      admitHttpAdmin(users, passwords, {
+        header: (name) => ({ authorization })[name],
+        peer: { address: "", commonName },
+        signal,
+      }).then(() => "ok", codeOf);
     const basic = (text: string) => verdict(`basic ${btoa(text)}`);
     expect(await Promise.all([verdict("root.1"), verdict("ann.1"), verdict(), verdict(undefined, "root")])).toEqual([
       "ok",

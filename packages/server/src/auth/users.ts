@@ -3,6 +3,7 @@ import { type Call, noMember, textOfBytes, utf8Encode } from "@quorate/base";
 import type { Access } from "@quorate/calls";
 import { BootError, type Member } from "@quorate/member";
 import { anonymous, type AuthStore, type Denial, indexOfToken, type Requester } from "@quorate/state";
+import { pageHeaders } from "../http/credential-headers.ts";
 import type { JwtTokens } from "./jwt.ts";
 import type { OpenedTokens } from "./token-opening.ts";
 
@@ -15,6 +16,15 @@ export const storedName = (name: string): string => textOfBytes(utf8Encode(name)
 export function tokenOf({ metadata }: CallCredentials): string | undefined {
   const token = metadata.get("token") ?? metadata.get("authorization");
   return token?.startsWith("Bearer ") === true ? token.slice("Bearer ".length) : token;
+}
+
+/**
+ * Returns the user that the client certificate names, unless its holder calls for somebody else. A gateway does so for
+ * its clients. A browser does so for any web page, which would allow cross-site request forgery, also over gRPC.
+ */
+function certificateUser({ metadata, peer }: CallCredentials): string | undefined {
+  const has = (name: string): boolean => metadata.get(name) !== undefined;
+  return has("grpcgateway-accept") || pageHeaders.some(has) ? undefined : peer.commonName;
 }
 
 export function refuse(denial: Denial): void {
@@ -47,9 +57,7 @@ export class Users {
     if (!auth.isEnabled) return anonymous;
     const token = tokenOf(call);
     if (token === undefined) {
-      // A gateway of etcd would lend its own certificate to its clients.
-      const isOwn = this.#usesCertificates && call.metadata.get("grpcgateway-accept") === undefined;
-      const name = isOwn ? call.peer.commonName : undefined;
+      const name = this.#usesCertificates ? certificateUser(call) : undefined;
       return name === undefined ? anonymous : { username: storedName(name), authRevision: auth.revision };
     }
     if (this.jwt !== undefined) return this.#findByJwt(this.jwt, token, call);

@@ -77,19 +77,18 @@ describe("routes", () => {
     for (const name of ["", undefined]) expect((await from(name)).http.sent).toEqual([]);
   });
 
-  test.for([
-    [{}, "app"],
-    [{ "sec-fetch-mode": "cors" }, "app"],
-    [{ origin: "https://example.com" }, undefined],
-    [{ origin: "null" }, undefined],
-    [{ origin: "" }, undefined],
-    [{ "sec-fetch-site": "same-origin" }, undefined],
-  ])("with a cluster key and the headers %j, a certificate names the user %s", async ([headers, user]) => {
-    const { open, state } = setUpGateway();
-    state.commonNameRule = "user";
-    const { call } = await open(putPath, "{}", { headers, peer: { address: "10.0.0.9", commonName: "app" } });
-    expect([call.peer.commonName, call.peer.commonName ?? call.peer.shownName]).toEqual([user, "app"]);
-  });
+  test.for(["origin", "sec-fetch-site"])(
+    "with a cluster key, a call has its certificate and the header %s",
+    async (name) => {
+      const { open, state } = setUpGateway();
+      state.commonNameRule = "user";
+      const { call } = await open(putPath, "{}", {
+        headers: { [name]: "" },
+        peer: { address: "10.0.0.9", commonName: "app" },
+      });
+      expect([call.peer.commonName, call.metadata.get(name)]).toEqual(["app", ""]);
+    },
+  );
 
   test("a handler gets the header Authorization and the headers Grpc-Metadata-* as metadata", async () => {
     const { open } = setUpGateway();

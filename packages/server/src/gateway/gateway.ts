@@ -1,6 +1,7 @@
 import { methodSchemas, Status } from "@quorate/api";
 import {
   type Call,
+  type CallPeer,
   type CallServer,
   EvictingMemoryBudget,
   type SharedMemoryBudget,
@@ -11,7 +12,7 @@ import { methods } from "@quorate/calls";
 import { type GrpcServer, parseTimeout } from "@quorate/grpc";
 import type { HttpCall } from "../http/http-call.ts";
 import type { HttpStream } from "../http/http-stream.ts";
-import { peerUnlessPage, withoutUser } from "../http/page-requests.ts";
+import { isCredentialHeader } from "../http/credential-headers.ts";
 import { sendError } from "../http/responses.ts";
 import { GatewayCall, type GatewayParts, type GatewayRoute, jsonBytesOf } from "./gateway-call.ts";
 import { jsonFailure } from "./json-errors.ts";
@@ -39,6 +40,16 @@ function webSocketToken(call: HttpCall): string | undefined {
  * rule holds: it is `refused` while it would be a user over gRPC, and `ignored` at other times.
  */
 export type CommonNameRule = "user" | "refused" | "ignored";
+
+/** Fair queuing knows a connection by the identity of its peer, so each connection keeps one object. */
+const peersWithoutUser: WeakMap<CallPeer, CallPeer> = new WeakMap();
+
+/** Returns the same client, but its certificate only appears in logs, and names no user. */
+function withoutUser(peer: CallPeer): CallPeer {
+  const plain = peersWithoutUser.get(peer) ?? { address: peer.address, port: peer.port, shownName: peer.commonName };
+  peersWithoutUser.set(peer, plain);
+  return plain;
+}
 
 /** Serves the methods as JSON over HTTP, with the handlers and the limits of the gRPC server. */
 export class JsonGateway implements CallServer {
@@ -89,7 +100,7 @@ export class JsonGateway implements CallServer {
     // Without a name, the refusal must be "user name is empty", at which clients log in.
     const hasName = (call.peer.commonName ?? "") !== "";
     if (hasName && rule === "refused") return sendError(call, 400, ignoredName);
-    const peer = hasName && rule === "user" ? peerUnlessPage(call) : withoutUser(call.peer);
+    const peer = hasName && rule === "user" ? call.peer : withoutUser(call.peer);
     const route = this.#route(path);
     const isWebSocket = call.webSocket !== undefined && call.header("upgrade")?.toLowerCase() === "websocket";
     if (route === undefined) return refuse(call, Status.notFound, "Not Found");
@@ -98,9 +109,10 @@ export class JsonGateway implements CallServer {
     const timeoutMs = timeout === undefined ? undefined : parseTimeout(timeout);
     if (timeoutMs !== undefined && !(timeoutMs >= 0))
       return refuse(call, Status.invalidArgument, `invalid grpc-timeout: ${timeout}`);
-    const authorization = call.header("authorization") ?? (isWebSocket ? webSocketToken(call) : undefined);
+    const credential = (name: string): string | undefined =>
+      call.header(name) ?? (name === "authorization" && isWebSocket ? webSocketToken(call) : undefined);
     const metadata: Call["metadata"] = {
-      get: (name) => (name === "authorization" ? authorization : undefined) ?? call.header(`grpc-metadata-${name}`),
+      get: (name) => (isCredentialHeader(name) ? credential(name) : undefined) ?? call.header(`grpc-metadata-${name}`),
       pairs: () => [],
     };
     const http = isWebSocket ? await call.webSocket?.(jsonBytesOf(this.#parts.messageBytesMax)) : call.stream();
