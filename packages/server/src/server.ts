@@ -279,6 +279,7 @@ export class QuorateServer {
     server.#status.start();
     server.member.start();
     server.#upkeep = startUpkeep(server.member, config, { clock: ports.clock, logger, dial });
+    overrides.onStarted?.();
     return server;
   }
 

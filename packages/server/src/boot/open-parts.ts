@@ -55,7 +55,6 @@ export async function openServerParts(
 ): Promise<ServerParts> {
   const { hooks, portFor, clock = new NodeClock() } = overrides;
   await checkAddresses(config);
-  overrides.onAddressesFree?.();
   const tls = overrides.tls ?? (await (hooks?.tls?.(config, logger) ?? openTlsPolicies(config, logger)));
   const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
   logLocalAddress(config, logger);
@@ -79,6 +78,7 @@ export async function openServerParts(
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
       hooks?.onWaiting?.();
+      overrides.onStarted?.();
       return listening;
     },
   };
@@ -87,6 +87,7 @@ export async function openServerParts(
   const isNew = !hasWalFiles(config, ports.disk);
   const discovers =
     isNew && hooks === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
+  if (discovers) overrides.onStarted?.();
   const complete = discovers
     ? await (await import("../discovery/discover.ts")).discover(config, ports.directory, logger)
     : config;

@@ -19,8 +19,8 @@ export interface ServerOverrides extends Pick<DialSettings, "portFor"> {
   /** Replaces the files of the TLS flags. */
   readonly tls?: TlsPolicies | undefined;
   readonly startPasswordThread?: () => Promise<PasswordThread>;
-  /** Called when all listen addresses were found free, before any wait for a cluster or a disk. */
-  readonly onAddressesFree?: () => void;
+  /** Called when the member runs, and before each long wait for a cluster or a disk. Its settings are usable then. */
+  readonly onStarted?: () => void;
   /** Called when a put, a deletion or a transaction was applied, before its response. */
   readonly onWrite?: (call: Call) => void;
 }

@@ -145,9 +145,9 @@ async function serve(
     logger.log("fatal", "cannot open the audit log", { error: `--audit-log ${auditLog}: ${goErrorText(error)}` });
     return 1;
   }
-  const onAddressesFree = (): void => notifyStarted(env, logger);
+  const onStarted = (): void => notifyStarted(env, logger);
   for (let once: Restart["once"]; ; ) {
-    const end = await serveOnce(config, logger, env, { hooks, once, audit, onAddressesFree }, terminal);
+    const end = await serveOnce(config, logger, env, { hooks, once, audit, onStarted }, terminal);
     if (typeof end === "number") {
       await audit?.drain();
       return end;
