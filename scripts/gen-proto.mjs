@@ -61,6 +61,9 @@ const identities = {
   "Lease.ID": "LeaseId",
 };
 
+/** Fields that a released message has gained. They are optional, so that the literals of older programs compile. */
+const addedLater = new Set(["MemberHealth.transfer", "CatchUp.transfer"]);
+
 /** Numbers that may use all 64 bits. */
 const wide = new Set(["StatusResponse.dbSizeQuota"]);
 
@@ -345,7 +348,7 @@ function generateMessage(type) {
   const n = type.name;
   const out = [];
   out.push(`/** \`${type.fullName.slice(1)}\` */`, `export interface ${n} {`);
-  for (const f of fields) out.push(`  ${f.name}: ${tsType(f)};`);
+  for (const f of fields) out.push(`  ${f.name}${addedLater.has(f.key) ? "?" : ""}: ${tsType(f)};`);
   out.push("}", "");
   out.push(`/** Returns a \`${n}\` with every field at its default. */`);
   out.push(`export function new${n}(): ${n} {`);

@@ -8,8 +8,8 @@ import { repositoryRoot, runProgram, type Scope } from "../support/index.ts";
 export const hasRelease = (commit: string): boolean =>
   spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: repositoryRoot, timeout: 10_000 }).status === 0;
 
-/** Returns the path of the release's `quorate`. It is built with today's libraries, so nothing is downloaded. */
-export async function buildRelease(scope: Scope, commit: string): Promise<string> {
+/** Returns a folder with the source of a release. It has today's libraries, so nothing is downloaded. */
+export async function unpackRelease(scope: Scope, commit: string): Promise<string> {
   const root = scope.dir(commit);
   const archive = join(root, "source.tar");
   await run(repositoryRoot, "git", "archive", `--output=${archive}`, commit, ".", ":!tests", ":!docs");
@@ -23,6 +23,12 @@ export async function buildRelease(scope: Scope, commit: string): Promise<string
   for (const name of readdirSync(join(root, "packages"))) {
     symlinkSync(join(root, "packages", name), join(modules, "@quorate", name));
   }
+  return root;
+}
+
+/** Returns the path of the release's `quorate`. */
+export async function buildRelease(scope: Scope, commit: string): Promise<string> {
+  const root = await unpackRelease(scope, commit);
   await run(root, process.execPath, "scripts/build.mjs");
   return join(root, "packages/cli/bin/quorate.mjs");
 }

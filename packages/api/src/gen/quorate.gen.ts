@@ -466,7 +466,7 @@ export interface MemberHealth {
   cutFrom: MemberId[];
   outdatedKey: string;
   dataDir: string;
-  transfer: Transfer | undefined;
+  transfer?: Transfer | undefined;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -1569,7 +1569,7 @@ export interface CatchUp {
   unit: string;
   done: number;
   total: number;
-  transfer: Transfer | undefined;
+  transfer?: Transfer | undefined;
 }
 
 /** Returns a `CatchUp` with every field at its default. */
