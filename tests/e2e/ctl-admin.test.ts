@@ -143,3 +143,12 @@ test.each([
   const env = { PATH: `${dirname(ownBinary("quoratectl"))}:${process.env["PATH"]}` };
   expect((await runProgram("bash", ["-c", script, "bash", line], { env })).stdout).toBe(`${word}\n`);
 });
+
+test("the refusal of an empty password names --no-password, which adds the user", async () => {
+  const options = { program: ownBinary("quoratectl"), endpoints: [(await startOne()).clientUrl], input: "\n" };
+  for (const line of ["user add ann --interactive=false", "user add ann:", "user passwd ann --interactive=false"]) {
+    const { code, stderr } = await ctl(line.split(" "), options);
+    expect([code === 0, stderr]).toEqual([false, expect.stringMatching(/empty password.*user add --no-password/s)]);
+  }
+  expect((await ctl(["user", "add", "ann", "--no-password"], options)).stdout).toBe("User ann created\n");
+});

@@ -19,7 +19,10 @@ const interactive = bool(
 /** @param given the password from the command line. */
 async function newPassword({ io, options }: Context, name: string, given?: string): Promise<string> {
   const password = given ?? (await io.readSecret(`Password of ${name}: `));
-  if (password === "") throw badArgs("empty password");
+  if (password === "") {
+    const advice = "Give a password. For a user that has only a client certificate, use `user add --no-password`.";
+    throw new CommandError(Exit.badArgs, "empty password", advice);
+  }
   if (hasOtherBytes(password)) throw badArgs("a password must be valid UTF-8");
   if (given !== undefined) return password;
   warnOfStrayCharacters("the password", password, (text) => io.err(text));
