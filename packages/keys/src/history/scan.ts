@@ -21,6 +21,11 @@ interface ScanOptions extends ReadOptions {
   readonly countsAll: boolean;
 }
 
+interface ScanEnd extends SearchEnd {
+  /** A compaction has dropped revisions between those that the scan has read. */
+  readonly isOvertaken: boolean;
+}
+
 /** Adds the versions up to the revision `newest`. */
 export async function scanVersions(
   client: Client,
@@ -28,8 +33,9 @@ export async function scanVersions(
   newest: number,
   versions: NewestVersions,
   { silenceMs, signal, onProgress, prefersReads, countsAll }: ScanOptions,
-): Promise<SearchEnd> {
+): Promise<ScanEnd> {
   const end = { first: 1, isComplete: true };
+  let oldestRead = Infinity;
 
   async function scan(first: number, last: number): Promise<void> {
     if (versions.isFull && !countsAll) return;
@@ -39,6 +45,7 @@ export async function scanVersions(
     const onEvents = (events: readonly WatchEvent[]): void => {
       for (const event of events) {
         if (event.kv.modRevision > last) return;
+        oldestRead = Math.min(oldestRead, event.kv.modRevision);
         if (versions.isFull) versions.add(event);
         else {
           found.push(event);
@@ -90,5 +97,5 @@ export async function scanVersions(
   }
 
   await scan(1, newest);
-  return end;
+  return { ...end, isOvertaken: oldestRead < end.first };
 }

@@ -137,3 +137,21 @@ test(
     expect(await read()).toEqual({ kept: 20, omitted: 271, isOmittedExact: true });
   }),
 );
+
+test.for([2, 4, 6])("a history gives only a lower bound if a compaction comes before its watch number %i", (number) =>
+  withMember(async ({ net }) => {
+    const client = net.client();
+    for (let i = 0; i < 300; i++) await client.put({ key: Buffer.from(`k${i % 50}`), value: Buffer.alloc(50_000) });
+    const watch = client.watch.bind(client);
+    let watches = 0;
+    vi.spyOn(client, "watch").mockImplementation(async function* (...args) {
+      if (++watches === number) await client.compact({ revision: 200 });
+      yield* watch(...args);
+    });
+    const options = { silenceMs, bytesMax: 1e6, countsOmitted: true };
+    const history = await historyOf(client, { key, rangeEnd: Buffer.from("l") }, options);
+    expect(history).toMatchObject({ compactRevision: 200, isOmittedExact: false });
+    expect(revisionsOf(history)).toEqual(downFrom(301, 19));
+    expect(history.omitted).toBeLessThan(300 - 19);
+  })(),
+);

@@ -25,7 +25,7 @@ export interface KeyHistory {
   readonly isComplete: boolean;
   /** At least this many older versions were left out because of a limit. 0 if none were. */
   readonly omitted: number;
-  /** False if `omitted` is only a lower bound, because some revisions were not searched. */
+  /** False if `omitted` is only a lower bound, because some revisions were not searched, or were compacted meanwhile. */
   readonly isOmittedExact: boolean;
   /** Set if a scan was avoided. The key may have had versions, and a deletion, before this revision. */
   readonly unsearchedBefore?: number;
@@ -91,13 +91,14 @@ async function readByScan(
   const countsAll = !isSparing && options.countsOmitted === true;
   const { signal, versionsMax = prefersReads ? backwardVersionsMax : Infinity, bytesMax = historyBytesMax } = options;
   const versions = new NewestVersions(versionsMax, bytesMax);
-  const { first, isComplete } = await scanVersions(client, range, last, versions, {
+  const { first, isComplete, isOvertaken } = await scanVersions(client, range, last, versions, {
     ...options,
     prefersReads,
     countsAll,
   });
   const compactRevision = first > 1 ? first : 0;
-  if (compactRevision > 0) {
+  // An overtaken scan may have counted these values already.
+  if (compactRevision > 0 && !(isOvertaken && versions.isFull)) {
     const oldest = Math.min(first, versions.kept.at(-1)?.kv.modRevision ?? first);
     for await (const kv of readKeys(client, range, Math.min(first, revision), { signal }))
       if (kv.modRevision < oldest) versions.add({ type: "put", kv });
@@ -107,7 +108,7 @@ async function readByScan(
     compactRevision,
     isComplete,
     omitted: versions.omitted(compactRevision),
-    isOmittedExact: isComplete && (countsAll || !versions.isFull),
+    isOmittedExact: isComplete && !isOvertaken && (countsAll || !versions.isFull),
   };
 }
 
