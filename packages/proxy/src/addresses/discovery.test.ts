@@ -45,6 +45,16 @@ test("insecure discovery uses all records", async () => {
   expect(await discoverIn(records, { isInsecure: true })).toEqual(urls);
 });
 
+test.each([
+  [["bad", "good"], ["good"], false, ["https://good:2379"]],
+  [["bad"], [], false, []],
+  [[], ["good"], false, []],
+  [["bad", "good"], ["a"], true, ["https://bad:2379", "https://good:2379", "http://a:2379"]],
+])("of the hosts %j with TLS and %j without, insecure = %s uses %j", async (secure, plain, isInsecure, urls) => {
+  const records = { [secureName]: secure.map((host) => record(host)), [plainName]: plain.map((host) => record(host)) };
+  expect((await discoverIn(records, { isInsecure })).map(([url]) => url)).toEqual(urls);
+});
+
 test("the service name is a suffix of both services", async () => {
   const records = { "_etcd-client-ssl-blue._tcp.example.org": [record("good")] };
   expect(await discoverIn(records, { serviceName: "blue" })).toEqual([["https://good:2379", 0, 0]]);

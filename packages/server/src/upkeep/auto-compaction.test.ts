@@ -59,6 +59,17 @@ describe("automatic compaction", () => {
     ]);
   });
 
+  test.each([
+    [30, [30, 60, 90, 120, 150]],
+    [60, [60, 120]],
+    [90, [90, 150]],
+  ])("a period of %i minutes is never cut short, and is compacted at the minutes %j", async (period, minutes) => {
+    const store = new FakeStore();
+    startAutoCompaction(store, { mode: "periodic", retentionMs: period * minuteMs });
+    await store.pass(160);
+    expect(store.compactions).toEqual(minutes.map((minute) => [minute, 1000 + minute - minutes[0]]));
+  });
+
   test("the revision mode keeps a number of revisions and looks every five minutes", async () => {
     const store = new FakeStore();
     startAutoCompaction(store, { mode: "revision", retention: 100 });
