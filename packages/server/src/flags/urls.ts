@@ -13,44 +13,44 @@ export interface MemberUrl {
   readonly text: string;
 }
 
-function parseFailure(text: string, why: string): ValueError {
-  return new ValueError(`parse ${quoteSetting(text)}: ${why}`);
+/** The two forms that a member accepts. Node's `URL` does not fit: it drops default ports, and rewrites hosts. */
+const socketUrl = /^(?<scheme>unixs?):(?:\/\/)?(?<host>.*)$/is;
+const networkUrl =
+  /^(?<scheme>https?):\/\/(?:[^/?#]*@)?(?:\[(?<ipv6>[^/?#@]*)\]|(?<host>[^/?#@:[]*)):(?<port>\d+)(?:(?<path>\/)|[?#]|$)/i;
+
+/**
+ * Typing errors that have their own explanation, in which `$1` is the wrong part. Most texts are those that etcd prints,
+ * because operators search for them.
+ */
+const typos: readonly (readonly [symptom: RegExp, explanation: string])[] = [
+  // http://a:1 http://b:1
+  [/^https?:.*[\s;]/is, "a URL cannot contain white space, a semicolon or a comment; separate URLs with commas"],
+  [/[^ -~\u0080-\uffff]/, "net/url: invalid control character in URL"],
+  // 10.0.0.1:2379
+  [/^(?![a-z][a-z\d+.-]*:)[^/:]+:/i, "first path segment in URL cannot contain colon"],
+  // :2379
+  [/^:/, "missing protocol scheme"],
+  // http://[::1:2379
+  [atHost(/\[[^\]/?#@]*/), "missing ']' in host"],
+  // http://[::1]2379
+  [atHost(/\[[^/?#@]*\](?!:\d*(?:[/?#]|$))([^\]/?#@]+)/), "invalid port $1 after host"],
+  // http://a:port
+  [atHost(/(?!\[)[^/?#@]*(:\d*[^\d:/?#@][^:/?#@]*)/), "invalid port $1 after host"],
+];
+
+/** Returns a pattern for the URLs whose host and port together match `address`. A unix socket has neither. */
+function atHost(address: RegExp): RegExp {
+  return new RegExp(`^(?!unixs?:)(?:[^/:]*:)?//(?:[^/?#]*@)?${address.source}(?:[/?#]|$)`, "i");
 }
 
-function hasControl(text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i);
-    if (unit < 0x20 || unit === 0x7f) return true;
+function refuseTypos(text: string): void {
+  for (const [symptom, explanation] of typos) {
+    const found = symptom.exec(text);
+    if (found === null) continue;
+    throw new ValueError(
+      `parse ${quoteSetting(text)}: ${explanation.replace("$1", () => quoteSetting(found[1] ?? ""))}`,
+    );
   }
-  return false;
-}
-
-/** Splits off the scheme. Throws if the scheme is missing or invalid. */
-function splitScheme(text: string): readonly [scheme: string, rest: string] {
-  const match = /^([a-zA-Z][a-zA-Z0-9+.-]*):(.*)$/s.exec(text);
-  if (match !== null) return [(match[1] as string).toLowerCase(), match[2] as string];
-  if (text.startsWith(":")) throw parseFailure(text, "missing protocol scheme");
-  const slash = text.indexOf("/");
-  const segment = slash < 0 ? text : text.slice(0, slash);
-  if (segment.includes(":")) throw parseFailure(text, "first path segment in URL cannot contain colon");
-  return ["", text];
-}
-
-/** Splits an authority into host and port. `port` is undefined if it is missing. */
-function splitAuthority(text: string, authority: string): readonly [host: string, port: string | undefined] {
-  if (authority.startsWith("[")) {
-    const close = authority.lastIndexOf("]");
-    if (close < 0) throw parseFailure(text, "missing ']' in host");
-    const after = authority.slice(close + 1);
-    if (after !== "" && !/^:\d*$/.test(after))
-      throw parseFailure(text, `invalid port ${quoteSetting(after)} after host`);
-    return [authority.slice(1, close), after === "" ? undefined : after.slice(1)];
-  }
-  const colon = authority.lastIndexOf(":");
-  if (colon < 0) return [authority, undefined];
-  const after = authority.slice(colon);
-  if (!/^:\d*$/.test(after)) throw parseFailure(text, `invalid port ${quoteSetting(after)} after host`);
-  return [authority.slice(0, colon), after.slice(1)];
 }
 
 /**
@@ -61,26 +61,23 @@ function splitAuthority(text: string, authority: string): readonly [host: string
  */
 function parseMemberUrl(input: string): MemberUrl {
   const text = cleanSetting(input);
-  if (/^https?:/i.test(text) && /[\s;]/.test(text)) {
-    throw parseFailure(text, "a URL cannot contain white space, a semicolon or a comment; separate URLs with commas");
+  refuseTypos(text);
+  const {
+    scheme,
+    ipv6,
+    host = ipv6 ?? "",
+    port = 0,
+    path,
+  } = (socketUrl.exec(text) ?? networkUrl.exec(text))?.groups ?? {};
+  if (scheme === undefined || Number(port) > 65_535) {
+    const rule = /^https?:/i.test(text)
+      ? 'address does not have the form "host:port"'
+      : "scheme must be http, https, unix, or unixs";
+    throw new ValueError(`URL ${rule}: ${text}`);
   }
-  if (hasControl(text)) throw parseFailure(text, "net/url: invalid control character in URL");
-  const [scheme, rest] = splitScheme(text);
-  if (scheme === "unix" || scheme === "unixs") {
-    return { scheme, host: rest.replace(/^\/\//, ""), port: 0, text: `${scheme}:${rest}` };
-  }
-  const authorityEnd = rest.startsWith("//") ? rest.slice(2).search(/[/?#]/) : 0;
-  const authority = rest.startsWith("//") ? (authorityEnd < 0 ? rest.slice(2) : rest.slice(2, 2 + authorityEnd)) : "";
-  const [host, port] = splitAuthority(text, authority.slice(authority.lastIndexOf("@") + 1));
-  if (scheme !== "http" && scheme !== "https") {
-    throw new ValueError(`URL scheme must be http, https, unix, or unixs: ${text}`);
-  }
-  if (port === undefined || port === "" || Number(port) > 65535 || (host.includes(":") && !authority.includes("["))) {
-    throw new ValueError(`URL address does not have the form "host:port": ${text}`);
-  }
-  const after = authorityEnd < 0 ? "" : rest.slice(2 + authorityEnd);
-  if (after.startsWith("/")) throw new ValueError(`URL must not contain a path: ${text}`);
-  return { scheme, host, port: Number(port), text: `${scheme}:${rest}` };
+  if (path !== undefined) throw new ValueError(`URL must not contain a path: ${text}`);
+  const normal = scheme.toLowerCase() as MemberUrl["scheme"];
+  return { scheme: normal, host, port: Number(port), text: normal + text.slice(normal.length) };
 }
 
 /** Parses a list of URLs. The result is sorted as in etcd and has no duplicates. */
