@@ -62,6 +62,7 @@ describe("automatic compaction", () => {
   test.each([
     [30, [30, 60, 90, 120, 150]],
     [60, [60, 120]],
+    [64, [66, 126]],
     [90, [90, 150]],
   ])("a period of %i minutes is never cut short, and is compacted at the minutes %j", async (period, minutes) => {
     const store = new FakeStore();

@@ -7,8 +7,8 @@ import { type Repeated, repeat } from "./repeat.ts";
 const hourMs = 3_600_000;
 /** The revision mode compacts this often. */
 const revisionIntervalMs = 300_000;
-/** The periodic mode notes revisions this many times per period, but at least this many times per hour. */
-const notesPerPeriod = 10;
+/** The periodic mode looks this many times between two compactions, so that a retry or a new leader waits little. */
+const looksPerPause = 10;
 
 export interface CompactionHost {
   readonly clock: Clock;
@@ -39,41 +39,46 @@ async function compactTo(host: CompactionHost, mode: string, revision: number): 
   return true;
 }
 
-/** Keeps a number of revisions. */
-function keepRevisions(host: CompactionHost, retention: number): Repeated {
-  let last = 0;
-  return repeat(host, revisionIntervalMs, "the automatic compaction", async () => {
-    const revision = host.revision - retention;
-    if (!host.isLeader || revision <= 0 || revision === last) return;
-    if (await compactTo(host, "revision", revision)) last = revision;
-  });
+/** What a mode keeps, and how often it acts. */
+interface Retention {
+  readonly lookMs: number;
+  /** The least time between two successful compactions. */
+  readonly pauseMs: number;
+  /** Returns the oldest revision that must stay readable. It is called at each look, also on a follower. */
+  horizon(): number;
 }
 
-/** Keeps the revisions of a period. */
-function keepPeriod(host: CompactionHost, periodMs: number): Repeated {
-  const noteMs = Math.min(periodMs, hourMs) / notesPerPeriod;
-  const notesMax = Math.floor(periodMs / noteMs);
-  // What the revision was, oldest first. Followers keep notes too, because each may become the leader.
-  const notes = [host.revision];
-  let last = 0;
-  let lastMs = host.clock.nowMs();
-  let waitMs = periodMs;
-  return repeat(host, noteMs, "the automatic compaction", async () => {
-    const [oldest = 0] = notes;
-    const isDue = host.clock.nowMs() - lastMs >= waitMs;
-    if (host.isLeader && isDue && oldest !== last && (await compactTo(host, "periodic", oldest))) {
-      last = oldest;
-      lastMs = host.clock.nowMs();
-      waitMs = Math.min(periodMs, hourMs);
+function byCount(host: CompactionHost, revisions: number): Retention {
+  return { lookMs: revisionIntervalMs, pauseMs: 0, horizon: () => host.revision - revisions };
+}
+
+/** Revisions have no times. So each look gives the present revision an expiry, and the horizon is the last expired one. */
+function byAge(host: CompactionHost, ageMs: number): Retention {
+  const expiries = new Map([[host.revision, host.clock.nowMs() + ageMs]]);
+  let expired = 0;
+  const horizon = (): number => {
+    const nowMs = host.clock.nowMs();
+    if (!expiries.has(host.revision)) expiries.set(host.revision, nowMs + ageMs);
+    for (const [revision, expiryMs] of expiries) {
+      if (expiryMs > nowMs) break;
+      expiries.delete(revision);
+      expired = revision;
     }
-    notes.push(host.revision);
-    if (notes.length > notesMax) notes.shift();
-  });
+    return expired;
+  };
+  const pauseMs = Math.min(ageMs, hourMs);
+  return { lookMs: pauseMs / looksPerPause, pauseMs, horizon };
 }
 
 /** Starts the automatic compaction. Returns undefined if it is off. */
 export function startAutoCompaction(host: CompactionHost, setting: AutoCompaction): Repeated | undefined {
   if (setting.mode === "off") return undefined;
-  if (setting.mode === "revision") return keepRevisions(host, setting.retention);
-  return keepPeriod(host, setting.retentionMs);
+  const retention = setting.mode === "revision" ? byCount(host, setting.retention) : byAge(host, setting.retentionMs);
+  let done = { revision: 0, restsUntilMs: 0 };
+  return repeat(host, retention.lookMs, "the automatic compaction", async () => {
+    const revision = retention.horizon();
+    if (!host.isLeader || revision <= done.revision || host.clock.nowMs() < done.restsUntilMs) return;
+    if (await compactTo(host, setting.mode, revision))
+      done = { revision, restsUntilMs: host.clock.nowMs() + retention.pauseMs };
+  });
 }
