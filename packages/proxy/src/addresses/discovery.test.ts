@@ -82,49 +82,15 @@ test("a server is verified by the domain in its certificate", async () => {
   server.close();
 });
 
-test.each([
-  [["good"], true, []],
-  [
-    ["good"],
-    false,
-    [
-      ["info", "validating discovered SRV endpoints", ["good"]],
-      ["info", "using validated discovered SRV endpoints", ["good"]],
-    ],
-  ],
-  [
-    ["bad", "good"],
-    false,
-    [
-      ["info", "validating discovered SRV endpoints", ["bad", "good"]],
-      [
-        "warn",
-        "failed to validate discovered endpoints",
-        ["good"],
-        '"https://bad:2379" failed to dial (certificate has expired)',
-      ],
-    ],
-  ],
-] as const)("the discovery of %j with insecure = %s is logged as by etcd", async (hosts, isInsecure, later) => {
+test("the log names each ignored record with its cause, and then the endpoints in use", async () => {
   const log = vi.spyOn(silentLogger, "log");
-  await discoverIn({ [secureName]: hosts.map((host) => record(host)) }, { isInsecure });
-  const expected = [["info", "discovered cluster from SRV", hosts] as const, ...later].map(
-    ([level, message, named, error]) => {
-      return [
-        level,
-        message,
-        { "srv-server": "example.org", endpoints: named.map((host) => `https://${host}:2379`), error },
-      ];
-    },
-  );
-  expect(log.mock.calls).toEqual(expected);
-  log.mockRestore();
-});
-
-test("servers without TLS are found by their service alone, and are named as insecure", async () => {
-  const log = vi.spyOn(silentLogger, "log");
-  expect(await discoverIn({ [plainName]: [record("a"), record("b")] })).toEqual([]);
-  expect(log.mock.lastCall?.[2]).toMatchObject({ error: '"http://a:2379" is insecure,"http://b:2379" is insecure' });
+  await discoverIn({ [secureName]: [record("bad"), record("good")], [plainName]: [record("a")] });
+  const advice = expect.stringMatching(/example.org.*--insecure-discovery/);
+  expect(log.mock.calls).toEqual([
+    ["warn", "ignored an SRV record", { endpoint: "http://a:2379", error: "it has no TLS", advice }],
+    ["warn", "ignored an SRV record", { endpoint: "https://bad:2379", error: "certificate has expired", advice }],
+    ["info", "discovered cluster from SRV", { "srv-server": "example.org", endpoints: ["https://good:2379"] }],
+  ]);
   log.mockRestore();
 });
 

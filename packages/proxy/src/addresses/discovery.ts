@@ -1,5 +1,5 @@
 /** Finds the endpoints of a cluster in DNS. */
-import { errorText, type Logger } from "@quorate/base";
+import type { Logger } from "@quorate/base";
 import { toNodeTls } from "@quorate/client";
 import { hostLookups, readSystemCas } from "@quorate/platform";
 import type { SrvRecord } from "node:dns";
@@ -54,40 +54,17 @@ export function verifyServer({ host, port }: Address, domain: string, ca: string
   });
 }
 
-async function find(scheme: string, name: string, tools: DiscoveryTools): Promise<FoundEndpoint[]> {
-  try {
-    const records = await tools.resolveSrv(name);
-    return records.map(({ name: host, port, priority, weight }) => {
-      const url = `${scheme}://${addressText({ host, port })}`;
-      return { host, port, priority, weight, url };
-    });
-  } catch (error) {
-    throw new Error(`lookup ${name}: ${networkText(error)}`, { cause: error });
-  }
-}
+/** The SRV service that announces the endpoints of each scheme. */
+const services = { https: "etcd-client-ssl", http: "etcd-client" } as const;
 
-/** Returns the endpoints of all records. One of the two services is enough. */
-async function findAll({ domain, serviceName }: Discovery, tools: DiscoveryTools): Promise<FoundEndpoint[]> {
-  const suffix = serviceName === "" ? "" : `-${serviceName}`;
-  const [secure, plain] = await Promise.allSettled([
-    find("https", `_etcd-client-ssl${suffix}._tcp.${domain}`, tools),
-    find("http", `_etcd-client${suffix}._tcp.${domain}`, tools),
-  ]);
-  if (secure.status === "rejected" && plain.status === "rejected") {
-    throw new GatewayError(`dns lookup errors: ${errorText(secure.reason)} and ${errorText(plain.reason)}`);
-  }
-  return [secure, plain].flatMap((result) => (result.status === "fulfilled" ? result.value : []));
-}
-
-/** Returns the reason why an endpoint cannot be used. Undefined if it is secure. */
-async function refusal(found: FoundEndpoint, tools: DiscoveryTools): Promise<string | undefined> {
-  if (!found.url.startsWith("https:")) return `"${found.url}" is insecure`;
-  try {
-    await tools.verify(found);
-    return undefined;
-  } catch (error) {
-    return `"${found.url}" failed to dial (${networkText(error)})`;
-  }
+/** Anybody may have forged a record, so it counts only with a proof. Warns of a record that has none. */
+async function isProven(endpoint: FoundEndpoint, domain: string, { verify, logger }: DiscoveryTools): Promise<boolean> {
+  const { url } = endpoint;
+  const error = url.startsWith("https:") ? await verify(endpoint).then(() => undefined, networkText) : "it has no TLS";
+  if (error === undefined) return true;
+  const advice = `this server must answer with a certificate for ${domain}, unless you pass --insecure-discovery`;
+  logger.log("warn", "ignored an SRV record", { endpoint: url, error, advice });
+  return false;
 }
 
 /**
@@ -97,21 +74,27 @@ async function refusal(found: FoundEndpoint, tools: DiscoveryTools): Promise<str
  * @throws GatewayError if there is no record.
  */
 export async function discoverSrvEndpoints(
-  discovery: Discovery,
+  { domain, serviceName, isInsecure }: Discovery,
   tools: DiscoveryTools,
 ): Promise<readonly FoundEndpoint[]> {
-  const found = await findAll(discovery, tools);
-  const log = (level: "info" | "warn", message: string, list: readonly FoundEndpoint[], more = {}): void => {
-    const endpoints = list.map(({ url }) => url);
-    tools.logger.log(level, message, { "srv-server": discovery.domain, endpoints, ...more });
+  /** Returns the usable endpoints of one service, or why DNS has no answer. */
+  const search = async ([scheme, service]: [string, string]): Promise<FoundEndpoint[] | string> => {
+    const name = `_${service}${serviceName && `-${serviceName}`}._tcp.${domain}`;
+    const records = await tools.resolveSrv(name).catch(networkText);
+    if (typeof records === "string") return `lookup ${name}: ${records}`;
+    const admitted = records.map(async ({ name: host, port, priority, weight }) => {
+      const endpoint = { host, port, priority, weight, url: `${scheme}://${addressText({ host, port })}` };
+      return isInsecure || (await isProven(endpoint, domain, tools)) ? [endpoint] : [];
+    });
+    return (await Promise.all(admitted)).flat();
   };
-  log("info", "discovered cluster from SRV", found);
-  if (discovery.isInsecure) return found;
-  log("info", "validating discovered SRV endpoints", found);
-  const refusals = await Promise.all(found.map((one) => refusal(one, tools)));
-  const secure = found.filter((_, at) => refusals[at] === undefined);
-  const reasons = refusals.filter((reason) => reason !== undefined);
-  if (reasons.length === 0) log("info", "using validated discovered SRV endpoints", secure);
-  else log("warn", "failed to validate discovered endpoints", secure, { error: reasons.join(",") });
-  return secure;
+  const results = await Promise.all(Object.entries(services).map(search));
+  if (results.every((one) => typeof one === "string"))
+    throw new GatewayError(`dns lookup errors: ${results.join(" and ")}`);
+  const usable = results.filter((one) => typeof one !== "string").flat();
+  tools.logger.log("info", "discovered cluster from SRV", {
+    "srv-server": domain,
+    endpoints: usable.map(({ url }) => url),
+  });
+  return usable;
 }
