@@ -20,8 +20,18 @@ test.each([
   [["http://localhost:1"], ["http://localhost:1"]],
   [["unix://some.sock"], ["unix://some.sock"]],
   [[], []],
-  [["http://Nowhere", "https://b"], ["http://nowhere:80", "https://b:443"]],
-  [["http://a:1", "http://a.example:1"], ["http://a:1", "http://10.0.0.1:1"]],
+  [
+    ["http://nowhere:1", "http://a:1"],
+    ["http://10.0.0.1:1", "http://nowhere:1"],
+  ],
+  [
+    ["http://Nowhere", "https://b"],
+    ["http://nowhere:80", "https://b:443"],
+  ],
+  [
+    ["http://a:1", "http://a.example:1"],
+    ["http://a:1", "http://10.0.0.1:1"],
+  ],
 ])("the URLs %s have the same addresses as %s", async (a, b) => {
   expect(await sameUrls(a, b, { clock: new VirtualClock(), resolve })).toEqual({ same: true });
 });
@@ -31,7 +41,11 @@ test.each([
   [["http://a:1"], ["http://a:2"], 'resolved urls: "http://10.0.0.1:1" != "http://10.0.0.1:2"'],
   [["http://a:1"], ["https://a:1"], 'resolved urls: "http://10.0.0.1:1" != "https://10.0.0.1:1"'],
   [["http://localhost:1"], ["http://127.0.0.1:1"], 'resolved urls: "http://localhost:1" != "http://127.0.0.1:1"'],
-  [["http://a:1", "http://a:1"], ["http://a:1", "http://a:2"], 'resolved urls: "http://10.0.0.1:1" != "http://10.0.0.1:2"'],
+  [
+    ["http://a:1", "http://a:1"],
+    ["http://a:1", "http://a:2"],
+    'resolved urls: "http://10.0.0.1:1" != "http://10.0.0.1:2"',
+  ],
   [["unix://one"], ["unix://two"], 'resolved urls: "unix://one" != "unix://two"'],
 ])("the URLs %s do not have the same addresses as %s", async (a, b, reason) => {
   expect(await sameUrls(a, b, { clock: new VirtualClock(), resolve })).toEqual({ same: false, reason });

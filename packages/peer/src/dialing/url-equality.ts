@@ -1,7 +1,7 @@
-import { errorText } from "@quorate/base";
+import { type Clock, errorText } from "@quorate/base";
 import { hostLookups } from "@quorate/platform";
 import { isIP } from "node:net";
-import type { Clock } from "@quorate/base";
+import { parseTarget } from "./urls.ts";
 
 /** Whether two lists of URLs have the same addresses. If not, why. */
 export type UrlsEqual = { readonly same: true } | { readonly same: false; readonly reason: string };
@@ -17,68 +17,73 @@ export interface UrlsEqualOptions {
 const retryMs = 1_000;
 const defaultTimeoutMs = 30_000;
 
+/** The host names that have been resolved so far, each with its address as a URL spells it. */
+type KnownHosts = Map<string, string>;
+
 /**
- * Compares two lists of URLs like etcd when a member starts or joins. The order does not matter. If the texts differ,
- * host names are replaced by their first address. `localhost` and unix sockets are not resolved.
+ * Tells whether each URL of one list has its own partner in the other: a URL with the same scheme, address and port.
+ *
+ * DNS is asked only about URLs that lack a partner, so the name of a dead machine in both lists delays nothing.
  */
 export async function sameUrls(
   a: readonly string[],
   b: readonly string[],
   { clock, timeoutMs = defaultTimeoutMs, resolve = firstAddress }: UrlsEqualOptions,
 ): Promise<UrlsEqual> {
-  if (a.length !== b.length) return { same: false, reason: `len(${quoted(a)}) != len(${quoted(b)})` };
-  const left = [...a].sort();
-  const right = [...b].sort();
-  if (left.every((url, i) => canonical(url) === canonical(right[i] as string))) return { same: true };
-  const deadlineMs = clock.nowMs() + timeoutMs;
-  let resolved: [string[], string[]];
-  try {
-    const each = (url: string): Promise<string> => resolvedUrl(url, resolve, clock, deadlineMs);
-    resolved = await Promise.all([Promise.all(left.map(each)), Promise.all(right.map(each))]);
-  } catch (cause) {
-    return { same: false, reason: errorText(cause) };
-  }
-  const resolvedLeft = resolved[0].sort();
-  const resolvedRight = resolved[1].sort();
-  for (const [i, url] of resolvedLeft.entries()) {
-    const other = resolvedRight[i] as string;
-    if (url !== other)
-      return { same: false, reason: `resolved urls: ${JSON.stringify(url)} != ${JSON.stringify(other)}` };
-  }
-  return { same: true };
-}
-
-const quoted = (urls: readonly string[]): string => `[${urls.map((url) => JSON.stringify(url)).join(" ")}]`;
-
-/** Returns a URL in a standard spelling, always with its port. */
-function canonical(url: string): string {
-  if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) return url;
-  const { protocol, hostname, port } = new URL(url);
-  return `${protocol}//${hostname}:${port === "" ? (protocol === "https:" ? "443" : "80") : port}`;
-}
-
-async function resolvedUrl(
-  url: string,
-  resolve: (host: string) => Promise<string>,
-  clock: Clock,
-  deadlineMs: number,
-): Promise<string> {
-  const plain = canonical(url);
-  const parts = /^(https?:)\/\/(.+):(\d+)$/.exec(plain);
-  if (parts === null) return plain;
-  const host = (parts[2] as string).replace(/^\[(.*)\]$/, "$1");
-  if (host === "localhost" || isIP(host) !== 0) return plain;
+  const known: KnownHosts = new Map();
+  const lastTryMs = clock.nowMs() + timeoutMs - retryMs;
   for (;;) {
-    try {
-      const address = await resolve(host);
-      return canonical(`${parts[1]}//${isIP(address) === 6 ? `[${address}]` : address}:${parts[3]}`);
-    } catch (cause) {
-      if (clock.nowMs() + retryMs > deadlineMs) {
-        throw new Error(`failed to resolve ${host}: ${errorText(cause)}`, { cause });
-      }
-    }
+    const [onlyA, onlyB] = [unpaired(a, b, known), unpaired(b, a, known)];
+    if (onlyA.length !== onlyB.length) return { same: false, reason: `len([${quoted(a)}]) != len([${quoted(b)}])` };
+    if (onlyA.length === 0) return { same: true };
+    const names = new Set([...onlyA, ...onlyB].flatMap(nameIn).filter((name) => !known.has(name)));
+    if (names.size === 0) return { same: false, reason: `resolved urls: ${quoted(onlyA)} != ${quoted(onlyB)}` };
+    const [failure] = await learn(names, known, resolve);
+    if (failure === undefined) continue;
+    if (clock.nowMs() > lastTryMs) return { same: false, reason: failure };
     await new Promise<void>((next) => void clock.startTimer(retryMs, next));
   }
+}
+
+const quoted = (urls: readonly string[]): string => urls.map((url) => JSON.stringify(url)).join(" ");
+
+/** Returns the destinations of the URLs that have no partner among `others`. */
+function unpaired(urls: readonly string[], others: readonly string[], known: KnownHosts): string[] {
+  const left = urls.map((url) => destinationOf(url, known));
+  for (const other of others) {
+    const at = left.indexOf(destinationOf(other, known));
+    if (at >= 0) left.splice(at, 1);
+  }
+  return left;
+}
+
+/** Returns one spelling for all URLs that are known to lead to the same listener. */
+function destinationOf(url: string, known: KnownHosts): string {
+  const target = parseTarget(url);
+  if (target === undefined || target.socketPath !== undefined) return url;
+  const parts = new URL(url);
+  parts.hostname = known.get(target.hostname) ?? parts.hostname;
+  return `${parts.protocol}//${parts.hostname}:${target.port}`;
+}
+
+/** Returns the name that DNS can explain, if the URL has one. `localhost` means another machine to each member. */
+function nameIn(url: string): string[] {
+  const host = parseTarget(url)?.hostname ?? "";
+  return host === "" || host === "localhost" || isIP(host) !== 0 ? [] : [host];
+}
+
+/** Adds the addresses of these names to `known`, and returns the failures. */
+async function learn(names: ReadonlySet<string>, known: KnownHosts, resolve: typeof firstAddress): Promise<string[]> {
+  const lookups = [...names].map(async (name) => {
+    try {
+      const address = await resolve(name);
+      known.set(name, isIP(address) === 6 ? `[${address}]` : address);
+      return [];
+    } catch (cause) {
+      return [`failed to resolve ${name}: ${errorText(cause)}`];
+    }
+  });
+  return (await Promise.all(lookups)).flat();
 }
 
 async function firstAddress(host: string): Promise<string> {
