@@ -3,9 +3,9 @@ import { hexId, errorText } from "@quorate/base";
 import { encodeMessage, entryMemory, type Message, MessageType } from "@quorate/raft";
 import { inBackground } from "../bugs.ts";
 import type { PeerContext } from "../context.ts";
-import type { HttpAnswer } from "./dialer.ts";
-import { clusterIdMismatch, identityHeaders, incompatibleVersion } from "../headers.ts";
+import { identityHeaders } from "../headers.ts";
 import { Redial } from "./redial.ts";
+import { checkPosted } from "./refusal.ts";
 
 /** Posts single messages to a peer without a stream, or to a sender that is not a known member. */
 export class Pipeline {
@@ -96,25 +96,4 @@ export class Pipeline {
       if (request !== undefined) this.#requests.delete(request);
     }
   }
-}
-
-/**
- * Checks the response to a posted message or snapshot. Logs a refusal. Status 403 of a known member means that this
- * one was removed. Others could send it to stop this member.
- *
- * @throws Error unless the status is 204.
- */
-export function checkPosted(answer: HttpAnswer, peer: PeerContext, message: Message): void {
-  if (answer.status === 204) return;
-  // Raft forwards requests of other members. Then the original sender was removed, not this member.
-  if (answer.status === 403 && message.from !== peer.host.memberId) return;
-  const text = answer.body.replace(/\n$/, "");
-  if (answer.status === 403 && peer.isMember) {
-    peer.host.onRemovedFromCluster();
-    throw new Error("the member has been permanently removed from the cluster");
-  }
-  if (answer.status !== 412) throw new Error(`unexpected http status ${answer.status} while posting: ${text}`);
-  peer.refusals.refusedBy(peer, answer.headers, text);
-  if (text === incompatibleVersion || text === clusterIdMismatch) throw new Error(text);
-  throw new Error(`unhandled error ${JSON.stringify(text)} when precondition failed`);
 }

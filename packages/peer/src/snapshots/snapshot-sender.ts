@@ -5,7 +5,7 @@ import { encodeMessage, type Message } from "@quorate/raft";
 import type { PeerContext } from "../context.ts";
 import { type HttpAnswer, readBody } from "../dialing/dialer.ts";
 import { identityHeaders } from "../headers.ts";
-import { checkPosted } from "../dialing/pipeline.ts";
+import { checkPosted } from "../dialing/refusal.ts";
 import { UploadPace } from "./upload-pace.ts";
 
 /** A copy of the database to send. It is read once, and always closed. */

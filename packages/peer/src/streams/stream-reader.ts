@@ -2,20 +2,13 @@ import type { ClientRequest, IncomingMessage } from "node:http";
 import { budgets, errorText, hexId, type Timer, TurnBudget, withoutOpensslPrefix } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import { Redial } from "../dialing/redial.ts";
+import { onPeerRefusal } from "../dialing/refusal.ts";
 import { ResponseSplitter } from "./response-splitter.ts";
 import { inBackground, rethrowBug } from "../bugs.ts";
 import { ChunkedBody } from "./chunked-body.ts";
 import type { PeerContext, StreamKind } from "../context.ts";
 import type { FrameParser } from "../codecs/frame-parser.ts";
-import {
-  runIdHeader,
-  clusterIdMismatch,
-  headerOf,
-  identityHeaders,
-  incompatibleVersion,
-  raftTo,
-  serverVersion,
-} from "../headers.ts";
+import { runIdHeader, headerOf, identityHeaders, raftTo, serverVersion } from "../headers.ts";
 import type { Inbox } from "../inbox.ts";
 import { MessageDecoder } from "../codecs/message-codec.ts";
 import { MsgAppDecoder } from "../codecs/msgapp-codec.ts";
@@ -240,29 +233,11 @@ export class StreamReader {
     return new MsgAppDecoder(this.#peer.peerId, this.#peer.host.memberId, deliver);
   }
 
-  /** Returns the reason for a status other than 200. Status 410 means that this member was removed. */
   async #refusalOf(response: IncomingMessage): Promise<string> {
-    const { peerId, host, refusals } = this.#peer;
-    const status = response.statusCode ?? 0;
-    if (status === 410) {
-      response.destroy();
-      if (!this.#stopped) host.onRemovedFromCluster();
-      return "the member has been permanently removed from the cluster";
-    }
-    if (status === 404) {
-      response.destroy();
-      refusals.unknownTo(this.#peer);
-      return `peer ${hexId(peerId)} failed to find local node ${hexId(host.memberId)}`;
-    }
-    if (status !== 412) {
-      response.destroy();
-      return `unhandled http status ${status}`;
-    }
-    const text = await shortText(response);
-    refusals.refusedBy(this.#peer, response.headers, text);
-    if (text === incompatibleVersion) return "incompatible version";
-    if (text === clusterIdMismatch) return "cluster ID mismatch";
-    return `unhandled error ${JSON.stringify(text)} when precondition failed`;
+    const { statusCode: status = 0, headers, socket } = response;
+    const body = await shortText(response);
+    socket.destroy();
+    return this.#stopped ? body : onPeerRefusal("stream", this.#peer, { status, headers, body });
   }
 
   #log(level: "info" | "warn", message: string, error?: string): void {
@@ -290,5 +265,5 @@ async function shortText(response: IncomingMessage): Promise<string> {
   } catch {
     return "";
   }
-  return text.replace(/\n$/, "");
+  return text.slice(0, refusalBytesMax);
 }
