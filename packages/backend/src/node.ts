@@ -9,6 +9,28 @@ const noChildren: BranchChild[] = [];
 const noValues: Uint8Array[] = [];
 const noFlags: number[] = [];
 
+interface SplitGoal {
+  /** The best size of the lower node. */
+  readonly goalBytes: number;
+  /** A larger node needs a second page. */
+  readonly bytesMax: number;
+  /** For each of the two nodes. */
+  readonly entriesMin: number;
+}
+
+/**
+ * Returns the cut that misses the goal by the least, on either side. So two large values share a page if they fit. If no
+ * cut fits a page, the lower node is as small as it may be.
+ *
+ * @param sizes the size of the lower node for each number of entries, from none to all.
+ */
+function bestCut(sizes: readonly number[], { goalBytes, bytesMax, entriesMin }: SplitGoal): number {
+  const misses = sizes
+    .slice(entriesMin, -entriesMin)
+    .map((size) => (size > bytesMax ? Infinity : Math.abs(size - goalBytes)));
+  return entriesMin + misses.indexOf(Math.min(...misses));
+}
+
 /**
  * A changed leaf or branch in memory. Only the batch with the same generation may change it. Opening a reader starts a
  * new generation, so the batch then copies each node before it changes it (copy on write).
@@ -187,21 +209,12 @@ export class TreeNode {
     }
   }
 
-  /**
-   * Moves the upper entries to a new node. Both nodes keep at least `least` entries.
-   *
-   * @param threshold the largest size of this node in bytes, if `least` allows it.
-   * @returns the new node.
-   */
-  split(threshold: number, least: number): TreeNode {
-    const max = this.keys.length - least;
-    let lower = pageHeaderSize;
-    let cut = 0;
-    for (; cut < max; cut++) {
-      const next = lower + this.entrySize(cut);
-      if (cut >= least && next > threshold) break;
-      lower = next;
-    }
+  /** Moves the upper entries to a new node, and returns it. */
+  split(goal: SplitGoal): TreeNode {
+    let bytes = pageHeaderSize;
+    const sizes = [bytes, ...this.keys.map((_, index) => (bytes += this.entrySize(index)))];
+    const cut = bestCut(sizes, goal);
+    const lower = sizes[cut] as number;
     const upper = new TreeNode(
       this.leaf,
       this.generation,

@@ -5,7 +5,7 @@ import { Page } from "./page.ts";
 import { canEncodeEarly, writeNode } from "./spill.ts";
 import type { PageStore } from "./store.ts";
 
-/** After a split, the lower page is filled to this share: for ascending keys, and for any other order. */
+/** After a split, the lower page is filled to about this share: for ascending keys, and for any other order. */
 const sequentialFill = 0.9;
 const randomFill = 0.5;
 
@@ -118,10 +118,10 @@ export class TreeWriter {
   }
 
   #splitChild(parent: TreeNode, at: number, appended: boolean): void {
-    const threshold = this.store.pageSize * (appended ? sequentialFill : randomFill);
+    const goalBytes = this.store.pageSize * (appended ? sequentialFill : randomFill);
     let child = parent.children[at] as TreeNode;
     for (let index = at + 1; this.#oversize(child); index++) {
-      const upper = child.split(threshold, entriesMin(child));
+      const upper = child.split({ goalBytes, bytesMax: this.store.contentBytesMax, entriesMin: entriesMin(child) });
       parent.insertChild(index, upper.keys[0] as Uint8Array, upper);
       if (appended) this.#encodeEarly(parent, index - 1, child);
       child = upper;
