@@ -61,7 +61,8 @@ export class Prober {
       this.#result = { roundTripMs, clockAheadMs };
       this.#failing = false;
       this.#peer.onRoundTrip?.(peerId, roundTripMs);
-      if (Math.abs(clockAheadMs) > clockDriftMs && this.#repeats.passes("clock drift")) {
+      // The peer has read its clock at some time during the round trip, which a pause of either process makes long.
+      if (Math.abs(clockAheadMs) - roundTripMs / 2 > clockDriftMs && this.#repeats.passes("clock drift")) {
         logger.log("warn", "prober found high clock drift", {
           "remote-peer-id": hexId(peerId),
           "clock-drift": `${clockAheadMs.toFixed(3)}ms`,

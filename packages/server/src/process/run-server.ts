@@ -171,12 +171,14 @@ async function serveOnce(
     stopped = resolve;
   });
   let server: QuorateServer;
+  let fatalError: string | undefined;
   try {
     logger.log("info", "starting an etcd server", startFields(config, hasWalFiles(config, new NodeDisk())));
     server = await QuorateServer.start(
       config,
       logger,
       (reason) => {
+        if (reason.kind === "fatal") fatalError ??= fatalText(reason.error);
         stopped(reason.kind === "rejoin" ? reason : report(logger, reason));
       },
       overrides,
@@ -207,16 +209,21 @@ async function serveOnce(
     },
     (error: unknown) => {
       logger.log("fatal", "listener failed", { error: errorText(error) });
+      fatalError ??= errorText(error);
       stopped(1);
     },
   );
   const end = await exit;
   await settle(server, closeMs);
+  // The shutdown has logged many lines since the error, and a supervisor shows only the last ones.
+  if (end === 1 && fatalError !== undefined) logger.log("error", "exiting because of an error", { error: fatalError });
   if (typeof end === "number") return end;
   if (stopping) return 0;
   stopListening();
   return end;
 }
+
+const fatalText = (error: unknown): string => diskErrorText(error) ?? errorText(error);
 
 /** Tells whether an error is a bug: an `InvariantError` or a `TypeError`. */
 const isBug = (error: Error): boolean => error instanceof TypeError || error.name === "InvariantError";
@@ -245,7 +252,7 @@ function report(logger: ZapLogger, reason: Exclude<MemberStopReason, { kind: "re
   }
   const { error } = reason;
   logger.log("fatal", "the member stopped after a fatal error", {
-    error: diskErrorText(error) ?? errorText(error),
+    error: fatalText(error),
     stacktrace: error instanceof Error ? (error.stack ?? "") : "",
   });
   return 1;

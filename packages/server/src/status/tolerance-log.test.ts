@@ -26,6 +26,8 @@ test.each([
     "abc abC abC abC abc abc abC abC",
     ["no more members", "recovered", "no more members"],
   ],
+  ["the removal of a failed voter", "abc abC abC ab ab", ["no more members", "too few voters", "even number"]],
+  ["a recovery with one voter", "abc aBC aBC a a", ["no quorum", "too few voters"]],
   ["the loss of the quorum", "abc aBC aBC aBC", ["no quorum"]],
   ["a failure that leaves no spare zone", "aabbc aabbC aabbC", ["no more zones"]],
   ["four voters", "abcd abcd abcd abcd abc abc abcd abcd", ["even number", "even number"]],

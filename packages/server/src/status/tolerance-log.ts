@@ -67,6 +67,11 @@ export class ToleranceLog {
     if (!this.#loss.changesTo(loss)) return;
     const { voters, quorum, canLose } = status;
     const fields = { voters, quorum, "can-lose-members": canLose?.members ?? 0, "can-lose-zones": canLose?.zones ?? 0 };
+    if (loss === "" && canLose?.members === 0) {
+      const advice = "a cluster needs three voters to survive a failure";
+      this.#logger.log("warn", "the cluster has a quorum, but too few voters to lose one", { ...fields, advice });
+      return;
+    }
     if (loss === "") {
       this.#logger.log("info", messages[loss], fields);
       return;

@@ -200,7 +200,11 @@ export class Replacement {
     const pending = ids.filter((id) => id !== old && isPendingVoter(storage.machine, id) && isComing(id));
     if (pending.length === 0) return undefined;
     const names = labelsOf(this.#context, pending);
-    return { kind: "wait", reason: `member ${names} holds the learner slot until it has caught up or is removed` };
+    const reason =
+      pending.length === 1
+        ? `member ${names} holds the learner slot until it has caught up or is removed`
+        : `members ${names} hold the learner slots until they have caught up or are removed`;
+    return { kind: "wait", reason };
   }
 
   #roleOf({ id, isLearner }: MemberRecord): FormerRole {

@@ -15,6 +15,9 @@ import type { ConflictExit } from "./facts.ts";
 const rivalNames = (rivals: readonly Rival[]): string =>
   rivals.map(({ handshake }) => nameWithId(handshake.id, handshake.name)).join(", ");
 
+/** The subject of a verb in the singular. */
+const eachRival = (rivals: readonly Rival[]): string => `${rivals.length > 1 ? "Each of " : ""}${rivalNames(rivals)}`;
+
 /** Says which writes of this member the timeline of `other` lacks. */
 function ownWrites(context: CoreContext, own: Handshake, other: Handshake, forkedAt: LogIndex | undefined): string {
   const { dataDir } = context.options;
@@ -51,7 +54,7 @@ function causeOf(own: Handshake, { handshake, conflict }: Pick<Rival, "handshake
 /** Says why the branch that goes on does not count a member. */
 export function goingOnText({ membership, options }: CoreContext, own: Handshake, rivals: readonly Rival[]): string {
   const [{ handshake, conflict }] = rivals as [Rival];
-  const names = rivalNames(rivals);
+  const names = eachRival(rivals);
   const keep = `It may hold the last copy of writes up to its revision ${handshake.revision}, so keep its data directory.`;
   if (membership.isRemoved(handshake.id))
     return `${names} was removed, and has called from the old cluster. Keep it stopped. ${keep}`;
@@ -80,7 +83,7 @@ export function conflictText(context: CoreContext, own: Handshake, rivals: reado
   const writes = (): string => ownWrites(context, own, handshake, conflict.forkedAt);
   if (conflict.isForcedOut) {
     return (
-      `${names} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
+      `${eachRival(rivals)} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
       `To join that cluster, ${adviseSelf(options, "move-away", "add")}.`
     );
   }
@@ -102,12 +105,12 @@ export function conflictText(context: CoreContext, own: Handshake, rivals: reado
   const how: OperatorAction[] = run
     ? ["start", { clause: "recover it", run }]
     : ["force", { clause: "add new members" }];
-  return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other branch, ${adviseSelf(options, ...how)}.`;
+  return `${eachRival(rivals)} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other branch, ${adviseSelf(options, ...how)}.`;
 }
 
 export function exitText(context: CoreContext, own: Handshake, { rule, rivals }: ConflictExit): string {
   const [{ handshake, conflict }] = rivals;
-  const names = rivalNames(rivals);
+  const names = eachRival(rivals);
   if (rule === "outranked" && handshake.about?.claim !== "started") {
     return (
       `${names} runs another cluster, at revision ${handshake.revision}, and both clusters count the same machine as a member. Only one of ` +
