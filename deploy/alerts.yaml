@@ -8,6 +8,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Too few voters of {{ $labels.job }} are healthy, so all writes fail. See docs/disaster-recovery.md"
+      - alert: QuorateWritesStalled
+        expr: max by (job) (quorate_cluster_writes_stalled) == 1
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          summary: "Writes to {{ $labels.job }} stand still, because too few voters store them. Repair the disks or members that `quoratectl member status` names"
       - alert: QuorateAllMembersDown
         expr: max by (job) (up{job=~".*quorate.*",job!~".*backup.*"}) == 0
         for: 1m
@@ -111,11 +117,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} applies no entries, because its disk hangs. See docs/troubleshooting.md"
       - alert: QuorateSlowDisk
-        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
+        # A member that lacks CPU also measures long fsyncs.
+        expr: >-
+          histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
+          unless on (job, instance) quorate_member_slow{cause="cpu"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow, and each write waits for it"
+      - alert: QuorateMemberSlow
+        expr: avg_over_time(quorate_member_slow[5m]) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is slow (cause: {{ $labels.cause }}). `quoratectl doctor` prints the steps"
       - alert: QuorateLoopOverloaded
         expr: histogram_quantile(0.99, rate(quorate_loop_turn_duration_seconds_bucket[5m])) > 0.05
         for: 10m

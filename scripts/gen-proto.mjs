@@ -62,7 +62,13 @@ const identities = {
 };
 
 /** Fields that a released message has gained. They are optional, so that the literals of older programs compile. */
-const addedLater = new Set(["MemberHealth.transfer", "CatchUp.transfer"]);
+const addedLater = new Set([
+  "MemberHealth.transfer",
+  "CatchUp.transfer",
+  "MemberHealth.slowness",
+  "ClusterStatusResponse.write_stall",
+  "ClusterStatusResponse.leader_losses",
+]);
 
 /** Numbers that may use all 64 bits. */
 const wide = new Set(["StatusResponse.dbSizeQuota"]);
@@ -309,7 +315,7 @@ function readField(f, fields) {
         "}",
       );
     }
-    lines.push(`case ${tag}:`, `  ${at}.push(${readValue(f)});`);
+    lines.push(`case ${tag}:`, `  ${addedLater.has(f.key) ? `(${at} ??= [])` : at}.push(${readValue(f)});`);
     lines.push(wireTypeOf(f) === 0 ? "  break;" : "  continue;");
     return lines;
   }

@@ -162,6 +162,28 @@ test.skipIf(promtool === undefined)(
         firing(20, "QuorateDiskNearlyFull", "QuorateDiskFull"),
       ],
     };
+    const slowness = {
+      interval: "1m",
+      input_series: [
+        series("writes_stalled", "0 1 1 0+0x17"),
+        { series: 'quorate_member_slow{job="quorate",instance="m1",cause="cpu"}', values: "1+0x14 0+0x5" },
+        {
+          series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="quorate",instance="m1",le="0.5"}',
+          values: "0+0x30",
+        },
+        {
+          series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="quorate",instance="m1",le="+Inf"}',
+          values: "0+9x30",
+        },
+      ],
+      promql_expr_test: [
+        firing(2, "QuorateWritesStalled"),
+        firing(3),
+        firing(14, "QuorateMemberSlow"),
+        firing(20),
+        firing(26, "QuorateSlowDisk"),
+      ],
+    };
     const nearlyFull = ["QuorateDatabaseNearlyFull", "QuorateMemoryNearlyFull"];
     const space = {
       interval: "1m",
@@ -207,7 +229,7 @@ test.skipIf(promtool === undefined)(
       join(dir, "story.yaml"),
       JSON.stringify({
         rule_files: [pathOf("alerts.yaml"), "panels.yaml"],
-        tests: [story, outages, machines, keys, disks, space, audit, backups],
+        tests: [story, outages, machines, keys, disks, slowness, space, audit, backups],
       }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);

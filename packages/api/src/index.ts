@@ -27,6 +27,7 @@ export * from "./planning/plan.ts";
 export * from "./planning/states.ts";
 export * from "./planning/steps.ts";
 export * from "./policy-text.ts";
+export * from "./slowness.ts";
 export type { UpperSnake } from "./reasons.ts";
 export * from "./refusal-details.ts";
 export * from "./remedy/holder.ts";

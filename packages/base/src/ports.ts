@@ -119,6 +119,8 @@ export interface Disk {
   freeBytes?(path: string): number | undefined;
   /** Returns the operation that has run the longest. It is the same object for as long as it runs. */
   oldestOperation?(): DiskOperation | undefined;
+  /** Returns the total time for which reads and writes have blocked the caller. */
+  blockedMs?(): number;
   /** Returns the names in a directory, sorted by code unit. */
   list(path: string): string[];
   /** Creates a directory and its missing parents, by default with mode 0o700. An existing one does not change. */

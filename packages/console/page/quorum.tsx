@@ -20,20 +20,21 @@ function headlineOf(state: ClusterState, health: Health | undefined): [level: ke
   if (has("choice-waits", "split-cluster")) return ["bad", "Split brain: the cluster has two branches"];
   if (!state.hasQuorum)
     return ["bad", state.quorumDoubt === "" ? "No quorum: the cluster cannot write" : "The quorum is unknown"];
+  if (state.writeStall !== "") return ["bad", "Writes stand still"];
   if (health === undefined) return ["unknown", "The cluster has a quorum"];
   if (health.alarms.length > 0) return ["bad", "An alarm stops all writes"];
   const [voters = []] = halvesOf(members);
   const isWeak =
-    members.some((member) => !isWorking(member) || member.cutFrom !== undefined) ||
+    members.some((member) => member.fault !== "" || member.cutFrom !== undefined) ||
     (canLose.members === 0 && voters.length > 1) ||
     health.findings.some(({ code, severity }) => severity === "critical" && code !== "no-tolerance") ||
-    has("cluster-key-outdated");
+    has("cluster-key-outdated", "slow-disk", "peer-connections-fail", "frequent-elections", "link-flapping");
   return [isWeak ? "warn" : "good", "The cluster writes"];
 }
 
 function Verdict({ state, health }: { state: ClusterState; health: Health | undefined }): JSX.Element {
   const { members, canLose, operation } = state;
-  const ill = members.filter((member) => !isWorking(member));
+  const ill = members.filter(({ fault }) => fault !== "");
   const [voters = []] = halvesOf(members);
   const [level, headline] = headlineOf(state, health);
   const count = `${voters.filter(isWorking).length} of ${voters.length} voters work, and ${quorumOf(voters.length)} are needed.`;
@@ -45,16 +46,17 @@ function Verdict({ state, health }: { state: ClusterState; health: Health | unde
       <div>
         <h1>{headline}</h1>
         <p class="lead">
-          {state.hasQuorum ? `Can lose ${toleranceCell(canLose, hasZones(state))}` : state.quorumDoubt || count}
+          {state.writeStall ||
+            (state.hasQuorum ? `Can lose ${toleranceCell(canLose, hasZones(state))}` : state.quorumDoubt || count)}
         </p>
         {health?.alarms.map((alarm) => (
           <p>
             Alarm: {alarm}. See <a href="#space">Space</a>.
           </p>
         ))}
-        {ill.map(({ label, state: what }) => (
+        {ill.map(({ label, fault }) => (
           <p>
-            <strong>{label}</strong> is {what.replace("-", " ")}.
+            <strong>{label}</strong> {fault}.
           </p>
         ))}
         {operation !== undefined && (

@@ -21,7 +21,7 @@ import { LockSearch } from "./lock-search.ts";
 import type { Api, ClusterChange, MemberRow } from "./messages.ts";
 import { Monitor } from "./monitor.ts";
 import { Operations } from "./operations.ts";
-import { bytesOf, counterOf, memberRow, toOperationRow, Refusal } from "./rows.ts";
+import { bytesOf, counterOf, faultText, memberRow, toOperationRow, Refusal } from "./rows.ts";
 import { readFromSurvivor } from "./survivor.ts";
 import { readKeyVersions } from "./versions.ts";
 
@@ -91,7 +91,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     if (client.endpoints.length < status.members.length) client.findMembers().catch(() => undefined);
     return status;
   };
-  const rowOf = (member: MemberHealth, leader: bigint): MemberRow => {
+  const rowOf = (member: MemberHealth, leader: bigint, members: readonly MemberHealth[]): MemberRow => {
     const before = last.rows.find(({ id }) => id === hexId(member.id));
     const { status, health, metrics } = monitor.observation?.members.find(({ id }) => id === member.id)?.view ?? {};
     const own = [
@@ -100,6 +100,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     ].join(" ");
     const told = status && `${member.isForeign && health === undefined ? "" : `${own} as `}etcd ${status.version}`;
     return memberRow(member, leader, {
+      fault: faultText(member, members),
       version: told ?? before?.version ?? "",
       down: downtimeOf(member, Date.now(), before && { atMs: last.atMs, down: before.down }),
     });
@@ -118,6 +119,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
         policy,
         hasQuorum,
         quorumDoubt,
+        writeStall = "",
         canLose = { members: 0, zones: 0 },
         members,
         operation: id,
@@ -129,7 +131,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
           : [];
       const settingsText = settings.map(({ name, value }) => `\`${name}=${value || "none"}\``).join(" ");
       const rows = members
-        .map((member) => rowOf(member, leader))
+        .map((member) => rowOf(member, leader, members))
         .sort((a, b) => a.label.localeCompare(b.label, "en", { numeric: true }));
       last = { atMs: Date.now(), hasQuorum, rows };
       const clientUrls = members.flatMap((member) =>
@@ -143,6 +145,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
         allowsChanges,
         hasQuorum,
         quorumDoubt,
+        writeStall,
         canLose,
         members: rows,
         operation: operation && toOperationRow(operation),

@@ -25,6 +25,8 @@ export interface MemberRow {
   readonly zone: string;
   readonly state: string;
   readonly reason: string;
+  /** What is wrong with it, as words that follow its label. Empty if nothing is. */
+  readonly fault: string;
   /** The IDs of the running members to which it has no connection, if there are any. */
   readonly cutFrom?: readonly string[];
   readonly isLeader: boolean;
@@ -67,6 +69,8 @@ export interface ClusterState {
   readonly hasQuorum: boolean;
   /** The missing answers, if they leave the quorum unknown. */
   readonly quorumDoubt: string;
+  /** Why writes stand still in spite of a quorum, or empty. */
+  readonly writeStall: string;
   readonly canLose: CanLose;
   readonly members: readonly MemberRow[];
   /** Those of the healthy voters. */

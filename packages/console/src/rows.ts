@@ -1,5 +1,13 @@
 /** Converts the messages of a cluster to those of the page, and back. */
-import { editText, type MemberHealth, type Operation, type PlanStep, roleText } from "@quorate/api";
+import {
+  editText,
+  faultPhrases,
+  type MemberHealth,
+  type Operation,
+  type PlanStep,
+  roleText,
+  transferTrouble,
+} from "@quorate/api";
 import { hexId, parseHexId } from "@quorate/base";
 import type { MemberRow, OperationRow, StepRow } from "./messages.ts";
 
@@ -27,7 +35,16 @@ export function counterOf(value: unknown): number {
 
 export const labelOf = ({ name, id }: Pick<MemberHealth, "name" | "id">): string => name || hexId(id);
 
-export function memberRow(member: MemberHealth, leader: bigint, more: Pick<MemberRow, "version" | "down">): MemberRow {
+export function faultText(member: MemberHealth, members: readonly MemberHealth[]): string {
+  const phrases = faultPhrases(member, members).join(" and ").replace("-", " ");
+  return member.transfer?.obstacle ? `${phrases}: ${transferTrouble(member.transfer)}` : phrases;
+}
+
+export function memberRow(
+  member: MemberHealth,
+  leader: bigint,
+  more: Pick<MemberRow, "version" | "down" | "fault">,
+): MemberRow {
   const { id, half, zone, state, reason, peerUrls, clientUrls } = member;
   const lagEntries = member.isLagUnknown ? undefined : member.lagEntries;
   return {

@@ -4,6 +4,7 @@
  */
 import * as fs from "node:fs";
 import { dirname } from "node:path";
+import { performance } from "node:perf_hooks";
 import {
   type Disk,
   DiskError,
@@ -112,6 +113,10 @@ export class NodeDisk implements Disk {
 
   oldestOperation(): DiskOperation | undefined {
     return this.#running.oldest;
+  }
+
+  blockedMs(): number {
+    return this.#running.blockedMs;
   }
 
   list(path: string): string[] {
@@ -224,6 +229,7 @@ class NodeFile implements DiskFile {
 
   readAt(target: Uint8Array, position: number): number {
     const descriptor = this.#use("read");
+    const startedMs = performance.now();
     try {
       let done = 0;
       while (done < target.length) {
@@ -234,6 +240,8 @@ class NodeFile implements DiskFile {
       return done;
     } catch (error) {
       throw diskError("read", this.path, error);
+    } finally {
+      this.#running.blockedMs += performance.now() - startedMs;
     }
   }
 
@@ -264,6 +272,7 @@ class NodeFile implements DiskFile {
 
   writeAt(bytes: Uint8Array, position: number): void {
     const descriptor = this.#use("write");
+    const startedMs = performance.now();
     try {
       let done = 0;
       while (done < bytes.length) {
@@ -271,6 +280,8 @@ class NodeFile implements DiskFile {
       }
     } catch (error) {
       throw diskError("write", this.path, error);
+    } finally {
+      this.#running.blockedMs += performance.now() - startedMs;
     }
   }
 

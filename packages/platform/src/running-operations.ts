@@ -2,6 +2,8 @@ import type { DiskOperation } from "@quorate/base";
 
 /** The writes and fsyncs that run in Node's threads, in the order of their start. */
 export class RunningOperations {
+  /** The total time of the other reads and writes, which block the event loop. */
+  blockedMs = 0;
   readonly #all: Set<DiskOperation> = new Set();
 
   get oldest(): DiskOperation | undefined {

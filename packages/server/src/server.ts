@@ -28,6 +28,7 @@ import { logClusterVersion } from "./status/cluster-version-log.ts";
 import { StatusMonitor } from "./status/monitor.ts";
 import { podArrival } from "./status/pod-arrival.ts";
 import { whyNotReady } from "./status/readiness.ts";
+import type { SlownessMeter } from "./status/slowness-meter.ts";
 import { StallHandler } from "./status/stall-handler.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
 import type { TlsPolicies } from "./tls/policies.ts";
@@ -53,6 +54,7 @@ export class QuorateServer {
   readonly #certificates: CertificateWatch;
   readonly #access: PortAccess;
   readonly #status: StatusMonitor;
+  readonly #slowness: SlownessMeter;
   readonly #keyWait: KeyWait;
   readonly #users: Users;
   readonly #gateway: JsonGateway | undefined;
@@ -67,12 +69,13 @@ export class QuorateServer {
   private constructor(
     config: ServerConfig,
     logger: ZapLogger,
-    { options, ports, storage, tls, access, dial, metrics, jwt, overrides, keyWait }: ServerParts,
+    { options, ports, storage, tls, access, dial, metrics, slowness, jwt, overrides, keyWait }: ServerParts,
     onStop: (reason: MemberStopReason) => void,
   ) {
     this.config = config;
     this.#logger = logger;
     this.#metrics = metrics;
+    this.#slowness = slowness;
     this.#access = access;
     this.#keyWait = keyWait;
     this.#audit = overrides.audit;
@@ -98,7 +101,10 @@ export class QuorateServer {
       scheduler: ports.scheduler,
       logger: new LogLimit(logger.for("rafthttp/transport.go:1"), ports.clock),
       dialTimeoutMs: 1000 + config.electionTimeoutMs,
-      onRoundTrip: metrics.peers.onRoundTrip,
+      onRoundTrip: (peer, ms) => {
+        metrics.peers.onRoundTrip(peer, ms);
+        slowness.onRoundTrip(peer, ms);
+      },
       limits: { connectionsMax: peerConnectionsMax(), ...peerMemory(options.memory) },
       ...dial,
     });
@@ -120,6 +126,7 @@ export class QuorateServer {
       dialError: (id) => this.#transport.dialError(id),
       checkConnection: (url, timeoutMs) => checkConnection(url, dial, timeoutMs),
       diskState: () => detector.state,
+      slowness: () => slowness.current,
       outdatedKey: () => keyWait.reason,
     });
     const stalls = new StallHandler(this.member, {
@@ -133,7 +140,10 @@ export class QuorateServer {
         return () => this.#listeners.resume();
       },
     });
-    this.member.onTick = () => stalls.onTick();
+    this.member.onTick = () => {
+      stalls.onTick();
+      this.#status.onTick();
+    };
     const router = new Router({
       member: this.member,
       logger: new LogLimit(logger, ports.clock),
@@ -148,6 +158,7 @@ export class QuorateServer {
       notReady: () => this.#whyNotReady(),
       notReached: podArrival(options.advertisePeerUrls, this.#status, this.#transport),
       stall: () => stalls.refusal,
+      writeStall: () => this.#status.latest.writeStall,
     });
     const { clock, scheduler } = ports;
     this.#listeners = new ClientListeners(config, {
@@ -277,6 +288,7 @@ export class QuorateServer {
       throw error;
     }
     server.#status.start();
+    server.#slowness.start();
     server.member.start();
     server.#upkeep = startUpkeep(server.member, config, { clock: ports.clock, logger, dial });
     overrides.onStarted?.();
@@ -364,6 +376,7 @@ export class QuorateServer {
     const facts = { name: this.config.name, "data-dir": this.config.dataDir };
     this.#logger.log("info", "closing etcd server", facts);
     this.#upkeep?.stop();
+    this.#slowness.stop();
     this.#status.stop();
     // As in etcd, running calls get the time after which they would fail anyway.
     const clients = this.#listeners.close(this.member.requestTimeoutMs);

@@ -467,6 +467,7 @@ export interface MemberHealth {
   outdatedKey: string;
   dataDir: string;
   transfer?: Transfer | undefined;
+  slowness?: Slowness[];
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -500,11 +501,20 @@ export function newMemberHealth(): MemberHealth {
     outdatedKey: "",
     dataDir: "",
     transfer: undefined,
+    slowness: [],
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  if (m.slowness !== undefined) {
+    for (let i = m.slowness.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeSlowness(w, m.slowness[i] as Slowness);
+      w.uvarint(end - w.mark());
+      w.uvarint(234);
+    }
+  }
   if (m.transfer !== undefined) {
     const end = w.mark();
     writeTransfer(w, m.transfer);
@@ -668,8 +678,11 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 226:
         m.transfer = readTransfer(r, r.lengthEnd());
         break;
+      case 234:
+        (m.slowness ??= []).push(readSlowness(r, r.lengthEnd()));
+        continue;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29]);
     }
     fields += 1;
     if (fields > 23) r.countExtraField();
@@ -683,6 +696,138 @@ export function decodeMemberHealth(bytes: Uint8Array): MemberHealth {
   const r = startReader(bytes);
   try {
     return readMemberHealth(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.Slowness` */
+export interface Slowness {
+  cause: string;
+  evidence: string;
+}
+
+/** Returns a `Slowness` with every field at its default. */
+export function newSlowness(): Slowness {
+  return {
+    cause: "",
+    evidence: "",
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeSlowness(w: Writer, m: Partial<Slowness>): void {
+  w.stringField(18, m.evidence);
+  w.stringField(10, m.cause);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeSlowness(m: Partial<Slowness>): Uint8Array {
+  const w = startWriter();
+  writeSlowness(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readSlowness(r: Reader, end: number): Slowness {
+  const m = newSlowness();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.cause = r.string();
+        break;
+      case 18:
+        m.evidence = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeSlowness(bytes: Uint8Array): Slowness {
+  const r = startReader(bytes);
+  try {
+    return readSlowness(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.LeaderLoss` */
+export interface LeaderLoss {
+  leader: MemberId;
+  isElection: boolean;
+  leaderlessMs: number;
+  agoMs: number;
+}
+
+/** Returns a `LeaderLoss` with every field at its default. */
+export function newLeaderLoss(): LeaderLoss {
+  return {
+    leader: 0n as MemberId,
+    isElection: false,
+    leaderlessMs: 0,
+    agoMs: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeLeaderLoss(w: Writer, m: Partial<LeaderLoss>): void {
+  w.numberField(32, m.agoMs);
+  w.numberField(24, m.leaderlessMs);
+  w.boolField(16, m.isElection);
+  w.bigField(8, m.leader);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeLeaderLoss(m: Partial<LeaderLoss>): Uint8Array {
+  const w = startWriter();
+  writeLeaderLoss(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readLeaderLoss(r: Reader, end: number): LeaderLoss {
+  const m = newLeaderLoss();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.leader = r.bigUint64() as MemberId;
+        break;
+      case 16:
+        m.isElection = r.bool();
+        break;
+      case 24:
+        m.leaderlessMs = r.uint64();
+        break;
+      case 32:
+        m.agoMs = r.uint64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeLeaderLoss(bytes: Uint8Array): LeaderLoss {
+  const r = startReader(bytes);
+  try {
+    return readLeaderLoss(r, bytes.length);
   } finally {
     r.release();
   }
@@ -868,6 +1013,8 @@ export interface ClusterStatusResponse {
   clusterKey: KeyStatus | undefined;
   alarms: AlarmMember[];
   listsAlarms: boolean;
+  writeStall?: string;
+  leaderLosses?: LeaderLoss[];
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -890,11 +1037,22 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     clusterKey: undefined,
     alarms: [],
     listsAlarms: false,
+    writeStall: "",
+    leaderLosses: [],
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  if (m.leaderLosses !== undefined) {
+    for (let i = m.leaderLosses.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeLeaderLoss(w, m.leaderLosses[i] as LeaderLoss);
+      w.uvarint(end - w.mark());
+      w.uvarint(154);
+    }
+  }
+  w.stringField(146, m.writeStall);
   w.boolField(136, m.listsAlarms);
   if (m.alarms !== undefined) {
     for (let i = m.alarms.length - 1; i >= 0; i--) {
@@ -1025,11 +1183,17 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 136:
         m.listsAlarms = r.bool();
         break;
+      case 146:
+        m.writeStall = r.string();
+        break;
+      case 154:
+        (m.leaderLosses ??= []).push(readLeaderLoss(r, r.lengthEnd()));
+        continue;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
     }
     fields += 1;
-    if (fields > 13) r.countExtraField();
+    if (fields > 14) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

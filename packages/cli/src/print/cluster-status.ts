@@ -8,6 +8,7 @@ import {
   policyLines,
   quorumOf,
   roleText,
+  slownessOf,
   stopsWrites,
 } from "@quorate/api";
 import { escapeControls, hexId, noMember, plural } from "@quorate/base";
@@ -34,6 +35,7 @@ export function clusterStatusJson(status: ClusterStatusResponse): string {
     reconnections: member.reconnections,
     reason: member.reason,
     transfer: member.transfer,
+    ...(slownessOf(member, status.members).length > 0 && { slowness: slownessOf(member, status.members) }),
     ...(member.outdatedKey !== "" && { outdatedKey: member.outdatedKey }),
     peerUrls: member.peerUrls,
     clientUrls: member.clientUrls,
@@ -43,6 +45,7 @@ export function clusterStatusJson(status: ClusterStatusResponse): string {
     leader: leader === noMember ? "" : hexId(leader),
     hasQuorum,
     ...(status.quorumDoubt !== "" && { quorumDoubt: status.quorumDoubt }),
+    ...(status.writeStall && { writeStall: status.writeStall }),
     ...(status.choice !== "" && { choice: status.choice }),
     alarms: status.alarms.map(({ alarm, memberId }) => ({ alarm: alarmName(alarm), memberId: hexId(memberId) })),
     voters,
@@ -71,7 +74,8 @@ function rowOf(member: MemberHealth, { leader }: ClusterStatusResponse): string[
   ];
 }
 
-function quorumLines({ members, hasQuorum, leader, voters, quorum, canLose }: ClusterStatusResponse): string[] {
+function quorumLines(status: ClusterStatusResponse): string[] {
+  const { members, hasQuorum, writeStall, leader, voters, quorum, canLose } = status;
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy");
   const [, old] = halvesOf(members);
   const healthy = (half: readonly MemberHealth[]): string =>
@@ -84,6 +88,7 @@ function quorumLines({ members, hasQuorum, leader, voters, quorum, canLose }: Cl
   const missing = ill.filter(({ state }) => state !== "catching-up").map(printableName);
   const missingLine = missing.length === 0 ? [] : [`Missing: ${missing.join(", ")}.`];
   if (!hasQuorum) return [`No leader has a quorum. ${count}`, ...missingLine];
+  if (writeStall) return [`Writes stand still, because too few voters store them. ${count}`, ...missingLine];
   const { members: spare = 0, zones = 0 } = canLose ?? {};
   return [
     `The cluster has a quorum${leader === noMember ? ", and is electing a leader" : ""}. ${count}`,
@@ -113,7 +118,8 @@ export function statusText(
   }
   // "Nothing to do" would read as a verdict on the cluster.
   const isIdle = status.policy?.next === "" && status.policy.notes.length === 0;
-  const policy = isIdle && (choice !== "" || status.alarms.some(stopsWrites)) ? undefined : status.policy;
+  const policy =
+    isIdle && (choice !== "" || status.writeStall || status.alarms.some(stopsWrites)) ? undefined : status.policy;
   const paragraphs = [
     quorumLines({ ...status, members: sorted }),
     ...(status.operation === ""

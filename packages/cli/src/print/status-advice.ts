@@ -18,8 +18,12 @@ import {
   type MemberHealth,
   remedyFor,
   shellCommand,
+  slowCauses,
+  slownessOf,
   statusHolders,
   stopsWrites,
+  waitsForDisks,
+  writeStallAdvice,
 } from "@quorate/api";
 import { escapeControls, hexId, plural } from "@quorate/base";
 
@@ -35,14 +39,16 @@ function commandStart({ header, members }: ClusterStatusResponse, endpoints: rea
   return shellCommand("quoratectl", "--endpoints", urls.join(","));
 }
 
-function stepsFor(member: MemberHealth, { members, hasQuorum }: ClusterStatusResponse, start: string): string[] {
+function stepsFor(member: MemberHealth, status: ClusterStatusResponse, start: string): string[] {
+  const { members } = status;
+  const canChange = status.hasQuorum && !status.writeStall;
   const machine = machineIn(members, member, printableName(member), start);
-  const advice = adviceSentences(machine, memberAdvice(members, member, hasQuorum));
+  const advice = adviceSentences(machine, memberAdvice(members, member, canChange));
   if (advice.length > 0) return advice;
   if (member.state === "stalled") return [hungDiskAdvice];
   if (member.state === "catching-up") return [lagAdvice(member.transfer)];
   const change = (verb: string, words: string): string[] =>
-    hasQuorum ? [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``] : [];
+    canChange ? [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``] : [];
   const wait = `The leader gives it the vote when it has caught up and answers at ${member.peerUrls.join()}.`;
   if (member.role === "pending-voter") return [wait, ...change("remove", "If it does not listen there")];
   return member.role === "learner" && !member.isSpare ? change("promote", "To give it a vote") : [];
@@ -76,6 +82,7 @@ function newerLogLines({ members, header }: ClusterStatusResponse): string[] {
 function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
   const lacking = quorum - members.filter(isWorkingVoter).length;
   if (members.length === 0) return ["This member knows no members yet. Ask another endpoint."];
+  if (waitsForDisks(members)) return [`Next: ${writeStallAdvice}`];
   if (members.every(({ state }) => state === "healthy" || state === "unstarted") && lacking > 0) {
     return [`Next: start ${lacking} of the missing voters. If they run already, check their peer URLs and their logs.`];
   }
@@ -121,11 +128,18 @@ export function adviceOn(status: ClusterStatusResponse, endpoints: readonly stri
           ],
         ],
   );
-  const faults = [alarmLines(status, commandStart(status, endpoints)), ...ofMembers, ...ofKeys];
+  const ofSlow = status.members.flatMap((member) =>
+    slownessOf(member, status.members).map(({ cause, evidence }) => [
+      `${printableName(member)} ${slowCauses[cause].fault}: ${escapeControls(evidence)}.`,
+      `  ${slowCauses[cause].advice}`,
+    ]),
+  );
+  const faults = [alarmLines(status, commandStart(status, endpoints)), ...ofSlow, ...ofMembers, ...ofKeys];
   if (!status.hasQuorum) return [newerLogLines(status), ...faults, withoutQuorum(status)];
   const cuts = cutLinksIn(layoutOfStatus(status).members).map((text) => `Warning: ${escapeControls(text)}.`);
   return [
     ...faults,
+    ...(status.writeStall ? [[`Next: ${writeStallAdvice}`]] : []),
     ...(cuts.length === 0 ? [] : [[...cuts, `  ${cutLinkAdvice}`]]),
     ...layoutWarnings(status.members).map(({ problem, advice }) => [
       `Warning: ${problem}.`,

@@ -1,4 +1,4 @@
-import { type AuthorsResponse, KvError, type Transfer } from "@quorate/api";
+import { type AuthorsResponse, KvError, type LeaderLoss, type Transfer } from "@quorate/api";
 import {
   type Clock,
   type ClusterId,
@@ -250,6 +250,10 @@ export class Member {
 
   raftStatus(): RaftStatus {
     return this.#parts.context.node.status();
+  }
+
+  leaderLosses(): LeaderLoss[] {
+    return this.#parts.leaders.losses();
   }
 
   /** Counters for `/metrics`. */

@@ -1,6 +1,9 @@
+import { VirtualClock } from "@quorate/base/testing";
 import { afterEach, expect, test } from "vitest";
+import type { PeerContext } from "../context.ts";
 import type { TransportMember } from "../testing/cluster.ts";
 import { StartedMembers } from "../testing/started-members.ts";
+import { Prober } from "./prober.ts";
 
 const scope = new StartedMembers();
 afterEach(() => scope.close());
@@ -36,4 +39,19 @@ test("a member that does not respond to probes is logged once for each outage", 
     await a.host.until(() => linesOf(a, "prober detected unhealthy status") === outages);
     a.transport.updatePeer(b.host.memberId, [b.url]);
   }
+});
+
+test("a pause during a probe is not logged as a clock drift", async () => {
+  const clock = new VirtualClock();
+  const lines: string[] = [];
+  const exchange = async (): Promise<{ body: string }> => {
+    await new Promise<void>((resolve) => clock.startTimer(4000, resolve));
+    return { body: JSON.stringify({ OK: true, Now: new Date(clock.wallMs()) }) };
+  };
+  const logger = { log: (_level: string, message: string) => lines.push(message) };
+  const peer = { clock, limits, logger, peerId: 1n, urls: { current: "http://b" }, dialer: { exchange } };
+  const prober = new Prober(peer as unknown as PeerContext);
+  prober.start();
+  await clock.advance(5000);
+  expect([prober.result().roundTripMs, lines]).toEqual([4000, []]);
 });

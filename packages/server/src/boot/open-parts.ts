@@ -14,11 +14,13 @@ import { NodeClock, NodeDisk, NodeRandom, type ZapLogger } from "@quorate/platfo
 import { checkTokens, type OpenedTokens, openTokens } from "../auth/token-opening.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { openWaitingPorts } from "../listeners/waiting-ports.ts";
+import { usedCpuMs } from "../metrics/process.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
 import { slowCallLog, slowRequestLog } from "../metrics/slow-requests.ts";
 import { checkAddresses } from "../network/listen-addresses.ts";
 import { localAddress, logLocalAddress } from "../network/local-address.ts";
 import { createPeerQueries } from "../network/peer-queries.ts";
+import { SlownessMeter } from "../status/slowness-meter.ts";
 import { openTlsPolicies, type TlsPolicies } from "../tls/policies.ts";
 import { PortAccess } from "../tls/port-access.ts";
 import { checkInitialData, defragmentAtStart } from "../upkeep/upkeep.ts";
@@ -37,6 +39,7 @@ export interface ServerParts {
   readonly access: PortAccess;
   readonly dial: DialSettings;
   readonly metrics: ServerMetrics;
+  readonly slowness: SlownessMeter;
   readonly jwt: OpenedTokens;
   readonly overrides: ServerOverrides;
   readonly joiner: ServerJoiner | undefined;
@@ -64,16 +67,23 @@ export async function openServerParts(
   metrics.calls.hasHistograms = config.hasExtensiveMetrics;
   metrics.calls.onSlow = slowCallLog(logger, clock, config.warningUnaryRequestDurationMs);
   clock.onTurn = (ms) => metrics.loop.onTurn(ms);
-  clock.onTimer = (lateMs) => metrics.loop.onTimer(lateMs);
+  const random = new NodeRandom();
+  const disk = overrides.disk ?? new NodeDisk(() => warnOfNoFlock(logger));
+  const heartbeatMs = config.heartbeatIntervalMs;
+  const slowness = new SlownessMeter({ clock, random, disk, logger, heartbeatMs, cpuMs: usedCpuMs });
+  clock.onTimer = (lateMs) => {
+    metrics.loop.onTimer(lateMs);
+    slowness.onTimer(lateMs);
+  };
   const scheduler = newScheduler(clock);
   const ports: MemberPorts = {
     clock,
     scheduler,
-    random: new NodeRandom(),
-    disk: overrides.disk ?? new NodeDisk(() => warnOfNoFlock(logger)),
+    random,
+    disk,
     logger: logger.for("etcdserver/server.go:1", "raft"),
     directory: createPeerQueries(scheduler, logger, dial) satisfies ClusterDirectory,
-    observer: metrics.store.observer,
+    observer: slowness.observing(metrics.store.observer),
     ...(hooks?.peers && { peers: hooks.peers(config) }),
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
@@ -110,5 +120,5 @@ export async function openServerParts(
     await storage.close();
     throw error;
   }
-  return { options, ports, storage, tls, access, dial, metrics, jwt, overrides, joiner, keyWait };
+  return { options, ports, storage, tls, access, dial, metrics, slowness, jwt, overrides, joiner, keyWait };
 }

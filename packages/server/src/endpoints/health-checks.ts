@@ -21,6 +21,7 @@ async function linearizableRead(member: Member): Promise<void> {
  * `GET /health`, in the format of etcd 3.5 and later.
  *
  * @param notReady why the member has not begun to serve clients.
+ * @param writeStall why the cluster commits nothing. A read does not show that, because heartbeats need no disk.
  */
 export async function handleHealth(
   member: Member,
@@ -28,11 +29,12 @@ export async function handleHealth(
   call: HttpCall,
   query: URLSearchParams,
   notReady?: string,
+  writeStall = "",
 ): Promise<void> {
   if (!allowMethods(call, "GET")) return;
   const withLeader = member.isPendingVoter ? "PENDING VOTER" : "NOT READY";
   const waiting = member.lead === noMember ? "RAFT NO LEADER" : withLeader;
-  const reason = notReady === undefined ? await unhealthyReason(member, query) : `${waiting}: ${notReady}`;
+  const reason = notReady === undefined ? await unhealthyReason(member, query, writeStall) : `${waiting}: ${notReady}`;
   if (reason === "") {
     counters.success += 1;
     sendText(call, 200, '{"health":"true","reason":""}');
@@ -45,7 +47,7 @@ export async function handleHealth(
   });
 }
 
-async function unhealthyReason(member: Member, query: URLSearchParams): Promise<string> {
+async function unhealthyReason(member: Member, query: URLSearchParams, writeStall: string): Promise<string> {
   const excluded = new Set(query.getAll("exclude"));
   for (const { alarm } of member.machine.alarms.list()) {
     const name = healthAlarmName(alarm);
@@ -54,6 +56,7 @@ async function unhealthyReason(member: Member, query: URLSearchParams): Promise<
   if (member.isPendingVoter) return "PENDING VOTER";
   const serializable = query.get("serializable") === "true";
   if (!serializable && member.lead === noMember && !member.election.isRunning) return "RAFT NO LEADER";
+  if (!serializable && writeStall !== "") return `WRITES STALLED: ${writeStall}`;
   try {
     if (serializable) localRead(member);
     else await linearizableRead(member);

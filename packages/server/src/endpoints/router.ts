@@ -35,6 +35,8 @@ export interface RouterParts {
   notReached?(): Promise<string | undefined>;
   /** Returns why the member has sent its clients away. Then the checks for liveness fail too. */
   stall?(): string | undefined;
+  /** Returns why the cluster commits nothing, although reads work. Only `/health` fails then. */
+  writeStall?(): string | undefined;
 }
 
 const allowedMethods = "POST, GET, OPTIONS, PUT, DELETE";
@@ -132,7 +134,14 @@ export class Router {
     } else if (path === "/health") {
       // Liveness probes ask the metrics port with this parameter. A restart would not help a member that waits.
       const isLiveness = !isClientPort && at.searchParams.get("serializable") === "true";
-      await handleHealth(member, health, call, at.searchParams, isLiveness ? stall : notReady);
+      await handleHealth(
+        member,
+        health,
+        call,
+        at.searchParams,
+        isLiveness ? stall : notReady,
+        this.#parts.writeStall?.(),
+      );
     } else if (path === "/livez" || path.startsWith("/livez/")) {
       await handleProbe(
         member,

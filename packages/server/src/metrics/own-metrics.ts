@@ -8,6 +8,10 @@ export interface OwnMetric {
 
 const table = {
   quorate_cluster_has_quorum: { type: "gauge", help: "Whether the cluster has a quorum. 1 if it has, 0 otherwise." },
+  quorate_cluster_writes_stalled: {
+    type: "gauge",
+    help: "Whether the leader hears a quorum, but too few voters store its entries. 1 if so, 0 otherwise.",
+  },
   quorate_cluster_can_lose_members: {
     type: "gauge",
     help: "The number of members that may still fail in the worst case while a quorum remains.",
@@ -27,6 +31,11 @@ const table = {
     help: "Whether this member neither votes nor acknowledges, because its disk is in doubt. 1 if so, 0 otherwise.",
   },
   quorate_member_fenced_total: { type: "counter", help: "The number of times that this process was fenced." },
+  quorate_member_slow: {
+    type: "gauge",
+    help: "Whether this member has been slow in the last seconds, for each cause: cpu, wal, database or network.",
+    labels: ["cause"],
+  },
   quorate_machine_blocked_info: {
     type: "gauge",
     help: "1 for each machine that has told this member in the last hour that it cannot quarantine its old files to join.",

@@ -1,14 +1,17 @@
 import { processFacts, residentBytes } from "@quorate/platform";
 import type { MetricsWriter } from "./exposition.ts";
 
+export function usedCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
 /** Metrics of the process, as far as the operating system provides them. */
 export function processMetrics(w: MetricsWriter): void {
-  const cpu = process.cpuUsage();
-  const cpuSeconds = (cpu.user + cpu.system) / 1e6;
   w.counter(
     "process_cpu_seconds_total",
     "CPU time that all threads have used, including time in the kernel.",
-    cpuSeconds,
+    usedCpuMs() / 1000,
   );
   const startedSeconds = performance.timeOrigin / 1000;
   w.gauge("process_start_time_seconds", "When this process started, as a Unix timestamp.", startedSeconds);

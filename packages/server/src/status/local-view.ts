@@ -9,7 +9,10 @@ import {
   isAddition,
   type MemberHealth,
   type MemberRole,
+  type Slowness,
   transferText,
+  waitsForDisks,
+  writeStallText,
 } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, noMember } from "@quorate/base";
 import {
@@ -35,6 +38,7 @@ type KnownMember = RemoteMember & { readonly zone?: string };
 interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
   readonly outdatedKey: string;
   readonly isDiskSlow: boolean;
+  readonly slowness: readonly Slowness[];
   readonly index: LogIndex | undefined;
   readonly zone: string | undefined;
   readonly isForeign: boolean;
@@ -46,6 +50,8 @@ interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
 
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
 const electionTimeouts = 4;
+/** Writes stand still when no entry was committed for both of these times. */
+const stalledAfter = { electionTimeouts: 3, ms: 3000 } as const;
 
 export const viewIn = (answer: PeerViewAnswer | undefined): ClusterStatusResponse | undefined =>
   answer?.kind === "answer" && answer.value !== "foreign" ? answer.value : undefined;
@@ -93,30 +99,29 @@ export function quorumDoubt(
   return texts.sort().join("; ");
 }
 
+export interface ViewParts {
+  /** Returns the start of the connection to a member, or 0. */
+  activeSince(id: MemberId): number;
+  readonly dialError: (id: MemberId) => string | undefined;
+  readonly diskState: () => DiskState;
+  readonly slowness?: () => readonly Slowness[];
+  /** Why this member refuses clients, if its cluster key is the cause. */
+  readonly outdatedKey?: () => string | undefined;
+}
+
 export class LocalView {
   readonly records: PeerRecords = new PeerRecords();
   readonly #member: Member;
-  readonly #activeSince: (id: MemberId) => number;
-  readonly #dialError: (id: MemberId) => string | undefined;
-  readonly #diskState: () => DiskState;
-  readonly #outdatedKey: () => string | undefined;
+  readonly #parts: ViewParts;
   /** The commit index at the last two rounds. A member that lacks the older one is behind. */
   #commits: readonly [older: LogIndex, newer: LogIndex] = [0, 0];
   #leaderSeenMs: number = Number.NEGATIVE_INFINITY;
+  /** For how long entries have waited at this commit index. It counts ticks, so a pause of this process adds nothing. */
+  #uncommitted = { commit: 0, ms: 0 };
 
-  /** @param activeSince the start of the connection to a member, or 0. */
-  constructor(
-    member: Member,
-    activeSince: (id: MemberId) => number,
-    diskState: () => DiskState,
-    dialError: (id: MemberId) => string | undefined,
-    outdatedKey: () => string | undefined = () => undefined,
-  ) {
-    this.#outdatedKey = outdatedKey;
-    this.#dialError = dialError;
-    this.#diskState = diskState;
+  constructor(member: Member, parts: ViewParts) {
     this.#member = member;
-    this.#activeSince = activeSince;
+    this.#parts = parts;
   }
 
   /** The members. One that joins knows them from its start before its log contains them. */
@@ -139,6 +144,25 @@ export class LocalView {
     this.#commits = [this.#commits[1], this.#member.committed];
   }
 
+  /** Call this at each heartbeat. */
+  onTick(): void {
+    const { committed, lastIndex, lead, options } = this.#member;
+    const isWaiting = lead !== noMember && committed < lastIndex && committed === this.#uncommitted.commit;
+    this.#uncommitted = { commit: committed, ms: isWaiting ? this.#uncommitted.ms + options.heartbeatMs : 0 };
+  }
+
+  /** Only the leader knows who lacks its entries. The commit index of a follower also stands still with its own disk. */
+  #writeStall(rows: readonly MemberHealth[], progress: readonly ProgressStatus[]): string {
+    const { committed, isLeader, options } = this.#member;
+    const limitMs = Math.max(stalledAfter.ms, stalledAfter.electionTimeouts * options.electionMs);
+    if (this.#uncommitted.commit !== committed || this.#uncommitted.ms < limitMs) return "";
+    const isAwaited = ({ id, state }: MemberHealth): boolean =>
+      isLeader
+        ? progress.some((one) => one.id === id && one.match <= committed)
+        : state !== "healthy" && waitsForDisks(rows);
+    return writeStallText(rows.filter((row) => row.role === "voter" && isAwaited(row)));
+  }
+
   #heardMs(id: MemberId): number {
     return this.#member.identity.peer(id).heardMs || Number.NEGATIVE_INFINITY;
   }
@@ -146,7 +170,8 @@ export class LocalView {
   /** Meaningful between the leader and the others, which exchange heartbeats. An ended process closes its connections. */
   #isHeard(id: MemberId): boolean {
     const { clock, options } = this.#member;
-    const limitMs = this.#activeSince(id) > 0 ? Math.max(1500, 1.5 * options.electionMs) : 2 * options.heartbeatMs;
+    const limitMs =
+      this.#parts.activeSince(id) > 0 ? Math.max(1500, 1.5 * options.electionMs) : 2 * options.heartbeatMs;
     return clock.nowMs() - this.#heardMs(id) <= limitMs;
   }
 
@@ -187,6 +212,7 @@ export class LocalView {
       ...countVoters(rows, isQuorate),
       quorumDoubt:
         isQuorate || member.identity.branches.isStopped ? "" : quorumDoubt(rows, answers, { id: member.id, leader }),
+      writeStall: isQuorate ? this.#writeStall(rows, raft.progress) : "",
       choice: member.identity.branches.choice ?? "",
       alarms: [...member.machine.alarms.list()],
       listsAlarms: true,
@@ -220,18 +246,19 @@ export class LocalView {
     this.records.of(id).contactMs = clock.nowMs();
     const fence = identity.fence ?? this.#fenceIn(answers, id);
     const holds = { lastTerm, lastIndex: index, revision: machine.store.revision };
-    const disk = this.#diskState();
+    const disk = this.#parts.diskState();
     const ofDisk = { stall: disk.kind === "stalled" ? disk.reason : undefined, isDiskSlow: disk.kind !== "working" };
     return {
       fence,
       silence: undefined,
       ...ofDisk,
       index,
+      slowness: this.#parts.slowness?.() ?? [],
       zone: options.zone ?? "",
       isForeign: false,
       holds,
       commandLine: { ...options, contacts: options.seedPeers, dataDir: resolve(options.dataDir) },
-      outdatedKey: this.#outdatedKey() ?? "",
+      outdatedKey: this.#parts.outdatedKey?.() ?? "",
     };
   }
 
@@ -243,7 +270,7 @@ export class LocalView {
     const own = rowIn(answer, id);
     const { leader } = this;
     // Any program can answer 404. Only a member has Raft's connections.
-    const hasAnswered = view !== undefined || (answer?.kind === "answer" && this.#activeSince(id) > 0);
+    const hasAnswered = view !== undefined || (answer?.kind === "answer" && this.#parts.activeSince(id) > 0);
     record.contactMs = Math.max(record.contactMs, hasAnswered ? this.#member.clock.nowMs() : this.#heardMs(id));
     let silence: string | undefined;
     if (progress !== undefined || id === leader)
@@ -271,6 +298,7 @@ export class LocalView {
       silence,
       ...ofDisk,
       index,
+      slowness: own?.slowness ?? record.slownessAt(this.#member.clock.nowMs()),
       zone: own?.zone ?? handshake?.zone,
       isForeign,
       holds,
@@ -296,8 +324,8 @@ export class LocalView {
     const { id } = one;
     const nowMs = member.clock.nowMs();
     const record = this.records.of(id);
-    record.onConnection(this.#activeSince(id));
-    const { standing, startsMs } = member.identity.peer(id);
+    record.onConnection(this.#parts.activeSince(id));
+    const { standing, startsMs, handshake } = member.identity.peer(id);
     // Members of etcd do not name their processes, so each new connection counts.
     const restartsMs = standing === "foreign" ? record.reconnectedMs : startsMs.slice(1);
     const isMet = Number.isFinite(record.contactMs);
@@ -307,11 +335,11 @@ export class LocalView {
     const planned = member.operations.running?.plan?.edits.find((edit) => edit.id === id && isAddition(edit));
     const sent = member.transferTo(id);
     // A new member with open streams has started, even if its handshake does not pass.
-    const isBlocked = one.name === "" && this.#activeSince(id) > 0 && sent?.obstacle === "blocked";
+    const isBlocked = one.name === "" && this.#parts.activeSince(id) > 0 && sent?.obstacle === "blocked";
     const { state, reason } = judge({
       ...found,
       silence: isBlocked ? undefined : found.silence,
-      dialError: this.#dialError(id),
+      dialError: this.#parts.dialError(id),
       // The first members have their names from the flags.
       isNew: one.name === "" || (one.clientUrls.length === 0 && !isMet),
       isBehind: isLed && (found.index ?? (member.isLeader ? 0 : commitIndex)) < this.#commits[0],
@@ -320,7 +348,7 @@ export class LocalView {
     const transfer = state === "catching-up" ? sent : undefined;
     return {
       id,
-      name: one.name || (id === member.id ? member.options.name : (planned?.member ?? "")),
+      name: one.name || (id === member.id ? member.options.name : (planned?.member ?? handshake?.name ?? "")),
       role,
       half: member.machine.membership.halfOf(id),
       zone: found.zone || zoneOf(member.machine, id) || (one.zone ?? ""),
@@ -339,6 +367,7 @@ export class LocalView {
       clientUrls: [...one.clientUrls],
       isForeign: found.isForeign,
       isDiskSlow: found.isDiskSlow,
+      slowness: [...found.slowness],
       ...found.holds,
       accessFlags: [...(found.commandLine.accessFlags ?? [])],
       startFlags: [...(found.commandLine.startFlags ?? [])],

@@ -17,9 +17,8 @@ import {
 } from "@quorate/api";
 import { deadlinesFor, errorText, type Logger, type LogIndex, type MemberId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import type { DiskState } from "../disk/stall-detector.ts";
 import { type Repeated, repeat } from "../upkeep/repeat.ts";
-import { LocalView, viewIn } from "./local-view.ts";
+import { LocalView, viewIn, type ViewParts } from "./local-view.ts";
 import { type PeerViewAnswer, PeerViews, type PostStatus } from "./peer-views.ts";
 import { ToleranceLog } from "./tolerance-log.ts";
 
@@ -27,16 +26,11 @@ const roundMs = 1000;
 /** A follower of an idle cluster asks in one of this many rounds. After a longer pause, it would need a new connection. */
 const idleRoundsPerPoll = 4;
 
-export interface MonitorParts {
+export interface MonitorParts extends ViewParts {
   readonly logger: Logger;
   readonly post: PostStatus;
-  activeSince(id: MemberId): number;
-  readonly dialError: (id: MemberId) => string | undefined;
   /** Opens a new connection, and returns its error or an empty text. */
   readonly checkConnection: (peerUrl: string, timeoutMs: number) => Promise<string>;
-  readonly diskState: () => DiskState;
-  /** Why this member refuses clients, if its cluster key is the cause. */
-  readonly outdatedKey?: () => string | undefined;
 }
 
 export class StatusMonitor {
@@ -56,13 +50,7 @@ export class StatusMonitor {
     this.#member = member;
     this.#parts = parts;
     this.#peers = new PeerViews(member, parts.post);
-    this.#view = new LocalView(
-      member,
-      (id) => parts.activeSince(id),
-      parts.diskState,
-      parts.dialError,
-      parts.outdatedKey,
-    );
+    this.#view = new LocalView(member, parts);
   }
 
   start(): void {
@@ -80,16 +68,23 @@ export class StatusMonitor {
   /** A follower notices most changes by itself. Only the leader knows that another member hangs, or is cut off from it. */
   #maySkipRound(): boolean {
     const { leader, members } = this.#view;
-    const { id, term, committed } = this.#member;
+    const { id, term, committed, lastIndex } = this.#member;
     const before = this.#evidence;
     this.#evidence = [leader, term, committed, ...members.map((one) => this.#parts.activeSince(one.id))].join();
     const isHealthy =
+      committed === lastIndex &&
       this.#latest?.hasQuorum === true &&
-      this.#latest.members.every(({ state }) => state === "healthy") &&
+      !this.#latest.writeStall &&
+      this.#latest.members.every(({ state, slowness = [] }) => state === "healthy" && slowness.length === 0) &&
+      (this.#parts.slowness?.() ?? []).length === 0 &&
       this.#member.links.missing.length === 0;
     this.#idleRounds = isHealthy && leader !== id && this.#evidence === before ? this.#idleRounds + 1 : 0;
     // The log reports a finding after its second round.
     return this.#idleRounds > 2 && this.#idleRounds % idleRoundsPerPoll !== 0;
+  }
+
+  onTick(): void {
+    this.#view.onTick();
   }
 
   stop(): void {
@@ -129,6 +124,7 @@ export class StatusMonitor {
     return encodeMemberHealth({
       id,
       cutFrom: links.missing,
+      slowness: [...(this.#parts.slowness?.() ?? [])],
       outdatedKey: this.#parts.outdatedKey?.() ?? "",
       ...(disk.kind === "stalled" && { state: "stalled", reason: disk.reason }),
     });
@@ -167,7 +163,7 @@ export class StatusMonitor {
       this.#checking = undefined;
     });
     const [status, connections] = await Promise.all([this.read(), this.#checking]);
-    return { ...status, connections };
+    return { ...status, connections, leaderLosses: this.#member.leaderLosses() };
   }
 
   /** Like `read`, in the background. */
@@ -207,18 +203,24 @@ export class StatusMonitor {
     return status.hasQuorum ? status : { ...status, leader: noMember };
   }
 
-  /** Takes the view of the leader. Only this member may know that it is fenced or stalled. */
+  /** Takes the view of the leader. Only this member may know that it is fenced, stalled or slow. */
   #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
     // This member may be the next leader.
     for (const { id, cutFrom } of ofLeader.members) this.#member.links.onReport(id, cutFrom);
     const { header, members, choice: ownChoice, alarms } = this.#view.status();
     const choice = ownChoice || ofLeader.choice;
-    const status = { ...ofLeader, header, choice, ...(!ofLeader.listsAlarms && { alarms, listsAlarms: true }) };
+    const slowness = [...(this.#parts.slowness?.() ?? [])];
+    const told = ofLeader.members.map((row) => (row.id === this.#member.id ? { ...row, slowness } : row));
+    const status = {
+      ...ofLeader,
+      members: told,
+      header,
+      choice,
+      ...(!ofLeader.listsAlarms && { alarms, listsAlarms: true }),
+    };
     const self = members.find(({ id, state }) => id === this.#member.id && (state === "fenced" || state === "stalled"));
     if (self === undefined) return status;
-    const rows = ofLeader.members.map((row) =>
-      row.id === self.id ? { ...row, state: self.state, reason: self.reason } : row,
-    );
+    const rows = told.map((row) => (row.id === self.id ? { ...row, state: self.state, reason: self.reason } : row));
     return { ...status, members: rows, ...countVoters(rows, true) };
   }
 }

@@ -1,5 +1,5 @@
 /** What this member remembers about the others between two looks at the cluster. */
-import type { ClusterStatusResponse, MemberHealth } from "@quorate/api";
+import type { ClusterStatusResponse, MemberHealth, Slowness } from "@quorate/api";
 import type { LogIndex, MemberId } from "@quorate/base";
 
 /** Only the latest ones show a crash loop. */
@@ -7,6 +7,9 @@ const reconnectionsKept = 8;
 
 /** A stalled member repeats its report at this interval. */
 export const reportMs = 1000;
+
+/** A member that lacks CPU may miss some reports. */
+const slownessKeptMs = 5 * reportMs;
 
 export class PeerRecord {
   /** When any member last had contact with it. */
@@ -21,9 +24,11 @@ export class PeerRecord {
   readonly reconnectedMs: number[] = [];
   #activeSinceMs = 0;
   #stall: { readonly reason: string; readonly untilMs: number } | undefined;
+  #slowness: { readonly causes: readonly Slowness[]; readonly untilMs: number } = { causes: [], untilMs: 0 };
 
   /** Takes what the member says about itself. */
-  onReport({ state, reason, outdatedKey }: MemberHealth, nowMs: number): void {
+  onReport({ state, reason, outdatedKey, slowness = [] }: MemberHealth, nowMs: number): void {
+    this.#slowness = { causes: slowness, untilMs: nowMs + slownessKeptMs };
     this.outdatedKey = outdatedKey;
     this.#stall = state === "stalled" ? { reason, untilMs: nowMs + 3 * reportMs } : undefined;
   }
@@ -31,6 +36,10 @@ export class PeerRecord {
   /** Returns why the member is stalled, if it has said so lately. */
   stallAt(nowMs: number): string | undefined {
     return this.#stall !== undefined && nowMs < this.#stall.untilMs ? this.#stall.reason : undefined;
+  }
+
+  slownessAt(nowMs: number): readonly Slowness[] {
+    return nowMs < this.#slowness.untilMs ? this.#slowness.causes : [];
   }
 
   /** @param sinceMs the start of its connection, or 0 without one. */

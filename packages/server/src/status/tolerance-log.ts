@@ -23,14 +23,16 @@ class Steady {
 
 const messages = {
   quorum: "the cluster has no quorum",
+  writes: "writes stand still, because too few voters store them",
   members: "the cluster can lose no more members; the next failure of a voter can stop it",
   zones: "the cluster can lose no more zones; the next failure of a zone can stop it",
   "": "the cluster has recovered",
 } as const;
 
 /** Returns what the cluster has lost through failures. A layout that never had a tolerance has its own warning. */
-function lossOf({ hasQuorum, canLose, members }: ClusterStatusResponse): keyof typeof messages {
+function lossOf({ hasQuorum, writeStall, canLose, members }: ClusterStatusResponse): keyof typeof messages {
   if (!hasQuorum) return "quorum";
+  if (writeStall) return "writes";
   const voters = members.filter(({ role }) => role === "voter");
   const best = toleranceOf([voters.map(({ zone }) => ({ zone, isHealthy: true }))]);
   if (canLose?.members === 0 && best.members > 0) return "members";

@@ -10,11 +10,12 @@ const others = [2n, 3n] as MemberId[];
 function monitorOfThree() {
   const clock = new VirtualClock();
   const warnings: object[] = [];
-  const world = { lead: local };
+  const world = { lead: local, wasTransferred: false };
   const context = partialContext({
     clock,
     logger: { log: (_level: string, message: string, fields?: object) => warnings.push({ message, ...fields }) },
     localId: local,
+    node: world,
     options: { heartbeatMs: 100 },
     membership: { list: () => [local, ...others].map((id) => ({ id })) },
     get lead() {
@@ -65,4 +66,25 @@ test("heartbeats count as late only if the member was already leader at the last
   world.lead = others[0] as MemberId;
   monitor.onTick();
   expect(monitor.lateHeartbeats).toBe(0);
+});
+
+test("a member records the leaders that it has lost, but neither its first one nor a handover", async () => {
+  const { clock, world, monitor } = monitorOfThree();
+  for (const [lead, term] of [
+    [1n, 2],
+    [0n, 2],
+    [2n, 3],
+    [0n, 4],
+    [3n, 4],
+    [0n, 4],
+    [3n, 4],
+  ] as const) {
+    world.wasTransferred = term === 4;
+    monitor.onLeadChanged(lead as MemberId, term);
+    await clock.advance(100);
+  }
+  expect(monitor.losses()).toEqual([
+    { leader: 1n, isElection: true, leaderlessMs: 100, agoMs: 500 },
+    { leader: 3n, isElection: false, leaderlessMs: 100, agoMs: 100 },
+  ]);
 });

@@ -1,5 +1,8 @@
+import type { LeaderLoss } from "@quorate/api";
 import { hexId, LogLimit, type MemberId, noMember, type Term } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
+
+const lossesKept = 32;
 
 /** Counts and logs changes of the leader, and heartbeats that this member sends too late while it is the leader. */
 export class LeaderMonitor {
@@ -15,6 +18,9 @@ export class LeaderMonitor {
   #loggedLead: MemberId = noMember;
   /** Time of the last heartbeat of this member. Undefined while it is not the leader. */
   #heartbeatMs: number | undefined;
+  /** The last leader, and since when this member has none. */
+  #led: { readonly leader: MemberId; readonly term: Term; lostAtMs?: number } | undefined;
+  readonly #losses: (Omit<LeaderLoss, "agoMs"> & { readonly atMs: number })[] = [];
 
   constructor(context: MemberContext) {
     this.#context = context;
@@ -24,9 +30,27 @@ export class LeaderMonitor {
 
   onLeadChanged(lead: MemberId, term: Term): void {
     this.#log(lead, term);
+    this.#recordLoss(lead, term);
     if (lead === noMember) return;
     this.leaderChanges += 1;
     this.electedAtMs = this.#context.clock.nowMs();
+  }
+
+  #recordLoss(lead: MemberId, term: Term): void {
+    const atMs = this.#context.clock.nowMs();
+    const before = this.#led;
+    if (lead !== noMember) this.#led = { leader: lead, term };
+    if (before === undefined) return;
+    before.lostAtMs ??= atMs;
+    const isElection = term > before.term;
+    if (lead === noMember || (isElection && this.#context.node.wasTransferred)) return;
+    const loss = { leader: before.leader, isElection, leaderlessMs: Math.round(atMs - before.lostAtMs), atMs };
+    if (this.#losses.push(loss) > lossesKept) this.#losses.shift();
+  }
+
+  losses(): LeaderLoss[] {
+    const nowMs = this.#context.clock.nowMs();
+    return this.#losses.map(({ atMs, ...loss }) => ({ ...loss, agoMs: Math.round(nowMs - atMs) }));
   }
 
   /** Logs the new leader with etcd's text, because scripts search for it. */

@@ -1,0 +1,184 @@
+/**
+ * Finds out whether the CPU, a disk or the network makes this member slow.
+ *
+ * A late timer has one of three causes: the process has worked, a read or a write has blocked it, or it did not get to
+ * run. The first two are measured, and the rest is the lack of CPU. The event loop also times fsyncs and round trips,
+ * so these count only if late timers do not explain them.
+ */
+import { type KnownSlowness, type SlowCause, slowCauses } from "@quorate/api";
+import {
+  type Clock,
+  type Disk,
+  durationText,
+  type Logger,
+  type MemberId,
+  type Random,
+  RepeatFilter,
+  type Timer,
+} from "@quorate/base";
+import type { MemberObserver } from "@quorate/member";
+import { RecentDelays } from "./recent-delays.ts";
+import { RoundTrips } from "./round-trips.ts";
+
+/**
+ * The longest pause between two samples. The pauses are random, because a CPU quota has the same period as the default
+ * heartbeat, whose timer then is never late. Samples are frequent only after a late timer.
+ */
+const sampleMsMax = { calm: 500, late: 100 } as const;
+/** A timer is late from `ms` on, and is remembered for `keptMs`. */
+const late = { ms: 15, keptMs: 2000 } as const;
+const waitLimits = { count: 64, slowMs: late.ms, totalMs: 1000 } as const;
+/** How often each operation may have to wait for the event loop. */
+const turns = { wal: 4, database: 10, network: 3 } as const;
+/** Under load, an operation queues after the bytes of about the last second. A healthy machine moves them this fast. */
+const load = { decayMs: 1000, bytesPerMs: 10_000 } as const;
+/** As in etcd, the log names an fsync of this duration even if it is the only one. */
+const loggedMs = 1000;
+
+/** Tools for etcd match "slow fdatasync". The network has no line, because a member cannot tell which end is slow. */
+const messages = {
+  cpu: "this member lacks CPU",
+  wal: "slow fdatasync; the disk of the WAL is slow",
+  database: "the disk of the database is slow",
+} as const;
+
+export interface SlownessParts {
+  readonly clock: Clock;
+  readonly random: Pick<Random, "below">;
+  readonly disk: Pick<Disk, "blockedMs">;
+  readonly logger: Logger;
+  readonly heartbeatMs: number;
+  /** Returns the CPU time that the process has used. */
+  readonly cpuMs: () => number;
+}
+
+export class SlownessMeter {
+  /** The verdict at the last sample. */
+  current: readonly KnownSlowness[] = [];
+  readonly #parts: SlownessParts;
+  readonly #repeats: RepeatFilter;
+  readonly #cpuWaits = new RecentDelays(waitLimits);
+  readonly #diskWaits = new RecentDelays(waitLimits);
+  readonly #syncs = {
+    wal: new RecentDelays({ count: 32, slowMs: 32, totalMs: 750 }),
+    database: new RecentDelays({ count: 12, slowMs: 250, totalMs: 750 }),
+  };
+  readonly #written = { bytes: 0, atMs: 0 };
+  readonly #roundTrips = new RoundTrips();
+  #worstTimer = { lateMs: 0, atMs: 0 };
+  #lastTimerMs = 0;
+  #timer: Timer | undefined;
+
+  constructor(parts: SlownessParts) {
+    this.#parts = parts;
+    this.#repeats = new RepeatFilter(() => parts.clock.nowMs());
+  }
+
+  start(): void {
+    const { clock, random, disk, cpuMs } = this.#parts;
+    const delayMs = random.below(this.#lateMs() > 0 ? sampleMsMax.late : sampleMsMax.calm);
+    const before = { atMs: clock.nowMs(), cpuMs: cpuMs(), blockedMs: disk.blockedMs?.() ?? 0 };
+    this.#timer = clock.startTimer(delayMs, () => {
+      const nowMs = clock.nowMs();
+      const waitedMs = nowMs - before.atMs - delayMs - (cpuMs() - before.cpuMs);
+      const blockedMs = Math.min(waitedMs, (disk.blockedMs?.() ?? 0) - before.blockedMs);
+      this.#diskWaits.add(blockedMs, nowMs);
+      this.#cpuWaits.add(waitedMs - blockedMs, nowMs);
+      this.current = this.#verdict(nowMs);
+      for (const { cause, evidence } of this.current) this.#log(cause, evidence);
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  /** Call this for each timer of the member. */
+  onTimer(lateMs: number): void {
+    const atMs = this.#parts.clock.nowMs();
+    this.#lastTimerMs = atMs;
+    if (lateMs >= late.ms && lateMs > this.#lateMs() / 2) this.#worstTimer = { lateMs, atMs };
+  }
+
+  onRoundTrip(peer: MemberId, ms: number): void {
+    const explainedMs = this.#isTelling("network", ms) ? this.#allowedMs(ms) : ms;
+    this.#roundTrips.add(peer, ms, this.#parts.clock.nowMs(), explainedMs);
+  }
+
+  /** Returns an observer that feeds both this meter and `other`. */
+  observing(other: MemberObserver): MemberObserver {
+    return {
+      ...other,
+      onWalWrite: (bytes, ms) => {
+        other.onWalWrite?.(bytes, ms);
+        const nowMs = this.#parts.clock.nowMs();
+        this.#written.bytes = this.#recentBytes(nowMs) + bytes;
+        this.#written.atMs = nowMs;
+      },
+      onWalSync: (ms) => {
+        other.onWalSync?.(ms);
+        this.#onSync("wal", ms);
+      },
+      onBackendCommit: (ms) => {
+        other.onBackendCommit?.(ms);
+        this.#onSync("database", ms);
+      },
+    };
+  }
+
+  #recentBytes(atMs: number): number {
+    return this.#written.bytes * Math.exp(Math.min(0, this.#written.atMs - atMs) / load.decayMs);
+  }
+
+  /** Returns the time that the load explains in an operation that has just taken `ms`. */
+  #allowedMs(ms: number): number {
+    return this.#recentBytes(this.#parts.clock.nowMs() - ms) / load.bytesPerMs;
+  }
+
+  /** How late timers are at present, or 0. After a pause, an fsync can end before the overdue heartbeat fires. */
+  #lateMs(): number {
+    const nowMs = this.#parts.clock.nowMs();
+    const { lateMs, atMs } = this.#worstTimer;
+    const overdueMs = nowMs - this.#lastTimerMs - this.#parts.heartbeatMs;
+    return Math.max(nowMs - atMs <= late.keptMs ? lateMs : 0, overdueMs >= late.ms ? overdueMs : 0);
+  }
+
+  /** A duration tells nothing if late timers may have made it long. */
+  #isTelling(cause: keyof typeof turns, ms: number): boolean {
+    return ms < 2 * late.ms || ms > turns[cause] * this.#lateMs();
+  }
+
+  #onSync(cause: "wal" | "database", ms: number): void {
+    const allowedMs = this.#allowedMs(ms);
+    if (!this.#isTelling(cause, ms)) return;
+    this.#syncs[cause].add(ms, this.#parts.clock.nowMs(), allowedMs);
+    if (cause === "wal" && ms - allowedMs >= loggedMs)
+      this.#log(cause, `an fsync took ${durationText(Math.round(ms))}`);
+  }
+
+  #verdict(nowMs: number): KnownSlowness[] {
+    const found = (cause: SlowCause, delays: RecentDelays, what: string): KnownSlowness[] => {
+      const ms = delays.slowMs(nowMs);
+      return ms === undefined ? [] : [{ cause, evidence: `${what} about ${Math.round(ms)} ms` }];
+    };
+    const cpu = found("cpu", this.#cpuWaits, "again and again, its process does not get to run for");
+    const network = this.#roundTrips.evidence(nowMs);
+    const syncs = [
+      ...found("wal", this.#syncs.wal, "recent fsyncs of its WAL took"),
+      ...found("database", this.#syncs.database, "recent commits of its database took"),
+    ];
+    // A process can also lose the CPU during a read, a write or a probe.
+    if (cpu.length > 0) return [...cpu, ...syncs];
+    return [
+      ...syncs,
+      ...found("database", this.#diskWaits, "again and again, reads or writes of its files block it for"),
+      ...(network === undefined ? [] : [{ cause: "network" as const, evidence: network }]),
+    ];
+  }
+
+  #log(cause: SlowCause, reason: string): void {
+    if (cause !== "network" && this.#repeats.passes(cause))
+      this.#parts.logger.log("warn", messages[cause], { reason, advice: slowCauses[cause].advice });
+  }
+}
