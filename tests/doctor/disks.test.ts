@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import { ctl, ctlOk, ownBinary, realBinary, runProgram, type ServerMember, waitFor } from "../support/index.ts";
-import { canTrace, delayReads, delaySyncs } from "./slow-fsyncs.ts";
+import { canTrace, delayReads, delaySyncs, failSyncs } from "./slow-fsyncs.ts";
 import { doctor, doctorOfDirectories, expectHealthy, kinds, metricOf, shared, startCluster } from "./support.ts";
 
 const long = { timeout: 150_000 };
@@ -119,6 +119,15 @@ test.skipIf(!canTrace)("a leader stays while its disk is slow to read for a back
   await learner.start().waitForOutput(/applied snapshot/);
   expect(await changes()).toBe(before);
   expect(performance.now() - startedMs).toBeGreaterThan(2 * delayMs);
+});
+
+test.skipIf(!canTrace)("after an I/O error, the last line of the log names it", long, async () => {
+  const { cluster } = await startCluster({ program: "quorate", syncs: true });
+  const leader = await cluster.leader();
+  await failSyncs(leader);
+  await ctl(["put", "k", "v"], at(leader));
+  expect(await leader.process.waitForExit()).toMatchObject({ code: 1 });
+  expect(leader.process.logLines().at(-1)?.["error"]).toMatch(/member\/wal.*(EIO|input\/output error)/);
 });
 
 test("both doctors see a disk fill up, and its member names the remedy and loses nothing", long, async ({ skip }) => {

@@ -166,7 +166,7 @@ describe.each(kinds)("%s", (program) => {
 });
 
 describe.each(kinds)("one member of %s", (program) => {
-  // Each test leaves it healthy, apart from the last one.
+  // Each test leaves it healthy.
   const started = shared((scope) => startCluster({ program, members: 1, syncs: true }, scope));
 
   test("doctor names a clock that is two days off", long, async () => {
@@ -207,14 +207,6 @@ describe.each(kinds)("one member of %s", (program) => {
     expect(report.names).toEqual(["free-space"]);
     await follow(report.find("free-space"), cluster);
     await expectHealthy(cluster.endpoints);
-  });
-
-  test.skipIf(!canTrace)("doctor names a slow disk", long, async () => {
-    const { cluster, trio, etcd } = started();
-    const fastSyncs = await metricOf(trio[0], /^etcd_disk_wal_fsync_duration_seconds_count /);
-    await delaySyncs(trio[0], 40);
-    for (let at = 0; at < fastSyncs + 10; at++) await etcd.keyspace("").put("a", "");
-    expect((await doctor(cluster.endpoints)).names).toEqual(["slow-disk m1"]);
   });
 });
 

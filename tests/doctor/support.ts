@@ -24,6 +24,7 @@ export interface Step {
 export interface Finding {
   readonly code: string;
   readonly subject: string;
+  readonly title: string;
   readonly evidence: readonly string[];
   readonly steps: readonly Step[];
 }

@@ -77,7 +77,7 @@ describe.skipIf(!canHaveOwnNetwork)("a join over a slow link", { timeout }, () =
     const command = await cluster.apply();
     const transfer = await transferWith(cluster, ({ failures }) => failures > 1);
     expect(transfer).toMatchObject({ obstacle: "disk-full", lastFailure: expect.stringContaining("ENOSPC") });
-    await expectAdvice(cluster, /its disk has no space for the snapshot.*Enlarge the disk/);
+    await expectAdvice(cluster, /far does not catch up.*its disk has no space for the snapshot.*Enlarge the disk/);
     await cluster.far.run("mount", "-o", "remount,size=600m", "data");
     await succeeded(command);
   });

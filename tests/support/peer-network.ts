@@ -13,6 +13,8 @@ interface Link {
   /** The advertised URL of the member that connects. Empty until a request names it. */
   from: string;
   readonly sockets: readonly [Socket, Socket];
+  /** It was opened while new connections were dropped. */
+  readonly isDropped: boolean;
 }
 
 /**
@@ -21,13 +23,14 @@ interface Link {
  * Members advertise the URLs of proxies. While a member is cut off, the proxies drop its data in both directions, as in
  * a real partition: connections stay open, and no member gets an error. The requests of a connection tell which
  * member sends them. Those about leases and the status do not, so they still arrive from a cut-off member. TLS
- * hides the requests, so Linux is asked for the sender then.
+ * hides the requests, and probes name no sender, so Linux is asked for the sender then.
  */
 export class PeerNetwork {
   readonly #advertised = new Map<ServerMember, string>();
   readonly #links = new Set<Link>();
   #cutOff: string | undefined;
   #onlyFrom: string | undefined;
+  #firewalled: string | undefined;
   readonly #delaysMs = new Map<string | undefined, number>();
 
   /** Inserts proxies between members that were prepared but not started. */
@@ -78,7 +81,7 @@ export class PeerNetwork {
   }
 
   #connect(to: string, incoming: Socket, outgoing: Socket): void {
-    const link: Link = { to, from: "", sockets: [incoming, outgoing] };
+    const link: Link = { to, from: "", sockets: [incoming, outgoing], isDropped: to === this.#firewalled };
     this.#links.add(link);
     const inward = this.#lane(link);
     const outward = this.#lane(link);
@@ -103,6 +106,8 @@ export class PeerNetwork {
     incoming.on("data", (bytes) => {
       // Raft's requests name their sender in a header, and those about identities in the body.
       link.from ||= /(?:^x-peerurls: |"peerUrls":\[")([^,"\r]+)/im.exec(bytes.toString("latin1"))?.[1] ?? "";
+      if (link.from === "" && process.platform === "linux" && bytes.includes("GET /raft/probing"))
+        link.from = this.#senderOf(incoming);
       if (!this.#isCut(link)) inward(() => pass(bytes, incoming, outgoing));
     });
     outgoing.on("data", (bytes) => {
@@ -126,7 +131,13 @@ export class PeerNetwork {
     this.#delaysMs.set(this.#advertised.get(member), ms);
   }
 
-  #isCut({ from, to }: Link): boolean {
+  /** New connections to a member get no answer. The open ones keep working. */
+  dropNewConnections(member: ServerMember): void {
+    this.#firewalled = this.#advertised.get(member);
+  }
+
+  #isCut({ from, to, isDropped }: Link): boolean {
+    if (isDropped) return true;
     if (this.#onlyFrom !== undefined && from !== this.#onlyFrom && to !== this.#onlyFrom) return false;
     return this.#cutOff !== undefined && (from === this.#cutOff || to === this.#cutOff);
   }
@@ -141,6 +152,7 @@ export class PeerNetwork {
   heal(): void {
     const cut = [...this.#links].filter((link) => this.#isCut(link));
     this.#cutOff = undefined;
+    this.#firewalled = undefined;
     for (const { sockets } of cut) for (const socket of sockets) socket.destroy();
   }
 }

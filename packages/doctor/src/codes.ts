@@ -30,6 +30,7 @@ export const findingCodes = {
       "The next failure of a voter stops the cluster. A cluster with a single voter does not get this finding.",
     "split-cluster": "The endpoints or directories have the same cluster ID, but different timelines.",
     "version-too-new": "The database in a directory has a version that this release cannot serve.",
+    "writes-stalled": "The leader hears a quorum, but too few voters store its entries, so writes stand still.",
   },
   warning: {
     "access-denied": "Members do not tell this user their status, so most checks are missing.",
@@ -50,9 +51,12 @@ export const findingCodes = {
     "even-voters": "The number of voters is even. The cluster survives no more failures than with one voter fewer.",
     "files-aside": "A data directory holds the files of a former member.",
     "free-space": "At least half of a database file is free space, which a defragmentation gives back.",
+    "frequent-elections":
+      "Leaders that still run have lost their leadership three times within five minutes, without a handover.",
     "learner-unstarted":
       "A learner was added, but has never started or cannot be reached. It can block the next addition.",
     "link-cut": "Two members reach the leader, but not each other, so they cannot elect the next one together.",
+    "link-flapping": "One member has lost its contact with the leader three times within five minutes.",
     "lopsided-zones": "The voters are spread unevenly, so one zone has more of them than it should.",
     "machine-blocked": "A machine stops instead of joining, because it cannot quarantine a third folder.",
     "member-dead": "A member answers neither the other members nor doctor.",
@@ -70,12 +74,15 @@ export const findingCodes = {
     "memory-nearly-full": "Keys and old revisions nearly fill their memory budget, and no compaction frees it.",
     "no-compaction": "Many old revisions were never compacted, so the database grows until it is full.",
     "peer-certificate-refused": "New connections between members fail because of a certificate.",
+    "peer-connections-fail": "Members work over their open connections, but new ones get no answer.",
     "peer-port-weaker":
       "Users or certificates protect the client port, but strangers or clients can use the peer port.",
     "peer-url-unreachable": "A member does not listen at the peer URL that the cluster has stored for it.",
     "quota-nearly-full": "A database has reached 80 % of its quota, or 95 % while compact-near-quota works.",
     "revocation-missing": "A member lacks a revocation of the cluster key, so it accepts revoked credentials.",
-    "slow-disk": "A member fsyncs its WAL slowly, which delays writes and can cost the leadership.",
+    "slow-cpu": "The process of a member often does not get to run.",
+    "slow-disk": "The disk of the WAL or of the database of a member has been slow in the last seconds.",
+    "slow-network": "The round trips from one member to all others have become much longer.",
     "tls-files-refused": "A member cannot use its changed certificates, CAs or revocation lists.",
     "tls-not-enforced": "A member has TLS flags that enforce nothing, so everyone can connect.",
     "users-unlimited":

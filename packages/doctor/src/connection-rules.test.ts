@@ -9,6 +9,7 @@ async function check(_, facts, findings) {
 const noName = "getaddrinfo ENOTFOUND";
 const unresolved = "warning name-unresolved";
 const refused = "warning peer-certificate-refused";
+const firewalled = "warning peer-connections-fail m3";
 const dialing = (dials) => ({ ...quorate, dials });
 const unstarted = { clientUrls: [], health: { state: "unstarted" } };
 const nameless = { at: [], peerPort: "unresolved" };
@@ -116,13 +117,13 @@ const secure = (all, m3 = {}) => ({
 test.each([
   ["a member cannot verify another", secure(dialing({ m3: "unable to verify the first certificate" })), [refused]],
   ["a running member resets connections", secure(dialing({ m3: "read ECONNRESET" })), [refused]],
-  ["a reset without TLS is no refusal", { all: dialing({ m3: "read ECONNRESET" }) }, []],
+  ["a reset without TLS is no refusal", { all: dialing({ m3: "read ECONNRESET" }) }, [firewalled]],
   [
     "a reset in front of a dead member is no refusal",
     secure(dialing({ m3: "read ECONNRESET" }), down),
     ["critical no-tolerance", "warning member-dead m3"],
   ],
-  ["a timeout is no refusal", secure(dialing({ m3: "i/o timeout" })), []],
+  ["a timeout is no refusal", secure(dialing({ m3: "i/o timeout" })), [firewalled]],
   [
     "etcd does not trust a new CA",
     secure({}, { issuer: "new" }),
@@ -131,3 +132,40 @@ test.each([
   ["etcd trusts both CAs", secure({ trusts: ["old", "new"] }, { issuer: "new" }), []],
   ["etcd asks for no certificate", secure({ trusts: [] }, { issuer: "new" }), []],
 ])("peer certificates: %s", check);
+
+const late = "did not answer within 1.5 s";
+const roundTrips = (to: string) => ({
+  [`etcd_network_peer_round_trip_time_seconds_bucket{To="${to}",le="0.4096"}`]: 0,
+  [`etcd_network_peer_round_trip_time_seconds_bucket{To="${to}",le="+Inf"}`]: 5,
+});
+
+test.each([
+  [
+    "nobody reaches a working member",
+    { all: dialing({ m3: late }) },
+    [
+      {
+        name: firewalled,
+        evidence: [`m1 got no answer from m3 at http://m3:2380: ${late}`, "m2 got no answer from m3…"],
+      },
+    ],
+  ],
+  ["one member reaches nobody", { all: dialing({}), m3: dialing({ m1: late, m2: late }) }, [firewalled]],
+  ["one timeout is no finding", [{}, { all: dialing({ m3: late }) }], []],
+  ["a very distant member may answer late", { all: { ...dialing({ m3: late }), metrics: roundTrips("a3") } }, []],
+  [
+    "the distance to another member is no excuse",
+    { all: { ...dialing({ m3: late }), metrics: roundTrips("a2") } },
+    [firewalled],
+  ],
+  [
+    "a member that lacks CPU answers late",
+    { all: dialing({ m3: late }), m3: { health: { slowness: [{ cause: "cpu", evidence: "1 s" }] } } },
+    ["warning slow-cpu m3"],
+  ],
+  [
+    "a cut link has its own finding",
+    { all: dialing({}), m2: { ...dialing({ m3: late }), health: { cutFrom: [0xa3n] } } },
+    ["critical no-tolerance", "warning link-cut"],
+  ],
+])("new connections: %s", check);

@@ -1,8 +1,11 @@
-/** Finds names and certificates that keep members from connecting, now or after their next restart. */
+/** Finds names, certificates and firewalls that keep members from connecting, now or after their next restart. */
 import { connectionFaultOf, usesClusterKey } from "@quorate/api";
+import { hexId } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { type Finding, groupsOf, type Step, warning } from "./finding.ts";
 import { keyRepair } from "./key-rules.ts";
+import { quantileOf } from "./metrics.ts";
+import { lacksCpu } from "./slowness-rules.ts";
 import { checksConnections, type Observation, type ObservedMember } from "./observation.ts";
 
 export interface LinkFault {
@@ -92,6 +95,10 @@ const withKey = {
   ],
 };
 
+const hold: Step = {
+  text: "Restart no member while new connections fail. Only the open ones keep the cluster together.",
+};
+
 export function connectionFindings({ observation }: RuleContext): Finding[] {
   return groupsOf(linkFaultsIn(observation), ({ kind }) => kind).map((obstacles) => {
     const [{ kind }] = obstacles;
@@ -101,9 +108,53 @@ export function connectionFindings({ observation }: RuleContext): Finding[] {
       (same) => `from ${same.map(({ from }) => from).join(", ")} to ${same[0].to.label}: ${same[0].error}`,
     );
     const isHidden = observation.status.hasQuorum && obstacles.some(({ to }) => to.state === "healthy");
-    const hold = {
-      text: "Restart no member while new connections fail. Only the open ones keep the cluster together.",
-    };
     return warning(code, "", { title, evidence, steps: [...(isHidden ? [hold] : []), ...steps] });
+  });
+}
+
+/** A new connection with TLS needs three round trips. Above this time for one, it may miss the deadline of the check. */
+const distantSeconds = 0.4;
+
+function isDistant({ view }: ObservedMember, { id }: ObservedMember): boolean {
+  const buckets = view?.metrics?.buckets("etcd_network_peer_round_trip_time_seconds", undefined, { To: hexId(id) });
+  return (quantileOf(buckets ?? [], 0.5)?.above ?? 0) >= distantSeconds;
+}
+
+/** Returns why a new connection between two working members fails, unless another finding has the cause. */
+function blockedText(from: ObservedMember, to: ObservedMember): string | undefined {
+  const checks = from.view?.health?.connections.filter(({ peerUrl }) => to.peerUrls.includes(peerUrl)) ?? [];
+  const [first] = checks;
+  if (first === undefined || checks.some(({ error }) => error === "")) return undefined;
+  const isExplained =
+    triedByMember(from, to).length > 0 ||
+    to.peers.some(({ isRefused }) => isRefused) ||
+    from.cutFrom.includes(to.id) ||
+    to.cutFrom.includes(from.id) ||
+    isDistant(from, to);
+  return isExplained ? undefined : `${from.label} got no answer from ${to.label} at ${first.peerUrl}: ${first.error}`;
+}
+
+/** Finds members that work only over the connections that are already open. */
+export function firewallFindings({ observation }: RuleContext): Finding[] {
+  const working = observation.members.filter((one) => one.state === "healthy" && !lacksCpu(one));
+  const blocked = working.flatMap((to) =>
+    working.flatMap((from) => {
+      const text = from === to ? undefined : blockedText(from, to);
+      return text === undefined ? [] : { from, to, text };
+    }),
+  );
+  const countAt = (one: ObservedMember): number => blocked.filter(({ from, to }) => one === from || one === to).length;
+  const suspectOf = ({ from, to }: (typeof blocked)[number]): ObservedMember =>
+    countAt(from) > countAt(to) ? from : to;
+  return groupsOf(blocked, suspectOf).map((links) => {
+    const suspect = suspectOf(links[0]);
+    const { label } = suspect;
+    const text =
+      "Let the firewall pass new connections between all peer URLs. Also check that its table of connections is not full.";
+    return warning("peer-connections-fail", label, {
+      title: `the network passes no new connections ${links.some(({ to }) => to === suspect) ? "to" : "from"} ${label}, so leases can expire and snapshots fail`,
+      evidence: links.map((link) => link.text),
+      steps: [hold, { text, on: label }],
+    });
   });
 }

@@ -7,15 +7,18 @@ import { agreementFindings } from "./agreement-rules.ts";
 import { RuleContext, type CommandStart } from "./rule-context.ts";
 import { withSplitBrain } from "./split-brain-rules.ts";
 import { clockFindings } from "./clock-rules.ts";
-import { connectionFindings } from "./connection-rules.ts";
+import { connectionFindings, firewallFindings } from "./connection-rules.ts";
 import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations } from "./credential-rules.ts";
 import { blockedFindings, deletedFileFindings } from "./disk-rules.ts";
+import { electionFindings } from "./election-rules.ts";
 import { bySeverity, counted, type Finding, needsAction, type DoctorReport, warning } from "./finding.ts";
+import { hasUnjudgedDisk, mayHaveSlowDisk } from "./fsync-history.ts";
 import { keyFindings } from "./key-rules.ts";
 import { isSlowToHash, type Observation, observeCluster } from "./observation.ts";
 import { memberFindings } from "./member-rules.ts";
 import type { EndpointProber } from "./prober.ts";
 import { certificateFinding, setupFindings } from "./setup-rules.ts";
+import { slownessFindings } from "./slowness-rules.ts";
 import { alarmsIn, spaceFindings } from "./space-rules.ts";
 
 /** A burst of requests, a restart, an election or a change of members also causes these for a moment. */
@@ -38,8 +41,13 @@ const passing: ReadonlySet<string> = new Set([
   "no-quorum",
   "no-tolerance",
   "peer-certificate-refused",
+  "peer-connections-fail",
   "peer-url-unreachable",
+  "slow-cpu",
+  "slow-disk",
+  "slow-network",
   "split-cluster",
+  "writes-stalled",
 ]);
 
 /** The pauses between the observations of one examination. */
@@ -78,6 +86,7 @@ function stateOf(observation: Observation): string {
   const { members, status, views } = observation;
   if (views.some(({ health }) => health?.choice)) return "it has a split brain";
   if (!status.hasQuorum) return status.quorumDoubt === "" ? "it has no quorum" : "its quorum is unknown";
+  if (status.writeStall) return "its writes stand still";
   if (alarmsIn({ observation }).length > 0) return "an alarm stops its writes";
   const leader = members.find(({ id }) => id === status.leader)?.label ?? "being elected";
   return `the leader is ${leader}, and it can lose ${counted(status.canLose?.members ?? 0, "member")}`;
@@ -101,7 +110,8 @@ function policyIn(observation: Observation): Pick<DoctorReport, "policy"> {
   return policy.length === 0 ? {} : { policy };
 }
 
-function uncheckedIn(observation: Observation, isHashed: boolean, revocations: readonly string[]): string[] {
+function uncheckedIn(c: RuleContext, isHashed: boolean, revocations: readonly string[]): string[] {
+  const { observation } = c;
   const { members, status } = observation;
   const running = members.filter(({ view }) => view?.status !== undefined);
   const line = (what: string, missing: typeof members, why: string): string[] =>
@@ -123,6 +133,11 @@ function uncheckedIn(observation: Observation, isHashed: boolean, revocations: r
       "the data",
       unhashed.filter(({ outdatedKey }) => outdatedKey !== ""),
       "it refuses clients",
+    ),
+    ...line(
+      "the speed of the disk",
+      members.filter((member) => hasUnjudgedDisk(c, member)),
+      "it was slow at some time since the start; run doctor again while clients write",
     ),
     ...line("the revocations", withUnknownRevocations(observation, revocations), "no status arrived"),
   ];
@@ -172,6 +187,7 @@ export class Diagnosis {
       ...deletedFileFindings(c),
       // Causes come before their effects.
       ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c), ...blockedFindings(c)] : []),
+      ...(isOneCluster ? [...slownessFindings(c), ...firewallFindings(c), ...electionFindings(c)] : []),
       ...agreement,
       ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c), ...keyFindings(c)] : []),
       ...(isOneCluster
@@ -190,19 +206,21 @@ export class Diagnosis {
     const isSlow = [...observation.views, ...observation.members.flatMap(({ peers }) => peers)].some(
       ({ late }) => late?.isOpen,
     );
+    const watchesDisk =
+      c.earlier.length < pausesMs.length && observation.members.some((member) => mayHaveSlowDisk(c, member));
     this.#findings = all;
     if (this.#observations.push(observation) > pausesMs.length + 1) this.#observations.shift();
     const report = {
       summary: summaryOf(observation),
       ...policyIn(observation),
       findings,
-      unchecked: uncheckedIn(observation, hashTimeoutMs !== undefined, this.#revocations),
+      unchecked: uncheckedIn(c, hashTimeoutMs !== undefined, this.#revocations),
     };
     return {
       observation,
       report,
       suspected: all,
-      isSettled: !mayLag && !isSlow && !all.some(({ code }) => passing.has(code)),
+      isSettled: !mayLag && !isSlow && !watchesDisk && !all.some(({ code }) => passing.has(code)),
     };
   }
 

@@ -1,11 +1,10 @@
-/** Finds disks that are full or slow, and files that are quarantined or were deleted. */
+/** Finds disks that are full, and files that are quarantined or were deleted. */
 import { fullDiskAdvice, shellWord } from "@quorate/api";
 import type { FreeSpace } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { restoreSteps } from "./directory-recovery.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
 import type { ObservedMember } from "./observation.ts";
-import { type Buckets, countOf, quantileOf } from "./metrics.ts";
 
 /** The size of one segment of the WAL. */
 const fullBelowBytes = 64_000_000;
@@ -71,40 +70,6 @@ export function quarantineFindings(subject: string, paths: readonly string[], on
   ];
 }
 
-/** Each is the part of all fsyncs that may take longer than the seconds, once there are enough of them. */
-const syncLimits = [
-  { quantile: 0.5, seconds: 0.032, countMin: 10 },
-  { quantile: 0.99, seconds: 0.512, countMin: 200 },
-] as const;
-
-function slowSyncs(buckets: Buckets): string | undefined {
-  for (const { quantile, seconds, countMin } of syncLimits) {
-    const above = quantileOf(buckets, quantile)?.above ?? 0;
-    if (countOf(buckets) >= countMin && above >= seconds) {
-      return `${Math.round(100 - 100 * quantile)} % of ${counted(countOf(buckets), "fsync")} of its WAL took more than ${above * 1000} ms`;
-    }
-  }
-  return undefined;
-}
-
-function slowDiskFindings(c: RuleContext, member: ObservedMember): Finding[] {
-  const { label, view } = member;
-  const name = "etcd_disk_wal_fsync_duration_seconds";
-  const recent = view?.metrics?.buckets(name, c.before(member)?.view?.metrics) ?? [];
-  const evidence = slowSyncs(countOf(recent) >= syncLimits[0].countMin ? recent : (view?.metrics?.buckets(name) ?? []));
-  if (evidence === undefined) return [];
-  const steps = [
-    { text: "Give its WAL a disk of its own with --wal-dir, best an SSD, or stop what else writes there.", on: label },
-  ];
-  return [
-    warning("slow-disk", label, {
-      title: `the disk of ${label} is slow, which delays writes and can cost the leadership`,
-      evidence: [evidence],
-      steps,
-    }),
-  ];
-}
-
 const missingFolders = ({ view }: ObservedMember): string[] =>
   (view?.metrics?.samples("quorate_disk_files_missing") ?? []).map(({ labels }) => labels["path"] ?? "");
 
@@ -144,8 +109,7 @@ export function deletedFileFindings(c: RuleContext): Finding[] {
   ];
 }
 
-export function diskFindings(c: RuleContext, member: ObservedMember): Finding[] {
-  const { label, view } = member;
+export function diskFindings({ label, view }: ObservedMember): Finding[] {
   const disks = (view?.metrics?.samples("quorate_disk_free_bytes") ?? []).map(({ labels, value }) => ({
     path: labels["path"] ?? "",
     bytes: value,
@@ -156,6 +120,5 @@ export function diskFindings(c: RuleContext, member: ObservedMember): Finding[] 
   return [
     ...freeSpaceFindings(label, disks, view?.status?.dbSize ?? 0, label),
     ...quarantineFindings(label, quarantined, label),
-    ...slowDiskFindings(c, member),
   ];
 }

@@ -99,6 +99,7 @@ const harms: readonly (Severity | CodeOf<"critical"> | CodeOf<"warning">)[] = [
   "split-cluster",
   "different-clusters",
   "no-quorum",
+  "writes-stalled",
   "data-differs",
   "alarm-corrupt",
   "alarm-nospace",

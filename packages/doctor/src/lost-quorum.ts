@@ -11,7 +11,9 @@ import {
   type StatusHolder,
   statusHolders,
   usesQuorateStart,
+  waitsForDisks,
   withoutMissing,
+  writeStallAdvice,
 } from "@quorate/api";
 import type { RuleContext } from "./rule-context.ts";
 import { connectionFindings, isAnswering, linkFaultsIn } from "./connection-rules.ts";
@@ -140,6 +142,8 @@ export function lostQuorum(c: RuleContext): Finding {
       : `the quorum is unknown (${status.quorumDoubt})`;
   const blocked = blockedQuorum(c, voters, evidence);
   if (blocked !== undefined) return blocked;
+  if (waitsForDisks(members))
+    return critical("no-quorum", "", { title, evidence, steps: [{ text: writeStallAdvice }] });
   const remedy = remedyFor(holders);
   const lacking = status.quorum - voters.length + missing.length;
   if (lacking <= 0 || remedy.kind === "start") {

@@ -14,13 +14,15 @@ import {
   podAt,
   shellCommand,
   usesQuorateStart,
+  writeStallAdvice,
 } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { linkFaultsIn } from "./connection-rules.ts";
 import { critical, type Finding, type Step, warning } from "./finding.ts";
-import { hasLeader, type ObservedMember, processesIn, startOf, reachesQuorum } from "./observation.ts";
+import { ageSecondsOf, hasLeader, type ObservedMember, processesIn, reachesQuorum } from "./observation.ts";
 import { lostQuorum } from "./lost-quorum.ts";
+import { lacksCpu, slownessSteps } from "./slowness-rules.ts";
 
 /** So many lost connections to a member, seen by another one that has run no longer than `recentSeconds`, are no plan. */
 const disconnectsMax = 2;
@@ -43,8 +45,7 @@ function addressEvidence({ observation }: RuleContext, { clientUrls, peers, reas
 }
 
 /** Without a quorum, no change of members works. */
-const withQuorum = ({ observation }: RuleContext, steps: readonly Step[]): readonly Step[] =>
-  observation.status.hasQuorum ? steps : [];
+const withQuorum = (c: RuleContext, steps: readonly Step[]): readonly Step[] => (c.canChangeMembers ? steps : []);
 
 function flappingEvidence(c: RuleContext, member: ObservedMember): string | undefined {
   const seen = [...c.earlier, c.observation].map(({ members }) => members.find(({ id }) => id === member.id));
@@ -53,9 +54,10 @@ function flappingEvidence(c: RuleContext, member: ObservedMember): string | unde
   const views = seen.map((one) => one?.view);
   const restarts = processesIn(views).length - 1;
   if (restarts >= 2) return `it has restarted ${restarts} times while doctor watched`;
-  const ageOf = (view: ObservedMember["view"]): number =>
-    (c.observation.wallMs + (view?.clockAheadMs ?? 0)) / 1000 - (startOf(view) ?? 0);
+  const ageOf = (view: ObservedMember["view"]): number => ageSecondsOf(c.observation, view);
   if (member.view !== undefined && ageOf(member.view) > youngSeconds) return undefined;
+  // One process has lived through these outages, so they were no restarts.
+  if ((member.view?.health?.leaderLosses?.length ?? 0) > disconnectsMax) return undefined;
   const witnesses = c.observation.members
     .filter(({ id, view }) => id !== member.id && view !== undefined)
     .map(({ label, view }) => ({
@@ -151,6 +153,23 @@ function isolated(c: RuleContext, member: ObservedMember): Finding {
   });
 }
 
+function lagging(c: RuleContext, member: ObservedMember, lag: number): Finding {
+  const { label, reason, transfer } = member;
+  const causes = slownessSteps(c, member);
+  const advice = { text: lagAdvice(transfer), on: label };
+  const finding = (what: string, steps: readonly Step[]): Finding =>
+    warning("member-lagging", label, {
+      title: `${label} ${what}`,
+      evidence: [`it lacks ${lag.toLocaleString("en-US")} committed entries`, ...(reason === "" ? [] : [reason])],
+      steps,
+    });
+  if (transfer?.obstacle) return finding("does not catch up", [...causes, advice]);
+  if (causes.length > 0) return finding("lags behind the others", causes);
+  // The leader follows the transfer, and would name an obstacle.
+  if (transfer !== undefined) return finding("is catching up", [advice]);
+  return finding("lags behind the others", [...c.steps(member, "read-log"), advice]);
+}
+
 function findingOf(c: RuleContext, member: ObservedMember): Finding | undefined {
   const { label, state, view } = member;
   const flapping = flappingEvidence(c, member);
@@ -158,6 +177,7 @@ function findingOf(c: RuleContext, member: ObservedMember): Finding | undefined 
   const isBlocked = linkFaultsIn(c.observation).some(({ to }) => to === member);
   // The finding about the cause has the steps.
   if (isCutOff && isBlocked && !c.observation.status.hasQuorum) return undefined;
+  if (state === "unreachable" && lacksCpu(member)) return undefined;
   if (state === "unstarted") return view === undefined ? unstarted(c, member) : isolated(c, member);
   if (state === "fenced") {
     return warning("member-fenced", label, {
@@ -184,20 +204,18 @@ function findingOf(c: RuleContext, member: ObservedMember): Finding | undefined 
     });
   }
   const lag = lagOf(c, member);
-  if (lag === 0) return undefined;
-  return warning("member-lagging", label, {
-    title: `${label} lags behind the others`,
-    evidence: [
-      `it lacks ${lag.toLocaleString("en-US")} committed entries`,
-      ...(member.reason === "" ? [] : [member.reason]),
-    ],
-    steps: [...c.steps(member, "read-log"), { text: lagAdvice(member.transfer), on: label }],
-  });
+  return lag === 0 ? undefined : lagging(c, member, lag);
 }
 
 function toleranceFindings(c: RuleContext): Finding[] {
   const { members, status } = c.observation;
   if (!status.hasQuorum) return [lostQuorum(c)];
+  if (status.writeStall) {
+    const title = "writes stand still, because too few voters store them";
+    return [
+      critical("writes-stalled", "", { title, evidence: [status.writeStall], steps: [{ text: writeStallAdvice }] }),
+    ];
+  }
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy").map(({ label }) => label);
   const command = shellCommand(
     ...newMachineWords(members, [c.observation.own[0]?.endpoint.text ?? "URL"]),

@@ -31,18 +31,22 @@ export class Metrics {
     );
   }
 
-  /** Returns the sum of the samples that have these labels. Undefined if there is none. */
-  value(name: string, labels: ScrapedSample["labels"] = {}): number | undefined {
-    const found = this.samples(name).filter((sample) =>
+  #matching(name: string, labels: ScrapedSample["labels"]): ScrapedSample[] {
+    return this.samples(name).filter((sample) =>
       Object.entries(labels).every(([label, text]) => sample.labels[label] === text),
     );
+  }
+
+  /** Returns the sum of the samples that have these labels. Undefined if there is none. */
+  value(name: string, labels: ScrapedSample["labels"] = {}): number | undefined {
+    const found = this.#matching(name, labels);
     return found.length === 0 ? undefined : found.reduce((sum, { value }) => sum + value, 0);
   }
 
   /** @param before an earlier scrape of the same process. Then only the observations since it count. */
-  buckets(name: string, before?: Metrics): Buckets {
-    const earlier = new Map(before?.buckets(name));
-    return this.samples(`${name}_bucket`).map(({ labels, value }) => {
+  buckets(name: string, before?: Metrics, only: ScrapedSample["labels"] = {}): Buckets {
+    const earlier = new Map(before?.buckets(name, undefined, only));
+    return this.#matching(`${name}_bucket`, only).map(({ labels, value }) => {
       const bound = toNumber(labels["le"] ?? "");
       return [bound, value - (earlier.get(bound) ?? 0)];
     });

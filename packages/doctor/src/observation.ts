@@ -62,6 +62,10 @@ export const checksConnections = (view: EndpointView | undefined): boolean =>
 export const startOf = (view: EndpointView | undefined): number | undefined =>
   view?.metrics?.value("process_start_time_seconds");
 
+/** Very high if the start of the process is unknown. */
+export const ageSecondsOf = ({ wallMs }: Observation, view: EndpointView | undefined): number =>
+  (wallMs + (view?.clockAheadMs ?? 0)) / 1000 - (startOf(view) ?? 0);
+
 /** Returns one start time for each process. Earlier releases of Quorate tell it with an error of a few milliseconds. */
 export const processesIn = (views: readonly (EndpointView | undefined)[]): number[] =>
   views
@@ -163,7 +167,9 @@ export async function observeCluster(prober: EndpointProber, hashTimeoutMs?: num
         isLagUnknown: view?.status === undefined,
       };
       const state = health === undefined ? { ...stateOf(member, view, peers, hasQuorum), ...lag } : {};
-      return { ...member, ...state, label: member.name || hexId(member.id), view, peers, hash, trust };
+      // A leader of an earlier release does not pass on what a member reports.
+      const slowness = (view?.health?.members.find(({ id }) => id === member.id) ?? member).slowness ?? [];
+      return { ...member, ...state, slowness, label: member.name || hexId(member.id), view, peers, hash, trust };
     }),
   );
   members.sort((a, b) => a.label.localeCompare(b.label, "en", { numeric: true }));

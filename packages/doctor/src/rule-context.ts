@@ -46,6 +46,12 @@ export class RuleContext {
     this.#start = start;
   }
 
+  /** A change of members must be committed, like a write. */
+  get canChangeMembers(): boolean {
+    const { hasQuorum, writeStall } = this.observation.status;
+    return hasQuorum && !writeStall;
+  }
+
   /** Returns the member as the observation before has seen it. */
   before({ id }: ObservedMember): ObservedMember | undefined {
     return this.earlier.at(-1)?.members.find((member) => member.id === id);
@@ -81,8 +87,8 @@ export class RuleContext {
 
   /** @param state what doctor has found, if the cluster tells another one. */
   advice(member: ObservedMember, state: string = member.state): Step[] {
-    const { members, status } = this.observation;
-    return adviceSteps(this.machine(member), memberAdvice(members, { ...member, state }, status.hasQuorum));
+    const { members } = this.observation;
+    return adviceSteps(this.machine(member), memberAdvice(members, { ...member, state }, this.canChangeMembers));
   }
 
   replacement(member: ObservedMember): Step[] {

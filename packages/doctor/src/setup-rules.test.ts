@@ -131,7 +131,7 @@ test.each([
   [
     "a second port has no TLS",
     [`${secure},http://10.0.0.1:1,http://localhost.example:1`, ...clientFlags],
-    all(clientFlags.slice(0, 2), "http://10.0.0.1:1, http://localhost.example:1 needs no certificate"),
+    all(clientFlags.slice(0, 2), "http://10.0.0.1:1, http://localhost.example:1 need no certificate"),
   ],
   [
     "only local ports have no TLS",

@@ -1,4 +1,5 @@
 /** Finds different versions, certificates that end, and TLS flags that enforce nothing. */
+import { plural } from "@quorate/base";
 import { type RuleContext, flagOf } from "./rule-context.ts";
 import { counted, critical, type Finding, groupsOf, warning } from "./finding.ts";
 import type { ObservedMember } from "./observation.ts";
@@ -106,13 +107,16 @@ function unenforcedIn(view: EndpointView, side: "client" | "peer", advertised: r
   const plain = urls.filter((url) => url.startsWith("http://"));
   const explain = (names: readonly string[], why: string): string[] =>
     names.filter(isSet).map((name) => `--${name}: ${why}`);
-  if (plain.length === urls.length) return explain([...asking, ...other], `${plain.join(", ")} has no TLS`);
+  if (plain.length === urls.length)
+    return explain([...asking, ...other], `${plain.join(", ")} ${plural(plain.length, "has", "have")} no TLS`);
   if (isSet(`${prefix}auto-tls`) && !isSet(`${prefix}cert-file`))
     return explain([...asking, ...other], `--${prefix}auto-tls accepts everyone`);
   if (!asking.some(isSet)) return explain(other, "the member asks for no certificate");
   // A port for programs on the same machine is common.
   const open = plain.filter((url) => !/^http:\/\/(127\.|localhost:|\[::1\])/.test(url));
-  return open.length === 0 ? [] : explain(asking, `${open.join(", ")} needs no certificate`);
+  return open.length === 0
+    ? []
+    : explain(asking, `${open.join(", ")} ${plural(open.length, "needs", "need")} no certificate`);
 }
 
 function enforcementFindings({ label, view, clientUrls, peerUrls }: ObservedMember): Finding[] {

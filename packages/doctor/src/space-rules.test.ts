@@ -193,49 +193,6 @@ test.each([
   ],
 ])("history: %s", check);
 
-/** The fsyncs of m2 that took up to 16 ms, up to 32 ms, up to 64 ms, up to 512 ms, and longer. */
-function syncs(...counts) {
-  const samples = ["0.016", "0.032", "0.064", "0.512", "+Inf"].map((bound, at) => [
-    `etcd_disk_wal_fsync_duration_seconds_bucket{le="${bound}"}`,
-    counts.slice(0, at + 1).reduce((sum, count) => sum + count),
-  ]);
-  return { m2: { metrics: Object.fromEntries(samples) } };
-}
-const slow = (evidence) => [
-  { name: "warning slow-disk m2", evidence: [evidence], steps: ["on m2: Give its WAL a disk…"] },
-];
-
-test.each([
-  [
-    "most of ten fsyncs took more than 32 ms",
-    syncs(4, 0, 6),
-    slow("50 % of 10 fsyncs of its WAL took more than 32 ms"),
-  ],
-  ["nine slow fsyncs are too few", syncs(0, 0, 9), []],
-  ["half of the fsyncs were fast", syncs(5, 0, 5), []],
-  ["all fsyncs took up to 32 ms", syncs(0, 50), []],
-  [
-    "three of 200 fsyncs took more than 512 ms",
-    syncs(197, 0, 0, 0, 3),
-    slow("1 % of 200 fsyncs of its WAL took more than 512 ms"),
-  ],
-  ["two of 200 very slow fsyncs are fine", syncs(198, 0, 0, 0, 2), []],
-  ["199 fsyncs are too few for the slowest ones", syncs(190, 0, 0, 0, 9), []],
-  ["the slowest fsyncs took up to 512 ms", syncs(190, 0, 0, 10), []],
-  [
-    "ten slow fsyncs since the last observation count alone",
-    [syncs(1000), syncs(1000, 0, 10)],
-    slow("50 % of 10 fsyncs…"),
-  ],
-  ["only the last observation is subtracted", [syncs(0), syncs(1000), syncs(1000, 0, 10)], slow("50 % of 10 fsyncs…")],
-  ["ten fast fsyncs since the last observation end the finding", [syncs(0, 0, 100), syncs(10, 0, 100)], []],
-  [
-    "nine fast fsyncs since the last observation do not end it",
-    [syncs(0, 0, 100), syncs(9, 0, 100)],
-    slow("50 % of 109 fsyncs…"),
-  ],
-])("the disk: %s", check);
-
 const deleted = { metrics: { 'quorate_disk_files_missing{path="/d/member/snap"}': 1 } };
 
 test.each([

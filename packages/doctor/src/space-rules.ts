@@ -235,6 +235,6 @@ export function spaceFindings(c: RuleContext): Finding[] {
     ...uncompacted,
     ...indexFindings(c, quota.length + uncompacted.length > 0),
     ...(wasteful.length > 0 && quota.length === 0 ? [free] : []),
-    ...members.flatMap((member) => diskFindings(c, member)),
+    ...members.flatMap(diskFindings),
   ];
 }

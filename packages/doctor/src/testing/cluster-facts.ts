@@ -3,6 +3,7 @@ import type { X509Certificate } from "node:crypto";
 import {
   type ClusterStatusResponse,
   type HashKVResponse,
+  type LeaderLoss,
   type MemberHealth,
   newClusterStatusResponse,
   newMemberHealth,
@@ -63,6 +64,8 @@ const healthyMember = (key: Name) => ({
   /** What the members of Quorate say about it. */
   choice: "",
   clusterKey: undefined as ClusterStatusResponse["clusterKey"],
+  writeStall: "",
+  leaderLosses: [] as LeaderLoss[],
   health: {} as Partial<MemberHealth>,
   /** Replaces parts of its answer. */
   view: {} as Partial<EndpointView>,
@@ -190,7 +193,10 @@ export class FakeProber {
     } as EndpointView;
   }
 
-  #healthOf({ leader, dials, choice, clusterKey }: Member, listed: readonly Member[]): ClusterStatusResponse {
+  #healthOf(
+    { leader, dials, choice, clusterKey, writeStall, leaderLosses }: Member,
+    listed: readonly Member[],
+  ): ClusterStatusResponse {
     const members = listed.map(({ id, name, peerUrls, clientUrls, isLearner, isQuorate, peerPort, health }) => ({
       ...newMemberHealth(),
       id,
@@ -207,6 +213,8 @@ export class FakeProber {
       ...newClusterStatusResponse(),
       choice,
       clusterKey,
+      writeStall,
+      leaderLosses,
       leader,
       hasQuorum: leader !== 0n,
       members,
