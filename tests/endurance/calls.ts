@@ -7,10 +7,12 @@ export class Calls {
   readonly succeeded: Partial<Record<CallKind, number>> = {};
   /** For each kind of fault, how often and for how long it lasted, and the calls that failed meanwhile. */
   readonly faults: Record<string, { count: number; seconds: number; failedCalls: number }> = {};
+  /** The same failed calls, by their fault, their kind and their error. */
+  readonly causes: Record<string, number> = {};
   readonly #fail: (problem: string) => void;
   readonly #nowMs: () => number;
   readonly #latenciesMicros: Map<CallKind, RecordableHistogram> = new Map();
-  #lastFault = { endMs: Number.NEGATIVE_INFINITY, totals: { failedCalls: 0 } };
+  #lastFault = { name: "", endMs: Number.NEGATIVE_INFINITY, totals: { failedCalls: 0 } };
 
   constructor(fail: (problem: string) => void, nowMs: () => number = () => performance.now()) {
     this.#fail = fail;
@@ -21,7 +23,7 @@ export class Calls {
   async duringFault(name: string, act: () => Promise<void>): Promise<void> {
     const startMs = this.#nowMs();
     const totals = (this.faults[name] ??= { count: 0, seconds: 0, failedCalls: 0 });
-    this.#lastFault = { endMs: Number.POSITIVE_INFINITY, totals };
+    this.#lastFault = { name, endMs: Number.POSITIVE_INFINITY, totals };
     await act();
     this.#lastFault.endMs = this.#nowMs();
     totals.count += 1;
@@ -33,8 +35,11 @@ export class Calls {
   }
 
   onFailure(kind: CallKind, error: unknown, startMs: number = this.#nowMs()): void {
-    if (startMs <= this.#lastFault.endMs) this.#lastFault.totals.failedCalls += 1;
-    else this.#fail(`a call failed outside a fault (${kind}): ${String(error)}`);
+    const { name, endMs, totals } = this.#lastFault;
+    if (startMs > endMs) return this.#fail(`a call failed outside a fault (${kind}): ${String(error)}`);
+    totals.failedCalls += 1;
+    const cause = `${name}, ${kind}: ${String(error).replaceAll(/\d+/g, "N")}`;
+    this.causes[cause] = (this.causes[cause] ?? 0) + 1;
   }
 
   /** Never throws. */

@@ -66,6 +66,7 @@ test.runIf(isLinux)(`an aged cluster endures ${minutes} minutes of load and faul
   await run.guard(Promise.all([run.injectFaults(ledger), run.takeSamples(agent)]));
   await run.guard(expectFinalState(deployment, workload, ledger));
   say(`successful calls: ${JSON.stringify(run.calls.succeeded)}`);
+  say(`calls that failed during faults: ${JSON.stringify(run.calls.causes, undefined, 2)}`);
   say(`peak memory in MiB: ${JSON.stringify(run.monitor.peaksMiB)}`);
   expect.soft(run.failedCalls).toEqual([]);
   expect(Object.keys(run.calls.succeeded).sort().join()).toBe("connection,event,lease,list,lock,scrape,write");

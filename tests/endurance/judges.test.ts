@@ -86,6 +86,7 @@ test("only a call that overlaps a fault may fail, and only the other calls count
   await calls.make("lock", idle);
   expect(problems).toEqual([expect.stringContaining("(list)"), expect.stringContaining("(lease)")]);
   expect(calls).toMatchObject({ succeeded: { write: 1, lock: 1 }, faults: { cut: { count: 2, failedCalls: 2 } } });
+  expect(Object.entries(calls.causes)).toEqual([[expect.stringMatching(/^cut, write: /), 2]]);
   expect(calls.takeLatencies()).toEqual({ "lock p50": 1 });
 });
 
