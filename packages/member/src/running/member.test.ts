@@ -84,14 +84,13 @@ test("a proposal at a follower succeeds with the next leader if the old leader i
   expect(outcome.kind).toBe("put");
 });
 
-test("a proposal that was forwarded to a killed leader fails as soon as there is a new leader", async () => {
+test("a proposal that was forwarded to a killed leader is applied as soon as there is a new leader", async () => {
   const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const follower = others(cluster, leader)[0] as Member;
   const lost = cluster.put(follower, "a", "1");
-  lost.catch(() => undefined);
   cluster.clock.nextTurn(() => cluster.kill(cluster.nameOf(leader)));
-  expect(await refusalOf(cluster, lost)).toBe("timeoutDueToLeaderFail");
+  expect(await cluster.settle(lost)).toMatchObject({ kind: "put", revision: 2 });
   expect(cluster.clock.nowMs()).toBeLessThan(10_000);
 });
 
