@@ -1,6 +1,6 @@
 /** Finds disks that are full, and files that are quarantined or were deleted. */
 import { fullDiskAdvice, shellWord } from "@quorate/api";
-import type { FreeSpace } from "@quorate/base";
+import { diskReserveBytes, type FreeSpace } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { restoreSteps } from "./directory-recovery.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
@@ -8,8 +8,6 @@ import type { ObservedMember } from "./observation.ts";
 
 /** The size of one segment of the WAL. */
 const fullBelowBytes = 64_000_000;
-/** The room for the WAL to grow. A defragmentation or a received snapshot also needs room for a second database. */
-const reserveBytes = 512 * 1024 * 1024;
 
 /**
  * Judges the free space for the directories of one member.
@@ -22,7 +20,7 @@ export function freeSpaceFindings(
   databaseBytes: number,
   on?: string,
 ): Finding[] {
-  const neededBytes = databaseBytes + reserveBytes;
+  const neededBytes = databaseBytes + diskReserveBytes;
   const low = disks.filter(({ bytes }) => bytes < neededBytes);
   if (low.length === 0) return [];
   const evidence = low.map(
