@@ -141,7 +141,10 @@ export function drawConfig(random: SeededRandom): ScheduleConfig {
   const learners = pick(0, 0, 0, 1, 2);
   const sizePerMessage = pick(0, 24, 60, 200, 1024, 2 ** 40);
   const electionTicks = pick(2, 3, 3, 4, 5, 10);
-  const flags = pick(0, 1, 2, 3, 3, 3) + pick(0, 0, 0, 0, 0, 16);
+  const elections = pick(0, 1, 2, 3, 3, 3);
+  // Tests name seeds for rare schedules, which depend on these two draws.
+  for (const bound of [2, 4]) below(bound);
+  const flags = elections + pick(0, 0, 0, 0, 0, 16);
   const members = Math.max(2, Math.min(7, voters + learners + pick(0, 0, 1, 2, 3)));
   // Both programs are among the members with which the group begins, unless there is only one.
   const first = 2 ** Math.max(2, voters + learners);
