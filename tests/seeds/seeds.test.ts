@@ -29,11 +29,20 @@ for (const { what, hasPolicy, share } of draws.filter((draw) => draw.share.lengt
   });
 }
 
-test.each(shareOf(corpus))(
+test.each(shareOf(corpus).filter(({ knownIssue }) => knownIssue === undefined))(
   "seed $seed, which once broke $broke, breaks no invariant",
   { timeout: 60_000 },
   ({ seed, flags = [] }) => {
     const lines = runSimulator({ args: ["--seed", `${seed}`, ...flags], timeoutMs: 50_000 });
     expect(lines.at(-1)).toMatch(new RegExp(`^seed ${seed}: held, \\d+ events, trace [0-9a-f]{16}(, policy: .+)?$`));
+  },
+);
+
+// docs/reference/known-issues.md has these. When a seed holds again, remove its `knownIssue`.
+test.each(shareOf(corpus).filter(({ knownIssue }) => knownIssue !== undefined))(
+  "the checks report the known issue of seed $seed",
+  { timeout: 60_000 },
+  ({ seed, flags = [], knownIssue }) => {
+    expect(() => runSimulator({ args: ["--seed", `${seed}`, ...flags], timeoutMs: 50_000 })).toThrow(knownIssue);
   },
 );
