@@ -132,8 +132,8 @@ test("if posted messages need too much memory, the largest one is refused, and s
     return socket;
   };
   const answerTo = async (socket: Socket): Promise<string> => String((await once(socket, "data"))[0]).slice(9, 12);
-  const large = await post(2_000_000, new Uint8Array(1_500_000));
-  const larger = await post(2_000_000, new Uint8Array(1_600_000));
+  const large = await post(2_000_000, new Uint8Array(1_200_000));
+  const larger = await post(2_000_000, new Uint8Array(1_900_000));
   expect(await answerTo(larger)).toBe("400");
   const vote = encodeMessage(messageWith({ type: MessageType.vote, to: member.host.memberId, term: 1 }));
   expect(await answerTo(await post(vote.length, vote))).toBe("204");
