@@ -3,7 +3,7 @@ import type { MemberOptions } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
 
 /** What a member without a leader knows about the election. */
-export interface LeaderLoss {
+interface ElectionFacts {
   readonly lostMs: number;
   /** When it last heard that leader. Undefined if it has led itself. */
   readonly heardMs: number | undefined;
@@ -13,7 +13,7 @@ export interface LeaderLoss {
 
 /** Returns the time until which a quorum would have elected the next leader. */
 export function electionDueMs(
-  { lostMs, heardMs, hasNewTerm }: LeaderLoss,
+  { lostMs, heardMs, hasNewTerm }: ElectionFacts,
   { electionMs, heartbeatMs }: Pick<MemberOptions, "electionMs" | "heartbeatMs">,
 ): number {
   // This leaves time for a second round after a split vote.
@@ -29,7 +29,7 @@ export class ElectionPause {
   readonly #context: MemberContext;
   readonly #listeners: (() => void)[] = [];
   #last: { readonly lead: MemberId; readonly term: Term } = { lead: noMember, term: 0 };
-  #loss: Omit<LeaderLoss, "hasNewTerm"> | undefined;
+  #loss: Omit<ElectionFacts, "hasNewTerm"> | undefined;
 
   constructor(context: MemberContext) {
     this.#context = context;
