@@ -126,7 +126,7 @@ export class MemberParts implements LoopParts {
     this.changes = new ChangeQueue(context);
     const changeParts = { queue: this.changes, requests: this.requests, leadership: this.leadership };
     this.changeRequests = new MembershipChanges(context, changeParts, this.readiness);
-    this.replacement = new Replacement(context, this.changeRequests, this.requests);
+    this.replacement = new Replacement(context, this.changeRequests, this.requests, this.leadership);
     this.blocked = new BlockedMachines(ports.clock);
     this.promoter = new VoterPromoter(context, this.changeRequests, this.readiness);
     this.applier = new Applier(context, this);

@@ -60,6 +60,17 @@ export class Leadership {
     });
   }
 
+  /**
+   * Runs a linearizable read for a machine that the quorum may need. Unlike a client, that machine must not wait for the
+   * next leader, because none may come without it.
+   *
+   * @throws KvError if there is no leader, or as soon as it changes.
+   */
+  async underThisLeader(read: () => Promise<void>): Promise<void> {
+    if (this.#context.lead === noMember) throw new KvError("noLeader");
+    if ((await this.untilChange(read().then(() => true))) === undefined) throw new KvError("leaderChanged");
+  }
+
   /** Resolves when there is a leader. */
   whenLeaderKnown(): Promise<void> {
     if (this.#context.lead !== noMember) return Promise.resolve();

@@ -13,6 +13,7 @@ import { forcedKey, replacedKey, replacingKey } from "../../records/row-keys.ts"
 import { settingsOf } from "../../records/settings.ts";
 import { isPinned, isSpare, pinRow } from "../../records/spares.ts";
 import type { MemberContext } from "../context.ts";
+import type { Leadership } from "../elections/leadership.ts";
 import { labelsOf } from "../fencing/advice.ts";
 import { hasPublished } from "../handshake/own-handshake.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -36,6 +37,7 @@ export class Replacement {
   readonly #context: MemberContext;
   readonly #changes: MembershipChanges;
   readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  readonly #leadership: Pick<Leadership, "underThisLeader">;
   /** The names of the machines that were added here, until they publish them. */
   readonly #added: Map<string, { readonly id: MemberId; readonly atMs: number }> = new Map();
   #isBusy = false;
@@ -46,10 +48,12 @@ export class Replacement {
     context: MemberContext,
     changes: MembershipChanges,
     requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
+    leadership: Pick<Leadership, "underThisLeader">,
   ) {
     this.#context = context;
     this.#changes = changes;
     this.#requests = requests;
+    this.#leadership = leadership;
   }
 
   /** Returns the member at the URLs of the applicant, or else the only one that has run under its name. */
@@ -94,7 +98,7 @@ export class Replacement {
     if (this.#isBusy) return { kind: "wait", reason: "another member is being replaced" };
     this.#isBusy = true;
     try {
-      await this.#requests.whenLinearizable();
+      await this.#leadership.underThisLeader(() => this.#requests.whenLinearizable());
       const { state } = this.find(applicant);
       const { start, peerUrls } = applicant;
       if (state === "removed" || (state === "absent" && start === undefined)) return { kind: "absent" };

@@ -46,9 +46,9 @@ type MemberKind = Exclude<QuestionKind, InitKind>;
 
 const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
   handshake: (handshake, { context }) => context.identity.answer(handshake).then((own) => own && { handshake: own }),
-  newDisk: async ({ clusterId, id }, { context, requests }) => {
+  newDisk: async ({ clusterId, id }, { context, leadership, requests }) => {
     if (clusterId !== context.clusterId) return undefined;
-    await requests.whenLinearizable();
+    await leadership.underThisLeader(() => requests.whenLinearizable());
     return { floor: confirmNewDisk(context, id) };
   },
   emptyStart: ({ clusterId, id }, { context }) => {
