@@ -3,6 +3,7 @@ import { noMember, utf8Encode } from "@quorate/base";
 import { Metadata } from "@quorate/grpc";
 import { MemoryCluster } from "@quorate/member/testing";
 import { expect, test } from "vitest";
+import { hashPassword } from "../auth/bcrypt.ts";
 import { ServedMember } from "../testing/served-member.ts";
 
 const { AuthMethods, ClusterMethods, ElectionMethods, KVMethods, LeaseMethods, LockMethods, MaintenanceMethods } = api;
@@ -71,6 +72,25 @@ test.each(["an election", "a hand-over"])("a call that requires a leader waits f
   if (kind === "an election") await changing;
   while (member.lead === leader.id) await cluster.clock.advance(0.5);
   expect(member.lead).toBe(noMember);
-  const answer = await served.answerTo(served.begin(...put, new Metadata(["hasleader", "true"])));
+  const answer = await served.answerTo(served.begin(...put, new Metadata().add("hasleader", "true")));
+  expect(api.decodePutResponse(answer).header.revision).toBe(2);
+});
+
+test.each(["read", "write"])("a login that loses its leader at its %s gives a valid token", async (step) => {
+  const { cluster, member, served, lose } = await atFollower();
+  const root = { name: "root", hash: hashPassword("secret", 4), roles: ["root"], hasNoPassword: false };
+  for (const { machine } of cluster.up()) {
+    machine.auth.users.put(root);
+    machine.auth.setEnabled(true);
+  }
+  const { applied, term } = member;
+  const request = api.encodeAuthenticateRequest({ name: "root", password: "secret" });
+  const login = served.begin(AuthMethods.authenticate, request);
+  while (step === "write" && member.counters().proposalsPending === 0) await cluster.clock.advance(0.1);
+  await lose([]);
+  const { token } = api.decodeAuthenticateResponse(await served.answerTo(login));
+  expect(member.term).toBeGreaterThan(term);
+  expect(member.applied - applied).toBe(2);
+  const answer = await served.answerTo(served.begin(...put, new Metadata().add("token", token)));
   expect(api.decodePutResponse(answer).header.revision).toBe(2);
 });
