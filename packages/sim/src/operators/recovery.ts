@@ -220,6 +220,8 @@ export class RecoveryOperator {
     // It has lost data, and says so.
     if (node.downReason === "refused" && (data.isDamaged || node.mayForget)) return false;
     if (node === leader || (member?.lead === leader.member?.id && member?.publisher.isPublished === true)) return true;
+    // It may have met the leader's earlier disk more briefly than the simulator records. Both then advise `--rejoin`.
+    if (isLaterDisk(leader.data) && leader.member?.identity.peer(id).hasConflict === true) return false;
     return !isLaterDisk(data) && !node.hasConflict && !knowsAnotherDisk(data, leader.data);
   }
 
