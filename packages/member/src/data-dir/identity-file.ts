@@ -149,6 +149,8 @@ export interface DirectoryFacts {
 export class IdentityFile {
   /** The newest record. It is durable when `save` has resolved. */
   record: DiskRecord;
+  /** No process has run on this disk before. A blank log alone does not show that, because a rollback can restore one. */
+  readonly isFirstRun: boolean;
   readonly #disk: Disk;
   readonly #path: string;
   readonly #logger: Logger;
@@ -159,20 +161,28 @@ export class IdentityFile {
   /** The next write. It has not begun, so it will contain later changes too. */
   #next: Promise<void> | undefined;
 
-  private constructor(options: MemberOptions, { disk, logger }: StoragePorts, walDir: string, record: DiskRecord) {
+  private constructor(
+    options: MemberOptions,
+    { disk, logger }: StoragePorts,
+    walDir: string,
+    record: DiskRecord,
+    isFirstRun: boolean,
+  ) {
     this.#disk = disk;
     this.#logger = logger;
     this.#path = identityPath(options.dataDir);
     this.#walDir = walDir;
     this.#syncs = !options.unsafeNoFsync;
     this.record = record;
+    this.isFirstRun = isFirstRun;
   }
 
   /** Reads or creates the identity, and finds out whether the directory is a copy. */
   static async open(options: MemberOptions, ports: StoragePorts, facts: DirectoryFacts): Promise<IdentityFile> {
     const found = findRecord(options, ports, facts);
-    const record = withFlags(options, ports, found.record, facts.isBlank && found.isNew);
-    const file = new IdentityFile(options, ports, facts.walDir, record);
+    const isFirstRun = facts.isBlank && found.isNew;
+    const record = withFlags(options, ports, found.record, isFirstRun);
+    const file = new IdentityFile(options, ports, facts.walDir, record, isFirstRun);
     if (found.isNew || record.copy !== undefined || record !== found.record) await file.save({});
     else file.renew();
     await writeStartMemory(options, ports.disk, noMemory);

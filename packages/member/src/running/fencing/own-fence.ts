@@ -155,9 +155,9 @@ export class OwnFence {
   /**
    * Takes a handshake of the same timeline that was written after this member's start.
    *
-   * @param wasBlank this member's log had no entry of a leader at its start.
+   * @param isFirstRun this member's disk is new, so it cannot have forgotten a vote.
    */
-  onReport(handshake: Handshake, isFirst: boolean, wasBlank: boolean): void {
+  onReport(handshake: Handshake, isFirst: boolean, isFirstRun: boolean): void {
     if (handshake.term > floorTermMax) return;
     const { clock, node, options } = this.#context;
     const acknowledged = handshake.about?.acknowledged ?? 0;
@@ -168,7 +168,7 @@ export class OwnFence {
     }
     const state = this.#state;
     if (state.kind === "waiting") state.wait.onReport(handshake);
-    if (!isFirst || this.#hadLeader || (wasBlank && state.kind !== "waiting")) return;
+    if (!isFirst || this.#hadLeader || (isFirstRun && state.kind !== "waiting")) return;
     // A learner cannot be elected, so its entries would block the election that the operator has asked for.
     if (options.trustCopy === true && !handshake.voters.includes(handshake.id)) return;
     this.#floor.onReport(handshake, clock.nowMs() + reportElections * options.electionMs);

@@ -101,6 +101,27 @@ describe("a disk that was rolled back without a trace", () => {
     await cluster.clock.until(() => has(a, "acknowledged"));
   });
 
+  test("a member that is rolled back to before its first election also heeds the logs of the others", async () => {
+    const cluster = new MemoryCluster({ overrides: { walSegmentBytes: 64 * 1024 } });
+    const names = ["m1", "m2", "m3"];
+    for (const name of names) cluster.nodes.set(name, new Node(name));
+    await cluster.boot("m1", "new", names);
+    const rollBack = imageOf(cluster.node("m1").disk);
+    const witness = await cluster.boot("m2", "new", names);
+    await cluster.settle(witness.whenReady());
+    await cluster.settle(cluster.put(witness, "acknowledged", "1"));
+    const { term, lastIndex } = witness;
+    for (const name of ["m1", "m2"]) cluster.kill(name);
+    await rollBack();
+    await cluster.boot("m2");
+    const { identity } = await cluster.boot("m1");
+    await cluster.clock.runUntil(() => identity.mayVote, "it may vote");
+    // m3 has never run, so it would campaign with only the first entries.
+    expect(identity.allowsVote(term + 1, names.length, 1)).toBe(false);
+    expect(identity.allowsVote(term, lastIndex + 9, term)).toBe(false);
+    expect(identity.allowsVote(term + 1, lastIndex + 9, term)).toBe(true);
+  });
+
   test("a member keeps its vote floor when it restarts after its fence has ended, and before it has the write", async () => {
     const { cluster, has, leader, a, b } = await rolledBack();
     cluster.kill(leader);

@@ -88,7 +88,6 @@ export class Identity {
   readonly #rejoinWatch: RejoinWatch;
   readonly #renewal: IdentityRenewal;
   readonly #startCommit: LogIndex;
-  readonly #wasBlank: boolean;
   #phase: "applying" | "asking" | "running" | "stopped" = "applying";
   /** Number of the witnesses of `LostDisk` that have not answered yet. */
   #witnessesLeft = 0;
@@ -104,7 +103,6 @@ export class Identity {
     this.#link = link;
     this.#listener = listener;
     this.#startCommit = node.commit;
-    this.#wasBlank = (node.termAt(node.lastIndex) ?? 0) <= 1;
     const own = new OwnHandshake(context, random.u64(), () => this.fence);
     const handshakes = new Handshakes(context, link.transport, own, {
       onHandshake: (peer, handshake, report) => this.#onHandshake(peer, handshake, report),
@@ -321,7 +319,7 @@ export class Identity {
     const asked = membership.list().filter(({ id, isLearner }) => !isLearner || hasPublished(storage.machine, id));
     // The only voter cannot call the members that have joined since, so it waits for their calls.
     const callers = asked.length === 1 ? laterMembers(this.#context) : [];
-    return this.#wasBlank || [...asked.map(({ id }) => id), ...callers].every(isTried);
+    return storage.identity.isFirstRun || [...asked.map(({ id }) => id), ...callers].every(isTried);
   }
 
   #run(): void {
@@ -340,16 +338,16 @@ export class Identity {
   }
 
   #onHandshake(peer: PeerState, handshake: Handshake, report: "no" | "first" | "later"): void {
-    const { left, options } = this.#context;
+    const { left, options, storage } = this.#context;
     if (peer.conflict !== undefined) return this.#onConflict(peer);
     // The machine of another branch may have joined this one.
     if (!this.branches.isIdle) this.branches.meet(handshake);
     if (handshake.about?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true)
       left.onConfirmingPeer(handshake);
     this.#fence.onKnownDisk(handshake.about?.disk);
-    const isSuperseded = supersedes(handshake.about?.disk, this.#context.storage.identity.record.disk);
+    const isSuperseded = supersedes(handshake.about?.disk, storage.identity.record.disk);
     if (isSuperseded || handshake.about?.standing === "removed") this.#conflicts.review();
-    if (report !== "no") this.#fence.onReport(handshake, report === "first", this.#wasBlank);
+    if (report !== "no") this.#fence.onReport(handshake, report === "first", storage.identity.isFirstRun);
   }
 
   #onConflict(peer: PeerState): void {
