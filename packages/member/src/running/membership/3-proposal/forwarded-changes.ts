@@ -17,6 +17,8 @@ export class ForwardedChanges {
   readonly #log: LogLimit;
   /** For each sender, its last refused change. */
   readonly #refused: Map<MemberId, { readonly id: bigint; isReporting: boolean }> = new Map();
+  /** For each sender, the last removal for which this member has handed over. */
+  readonly #handedOver: Map<MemberId, bigint> = new Map();
 
   constructor(context: MemberContext, parts: ChangeParts) {
     this.#context = context;
@@ -41,7 +43,7 @@ export class ForwardedChanges {
     if (this.#refused.get(sender)?.id === change.id) return false;
     const refusal = this.#check(change);
     if (refusal === undefined) {
-      this.#handOverBefore(change);
+      this.#handOverBefore(change, sender);
       return !this.#maybeAppendAsExtra(change);
     }
     this.#log.log("warn", "ignored a change of members that another member has proposed", {
@@ -60,10 +62,15 @@ export class ForwardedChanges {
     return true;
   }
 
-  /** A member of etcd does not move the leader before it proposes its removal. The proposal waits for the next leader. */
-  #handOverBefore({ type, nodeId }: ConfChange): void {
-    if (type === ConfChangeType.removeNode && nodeId === this.#context.localId)
-      this.#parts.leadership.beginSuccession();
+  /**
+   * A member of etcd does not move the leader before it proposes its removal. The proposal waits for the next leader.
+   *
+   * Each removal gets one hand-over. Otherwise two members that are both to be removed could hand over for ever.
+   */
+  #handOverBefore({ id, type, nodeId }: ConfChange, sender: MemberId): void {
+    if (type !== ConfChangeType.removeNode || nodeId !== this.#context.localId) return;
+    if (this.#handedOver.get(sender) === id) return;
+    if (this.#parts.leadership.beginSuccession() !== undefined) this.#handedOver.set(sender, id);
   }
 
   #check(change: ConfChange): ChangeRefusal | undefined {
