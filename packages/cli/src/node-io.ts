@@ -3,6 +3,7 @@ import { createReadStream } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { NodeDisk, readBytes } from "@quorate/platform";
 import type { Connect } from "@quorate/client";
+import { endProcess } from "./exit.ts";
 import { bytesToText } from "./byte-text.ts";
 import { fileOutput } from "./file-output.ts";
 import { CommandError, Exit, type Io } from "./io.ts";
@@ -142,7 +143,6 @@ export function guestIo(connect: Connect): Io {
 
 /** Ends the process after all output was written. */
 export function exitWhenFlushed(code: number): void {
-  process.exitCode = code;
   process.stdin.destroy();
-  process.stdout.write("", () => process.stderr.write("", () => process.exit(code)));
+  endProcess(code);
 }

@@ -1,6 +1,7 @@
 import { loadCached } from "@quorate/platform/code-cache";
 import { versionText } from "@quorate/server/version";
 import { stopWithDev } from "../dev/parent.ts";
+import { endProcess } from "../exit.ts";
 import { obeySignalsAsFirstProcess } from "../first-process.ts";
 import type * as member from "./member.ts";
 
@@ -30,5 +31,4 @@ async function main(args: readonly string[]): Promise<number> {
 // A stop on request is no failure.
 obeySignalsAsFirstProcess(0);
 stopWithDev();
-const code = await main(process.argv.slice(2));
-process.stdout.write("", () => process.stderr.write("", () => process.exit(code)));
+endProcess(await main(process.argv.slice(2)));
