@@ -37,7 +37,8 @@ test.skipIf(generator === undefined || !existsSync("/proc/self/status"))(
 
     const errors = await errorsOfBurst(follower, { puts: 5000, connections: 1 });
     expect(errors).not.toEqual([]);
-    for (const error of errors) expect(error).toMatch(/too many (large |incomplete )?requests/);
+    // If the client opens most calls before it sends their values, the budget for open calls is the first to be full.
+    for (const error of errors) expect(error).toMatch(/too many (large |incomplete )?requests|REFUSED_STREAM/);
     for (const member of cluster.members) {
       const peakKib = /^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${member.process.pid}/status`, "utf8"))?.[1];
       expect(Number(peakKib) / 1024).toBeLessThan(limitMib);
