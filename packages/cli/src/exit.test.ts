@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 const source = transformSync(readFileSync(new URL("exit.ts", import.meta.url)), { loader: "ts" }).code;
 
 test.each([
-  ["without handles lets its event loop run out", 'process.once("beforeExit", () => console.log("ran"))'],
+  ["without handles ends by itself", 'process.once("beforeExit", () => console.log("ran"))'],
   [
     "with a handle ends too, after pending work",
     'setInterval(() => {}, 1000); setTimeout(() => console.log("ran"), 1)',

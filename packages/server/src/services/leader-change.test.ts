@@ -86,7 +86,7 @@ test.each(["read", "write"])("a login that loses its leader at its %s gives a va
   const { applied, term } = member;
   const request = api.encodeAuthenticateRequest({ name: "root", password: "secret" });
   const login = served.begin(AuthMethods.authenticate, request);
-  while (step === "write" && member.counters().proposalsPending === 0) await cluster.clock.advance(0.1);
+  if (step === "write") await cluster.clock.runUntil(() => member.counters().proposalsPending > 0, "the proposal");
   await lose([]);
   const { token } = api.decodeAuthenticateResponse(await served.answerTo(login));
   expect(member.term).toBeGreaterThan(term);

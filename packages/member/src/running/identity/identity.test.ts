@@ -101,7 +101,7 @@ describe("a disk that was rolled back without a trace", () => {
     await cluster.clock.until(() => has(a, "acknowledged"));
   });
 
-  test("a member that is rolled back to before its first election also heeds the logs of the others", async () => {
+  test("a member that is rolled back to before its first election votes for no outdated candidate", async () => {
     const cluster = new MemoryCluster({ overrides: { walSegmentBytes: 64 * 1024 } });
     const names = ["m1", "m2", "m3"];
     for (const name of names) cluster.nodes.set(name, new Node(name));
