@@ -21,6 +21,7 @@ import { type CommonNameRule, JsonGateway } from "./gateway/gateway.ts";
 import { ClientListeners } from "./listeners/client-listeners.ts";
 import { MemberPeerHost } from "./listeners/peer-host.ts";
 import { listenToPeers } from "./listeners/peer-listener.ts";
+import { RemovalDrain } from "./listeners/removal-drain.ts";
 import { DiskMetrics } from "./metrics/disk.ts";
 import { ServerMetrics } from "./metrics/server-metrics.ts";
 import { registerServices } from "./services/register.ts";
@@ -36,8 +37,8 @@ import { PortAccess } from "./tls/port-access.ts";
 import type { Repeated } from "./upkeep/repeat.ts";
 import { startUpkeep } from "./upkeep/upkeep.ts";
 
-/** Time for the clients of a removed member to receive their last responses. */
-const removedGraceMs = 500;
+/** Time for the clients of a removed member to receive their last responses. It fails their open calls after 1 s. */
+const removedGraceMs = 1500;
 
 const passwordThreadsMax = 4;
 
@@ -49,6 +50,7 @@ export class QuorateServer {
   readonly #transport: PeerTransport;
   readonly #listeners: ClientListeners;
   readonly #streams: OpenStreams;
+  readonly #drain: RemovalDrain;
   readonly #metrics: ServerMetrics;
   readonly #diskMetrics: DiskMetrics;
   readonly #certificates: CertificateWatch;
@@ -62,7 +64,7 @@ export class QuorateServer {
   readonly #audit: AuditOutput | undefined;
   #upkeep: Repeated | undefined;
   #hasServed = false;
-  #isRetired = false;
+  #isRemoved = false;
   #peerPort: number | undefined;
   #closing: Promise<void> | undefined;
 
@@ -135,7 +137,7 @@ export class QuorateServer {
       status: this.#status,
       logger,
       turnClientsAway: (explanation) => {
-        this.#listeners.pause();
+        this.#listeners.pause("cut");
         this.#streams.endAll(explanation);
         return () => this.#listeners.resume();
       },
@@ -177,16 +179,18 @@ export class QuorateServer {
     this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer }, tls.ring);
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
-    this.member.onRetired = () => {
-      this.#isRetired = true;
+    this.member.onRemoved = () => {
+      this.#isRemoved = true;
       this.#status.stop();
       this.#listeners.close(removedGraceMs).catch((error: unknown) => onStop({ kind: "fatal", error }));
     };
-    this.member.onLeaving = () => {
-      this.#isRetired = true;
-      return this.#listeners.close(this.member.requestTimeoutMs);
-    };
     this.#streams = this.#register(ports, overrides, tls, onStop);
+    this.#drain = new RemovalDrain(this.member, { listeners: this.#listeners, streams: this.#streams, logger });
+    this.member.onLeaving = () => this.#drain.begin();
+    this.#listeners.onClosing = () => {
+      this.#drain.stop();
+      this.#streams.close();
+    };
     logClusterVersion(this.member, logger);
     logWhenFull({ ...this.#sharedBudgets, passwords: this.#passwords.queueBudget }, { logger, clock });
   }
@@ -216,7 +220,7 @@ export class QuorateServer {
       });
     };
     grpc.beforeDeadline = (call) => refusals.beforeDeadline(call);
-    const streams = registerServices(this.#gateway === undefined ? [grpc] : [grpc, this.#gateway], {
+    return registerServices(this.#gateway === undefined ? [grpc] : [grpc, this.#gateway], {
       member: this.member,
       config: this.config,
       logger: this.#logger,
@@ -236,8 +240,6 @@ export class QuorateServer {
       audit: this.#audit && new AuditLog(this.member, this.#audit),
       onFatal: (error) => onStop({ kind: "fatal", error }),
     });
-    this.#listeners.onClosing = () => streams.close();
-    return streams;
   }
 
   /**
@@ -314,7 +316,7 @@ export class QuorateServer {
    * vote. If that takes longer than an election timeout, the client ports open before, so that one can ask why.
    */
   async serveClients(): Promise<void> {
-    const isOver = (): boolean => this.#closing !== undefined || this.#isRetired;
+    const isOver = (): boolean => this.#closing !== undefined || this.#isRemoved;
     await new Promise<unknown>((resolve, reject) => {
       const timer = this.member.clock.startTimer(this.config.electionTimeoutMs, () => {
         if (isOver()) return;
@@ -345,7 +347,8 @@ export class QuorateServer {
   }
 
   #whyNotReady(): string | undefined {
-    if (this.#keyWait.reason !== undefined) return this.#keyWait.reason;
+    const reason = this.#keyWait.reason ?? this.#drain.refusal;
+    if (reason !== undefined) return reason;
     const { fence } = this.member.identity;
     return this.#listeners.isServing && fence === undefined ? undefined : whyNotReady(this.#status.latest, fence);
   }

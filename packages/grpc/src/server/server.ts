@@ -300,13 +300,19 @@ export class GrpcServer implements PrefaceOutcome {
     });
   }
 
-  /** Asks the clients of the present connections to leave, and cuts off those that are still there after `graceMs`. */
-  dismissClients(graceMs: number, only?: Socket): void {
+  /** Asks the clients of the present connections to leave. With `graceMs`, it cuts off those that are still there then. */
+  dismissClients(graceMs?: number, only?: Socket): void {
     const sessions = [...this.#sessions].filter(({ socket }) => only === undefined || socket === only);
     for (const session of sessions) session.shutdown();
+    if (graceMs === undefined) return;
     this.settings.clock.startTimer(graceMs, () => {
       for (const session of sessions) session.socket.destroy();
     });
+  }
+
+  /** Tells whether the dismissed clients start no more calls, and have the answers to all but those with this path. */
+  haveClientsLeft(exceptPath: string): boolean {
+    return ![...this.#sessions].some((session) => session.isLeaving(exceptPath));
   }
 
   /**

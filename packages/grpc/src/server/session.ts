@@ -350,6 +350,13 @@ export class ServerSession extends Http2Session {
     return false;
   }
 
+  /** Tells whether a client that was asked to leave may still start a call, or waits for one with another path. */
+  isLeaving(exceptPath: string): boolean {
+    if (this.state !== "draining") return false;
+    const isAwaited = (stream: Http2Stream): boolean => stream instanceof GrpcUnaryCall && stream.path !== exceptPath;
+    return !this.mayFinish() || [...this.streams.values()].some(isAwaited);
+  }
+
   /** Starts a graceful shutdown: sends GOAWAY, and a ping to learn when the client has seen it. */
   shutdown(): void {
     if (this.state !== "open") return;

@@ -21,6 +21,8 @@ import { Identity, type IdentityListener } from "./identity/identity.ts";
 /** What all parts of one member share. */
 export interface MemberContext extends CoreContext {
   readonly identity: Identity;
+  /** Sends the clients away before a removal. Resolves when their calls have ended, or after an election timeout. */
+  drainClients(): Promise<void>;
 }
 
 /** Arguments of `RunningContext`. */
@@ -32,6 +34,7 @@ interface ContextSetup {
   readonly node: RawNode;
   readonly ids: RequestIds;
   readonly requestTimeoutMs: number;
+  readonly drainClients: () => Promise<void>;
 }
 
 /** The context of a running member. The loop sets `lead` and `schedule`. */
@@ -53,11 +56,12 @@ export class RunningContext implements MemberContext {
   readonly requestTimeoutMs: number;
   readonly identity: Identity;
   readonly fail: (error: unknown) => void;
+  readonly drainClients: () => Promise<void>;
   lead: MemberId = noMember;
   schedule: () => void = () => undefined;
 
   constructor(
-    { options, ports, storage, link, node, ids, requestTimeoutMs }: ContextSetup,
+    { options, ports, storage, link, node, ids, requestTimeoutMs, drainClients }: ContextSetup,
     fail: (error: unknown) => void,
     listener: IdentityListener,
   ) {
@@ -77,6 +81,7 @@ export class RunningContext implements MemberContext {
     this.node = node;
     this.ids = ids;
     this.requestTimeoutMs = requestTimeoutMs;
+    this.drainClients = drainClients;
     this.fail = fail;
     this.identity = new Identity(this, guarded, ports.random, listener);
   }

@@ -83,8 +83,10 @@ export class Member {
   readonly #incoming: IncomingMessages;
   /** Called after a removal, when this member stops serving clients. It still runs until the others know about it. */
   onRetired: (() => void) | undefined;
-  /** Called before a removal by a joint change. The member stays until the result resolves, or for an election timeout. */
+  /** Called before a removal is proposed, which may still fail. The result must resolve within an election timeout. */
   onLeaving: (() => Promise<void>) | undefined;
+  /** Called as soon as this member knows that it was removed. */
+  onRemoved: (() => void) | undefined;
   /** Called at each heartbeat interval while the member runs. */
   onTick: (() => void) | undefined;
   readonly #onStop: (reason: MemberStopReason) => void;
@@ -111,6 +113,7 @@ export class Member {
     this.txnResponses = new MemoryBudget(options.memory.txnResponses);
     this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory);
     const parts = new MemberParts(options, ports, storage, link, {
+      onRemoved: () => this.onRemoved?.(),
       onRetired: () => this.#retire(),
       onLeaving: async () => await this.onLeaving?.(),
       onDone: (known) => this.#stopItself({ kind: "removed", known }),
@@ -465,6 +468,7 @@ export class Member {
   }
 
   #retire(): void {
+    this.#parts.changes.onRetired();
     this.#endService();
     this.onRetired?.();
   }

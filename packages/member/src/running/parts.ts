@@ -58,7 +58,6 @@ export class MemberParts implements LoopParts {
   readonly requests: Requests;
   readonly changes: ChangeQueue;
   readonly changeRequests: MembershipChanges;
-  readonly listener: PartsListener;
   readonly readiness: Readiness;
   readonly promoter: VoterPromoter;
   readonly driver: OperationDriver;
@@ -107,6 +106,7 @@ export class MemberParts implements LoopParts {
         node: new RawNode(config, storage.initial),
         ids: new RequestIds(storage.memberId, ports.clock.wallMs()),
         requestTimeoutMs: 5000 + 2 * options.electionMs,
+        drainClients: () => listener.onLeaving(),
       },
       (error) => listener.onFatal(error),
       {
@@ -118,7 +118,6 @@ export class MemberParts implements LoopParts {
       },
     );
     this.context = context;
-    this.listener = listener;
     this.readiness = new Readiness(context, (id) => this.snapshots.transfers.reportOn(id));
     this.leadership = new Leadership(context, (id) => this.readiness.isHealthy(id));
     this.leaders = new LeaderMonitor(context);

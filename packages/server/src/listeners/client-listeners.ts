@@ -41,7 +41,7 @@ export class ClientListeners {
   readonly #budget: ConnectionBudget;
   #opened: Promise<void> | undefined;
   #isServing = false;
-  #isPaused = false;
+  #pauses = 0;
   /** The port of the first client URL, after it was opened. */
   port: number | undefined = undefined;
   /** Called after clients were told that the server closes. It ends calls that would never end by themselves. */
@@ -135,7 +135,7 @@ export class ClientListeners {
    * complete a connection, so they use the other members. @throws the listener's error.
    */
   openForStatus(): Promise<void> {
-    this.grpc.acceptsOnlyMarked = !this.#isServing || this.#isPaused;
+    this.grpc.acceptsOnlyMarked = !this.#isServing || this.#pauses > 0;
     this.#opened ??= this.#openPorts();
     return this.#opened;
   }
@@ -151,16 +151,20 @@ export class ClientListeners {
     for (const url of this.#config.listenClientHttpUrls) this.#logServing(url, "http");
   }
 
-  /** Closes the connections of gRPC clients. Until `resume`, the ports are open as after `openForStatus`. */
-  pause(): void {
-    this.#isPaused = true;
+  /**
+   * Asks the gRPC clients to leave. Until the matching `resume`, the ports are open as after `openForStatus`.
+   *
+   * @param calls whether their open calls may finish.
+   */
+  pause(calls: "finish" | "cut"): void {
+    this.#pauses += 1;
     this.grpc.acceptsOnlyMarked = true;
-    this.grpc.dismissClients(closeIdleMs);
+    this.grpc.dismissClients(calls === "cut" ? closeIdleMs : undefined);
   }
 
   resume(): void {
-    this.#isPaused = false;
-    this.grpc.acceptsOnlyMarked = !this.#isServing;
+    this.#pauses -= 1;
+    this.grpc.acceptsOnlyMarked = !this.#isServing || this.#pauses > 0;
   }
 
   async #openPorts(): Promise<void> {

@@ -22,7 +22,6 @@ import { passedMax } from "../split-brain/branch-watch.ts";
 import { haveDiverged } from "../handshake/divergence.ts";
 import { divergentWritesOf } from "../split-brain/divergent-writes.ts";
 import { termsOf, whyDistrusted } from "../joining/admission.ts";
-import { prepareToLeave } from "../operations/leaving.ts";
 import type { MemberParts } from "../parts.ts";
 
 /** Undefined if this member cannot answer, because it stops, or because the question is for another one. */
@@ -104,9 +103,9 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
   applicant: (_request, { context }) => ({ token: context.identity.runId }),
   operation: ({ clusterId, call, request }, { context, operations }) =>
     clusterId === context.clusterId && call !== undefined ? operations.answer(call, fromHex(request)) : {},
-  leave: async ({ clusterId, id }, { context, listener }) => {
-    if (clusterId === context.clusterId && id === context.localId)
-      await prepareToLeave(context, () => listener.onLeaving());
+  leave: async ({ clusterId, id }, { context }, caller) => {
+    const isTrusted = whyDistrusted(termsOf(context.storage.machine), caller) === undefined;
+    if (isTrusted && clusterId === context.clusterId && id === context.localId) await context.drainClients();
     return {};
   },
   votes: async ({ clusterId, id, runId, phase }, { context, policy }) =>

@@ -250,13 +250,14 @@ export class OperationDriver {
   }
 
   #take({ action, edits, description, keepsQuorum }: PlannedStep, all: readonly KnownEdit[]): void {
-    const { logger, membership, options } = this.#context;
+    const { logger, membership, node, options } = this.#context;
     const idsOf = (...actions: EditAction[]): MemberId[] =>
       edits.flatMap((edit) => (actions.includes(edit.action) ? edit.id : []));
     const [edit] = edits;
     if (action === "move-leader") return this.#moveLeader(all);
     invariant(edit !== undefined, "a step serves no edit", () => ({ description }));
     invariant(keepsQuorum || action === "add-learner", "a step takes the quorum away", () => ({ description }));
+    if (action === "remove" && !this.#checks.haveClientsLeft(node.term, [edit.id])) return;
     logger.log("info", "a change of members takes a step", { step: description });
     switch (action) {
       case "add-learner": {

@@ -2,6 +2,7 @@
 import { isAddition, type MemberEdit } from "@quorate/api";
 import type { MemberId, Term } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
+import { announceRemoval } from "../membership/3-proposal/removal-notice.ts";
 import { probe, type Probe } from "../membership/facts/address-probe.ts";
 import type { Readiness } from "../membership/facts/readiness.ts";
 
@@ -16,6 +17,13 @@ const asking: StepObstacle = { text: "the members are being asked", isProgress: 
 /** If no voter stays, clients get this time to learn of the new ones. They read the member list every two seconds. */
 const learningMs = 3000;
 
+/** An announced removal. */
+interface Notice {
+  readonly key: string;
+  /** When all its members had answered, or missed their deadline. */
+  overMs?: number;
+}
+
 export class StepChecks {
   readonly #context: MemberContext;
   readonly #readiness: Readiness;
@@ -24,8 +32,7 @@ export class StepChecks {
   /** The answers count only while `onAnswers` runs. */
   #answers: ReadonlyMap<MemberId, Probe> | undefined;
   #lastObstacle: StepObstacle = asking;
-  /** The joint configuration whose leaving members were told, and whether all have answered. */
-  #told: { readonly key: string; isOver: boolean } | undefined;
+  #told: Notice | undefined;
   /** The joint configuration for which `learningMs` runs, and the start of that time. */
   #noticed: { readonly key: string; readonly atMs: number } | undefined;
 
@@ -76,25 +83,25 @@ export class StepChecks {
       .catch((error: unknown) => this.#context.fail(error));
   }
 
-  /**
-   * Tells whether the members that the joint configuration removes have sent their clients away. After the removal, their
-   * open requests would get no answer. A member that misses its deadline is not asked again.
-   */
+  /** Tells whether the members that the next entry removes have sent their clients away. Otherwise asks them to. */
   haveClientsLeft(term: Term, leaving: readonly MemberId[]): boolean {
-    const { clock, clusterId, machines, membership } = this.#context;
+    const { clock, membership, options } = this.#context;
     const key = `${term} ${leaving.join()}`;
-    if (this.#told?.key === key) return this.#told.isOver;
+    if (this.#told?.key === key) {
+      if (this.#told.overMs === undefined) return false;
+      // A member that is not removed soon serves again.
+      if (clock.nowMs() - this.#told.overMs <= options.electionMs) return true;
+    }
     const running = membership.list().filter(({ id }) => leaving.includes(id) && this.#readiness.isHealthy(id));
     if (this.#noticed?.key !== key) this.#noticed = { key, atMs: clock.nowMs() };
     const stays = membership.list().some(({ id, isLearner }) => !isLearner && membership.halfOf(id) === "");
     if (!stays && running.length > 0 && clock.nowMs() - this.#noticed.atMs < learningMs) return false;
-    const told = { key, isOver: running.length === 0 };
+    if (running.length === 0) return true;
+    const told: Notice = { key };
     this.#told = told;
-    if (told.isOver) return true;
-    const calls = running.map(({ id, peerUrls }) => machines.ask(peerUrls, "leave", { clusterId, id }));
-    Promise.all(calls)
+    Promise.all(running.map(({ id }) => announceRemoval(this.#context, id)))
       .then(() => {
-        told.isOver = true;
+        told.overMs = clock.nowMs();
         this.#onAnswers();
       })
       .catch((error: unknown) => this.#context.fail(error));

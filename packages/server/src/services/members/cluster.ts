@@ -36,7 +36,8 @@ export function registerCluster(routes: ServiceRoutes, { member, headers, metric
   });
   routes.async(ClusterMethods.memberRemove, async ({ id }, parts) => {
     await member.changes.remove(id, callerOf(parts));
-    return list();
+    // A member may not have applied its own removal.
+    return { ...list(), members: apiMembers(member).filter((one) => one.id !== id) };
   });
   routes.async(ClusterMethods.memberUpdate, async ({ id, peerUrls }, parts) => {
     await member.changes.update(id, peerUrls, callerOf(parts));

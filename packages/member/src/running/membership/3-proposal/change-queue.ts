@@ -1,6 +1,6 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
 import { AbortError, emptyBytes, invariant, noMember, sleepOn, type Signal, type Term } from "@quorate/base";
-import { type ConfChange, encodeConfChange } from "@quorate/raft";
+import { type ConfChange, ConfChangeType, encodeConfChange } from "@quorate/raft";
 import { type ChangeMarks, withMarks } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
 import type { Leadership } from "../../elections/leadership.ts";
@@ -9,6 +9,7 @@ import { asExtraLearner } from "../2-decision/capacity.ts";
 import { memberCommand, type ChangeRefusal } from "../advice.ts";
 import { appliedRefusal, toChangeError, tooManyChanges } from "../2-decision/change-refusals.ts";
 import { leaderRefusalOf } from "./leader-refusals.ts";
+import { announceRemoval } from "./removal-notice.ts";
 import { membershipFault } from "../../../records/membership-entries.ts";
 import { profileOf } from "../../../records/profiles.ts";
 import { viewOf } from "../2-decision/reconfiguration.ts";
@@ -50,6 +51,8 @@ interface PendingChange extends Pick<WantedChange, "check" | "isInForce"> {
   readonly change: ConfChange;
   readonly settle: (refused: KvErrorCode | undefined) => void;
   readonly fail: (error: Error) => void;
+  /** The state of the notice that precedes a removal. */
+  notice?: "sent" | "over";
   proposedMs: number;
   /** The term of its last proposal. */
   term?: Term;
@@ -156,6 +159,7 @@ export class ChangeQueue {
       const explanation = `The leader did not apply this change in time, perhaps because it refused it; its log says why. Check the members with ${list} before you retry.`;
       return this.#failFirst(first, { code: "timeout", reason: "OUTCOME_UNKNOWN", explanation });
     }
+    if (first.change.type === ConfChangeType.removeNode && first.notice !== "over") return this.#announce(first);
     const result = this.#context.node.proposeConfChange(asExtraLearner(this.#context, first.change) ?? first.change);
     if (result.kind !== "accepted") return;
     if (result.replaced === "impossible" && first.copies === 0) {
@@ -166,6 +170,18 @@ export class ChangeQueue {
     first.term = this.#context.node.term;
     if (result.replaced === undefined) first.copies += 1;
     this.#context.schedule();
+  }
+
+  /** Only a removal that could be proposed now sends clients away. It is checked again afterwards. */
+  #announce(removal: PendingChange): void {
+    if (removal.notice !== undefined || this.#context.node.lead === noMember) return;
+    removal.notice = "sent";
+    announceRemoval(this.#context, removal.change.nodeId)
+      .then(() => {
+        removal.notice = "over";
+        this.proposeNext();
+      })
+      .catch((error: unknown) => this.#context.fail(error));
   }
 
   /** Called after an entry of `term` was applied. The next tick checks and proposes a change of an earlier term again. */
@@ -225,6 +241,13 @@ export class ChangeQueue {
       else pending.proposedMs = Number.NEGATIVE_INFINITY;
     }
     this.proposeNext();
+  }
+
+  /** Answers this member's own removal. If the member lags, it learns of that only from the others, and applies nothing. */
+  onRetired(): void {
+    const first = this.#queue[0];
+    if (first?.change.type === ConfChangeType.removeNode && first.change.nodeId === this.#context.localId)
+      this.onApplied(first.change.id);
   }
 
   /** Fails all pending and all later changes. */

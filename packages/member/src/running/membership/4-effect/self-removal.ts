@@ -19,7 +19,9 @@ type RemainingVoter = Pick<RemoteMember, "id" | "peerUrls">;
 
 /** Callbacks for the steps of a self removal. */
 export interface SelfRemovalListener {
-  /** The member stops serving clients. */
+  /** The removal is certain, so the member accepts no new calls. */
+  onRemoved(): void;
+  /** The member fails the calls that are still open. */
   onRetired(): void;
   /** The member can stop. @param known whether the remaining voters know about the removal. */
   onDone(known: boolean): void;
@@ -65,6 +67,7 @@ export class SelfRemoval {
     if (restarted) this.#stayMs = restartedElections * this.#context.options.electionMs;
     this.#startedMs = this.#context.clock.nowMs();
     this.#voters = this.#remainingVoters();
+    this.#listener.onRemoved();
     this.#check();
   }
 

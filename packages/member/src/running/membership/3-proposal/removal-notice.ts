@@ -1,0 +1,17 @@
+import type { MemberId } from "@quorate/base";
+import type { MemberContext } from "../../context.ts";
+
+/**
+ * Asks a member to send its clients to the others, directly before its removal is proposed. Afterwards, its open calls
+ * would get no answer.
+ *
+ * Resolves when these calls have ended, or after an election timeout. The removal does not depend on the answer, because
+ * the member may be dead or silent, or run etcd.
+ */
+export async function announceRemoval(context: MemberContext, id: MemberId): Promise<void> {
+  const { clusterId, link, localId, machines, membership, options } = context;
+  if (id === localId) return await context.drainClients();
+  const member = membership.get(id);
+  if (member === undefined || link.activeSince(id) === 0) return;
+  await machines.ask(member.peerUrls, "leave", { clusterId, id }, { onceMs: options.electionMs });
+}

@@ -1,0 +1,74 @@
+import { ClusterMethods } from "@quorate/api";
+import { deadlinesFor, type Logger, sleepOn, type Timer } from "@quorate/base";
+import type { Member } from "@quorate/member";
+import type { OpenStreams } from "../calls/open-streams.ts";
+import type { ClientListeners } from "./client-listeners.ts";
+
+const pollMs = 5;
+/** One election timeout is for the open calls, and two are for the commit of the removal. */
+const awayElections = 3;
+
+interface DrainParts {
+  readonly listeners: Pick<ClientListeners, "grpc" | "pause" | "resume">;
+  readonly streams: Pick<OpenStreams, "endAll">;
+  readonly logger: Logger;
+}
+
+/**
+ * Connection draining before the removal of this member (ADR 21). The member that removes it may die, so no second message
+ * is needed to serve again.
+ */
+export class RemovalDrain {
+  readonly #member: Member;
+  readonly #parts: DrainParts;
+  /** Runs while the clients are kept away. */
+  #timer: Timer | undefined;
+  #drained: Promise<void> = Promise.resolve();
+  #isStopped = false;
+
+  constructor(member: Member, parts: DrainParts) {
+    this.#member = member;
+    this.#parts = parts;
+  }
+
+  /** Why this member serves no clients. Undefined if no removal keeps it from that. */
+  get refusal(): string | undefined {
+    return this.#timer === undefined ? undefined : "this member is being removed";
+  }
+
+  /** Sends the clients away. Resolves when their calls have ended, or after an election timeout. */
+  begin(): Promise<void> {
+    if (this.#isStopped) return this.#drained;
+    const { clock, options } = this.#member;
+    if (this.#timer === undefined) this.#drained = this.#drain();
+    this.#timer?.cancel();
+    this.#timer = clock.startTimer(awayElections * deadlinesFor(options).firstMs, () => this.#serveAgain());
+    return this.#drained;
+  }
+
+  async #drain(): Promise<void> {
+    const { clock, options } = this.#member;
+    const { listeners, logger, streams } = this.#parts;
+    logger.log("info", "sending clients to the other members, because this member is being removed");
+    listeners.pause("finish");
+    for (const endMs = clock.nowMs() + options.electionMs; clock.nowMs() < endMs; await sleepOn(clock, pollMs)) {
+      // A client can open streams until it has read the GOAWAY.
+      streams.endAll("This member is being removed. Use another member.");
+      // The call that removes this member may be one of its own. The proposals include those of the JSON gateway.
+      const haveLeft = listeners.grpc.haveClientsLeft(ClusterMethods.memberRemove);
+      if (haveLeft && this.#member.counters().proposalsPending === 0) return;
+    }
+  }
+
+  #serveAgain(): void {
+    this.#timer = undefined;
+    this.#parts.logger.log("warn", "serving clients again, because the removal of this member has not arrived");
+    this.#parts.listeners.resume();
+  }
+
+  /** Call this when the listeners close. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+}
