@@ -4,21 +4,46 @@ import type { MemberOptions } from "../../options.ts";
 
 type Timing = Pick<MemberOptions, "electionMs" | "heartbeatMs">;
 
+/** After this number of election timeouts in one fsync, the disk hangs. Then a slow election is better than none. */
+const hungElections = 5;
+
+/** Remembers the newest entry that was not committed within a number of ticks. */
+class LateCommits {
+  index: LogIndex = 0;
+  readonly #ticks: number;
+  /** The end of the log at each of these ticks. */
+  readonly #ends: LogIndex[] = [];
+
+  constructor(ticks: number) {
+    this.#ticks = ticks;
+  }
+
+  onTick({ lastIndex, commit }: Pick<RawNode, "lastIndex" | "commit">): void {
+    const due = this.#ends.push(lastIndex) > this.#ticks ? (this.#ends.shift() ?? 0) : 0;
+    if (commit < due) this.index = due;
+    // Another leader may have replaced the late entries.
+    this.index = Math.min(this.index, lastIndex);
+  }
+}
+
 /**
  * Finds out whether this member's disk stalls, and whether the other voters are faster. It counts time in ticks, so that a
  * pause of the process does not look like a slow disk.
  */
 export class DiskStall {
   readonly #timing: Timing;
-  /** The end of the log at each tick of the last half election timeout. */
-  readonly #ends: LogIndex[] = [];
-  /** The newest entry that was not committed within that time. */
-  #late: LogIndex = 0;
+  /** A vote needs an fsync too. Within half an election timeout, the first election succeeds. */
+  readonly #late: LateCommits;
+  /** A candidate waits for one to two election timeouts. After one and a half, most elections fail. */
+  readonly #veryLate: LateCommits;
   #commit: LogIndex = 0;
   #stalledMs = 0;
 
   constructor(timing: Timing) {
+    const electionTicks = timing.electionMs / timing.heartbeatMs;
     this.#timing = timing;
+    this.#late = new LateCommits(0.5 * electionTicks);
+    this.#veryLate = new LateCommits(1.5 * electionTicks);
   }
 
   /** Whether the current fsync of the WAL takes longer than an election timeout. */
@@ -27,18 +52,16 @@ export class DiskStall {
   }
 
   /** @param syncingMs duration of the current fsync of the WAL. */
-  onTick(syncingMs: number, { lastIndex, commit }: Pick<RawNode, "lastIndex" | "commit">): void {
-    const { electionMs, heartbeatMs } = this.#timing;
-    this.#stalledMs = Math.min(syncingMs, this.#stalledMs + heartbeatMs);
-    this.#commit = commit;
-    const due = this.#ends.push(lastIndex) * heartbeatMs > electionMs / 2 ? (this.#ends.shift() ?? 0) : 0;
-    if (commit < due) this.#late = due;
-    // Another leader may have replaced the late entries.
-    this.#late = Math.min(this.#late, lastIndex);
+  onTick(syncingMs: number, log: Pick<RawNode, "lastIndex" | "commit">): void {
+    this.#stalledMs = Math.min(syncingMs, this.#stalledMs + this.#timing.heartbeatMs);
+    this.#commit = log.commit;
+    this.#late.onTick(log);
+    this.#veryLate.onTick(log);
   }
 
-  /** Tells whether the newest commit was prompt, although this disk has the log only up to `durable`. */
+  /** Tells whether the newest commit was fast enough for an election, although this disk has the log only up to `durable`. */
   isBypassed(durable: LogIndex): boolean {
-    return this.#commit > Math.max(durable, this.#late);
+    const late = this.#stalledMs > hungElections * this.#timing.electionMs ? this.#veryLate : this.#late;
+    return this.#commit > Math.max(durable, late.index);
   }
 }

@@ -44,6 +44,18 @@ test.each([
   expect([disk.isStalled, disk.isBypassed(5)]).toEqual([true, isBypassed]);
 });
 
+test.each([
+  [800, 5000, false],
+  [800, 5100, true],
+  [1500, 5100, true],
+  [2200, 60_000, false],
+  [Number.POSITIVE_INFINITY, 60_000, false],
+])("a commit after %d ms bypasses a disk whose fsync has lasted %d ms: %s", (commitMs, syncMs, isBypassed) => {
+  const disk = new DiskStall(timing);
+  for (let ms = 100; ms <= syncMs; ms += 100) disk.onTick(ms, { lastIndex: 6, commit: ms >= commitMs ? 6 : 5 });
+  expect(disk.isBypassed(5)).toBe(isBypassed);
+});
+
 test("an fsync during which the process was paused is no stalled disk", () => {
   const disk = new DiskStall(timing);
   for (const ms of [0, 5000, 5100]) disk.onTick(ms, { lastIndex: 6, commit: 6 });
