@@ -4,6 +4,7 @@ import {
   decodeLeaseKeepAliveResponse,
   encodeLeaseGrantRequest,
   encodeLeaseKeepAliveRequest,
+  encodeLeaseRevokeRequest,
   LeaseMethods,
 } from "@quorate/api";
 import { describe, expect, test } from "vitest";
@@ -35,6 +36,30 @@ describe.skipIf(!haveCtl || !canTrace)("hand-overs with slow disks", () => {
     };
     expect(await steadyCalls([first.clientUrl, leader.clientUrl], fault, 100)).toMatchObject(noHarm);
     expect((await cluster.leader()) === leader).toBe(stays);
+  });
+
+  test("a leader whose disk hangs hands over if a follower's fsync takes 0.8 s, so that a new lease is renewed", async () => {
+    const { leader, first, second } = await start();
+    const client = new KvClient(first.clientUrl);
+    scopeOfTest().defer(() => client.close());
+    await delaySyncs(second, 800);
+    await delaySyncs(leader, 120_000);
+    await client.call(LeaseMethods.leaseGrant, encodeLeaseGrantRequest({ id: 1n, ttl: 60 }), String);
+    await leader.process.waitForOutput(/handing over leadership/);
+    await expect.poll(() => renewAll(first.clientUrl, [1n]), { timeout: 30_000 }).toEqual([{ id: 1n, ttl: 60 }]);
+  });
+
+  test("a leader with a slow disk does not renew a lease that a follower has revoked", async () => {
+    const { leader, first } = await start();
+    const client = new KvClient(first.clientUrl);
+    scopeOfTest().defer(() => client.close());
+    const ids = Array.from({ length: 20 }, (_, i) => BigInt(i + 1));
+    for (const id of ids) await client.call(LeaseMethods.leaseGrant, encodeLeaseGrantRequest({ id, ttl: 60 }), String);
+    await delaySyncs(leader, 300);
+    for (const id of ids) {
+      await client.call(LeaseMethods.leaseRevoke, encodeLeaseRevokeRequest({ id }), String);
+      expect(await renewAll((id % 2n === 0n ? first : leader).clientUrl, [id])).toEqual([{ id, ttl: 0 }]);
+    }
   });
 
   test("a stopping leader passes over its oldest connection if that follower's disk is slow", async () => {

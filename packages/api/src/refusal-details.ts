@@ -2,6 +2,7 @@
 import type { Explained, KvError } from "./errors.ts";
 import { defaultExplanations } from "./explanations.ts";
 import { encodeStatusDetails } from "./status-details.ts";
+import { isGoClient } from "./user-agent.ts";
 
 /** Encoded default explanations, because some of these errors are frequent. */
 const encodedDefaults: Map<string, Uint8Array> = new Map();
@@ -21,7 +22,7 @@ export function refusalDetails(
 ): { readonly statusDetails: Uint8Array } | undefined {
   const { code, message } = error;
   // etcd's Go client turns to another member only if the whole status equals etcd's, including the details.
-  if (code === "notSupportedForLearner" && userAgent?.includes("grpc-go/") === true) return undefined;
+  if (code === "notSupportedForLearner" && isGoClient(userAgent)) return undefined;
   const { explanation, reason = error.reason, details = {} } = found ?? error;
   const encode = (): Uint8Array =>
     encodeStatusDetails(status, message, { explanation: explanation ?? defaultExplanations[code], reason, details });

@@ -4,3 +4,7 @@ export const ownUserAgent = "quorate-client";
 export function isOwnClient(userAgent: string | undefined): boolean {
   return userAgent === ownUserAgent;
 }
+
+export function isGoClient(userAgent: string | undefined): boolean {
+  return userAgent?.includes("grpc-go/") === true;
+}

@@ -13,6 +13,8 @@ export interface FailDetails {
 export interface CallPeer {
   readonly address: string;
   readonly port?: number | undefined;
+  /** When a connection for gRPC was opened, comparable with `nowMs()` of the server's clock. */
+  readonly openedMs?: number | undefined;
   /** That of a verified client certificate. */
   readonly commonName?: string | undefined;
   /** The same, where a certificate gives no rights. */

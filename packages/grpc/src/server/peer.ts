@@ -7,10 +7,12 @@ export class RemoteEnd {
   readonly #socket: Socket;
   readonly address: string;
   readonly port: number;
+  readonly openedMs: number | undefined;
   lastUser = "";
   #certificate: PeerCertificate | undefined | null = null;
 
-  constructor(socket: Socket) {
+  constructor(socket: Socket, openedMs?: number) {
+    this.openedMs = openedMs;
     this.#socket = socket;
     // Read now, because a closed socket no longer has them.
     this.address = plainAddress(socket.remoteAddress ?? "");

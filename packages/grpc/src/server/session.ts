@@ -84,7 +84,7 @@ export class ServerSession extends Http2Session {
       unsentBytesMax: settings.unsentBytesMax,
     });
     this.server = server;
-    this.peer = new RemoteEnd(socket);
+    this.peer = new RemoteEnd(socket, settings.clock.nowMs());
     this.deadlines = server.deadlines;
     this.messageBytesMax = settings.receiveMessageBytesMax;
     this.#enforcesPings = enforcesPings;

@@ -42,6 +42,7 @@ import type { ClusterSettings } from "./policy/cluster-settings.ts";
 import type { Policy } from "./policy/policy.ts";
 import type { Proposer } from "./requests/author.ts";
 import type { FeatureCheck } from "./requests/feature-check.ts";
+import type { Isolation } from "./requests/isolation.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
 import { stayingUp, type MemberStopReason } from "./stop-reason.ts";
@@ -68,6 +69,7 @@ export class Member {
   readonly left: Pick<LeftUrls, "bars">;
   readonly leadership: Leadership;
   readonly election: Pick<ElectionPause, "isRunning" | "whenOver">;
+  readonly isolation: Pick<Isolation, "state" | "ledMs" | "listener">;
   /** Revokes and renews leases while this member is the leader. */
   readonly lessor: Lessor;
   /** Renews leases and returns their remaining time. Forwards these requests to the leader. */
@@ -136,6 +138,7 @@ export class Member {
     this.features = parts.requests.features;
     this.leadership = parts.leadership;
     this.election = parts.election;
+    this.isolation = parts.isolation;
     this.lessor = parts.lessor;
     this.leases = parts.leases;
   }
@@ -311,6 +314,7 @@ export class Member {
       leaders.onTick();
       loop.tick();
       this.#parts.election.onTick();
+      this.#parts.isolation.onTick();
       requests.expire();
       changes.proposeNext();
       this.#parts.readiness.onTick();

@@ -34,6 +34,7 @@ import { PeerUpdater } from "./membership/4-effect/peer-updater.ts";
 import { ClusterSettings } from "./policy/cluster-settings.ts";
 import { Policy } from "./policy/policy.ts";
 import { VoteWait } from "./policy/vote-wait.ts";
+import { Isolation } from "./requests/isolation.ts";
 import { ProposalErrors } from "./requests/proposal-errors.ts";
 import { raftEventLogger } from "./elections/raft-events.ts";
 import { raftConfig } from "./raft-config.ts";
@@ -78,6 +79,7 @@ export class MemberParts implements LoopParts {
   readonly leadership: Leadership;
   readonly earlyElection: EarlyElection;
   readonly election: ElectionPause;
+  readonly isolation: Isolation;
   readonly firstElection: FirstElection;
   readonly lessor: Lessor;
   readonly leases: LeaseRequests;
@@ -140,6 +142,7 @@ export class MemberParts implements LoopParts {
     this.settings = new ClusterSettings(context, this.requests, this.leadership);
     this.earlyElection = new EarlyElection(context);
     this.election = new ElectionPause(context);
+    this.isolation = new Isolation(context, this.election, this.requests);
     this.firstElection = new FirstElection(
       context,
       {
@@ -151,7 +154,7 @@ export class MemberParts implements LoopParts {
     );
     this.space = new SpaceKeeper(context, ports, this.requests);
     this.lessor = new Lessor(context, this.requests);
-    this.leases = new LeaseRequests(context, this.lessor, this.requests, this.leadership);
+    this.leases = new LeaseRequests(context, this.lessor, this.requests, this.leadership, this.isolation);
     this.peers = new PeerUpdater(context);
     this.addressChange = new AddressChange(context, this.changeRequests, this.peers);
     const onStop = (reason: SelfStop): void => listener.onSelfStop(reason);

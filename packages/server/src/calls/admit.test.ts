@@ -19,6 +19,7 @@ import { admit, clientName } from "./admit.ts";
 import type { CallContext } from "./context.ts";
 
 const range = "/etcdserverpb.KV/Range";
+const redirects = { concerns: () => false };
 
 function refusal(
   member: { isLearner?: boolean; lead?: bigint },
@@ -30,6 +31,7 @@ function refusal(
   const context = {
     member: { isLearner: false, lead: toMemberId(1n), election: { isRunning: false }, ...member },
     keyWait,
+    redirects,
     users: { admit: () => anonymous },
     metrics: new RequestMetrics(new ApplyMetrics(100)),
   } as unknown as CallContext;
@@ -102,7 +104,13 @@ test.each([
       await Promise.resolve();
       member.lead = toMemberId(1n);
     });
-    const context = { member, whenElected, users: { admit: () => who }, metrics: { onRequest: () => undefined } };
+    const context = {
+      member,
+      whenElected,
+      redirects,
+      users: { admit: () => who },
+      metrics: { onRequest: () => undefined },
+    };
     const { serverCall } = new TestCall(path, new Uint8Array(), new Metadata().add("hasleader", hasleader));
     expect(await admit(context as unknown as CallContext, serverCall, methodOf(path))).toBe(
       path === range ? who : anonymous,
@@ -115,7 +123,7 @@ test("a member with a leader identifies the user of each call, and counts its ki
   const onRequest = vi.fn();
   const who = { username: "ann", authRevision: 1 };
   const member = { lead: toMemberId(1n), election: { isRunning: false } };
-  const context = { member, users: { admit: () => who }, metrics: { onRequest } } as unknown as CallContext;
+  const context = { redirects, member, users: { admit: () => who }, metrics: { onRequest } } as unknown as CallContext;
   for (const path of [MembershipMethods.status, MembershipMethods.watch]) {
     const { serverCall } = new TestCall(path, new Uint8Array(), new Metadata().add("client-api-version", "3.6"));
     expect(admit(context, serverCall, methodOf(path))).toBe(who);

@@ -18,6 +18,8 @@ export function admit(context: CallContext, call: Call, method: Method): Request
   // Any client can mark its connection as one for the status, also with revoked credentials.
   const explanation = context.keyWait?.reason;
   if (explanation !== undefined && !statusPaths.includes(call.path)) throw new KvError("stopped", { explanation });
+  const { redirects } = context;
+  if (redirects.concerns(call, method)) return redirects.hold(call).then(() => admitNow(context, call, method));
   const mustWait = context.member.election.isRunning && requiresLeader(call) && method.isLeaderless !== true;
   return mustWait ? context.whenElected().then(() => admitNow(context, call, method)) : admitNow(context, call, method);
 }

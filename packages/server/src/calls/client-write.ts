@@ -48,6 +48,10 @@ class ClientWrite implements Write, Waiter<ApplyResult> {
     }
   }
 
+  withdrawal(): Error | undefined {
+    return this.#context.redirects.errorFor(this.caller);
+  }
+
   settle(outcome: ApplyResult): void {
     this.#context.writeQueue.end(this, true);
     this.#answer(this.caller, outcome);

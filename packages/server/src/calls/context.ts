@@ -8,6 +8,7 @@ import type { Traffic } from "../traffic/traffic.ts";
 import type { Headers } from "./header.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import type { Quota } from "./quota.ts";
+import type { Redirects } from "./redirects.ts";
 import type { Refusals } from "./refusals/refusals.ts";
 
 /** What all calls of clients share. */
@@ -18,6 +19,7 @@ export interface CallContext extends FailContext {
   readonly scheduler: Scheduler;
   readonly metrics: RequestMetrics;
   readonly refusals: Refusals;
+  readonly redirects: Redirects;
   readonly users: Users;
   whenElected(): Promise<void>;
   readonly headers: Headers;

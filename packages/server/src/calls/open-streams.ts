@@ -7,7 +7,7 @@ import type { Member } from "@quorate/member";
 const looksWithoutLeaderMax = 3;
 
 /** Ends a stream with an error. Called once. */
-export type EndStream = (error: KvError) => void;
+export type EndStream = (error: Error) => void;
 
 /**
  * The open streaming calls. The server ends them when it stops. It also ends a stream when the member has no leader and
@@ -118,7 +118,15 @@ export class OpenStreams {
     else this.#looksWithoutLeader = 0;
   }
 
-  #end(stream: StreamCall, error: KvError): void {
+  /** Ends each stream for which `errorFor` returns an error. If there are very many, this takes several turns. */
+  endSome(errorFor: (stream: StreamCall) => Error | undefined): void {
+    this.#member.scheduler.clients.each([...this.#streams.keys()], (stream) => {
+      const error = errorFor(stream);
+      if (error !== undefined) this.#end(stream, error);
+    });
+  }
+
+  #end(stream: StreamCall, error: Error): void {
     const end = this.#streams.get(stream);
     this.remove(stream);
     end?.(error);

@@ -31,6 +31,7 @@ function answerWhenApplied(
     peer: call.peer,
     caller: call,
     author: authorOf(call.peer, who),
+    withdrawal: () => context.redirects.errorFor(call),
     settle: (outcome) => (outcome.kind === "refused" ? fail(new KvError(outcome.code)) : call.respond(encode(outcome))),
     fail,
   };

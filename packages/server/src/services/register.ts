@@ -9,6 +9,7 @@ import { electionWait } from "../calls/election-wait.ts";
 import { Headers } from "../calls/header.ts";
 import { OpenStreams } from "../calls/open-streams.ts";
 import { Quota } from "../calls/quota.ts";
+import { Redirects } from "../calls/redirects.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import type { StatusMonitor } from "../status/monitor.ts";
 import { registerAuth } from "./auth.ts";
@@ -32,7 +33,7 @@ import { registerWatch } from "./watch/watch.ts";
 
 /** What the services need of their server. */
 export interface ServiceParts
-  extends Omit<CallContext, "headers" | "quota" | "streams" | "writeQueue" | "whenElected"> {
+  extends Omit<CallContext, "headers" | "quota" | "redirects" | "streams" | "writeQueue" | "whenElected"> {
   readonly config: ServerConfig;
   readonly random: Random;
   readonly answers: Answers;
@@ -54,6 +55,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
     headers: new Headers(member),
     quota: new Quota(member),
     streams,
+    redirects: new Redirects(member, streams, parts.logger),
     writeQueue: new FairWriteQueue(parts.scheduler, writeWindowBytes(parts.member.options.memory)),
     whenElected: electionWait(member),
   };

@@ -95,11 +95,11 @@ export class TestStream {
   #onDrain: (() => void) | undefined;
   #onHalfClose: (() => void) | undefined;
 
-  constructor(path: string, handler: GrpcStreamHandler, metadata: Metadata) {
+  constructor(path: string, handler: GrpcStreamHandler, metadata: Metadata, openedMs?: number) {
     const stream: Partial<ServerStream> = {
       path,
       metadata,
-      peer: { address: "127.0.0.1" } as ServerCall["peer"],
+      peer: { address: "127.0.0.1", openedMs } as ServerCall["peer"],
       onMessage: (listener) => {
         this.#take = listener;
       },
@@ -316,7 +316,7 @@ export class ServedMember {
   stream(path: string, metadata: Metadata = new Metadata()): TestStream {
     const handler = this.#streamHandlers.get(path);
     if (handler === undefined) throw new Error(`there is no ${path}`);
-    return new TestStream(path, handler, metadata);
+    return new TestStream(path, handler, metadata, this.clock.nowMs());
   }
 
   /** Returns the store's metrics by name and labels. */

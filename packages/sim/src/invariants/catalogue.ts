@@ -130,7 +130,7 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
   },
   I16: {
     statement:
-      "A lease does not end before its time. Only the leader of the current term ends it, and its keys end with it.",
+      "A lease does not end before its time. Only the leader of the current term ends it, and its keys end with it. After its revocation, no request finds it.",
     source: "etcd",
     files: ["invariants/lease-time.ts", "clients/leases/lease-clients.ts"],
   },

@@ -73,6 +73,11 @@ export class LeaseTime {
     this.#changed.add(id);
   }
 
+  /** @param isFound a renewal or a request for the TTL has found the lease after its revocation was acknowledged. */
+  checkRevoked(id: LeaseId, isFound: boolean): void {
+    check(!isFound, "I16", () => `lease ${id} is found after its revocation was acknowledged`);
+  }
+
   #checkTerm(id: LeaseId, { askedUs, term }: Answer): void {
     if (term === undefined) return;
     const sinceUs = askedUs - marginElections * this.#world.plan.electionMs * 1000;

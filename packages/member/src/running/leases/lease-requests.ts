@@ -31,6 +31,7 @@ import { decodeTimeToLive, encodeTimeToLive, type LeaseTimeToLive, unknownLease 
 import type { Lessor } from "./lessor.ts";
 import { answerBatch, RenewalBatches } from "./renewal-batches.ts";
 import type { LeaseAnswer } from "../../options.ts";
+import type { Isolation } from "../requests/isolation.ts";
 import type { Requests } from "../requests/requests.ts";
 import { Retries } from "../requests/retries.ts";
 
@@ -39,7 +40,12 @@ const leaderWithoutLeases = (leader: MemberRecord, localId: MemberId): string =>
   `${ctlAdvice(leader.clientUrls.slice(0, 1), "move-leader", hexId(localId))}.`;
 
 /** With these errors, the lessor or its proposal has lost the leadership. */
-const leaderLosses: ReadonlySet<KvErrorCode> = new Set(["notPrimaryLessor", "notLeader", "timeoutDueToLeaderFail"]);
+const leaderLosses: ReadonlySet<KvErrorCode> = new Set([
+  "notPrimaryLessor",
+  "noLeader",
+  "notLeader",
+  "timeoutDueToLeaderFail",
+]);
 
 /** Maximum number of lists of keys that other members wait for. */
 const listsMax = 1000;
@@ -79,6 +85,7 @@ export class LeaseRequests {
   readonly #lessor: Lessor;
   readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
   readonly #leadership: Pick<Leadership, "untilChange">;
+  readonly #isolation: Pick<Isolation, "count">;
   readonly #retries: Retries;
   readonly #batches: RenewalBatches;
   /** Number of lists of keys that other members wait for. */
@@ -97,7 +104,9 @@ export class LeaseRequests {
     lessor: Lessor,
     requests: Pick<Requests, "isServing" | "whenLinearizable">,
     leadership: Pick<Leadership, "untilChange">,
+    isolation: Pick<Isolation, "count">,
   ) {
+    this.#isolation = isolation;
     this.#context = context;
     this.#lessor = lessor;
     this.#requests = requests;
@@ -127,20 +136,36 @@ export class LeaseRequests {
   }
 
   async timeToLive(id: LeaseId, withKeys: boolean, signal?: Signal): Promise<LeaseTimeToLive> {
-    const request = leasepb.encodeLeaseInternalRequest({ leaseTimeToLiveRequest: { id, keys: false } });
-    const locally = async (): Promise<LeaseTimeToLive> => await this.#localTimeToLive(id, false);
-    const remaining = await this.#runAtLeader(locally, leasePaths.timeToLive, request, decodeTimeToLive, signal);
-    if (remaining === undefined || !withKeys) return remaining ?? unknownLease;
-    // All members know the keys, so the leader need not send them. But another member may lag.
-    if (!this.#lessor.isPrimary) {
-      await this.#requests.whenLinearizable();
-    }
+    // All members know the keys, so the leader need not send them.
+    if (withKeys && (!this.#lessor.isPrimary || this.#isLaggingLeader)) await this.#requests.whenLinearizable();
     try {
-      return { ...remaining, encodedKeys: await this.#keys.ask(`#${id}`, () => this.#keysOf(id)) };
+      const encodedKeys = withKeys ? await this.#keys.ask(`#${id}`, () => this.#keysOf(id)) : [];
+      const remaining = await this.#remainingTime(id, signal);
+      return remaining === undefined ? unknownLease : { ...remaining, encodedKeys };
     } catch (error) {
       if (error instanceof KvError && error.code === "leaseNotFound") return unknownLease;
       throw error;
     }
+  }
+
+  /** A follower may have acknowledged writes that a leader with a slower disk has not applied. */
+  get #isLaggingLeader(): boolean {
+    const { applied, commit } = this.#context.node;
+    return this.#lessor.isPrimary && applied < commit;
+  }
+
+  #remainingTime(id: LeaseId, signal: Signal | undefined): Promise<LeaseTimeToLive | undefined> {
+    const request = leasepb.encodeLeaseInternalRequest({ leaseTimeToLiveRequest: { id, keys: false } });
+    const locally = async (): Promise<LeaseTimeToLive> => await this.#localTimeToLive(id, false);
+    const isolation = this.#isolation;
+    const { count } = isolation;
+    // Like each read, it ends when an election becomes overdue.
+    const end = {
+      get aborted(): boolean {
+        return signal?.aborted === true || isolation.count > count;
+      },
+    };
+    return this.#runAtLeader(locally, leasePaths.timeToLive, request, decodeTimeToLive, end);
   }
 
   /** Returns the IDs of all leases as parts of a `LeaseLeasesResponse`. On the leader, they are sorted by their end. */
@@ -150,6 +175,8 @@ export class LeaseRequests {
 
   async #allLeases(): Promise<readonly Uint8Array[]> {
     const { scheduler } = this.#context;
+    // As in etcd, the list of a follower may be old, and needs no quorum.
+    if (this.#isLaggingLeader) await this.#requests.whenLinearizable();
     const ids = await scheduler.clients.run(this.#lessor.list());
     const encode = (some: readonly LeaseId[]): Uint8Array =>
       encodeLeaseLeasesResponse({ leases: some.map((id) => ({ id })) });
@@ -157,6 +184,7 @@ export class LeaseRequests {
   }
 
   async #localTimeToLive(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
+    if (withKeys && this.#isLaggingLeader) await this.#requests.whenLinearizable();
     const remaining = await this.#lessor.timeToLive(id);
     return { ...remaining, encodedKeys: withKeys ? await this.#keysOf(id) : [] };
   }
@@ -183,7 +211,7 @@ export class LeaseRequests {
     path: string,
     request: Uint8Array,
     read: (answer: Uint8Array) => T,
-    signal: Signal | undefined,
+    signal: Pick<Signal, "aborted"> | undefined,
     startedMs: number = this.#context.clock.nowMs(),
   ): Promise<T | undefined> {
     const { clock, requestTimeoutMs, directory } = this.#context;

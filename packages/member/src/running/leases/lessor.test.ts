@@ -289,8 +289,9 @@ test("at most 1000 requests of other members can wait for the keys of leases, an
   const asked = Array.from({ length: 1003 }, ask);
   await new Promise((resolve) => setImmediate(resolve));
   expect(statuses).toEqual([408, 408, 408]);
-  expect(copies).toBeLessThanOrEqual(16);
-  clock.nowMs = nowMs;
+  clock.nowMs = () => nowMs() + lateMs;
+  await clock.runUntil(() => copies > 0, "the first list");
+  expect(copies - (statuses.length - 3)).toBeLessThanOrEqual(16);
   await cluster.settle(Promise.all(asked));
   expect(statuses.filter((status) => status === 200)).toHaveLength(1000);
 });

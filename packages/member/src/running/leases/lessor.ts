@@ -13,6 +13,7 @@ import type { MemberContext } from "../context.ts";
 import { LeadConfirmation } from "./lead-confirmation.ts";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { LeaseClock } from "./lease-clock.ts";
+import { PendingRevocations } from "./pending-revocations.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
 import type { Requests } from "../requests/requests.ts";
 
@@ -80,6 +81,7 @@ export class Lessor implements LeaseListener {
   #revokesLeft = 0;
   readonly #checkpoints: LeaseCheckpoints;
   readonly #confirmation: LeadConfirmation;
+  readonly #revocations: PendingRevocations;
   /** Counters of expired leases and of renewals. */
   expired = 0;
   renewed = 0;
@@ -89,6 +91,7 @@ export class Lessor implements LeaseListener {
     this.#requests = requests;
     this.#time = new LeaseClock(context.clock, stallHeartbeats * context.options.heartbeatMs);
     this.#confirmation = new LeadConfirmation(context, requests);
+    this.#revocations = new PendingRevocations(context.node);
     this.#checkpoints = new LeaseCheckpoints(context.options, (body, waiter) =>
       requests.propose(RequestKind.leaseCheckpoint, body, waiter, anonymous, this.#term),
     );
@@ -308,8 +311,7 @@ export class Lessor implements LeaseListener {
    *   the leader.
    */
   async renew(id: LeaseId): Promise<number> {
-    await this.#confirmLeadership(id);
-    await this.#whenApplied(id);
+    await this.#whenCurrent(id, () => this.#postpone(id));
     this.#deadlineOf(this.#leaseOf(id));
     await this.#checkpoints.clearCheckpoint(() => this.#leaseOf(id));
     // Meanwhile, the lease may have ended, or another member may have become leader.
@@ -327,13 +329,6 @@ export class Lessor implements LeaseListener {
     return lease;
   }
 
-  /** Waits if the lease is unknown: its grant may be committed but not applied here yet. */
-  async #whenApplied(id: LeaseId): Promise<void> {
-    if (this.isPrimary && this.#leases?.get(id) === undefined) {
-      await this.#requests.whenLinearizable();
-    }
-  }
-
   #whenRevoked(deadline: Deadline): Promise<never> {
     return new Promise((_resolve, reject) => {
       if (deadline.revoking === undefined) this.#revoke(deadline, [reject]);
@@ -341,21 +336,31 @@ export class Lessor implements LeaseListener {
     });
   }
 
-  /** Waits until a renewal that arrives now may be acknowledged. */
-  async #confirmLeadership(id: LeaseId): Promise<void> {
+  /** A wait must not end a lease whose renewal has arrived in time. */
+  #postpone(id: LeaseId): void {
+    const deadline = this.#deadlines.get(id);
+    const { nowMs } = this.#time;
+    if (deadline !== undefined && deadline.endMs > nowMs) {
+      deadline.endMs = Math.max(deadline.endMs, nowMs + deadline.ttlMs);
+    }
+  }
+
+  /**
+   * Waits until this member may answer a request about a lease that arrives now: it still leads, and has applied each
+   * committed grant or revocation of this lease. Other leases do not wait for the disk.
+   */
+  async #whenCurrent(id: LeaseId, beforeWait?: () => void): Promise<void> {
     const arrivedMs = this.#context.clock.nowMs();
     for (;;) {
       if (!this.isPrimary) throw new KvError("notPrimaryLessor");
       if (this.#time.isStalled && !this.#time.tick()) this.#confirmation.reset();
-      if (this.#confirmation.covers(arrivedMs)) return;
-      // The wait must not end a lease whose renewal has arrived in time.
-      const deadline = this.#deadlines.get(id);
-      const { nowMs } = this.#time;
-      if (deadline !== undefined && deadline.endMs > nowMs) {
-        deadline.endMs = Math.max(deadline.endMs, nowMs + deadline.ttlMs);
-      }
+      if (this.#confirmation.covers(arrivedMs)) break;
+      beforeWait?.();
       await this.#confirmation.next();
     }
+    if (this.#leases?.has(id) === true && !this.#revocations.has(id)) return;
+    beforeWait?.();
+    await this.#requests.whenLinearizable();
   }
 
   /**
@@ -364,7 +369,7 @@ export class Lessor implements LeaseListener {
    * Rejects with `leaseNotFound`, or with `notPrimaryLessor` if another member is the leader.
    */
   async timeToLive(id: LeaseId): Promise<{ readonly ttlSeconds: number; readonly grantedTtlSeconds: number }> {
-    await this.#whenApplied(id);
+    await this.#whenCurrent(id);
     const lease = this.#leaseOf(id);
     const leftMs = this.#deadlineOf(lease).endMs - this.#time.nowMs;
     return { ttlSeconds: Math.trunc(leftMs / 1000), grantedTtlSeconds: lease.ttlSeconds };

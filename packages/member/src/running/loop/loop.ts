@@ -223,16 +223,15 @@ export class Loop {
   }
 
   /**
-   * Whether proposals must wait because the leader cannot be reached. If it has ended, forwarded proposals are lost.
+   * Whether proposals must wait because the leader is disconnected or silent. A forwarded proposal would probably be lost,
+   * with an unknown outcome. One that stays here can still go to another member.
    */
   #waitsForReachableLeader(): boolean {
-    const { node, link, options } = this.#parts.context;
+    const { clock, identity, node, link, options } = this.#parts.context;
+    if (node.lead === node.id) return false;
+    const isSilent = clock.nowMs() - identity.peer(node.lead).heardMs > options.electionMs / 2;
     const waitingMs = this.#parts.requests.proposals.queuedForMs();
-    return (
-      node.lead !== node.id &&
-      link.activeSince(node.lead) === 0 &&
-      waitingMs < unreachableElections * options.electionMs
-    );
+    return (isSilent || link.activeSince(node.lead) === 0) && waitingMs < unreachableElections * options.electionMs;
   }
 
   #askReads(): void {

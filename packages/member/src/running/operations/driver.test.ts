@@ -83,6 +83,7 @@ describe("when a leader decides", () => {
       leader.driver.onApplied();
       return entries;
     };
+    for (const name of ["m4", "m5"]) leader.peer(name, downPeer);
     leader.begin(["m4", "m5"].map((name) => edit("remove", name)));
     expect([afterApplying(), leader.pending]).toEqual([[], []]);
     leader.driver.advance();
@@ -444,6 +445,13 @@ describe("leaving members", () => {
       expect([await leader.run(), await leader.run(100), leader.posts.length]).toEqual([[], ["leave"], 2]);
     },
   );
+
+  test("a leader removes a running learner only when that has sent its clients away", async () => {
+    const leader = new ScriptedLeader("- - - -?");
+    leader.onPost = () => leader.clock.sleep(100).then(() => ({ kind: "closed" }));
+    leader.begin([edit("remove", "m4")]);
+    expect([await leader.run(), await leader.run(100)]).toEqual([[], ["removed m4", "succeeded"]]);
+  });
 
   test("if no voter stays, clients get three seconds to learn of the new voters, unless the old ones are down", async () => {
     const replacing = async (): Promise<ScriptedLeader> => {

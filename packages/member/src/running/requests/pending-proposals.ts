@@ -8,7 +8,7 @@ import { hasGivenUp, type WriteCaller } from "./caller.ts";
 /** The number of timed-out proposals whose authors are remembered. */
 const lateAuthorsMax = 10_000;
 
-/** Receives the outcome of a proposal. Exactly one of the methods is called, once. */
+/** Receives the outcome of a proposal. Either `settle` or `fail` is called, once. */
 export interface Waiter<T> {
   /** The client that waits, for the log. */
   readonly peer?: CallPeer;
@@ -18,6 +18,8 @@ export interface Waiter<T> {
   readonly caller?: WriteCaller | undefined;
   /** When the request began, if it has waited before its proposal. For the metrics. */
   readonly startedMs?: number;
+  /** Returns an error if the proposal should rather fail with it than wait. Asked only if Raft has never seen it. */
+  withdrawal?(): Error | undefined;
   settle(outcome: T): void;
   fail(error: Error): void;
 }
@@ -101,6 +103,18 @@ export class PendingProposals<T> {
     this.#fail(failed, () => new KvError("contextDeadlineExceeded"));
   }
 
+  /** Fails the proposals that Raft has never accepted, if their waiters prefer that. */
+  withdrawQueued(): void {
+    const errors = new Map<Proposal<T>, Error>();
+    for (const proposal of this.#queued) {
+      const error = proposal.ordinal === 0 ? proposal.waiter.withdrawal?.() : undefined;
+      if (error !== undefined) errors.set(proposal, error);
+    }
+    if (errors.size === 0) return;
+    this.#queued = this.#queued.filter((proposal) => !errors.has(proposal));
+    this.#fail([...errors.keys()], (proposal) => errors.get(proposal) as Error);
+  }
+
   get queuedCount(): number {
     return this.#queued.length;
   }
@@ -176,7 +190,7 @@ export class PendingProposals<T> {
   }
 
   /** Fails proposals that were taken from their list. If there are very many, this takes several turns. */
-  #fail(proposals: readonly Proposal<T>[], error: (proposal: Proposal<T>) => KvError): void {
+  #fail(proposals: readonly Proposal<T>[], error: (proposal: Proposal<T>) => Error): void {
     for (const proposal of proposals) this.#remove(proposal);
     this.#lane.each(proposals, (proposal) => proposal.waiter.fail(error(proposal)));
   }

@@ -202,18 +202,27 @@ export class LinearizableReads {
     }
   }
 
-  failAll(error: KvError): void {
+  /** Fails the reads that wait for the leader or for entries. */
+  failWaiting(code: KvErrorCode): void {
+    this.#fail(this.#takeWaiting(), code);
+  }
+
+  #takeWaiting(): ReadWaiter[] {
     const waiters = [
       ...this.#next,
       ...(this.#requested?.waiters ?? []),
       ...this.#confirmed.flatMap((batch) => batch.waiters),
-      ...this.#ready.slice(this.#readyAt),
     ];
-    this.#ready = [];
-    this.#readyAt = 0;
     this.#next = [];
     this.#requested = undefined;
     this.#confirmed = [];
+    return waiters;
+  }
+
+  failAll(error: KvError): void {
+    const waiters = [...this.#takeWaiting(), ...this.#ready.slice(this.#readyAt)];
+    this.#ready = [];
+    this.#readyAt = 0;
     for (const waiter of waiters) waiter.fail(error);
   }
 }

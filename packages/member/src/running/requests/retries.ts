@@ -5,7 +5,7 @@ const retryMs = 50;
 
 interface Waiting {
   readonly endMs: number;
-  readonly signal: Signal | undefined;
+  readonly signal: Pick<Signal, "aborted"> | undefined;
   readonly resolve: () => void;
 }
 
@@ -27,7 +27,7 @@ export class Retries {
   }
 
   /** Resolves when the next attempt can succeed, and also when `endMs` has come or the signal has fired. */
-  next(endMs: number, signal: Signal | undefined): Promise<void> {
+  next(endMs: number, signal: Pick<Signal, "aborted"> | undefined): Promise<void> {
     return new Promise((resolve) => {
       if (this.#waiting.push({ endMs, signal, resolve }) === 1) this.#checkLater();
     });

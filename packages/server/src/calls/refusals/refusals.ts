@@ -25,6 +25,7 @@ import { methods } from "@quorate/calls";
 import { LockQueueError } from "@quorate/locks";
 import type { Member } from "@quorate/member";
 import type { StatusMonitor } from "../../status/monitor.ts";
+import { isResumedStream, RedirectError } from "../redirect-rules.ts";
 import { explainCorruption, explainQuota } from "./active-alarms.ts";
 import type { View } from "./members.ts";
 import { explainRevision, type RefusedRequest } from "./revisions.ts";
@@ -40,6 +41,16 @@ const mayBeApplied = " A write that has timed out may still be applied when the 
 
 function requestOf(call: Call & Partial<Pick<UnaryCall, "message">>): RefusedRequest {
   return { path: call.path, message: call.message ?? emptyBytes };
+}
+
+/**
+ * etcd 3.6 has changed the status of a learner's refusal. Go's client gives up its watches and renewals after the new one,
+ * and its version 3.5 tries another member only after the old one.
+ */
+function statusOf({ metadata, path }: Call, { code, status }: KvError): number {
+  if (code !== "notSupportedForLearner") return status;
+  const needsOldStatus = isResumedStream(path) || metadata.get("client-api-version") === "3.5";
+  return needsOldStatus ? Status.unavailable : status;
 }
 
 function explainLimit(limit: number, unit: string, flag: string): Explained {
@@ -70,13 +81,14 @@ export class Refusals {
   /** Ends a call if its error is an expected one. @returns false for any other error. */
   answer(call: Call, error: unknown): boolean {
     if (error instanceof KvError) this.refuse(call, error);
+    else if (error instanceof RedirectError) call.fail(Status.unavailable, error.message);
     else if (plainErrors.some((type) => error instanceof type)) call.fail(Status.unknown, errorText(error));
     else return false;
     return true;
   }
 
   /** Ends a call with a refusal. @param status some services of etcd use another one than its table. */
-  refuse(call: Call, error: KvError, status: number = error.status): void {
+  refuse(call: Call, error: KvError, status: number = statusOf(call, error)): void {
     const found = error.explanation === undefined && !call.cancelled ? this.#explain(call, error.code) : undefined;
     call.fail(status, error.message, refusalDetails(call.metadata.get("user-agent"), status, error, found));
   }

@@ -196,12 +196,16 @@ export class LeaseClient {
     if (lease === this.lease) this.#nextRenewalUs = Math.max(this.#nextRenewalUs, nextUs);
   }
 
+  /** Revokes the lease, and then asks for it at once. The leader may not have applied the revocation yet. */
   #revoke(): void {
-    const body = withOperationNumber(encodeLeaseRevokeRequest({ id: this.lease }), byClient);
+    const id = this.lease;
+    const body = withOperationNumber(encodeLeaseRevokeRequest({ id }), byClient);
     this.#forget();
     this.#do(async (member) => {
-      await proposeAndWait(member, RequestKind.leaseRevoke, body);
-      return () => undefined;
+      const { kind } = await proposeAndWait(member, RequestKind.leaseRevoke, body);
+      if (kind === "refused") return () => undefined;
+      const [ttl, left] = await Promise.all([member.leases.keepAlive(id), member.leases.timeToLive(id, false)]);
+      return () => this.clients.time.checkRevoked(id, ttl > 0 || left.grantedTtlSeconds > 0);
     });
   }
 
