@@ -14,9 +14,13 @@ const modulesDir = join(root, "tests/interop/peers");
 const binDir = join(root, ".peers/bin");
 const stampFile = join(root, ".peers/stamps.json");
 
+/** Debian's golang-etcd-server-dev puts the client of etcd 3.4 here. That version is no Go module. */
+const debianGoPath = "/usr/share/gocode";
+const steadyClient = (client) => ["main.go", client].map((file) => `../steady-client/${file}`);
+
 /**
- * The programs: name of the binary, Go module in this repository, package to build, and the module whose version is
- * shown.
+ * The programs: name of the binary, Go module in this repository, package or files to build, and the module whose version
+ * is shown.
  */
 const peers = [
   ...["3.5", "3.6", "3.7"].flatMap((line) => [
@@ -27,7 +31,24 @@ const peers = [
       package: `go.etcd.io/etcd/${tool}/v3`,
       of: `go.etcd.io/etcd/${tool}/v3`,
     })),
+    {
+      name: `steady-client-${line}`,
+      module: `etcd-${line}`,
+      files: steadyClient("client.go"),
+      of: "go.etcd.io/etcd/client/v3",
+    },
   ]),
+  ...(existsSync(join(debianGoPath, "src/go.etcd.io/etcd/clientv3"))
+    ? [
+        {
+          name: "steady-client-3.4",
+          module: "steady-client",
+          files: steadyClient("client-3.4.go"),
+          version: "3.4",
+          env: { GO111MODULE: "off", GOFLAGS: "", GOPATH: debianGoPath },
+        },
+      ]
+    : []),
   ...["benchmark", "etcd-dump-logs"].map((tool) => ({
     name: tool,
     module: "etcd-tools",
@@ -76,10 +97,13 @@ function versionOf(peer) {
 }
 
 function stampOf(peer, goVersion) {
-  const hash = createHash("sha256").update(goVersion).update(peer.package);
+  const hash = createHash("sha256")
+    .update(goVersion)
+    .update(peer.package ?? "");
   const dir = join(modulesDir, peer.module);
   const sources = readdirSync(dir).filter((file) => /\.(go|mod|sum|s)$/.test(file));
-  for (const file of sources.sort()) hash.update(file).update(readFileSync(join(dir, file)));
+  for (const file of [...sources.sort(), ...(peer.files ?? [])])
+    hash.update(file).update(readFileSync(join(dir, file)));
   return hash.digest("hex");
 }
 
@@ -95,9 +119,9 @@ async function build(peer) {
   const target = join(binDir, peer.name);
   // The compiler is faster without debug information, and with fewer garbage collections. The programs stay the same.
   const flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w"];
-  const result = await run("go", ["build", ...flags, "-o", `${target}.new`, peer.package], {
+  const result = await run("go", ["build", ...flags, "-o", `${target}.new`, ...(peer.files ?? [peer.package])], {
     cwd: join(modulesDir, peer.module),
-    env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-mod=readonly", GOGC: "400", GOWORK: "off" },
+    env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-mod=readonly", GOGC: "400", GOWORK: "off", ...peer.env },
     capture: true,
     timeoutMs: 900_000,
   });
@@ -122,7 +146,7 @@ mkdirSync(binDir, { recursive: true });
 let failures = 0;
 for (const peer of peers.filter(({ name }) => wanted === undefined || wanted.includes(name))) {
   const path = join(binDir, peer.name);
-  const version = versionOf(peer);
+  const version = peer.version ?? versionOf(peer);
   const stamp = stampOf(peer, go.output);
   const current = existsSync(path) && stamps[peer.name] === stamp;
   const started = performance.now();

@@ -86,6 +86,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/e2e/tls.test.ts",
     "tests/e2e/wildcard-address.test.ts",
     "tests/interop/clients/progress.test.ts",
+    "tests/interop/clients/removed-member.test.ts",
     "tests/interop/diff/auth-matrix.test.ts",
     "tests/interop/diff/calls.test.ts",
     "tests/interop/diff/compaction-hash.test.ts",

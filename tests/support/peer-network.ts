@@ -32,6 +32,7 @@ export class PeerNetwork {
   #onlyFrom: string | undefined;
   #firewalled: string | undefined;
   readonly #delaysMs = new Map<string | undefined, number>();
+  #slow: { readonly url: string; readonly bytesPerMs: number; freeMs: number } | undefined;
 
   /** Inserts proxies between members that were prepared but not started. */
   static async between(scope: Scope, cluster: ServerCluster): Promise<PeerNetwork> {
@@ -95,6 +96,13 @@ export class PeerNetwork {
       );
     }
     const pass = (bytes: Buffer, from: Socket, to: Socket): void => {
+      const slow = this.#slow;
+      if (slow?.url === (from === incoming ? link.to : link.from)) {
+        slow.freeMs = Math.max(slow.freeMs, performance.now()) + bytes.length / slow.bytesPerMs;
+        from.pause();
+        to.write(bytes, () => setTimeout(() => from.resume(), Math.max(0, slow.freeMs - performance.now())));
+        return;
+      }
       // A member that does not read must slow its sender down.
       if (to.write(bytes) || from.isPaused()) return;
       from.pause();
@@ -129,6 +137,11 @@ export class PeerNetwork {
   /** Delays the data from and to a member by `ms` in each direction. */
   delay(member: ServerMember, ms: number): void {
     this.#delaysMs.set(this.#advertised.get(member), ms);
+  }
+
+  /** Limits the throughput of all data to a member. */
+  throttle(member: ServerMember, megabits: number): void {
+    this.#slow = { url: this.urlOf(member), bytesPerMs: megabits * 125, freeMs: 0 };
   }
 
   /** New connections to a member get no answer. The open ones keep working. */

@@ -1,0 +1,110 @@
+/** etcd's Go clients know all members, and one of these cannot serve them. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { KvClient } from "../../e2e/support/kv-client.ts";
+import { read } from "../../e2e/support/machines.ts";
+import { scopeOfTest } from "../../library/support.ts";
+import { ctl, ctlOk, freePorts, pause, realBinary, ServerCluster } from "../../support/index.ts";
+import { cuttableCluster, haveClients, steadyClients } from "./steady-clients.ts";
+
+const redirect = "there is no connection available";
+const hasNoLeader = /sending clients to the other members, because this member has no leader/;
+/** The outcome of a put that a member has proposed before it notices the cut is unknown. */
+const butPuts = (failures) => failures.filter((text) => !text.includes(" put: "));
+
+describe.skipIf(!haveClients)("a member that cannot serve", () => {
+  test.each([
+    ["follower", "without"],
+    ["leader", "with"],
+  ])("clients of each version move on from a %s that is cut off, %s users", async (role, users) => {
+    const { cluster, network, ...members } = await cuttableCluster();
+    const { endpoints } = cluster;
+    for (const words of users === "with" ? ["user add root:pw", "auth enable"] : [])
+      await ctlOk(words.split(" "), { endpoints });
+    // Before each stream, the client 3.4 logs in over a new connection to its first endpoint, and waits for that.
+    if (users === "with") endpoints.push(...endpoints.splice(endpoints.indexOf(members[role].clientUrl), 1));
+    const { clients, failures } = await steadyClients(endpoints, { flags: users === "with" ? ["-user=root:pw"] : [] });
+    network.cutOff(members[role]);
+    await members[role].process.waitForOutput(hasNoLeader);
+    expect(butPuts(await failures())).toEqual([]);
+    // The cut lasts longer than the TTL of the leases.
+    await pause(8000);
+    expect(await failures()).toEqual([]);
+    network.heal();
+    await members[role].process.waitForOutput(/serving clients again/);
+    await pause(1000);
+    expect(await failures()).toEqual([]);
+    for (const { program } of clients) expect(program.output).toContain(redirect);
+  });
+
+  test("no call fails while a member catches up on 6 MB at 3 Mbit/s", async () => {
+    const { cluster, network, leader, follower } = await cuttableCluster();
+    const { failures } = await steadyClients(cluster.endpoints, { versions: ["3.7"] });
+    network.cutOff(follower);
+    await follower.process.waitForOutput(hasNoLeader);
+    await failures();
+    const client = new KvClient(leader.clientUrl);
+    scopeOfTest().defer(() => client.close());
+    for (let i = 0; i < 120; i++) await client.put(`large/${i}`, "v".repeat(50_000));
+    network.throttle(follower, 3);
+    network.heal();
+    await follower.process.waitForOutput(/serving clients again/, 90_000);
+    await pause(3000);
+    expect(await failures()).toEqual([]);
+  });
+
+  test("without a quorum, etcdctl gets the usual answers, and clients succeed as soon as the quorum is back", async () => {
+    const { cluster, leader, follower, other } = await cuttableCluster();
+    const { failures } = await steadyClients(cluster.endpoints);
+    await Promise.all([leader.kill(), other.kill()]);
+    await follower.process.waitForOutput(hasNoLeader);
+    const tool = { program: "etcdctl-3.7", endpoints: [follower.clientUrl] };
+    const { stderr } = await ctl(["put", "k", "v"], tool);
+    expect(stderr).toContain("context deadline exceeded");
+    expect(stderr).not.toContain(redirect);
+    await ctlOk(["endpoint", "status"], tool);
+    await ctlOk(["get", "k", "--consistency=s"], tool);
+    await ctlOk(["snapshot", "save", join(scopeOfTest().dir("snapshot"), "db")], tool);
+    other.start();
+    await follower.process.waitForOutput(/serving clients again/);
+    await failures();
+    await pause(2000);
+    // The clients end a lease by their own clock, which has run on during the outage.
+    expect((await failures()).filter((text) => !text.endsWith("lease: lost"))).toEqual([]);
+  });
+
+  test("clients from 3.5 on keep their calls, watches and leases with a learner among their endpoints", async () => {
+    const cluster = await ServerCluster.start(scopeOfTest(), { program: "quorate", members: 1 });
+    const { endpoints } = cluster;
+    const learner = await cluster.join();
+    await ctlOk(["member", "add", learner.name, "--learner", `--peer-urls=${learner.peerUrl}`], { endpoints });
+    await learner.start().waitForOutput(/ready to serve client requests/);
+    const { failures } = await steadyClients(cluster.endpoints, { versions: ["3.5", "3.6", "3.7"] });
+    await pause(2000);
+    expect(await failures()).toEqual([]);
+  });
+
+  test.skipIf(realBinary("haproxy") === undefined)("HAProxy with the manual's settings moves its clients", async () => {
+    const [port, ...checks] = await freePorts(4);
+    const { cluster, network, follower } = await cuttableCluster(({ members }) => {
+      for (const [i, { flags }] of members.entries()) flags.push(`--listen-metrics-urls=http://127.0.0.1:${checks[i]}`);
+    });
+    const settings = /^```haproxy\n(.*?)^```/ms
+      .exec(read("proxies.md"))[1]
+      .replace("10.0.0.10:2379", `127.0.0.1:${port}`)
+      .replace(/10\.0\.0\.(\d):2379/g, (_, n) => `${new URL(cluster.endpoints[n - 1]).host} port ${checks[n - 1]}`);
+    expect(settings).not.toContain("10.0.0.");
+    const file = join(scopeOfTest().dir("haproxy"), "haproxy.cfg");
+    writeFileSync(file, settings);
+    const haproxy = scopeOfTest().spawn({ name: "haproxy", command: realBinary("haproxy"), args: ["-db", "-f", file] });
+    // With four clients, each member gets one.
+    const { failures } = await steadyClients([`127.0.0.1:${port}`]);
+    network.cutOff(follower);
+    await haproxy.waitForOutput(new RegExp(`${follower.name} is DOWN`));
+    await pause(500);
+    await failures();
+    await pause(2000);
+    expect(await failures()).toEqual([]);
+  });
+});

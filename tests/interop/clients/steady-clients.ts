@@ -1,0 +1,42 @@
+import { expect } from "vitest";
+import { scopeOfTest } from "../../library/support.ts";
+import { ctlOk, pause, PeerNetwork, realBinary, ServerCluster, statuses } from "../../support/index.ts";
+import { SteadyClient } from "../../support/steady-client.ts";
+
+const allVersions = ["3.4", "3.5", "3.6", "3.7"];
+export const haveClients = allVersions.every((version) => realBinary(`steady-client-${version}`) !== undefined);
+
+/** Starts one Go client of each version. `failures` ends their phase. */
+export async function steadyClients(endpoints, { versions = allVersions, flags = [] } = {}) {
+  const clients = await Promise.all(versions.map((one) => SteadyClient.start(scopeOfTest(), one, endpoints, flags)));
+  await pause(500);
+  const failures = async () => {
+    const phases = await Promise.all(clients.map((client) => client.endPhase()));
+    for (const { calls } of phases) expect(calls).toBeGreaterThan(0);
+    return phases.flatMap((phase, i) => phase.failures.map((text) => `${versions[i]} ${text}`));
+  };
+  return { clients, failures };
+}
+
+/** Starts three members whose links a test can cut. */
+export async function cuttableCluster(prepare = () => undefined) {
+  const cluster = await ServerCluster.create(scopeOfTest(), { program: "quorate", flags: ["--bcrypt-cost=4"] });
+  prepare(cluster);
+  const network = await PeerNetwork.between(scopeOfTest(), cluster);
+  cluster.startAll();
+  await cluster.ready();
+  const leader = await cluster.leader();
+  const [follower, other] = cluster.members.filter((member) => member !== leader);
+  return { cluster, network, leader, follower, other };
+}
+
+export const idAt = async (endpoint) => BigInt((await statuses({ endpoints: [endpoint] }))[0].memberId).toString(16);
+
+/** Runs `etcdctl member remove`. It is refused until the members have been connected for five seconds. */
+export async function removeAt(endpoint, removedEndpoint) {
+  const args = ["member", "remove", await idAt(removedEndpoint)];
+  const remove = () => ctlOk(args, { endpoints: [endpoint] }).catch(String);
+  let output;
+  await expect.poll(async () => (output = await remove()), { interval: 500 }).not.toContain("unhealthy cluster");
+  expect(output).toContain("removed from cluster");
+}
