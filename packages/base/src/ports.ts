@@ -26,6 +26,8 @@ export interface Clock {
   turnNow?(): void;
   /** The value of `nowMs` at the start of the current turn. Undefined if the clock does not measure turns. */
   readonly turnStartedMs?: number | undefined;
+  /** How long a turn may last, while that is longer than usual. All budgets of a turn grow with it. */
+  readonly longTurnMs?: number | undefined;
 }
 
 /** A source of random numbers. In a simulation, a seed determines them. */

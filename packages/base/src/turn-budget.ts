@@ -3,6 +3,13 @@ import type { Clock } from "./ports.ts";
 /** All work of one turn together should not take much longer than this. */
 const turnMs = 8;
 
+/**
+ * Returns the factor for all budgets. They also count the time in which the thread waits for a core. Without the factor,
+ * a member that lacks CPU would batch least when it needs that most.
+ */
+export const budgetFactor = ({ longTurnMs = turnMs }: Pick<Clock, "longTurnMs">): number =>
+  Math.max(1, longTurnMs / turnMs);
+
 export interface Budget {
   /** The most time in one turn. */
   readonly ms: number;
@@ -78,7 +85,9 @@ export class TurnBudget {
   constructor(clock: Clock, { ms, leastMs = Number.NEGATIVE_INFINITY }: Budget) {
     this.#clock = clock;
     const nowMs = clock.nowMs();
-    this.#endMs = Math.max(nowMs + leastMs, Math.min(nowMs + ms, (clock.turnStartedMs ?? nowMs) + turnMs));
+    const factor = budgetFactor(clock);
+    const turnEndMs = (clock.turnStartedMs ?? nowMs) + factor * turnMs;
+    this.#endMs = Math.max(nowMs + factor * leastMs, Math.min(nowMs + factor * ms, turnEndMs));
   }
 
   /** Whether the rest of the work must wait for another turn. */

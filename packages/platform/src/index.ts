@@ -16,6 +16,7 @@ export { notifyReady, notifyStarted } from "./service-manager.ts";
 export * from "./small-files.ts";
 export * from "./tls/index.ts";
 export { LogOutputs, type LogStyle, ZapLogger } from "./zap-logger.ts";
+export * from "./cpu-shortage.ts";
 export * from "./memory-limit.ts";
 export type { Rotation } from "./rotating-file.ts";
 export { delayV8Settings, limitYoungGeneration, tuneV8 } from "./v8-settings.ts";

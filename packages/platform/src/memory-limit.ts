@@ -1,6 +1,6 @@
 import { totalmem } from "node:os";
 import { memoryBytesMin } from "@quorate/base";
-import { cgroupLimitBytes } from "./cgroup-limit.ts";
+import { cgroupLimitBytes } from "./cgroups.ts";
 
 /**
  * Returns the limit of the container. Without one, the process shares its machine, and takes half of it.

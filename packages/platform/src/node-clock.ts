@@ -75,6 +75,7 @@ export class NodeClock implements Clock {
   onTurn: ((ms: number) => void) | undefined;
   /** Called with the delay of each timer. */
   onTimer: ((lateMs: number) => void) | undefined;
+  longTurnMs: number | undefined;
   #runs: (() => void)[] = [];
   #spare: (() => void)[] = [];
   #requestedMs = 0;

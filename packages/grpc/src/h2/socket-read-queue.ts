@@ -1,4 +1,4 @@
-import { budgets, type Clock, TurnBudget } from "@quorate/base";
+import { budgetFactor, budgets, type Clock, TurnBudget } from "@quorate/base";
 
 /** After this time, data that arrives in the same turn waits in the queue. */
 const pollBudgetMs = 3;
@@ -73,7 +73,7 @@ export class SocketReadQueue {
   }
 
   get #isOverBudget(): boolean {
-    return this.#scheduled && this.#clock.nowMs() - this.#startedMs > pollBudgetMs;
+    return this.#scheduled && this.#clock.nowMs() - this.#startedMs > pollBudgetMs * budgetFactor(this.#clock);
   }
 
   #schedule(): void {

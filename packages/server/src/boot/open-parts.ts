@@ -10,7 +10,7 @@ import {
   Storage,
 } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
-import { NodeClock, NodeDisk, NodeRandom, type ZapLogger } from "@quorate/platform";
+import { CpuShortage, NodeClock, NodeDisk, NodeRandom, type ZapLogger } from "@quorate/platform";
 import { checkTokens, type OpenedTokens, openTokens } from "../auth/token-opening.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { openWaitingPorts } from "../listeners/waiting-ports.ts";
@@ -66,10 +66,15 @@ export async function openServerParts(
   const metrics = new ServerMetrics(slowMs, slowRequestLog(logger, clock, slowMs));
   metrics.calls.hasHistograms = config.hasExtensiveMetrics;
   metrics.calls.onSlow = slowCallLog(logger, clock, config.warningUnaryRequestDurationMs);
-  clock.onTurn = (ms) => metrics.loop.onTurn(ms);
   const random = new NodeRandom();
   const disk = overrides.disk ?? new NodeDisk(() => warnOfNoFlock(logger));
   const heartbeatMs = config.heartbeatIntervalMs;
+  const cpu = new CpuShortage();
+  clock.onTurn = (ms) => {
+    metrics.loop.onTurn(ms);
+    cpu.update(clock.nowMs());
+    clock.longTurnMs = cpu.isAcute ? heartbeatMs : undefined;
+  };
   const slowness = new SlownessMeter({ clock, random, disk, logger, heartbeatMs, cpuMs: usedCpuMs });
   clock.onTimer = (lateMs) => {
     metrics.loop.onTimer(lateMs);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { cgroupLimitBytes } from "./cgroup-limit.ts";
+import { cgroupLimitBytes } from "./cgroups.ts";
 
 test.each([
   ["no cgroups", "", {}, Number.POSITIVE_INFINITY],
