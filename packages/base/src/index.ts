@@ -19,6 +19,7 @@ export * from "./control-characters.ts";
 export * from "./counter.ts";
 export * from "./crc32c.ts";
 export * from "./durations.ts";
+export * from "./disk-wait.ts";
 export * from "./errors.ts";
 export { withoutOpensslPrefix } from "./openssl-text.ts";
 export { findFastest } from "./find-fastest.ts";

@@ -77,7 +77,7 @@ async function run(seed: number): Promise<void> {
     } else if (dice >= 97) {
       const leader = cluster.leader();
       const target = pick(cluster.up());
-      if (leader !== undefined && target !== undefined) leader.leadership.moveTo(target.id).catch(() => undefined);
+      if (leader !== undefined && target !== undefined) leader.leadership.handOverTo(target.id).catch(() => undefined);
     }
     await cluster.clock.advance(random.below(300));
     for (const name of names) expect(cluster.node(name).stopped, `seed ${seed}: ${name}`).toBeUndefined();

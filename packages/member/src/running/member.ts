@@ -225,7 +225,7 @@ export class Member {
   /** Call this before `stop`. Gives the vote of this member to a spare, and its leadership to a voter, if it can. */
   async handOver(): Promise<void> {
     await this.#parts.voteWait.beforeStop();
-    await this.leadership.handOver();
+    await this.leadership.handOverBeforeStop();
   }
 
   get applied(): LogIndex {
@@ -330,7 +330,7 @@ export class Member {
       }
       lessor.tick();
       snapshots.onTick();
-      leadership.onTick(writer.syncingForMs);
+      leadership.onTick(writer.syncStartedMs);
       this.onTick?.();
       this.#tickLater();
     });

@@ -11,7 +11,7 @@ export class MachineSet extends MemoryCluster {
     for (const name of voters.split(" ")) site.add(name);
     for (const name of voters.split(" ")) await site.boot(name);
     await site.clock.until(() => site.up().every(({ publisher }) => publisher.isPublished));
-    await site.settle(site.lead.leadership.moveTo(site.up()[0]?.id ?? noMember));
+    await site.settle(site.lead.leadership.handOverTo(site.up()[0]?.id ?? noMember));
     if (settings !== "") await site.set(settings);
     for (const name of spares.split(" ").filter(Boolean)) await site.join(name);
     return site;

@@ -52,7 +52,7 @@ export class StallHandler {
     const { clock, applied, lastIndex } = this.#member;
     const { detector, disk, status, logger } = this.#parts;
     const atMs = clock.nowMs();
-    detector.add({ atMs, oldest: disk.oldestOperation?.(), applied, known: Math.max(lastIndex, status.knownCommit) });
+    detector.add({ oldest: disk.oldestOperation?.(), applied, known: Math.max(lastIndex, status.knownCommit) });
     const { state } = detector;
     if (this.#isStalled !== (state.kind === "stalled")) {
       this.#isStalled = !this.#isStalled;

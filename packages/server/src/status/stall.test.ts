@@ -11,7 +11,7 @@ function stateAfter(phases, electionMs = 1000) {
     const oldest = isIdle ? undefined : { name: "sync", path: "/data/member/wal/0.tmp" };
     for (const endMs = atMs + ms; atMs <= endMs; atMs += stepMs) {
       applied += Number(applies);
-      detector.add({ atMs, oldest, applied, known: applied + waiting });
+      detector.add({ oldest, applied, known: applied + waiting });
     }
   }
   return detector.state;
@@ -19,11 +19,11 @@ function stateAfter(phases, electionMs = 1000) {
 
 test.each([
   ["many short syncs", "working", Array.from({ length: 9 }, () => ({ ms: 900 }))],
-  ["a sync of one election timeout", "slow", [{ ms: 1000 }]],
-  ["a sync of almost three", "slow", [{ ms: 2900 }]],
+  ["a sync of one election timeout", "overdue", [{ ms: 1000 }]],
+  ["a sync of almost three", "overdue", [{ ms: 2900 }]],
   ["a sync of three", "stalled", [{ ms: 3000 }]],
-  ["a long sync during which entries are applied", "slow", [{ ms: 9000, applies: true }]],
-  ["a long sync for which no entry waits", "slow", [{ ms: 9000, waiting: 0 }]],
+  ["a long sync during which entries are applied", "overdue", [{ ms: 9000, applies: true }]],
+  ["a long sync for which no entry waits", "overdue", [{ ms: 9000, waiting: 0 }]],
   ["a wait for entries while the disk is idle", "working", [{ ms: 9000, isIdle: true }]],
   ["a pause of the process during a sync", "working", [{ ms: 9000, stepMs: 9000 }]],
   ["a stall and a short calm", "stalled", [{ ms: 3000 }, { ms: 1500, isIdle: true }]],
@@ -35,7 +35,7 @@ test.each([
 });
 
 test("with a short election timeout, a stall needs 1.5 s, and names the directory", () => {
-  expect(stateAfter([{ ms: 1400 }], 100).kind).toBe("slow");
+  expect(stateAfter([{ ms: 1400 }], 100).kind).toBe("overdue");
   expect(stateAfter([{ ms: 1500 }], 100).reason).toBe("its disk hangs: a sync in /data/member/wal has lasted 2 s");
 });
 

@@ -45,7 +45,7 @@ const unappliedChange: Scenario = {
     const [leader, heir] = await cluster.readyForChanges();
     cluster.member(heir).holdEntries(true);
     await cluster.member(leader).changes.add(["http://new:2380"], true);
-    cluster.attempt(cluster.member(leader).leadership.moveTo(cluster.id(heir)));
+    cluster.attempt(cluster.member(leader).leadership.handOverTo(cluster.id(heir)));
     await cluster.wait(150);
     cluster.expect(cluster.leaderNow() === leader, "script", "the heir has campaigned");
     cluster.member(heir).holdEntries(false);

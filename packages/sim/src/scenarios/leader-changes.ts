@@ -33,9 +33,9 @@ const delayedProposal = (variant: string, isElectedAgain: boolean): Scenario => 
     const old = cluster.put(writer, "k", "old");
     await cluster.wait(10);
     cluster.heal();
-    await cluster.member(leader).leadership.moveTo(cluster.id(heir));
+    await cluster.member(leader).leadership.handOverTo(cluster.id(heir));
     await old;
-    if (isElectedAgain) await cluster.member(heir).leadership.moveTo(cluster.id(leader));
+    if (isElectedAgain) await cluster.member(heir).leadership.handOverTo(cluster.id(leader));
     await cluster.put(writer, "k", "new");
     await cluster.wait(3500);
     cluster.expect((await cluster.get(writer, "k")) === "new", "L02", "the old write has returned");
@@ -49,7 +49,7 @@ const failedHandOver: Scenario = {
   run: async (cluster) => {
     const [leader, writer, heir] = await cluster.ready();
     cluster.isolate(heir);
-    const moving = cluster.attempt(cluster.member(leader).leadership.moveTo(cluster.id(heir)));
+    const moving = cluster.attempt(cluster.member(leader).leadership.handOverTo(cluster.id(heir)));
     await expectServed(cluster, "L03", [leader, writer], 2000);
     cluster.expect(moving.state === "open", "script", "the hand-over has ended");
   },
@@ -70,7 +70,7 @@ const writeInSnapshot: Scenario = {
     cluster.heal();
     await cluster.converged();
     cluster.expect(cluster.output.countLogged(writer, "applied snapshot") > 0, "script", "it needed no snapshot");
-    await cluster.member(leader).leadership.moveTo(cluster.id(heir));
+    await cluster.member(leader).leadership.handOverTo(cluster.id(heir));
     await cluster.wait(500);
     cluster.expect(write.state === "failed", "L04", `the write is ${write.state}`);
     cluster.expect((await cluster.get(writer, "k")) === "new 39", "L04", "the old write has returned");

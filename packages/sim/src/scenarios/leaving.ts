@@ -45,7 +45,7 @@ function putWhileTransferring(
   signal: AbortSignal,
 ): Transfer {
   const member = cluster.member(leader);
-  const moving = cluster.attempt(member.leadership.moveTo(target, signal));
+  const moving = cluster.attempt(member.leadership.handOverTo(target, signal));
   cluster.expect(member.raftStatus().leadTransferee === target, "script", "no transfer is under way");
   return { moving, put: cluster.attempt(cluster.put(leader, "meanwhile", "1")) };
 }

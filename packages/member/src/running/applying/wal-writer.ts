@@ -49,9 +49,9 @@ export class WalWriter {
     if (!this.#syncing) this.#next();
   }
 
-  /** Duration of the current fsync, or 0 if there is none. */
-  get syncingForMs(): number {
-    return this.#syncing ? this.#context.clock.nowMs() - this.#syncStartedMs : 0;
+  /** The start of the running fsync, or undefined if there is none. */
+  get syncStartedMs(): number | undefined {
+    return this.#syncing ? this.#syncStartedMs : undefined;
   }
 
   #next(): void {

@@ -58,7 +58,7 @@ async function duration(clock: VirtualClock, handOver: Promise<void>): Promise<n
 describe("stopping a leader", () => {
   test("a stopping leader waits until its successor is elected, and then 100 ms for proposals that still arrive", async () => {
     const { clock, messages, transfers, world, leadership } = leader();
-    const handOver = leadership.handOver();
+    const handOver = leadership.handOverBeforeStop();
     await clock.advance(190);
     world.lead = other;
     expect(await duration(clock, handOver)).toBe(300);
@@ -68,13 +68,13 @@ describe("stopping a leader", () => {
 
   test("a stopping leader stops waiting for its successor about one election timeout after the transfer started", async () => {
     const { clock, messages, leadership } = leader();
-    expect(await duration(clock, leadership.handOver())).toBeLessThanOrEqual(1_600);
+    expect(await duration(clock, leadership.handOverBeforeStop())).toBeLessThanOrEqual(1_600);
     expect(messages).toContain("leadership transfer failed");
   });
 
   test("a stopping leader does not wait for a successor that has stopped too", async () => {
     const { clock, messages, world, leadership } = leader();
-    const handOver = leadership.handOver();
+    const handOver = leadership.handOverBeforeStop();
     await clock.advance(100);
     world.otherActiveSinceMs = 0;
     expect(await duration(clock, handOver)).toBeLessThan(200);
@@ -84,14 +84,14 @@ describe("stopping a leader", () => {
   test("a stopping leader starts no hand-over if no voter stores its last entry within an election timeout", async () => {
     const { clock, transfers, world, leadership } = leader();
     world.otherMatch = 4;
-    expect(await duration(clock, leadership.handOver())).toBe(1000);
+    expect(await duration(clock, leadership.handOverBeforeStop())).toBe(1000);
     expect(transfers).toEqual([]);
   });
 
   test("a stopping leader does not hand over if it was removed or is the only member", async () => {
     for (const members of [[other], [local]]) {
       const { clock, transfers, leadership } = leader(members);
-      expect(await duration(clock, leadership.handOver())).toBeLessThan(50);
+      expect(await duration(clock, leadership.handOverBeforeStop())).toBeLessThan(50);
       expect(transfers).toEqual([]);
     }
   });
@@ -100,17 +100,17 @@ describe("stopping a leader", () => {
 describe("leadership transfers while a member stops", () => {
   test("a stopping member fails current and later requests to move the leader", async () => {
     const { clock, leadership } = leader();
-    const moving = leadership.moveTo(other);
+    const moving = leadership.handOverTo(other);
     const outcome = expect(moving).rejects.toMatchObject({ code: "stopped" });
     await clock.advance(10_000);
     leadership.stop(new KvError("stopped"));
     await outcome;
-    await expect(leadership.moveTo(other)).rejects.toMatchObject({ code: "stopped" });
+    await expect(leadership.handOverTo(other)).rejects.toMatchObject({ code: "stopped" });
   });
 
   test("a handover ends without an error when the member stops meanwhile", async () => {
     const { clock, messages, leadership } = leader();
-    const handOver = leadership.handOver();
+    const handOver = leadership.handOverBeforeStop();
     await clock.advance(100);
     leadership.stop(new KvError("stopped"));
     expect(await duration(clock, handOver)).toBeLessThan(200);
@@ -147,7 +147,7 @@ describe("a leader with a slow disk", () => {
     const stallUntil = (ms) => {
       while (clock.nowMs() < ms) {
         clock.advanceSync(100);
-        leadership.onTick(clock.nowMs());
+        leadership.onTick(0);
       }
     };
     return { transfers, stallUntil };

@@ -1,7 +1,7 @@
 import { KvError } from "@quorate/api";
-import { AbortError, emptyBytes, hexId, type MemberId, noMember, type Signal, sleepOn } from "@quorate/base";
+import { AbortError, DiskWait, emptyBytes, hexId, type MemberId, noMember, type Signal, sleepOn } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
-import { DiskStall } from "./disk-stall.ts";
+import { DiskBypass } from "./disk-bypass.ts";
 import { chooseHeir, type HandOverCause, type PossibleHeir } from "./heir.ts";
 
 /** A stopping leader waits up to this number of election timeouts for a new leader. */
@@ -15,25 +15,30 @@ interface LeadWaiter {
   onStop?(error: Error): void;
 }
 
-/** Moves leadership to another member: on request, before a leader stops, and if its disk is too slow. */
+/**
+ * Hands the leadership over to another voter, the *heir*: on request, before the leader leaves, and if its fsync is overdue.
+ * Raft and the lines of the log call a hand-over a leadership transfer, as etcd does.
+ */
 export class Leadership {
   readonly #context: MemberContext;
   readonly #isHealthy: (id: MemberId) => boolean;
-  readonly #disk: DiskStall;
+  readonly #fsync: DiskWait;
+  readonly #bypass: DiskBypass;
   readonly #waiters: Set<LeadWaiter> = new Set();
   #stopped: Error | undefined;
   /** The last member that was asked to take over, and the earliest time of the next attempt. */
-  #heir: { readonly id: MemberId; readonly nextMs: number } = { id: noMember, nextMs: 0 };
+  #attempt: { readonly id: MemberId; readonly nextMs: number } = { id: noMember, nextMs: 0 };
 
   /** @param isHealthy tells a leader whether a member answers and keeps up with the log. */
   constructor(context: MemberContext, isHealthy: (id: MemberId) => boolean) {
     this.#context = context;
     this.#isHealthy = isHealthy;
-    this.#disk = new DiskStall(context.options);
+    this.#fsync = new DiskWait(context.options);
+    this.#bypass = new DiskBypass(context.options);
   }
 
   onLeadChanged(lead: MemberId): void {
-    this.#heir = { id: noMember, nextMs: 0 };
+    this.#attempt = { id: noMember, nextMs: 0 };
     for (const waiter of [...this.#waiters]) waiter.onLead(lead);
   }
 
@@ -83,22 +88,22 @@ export class Leadership {
     });
   }
 
-  /** Resolves when `target` is the leader. Rejects with etcd's errors, if the signal fires, or if the member stops. */
-  async moveTo(target: MemberId, signal?: Signal): Promise<void> {
+  /** Resolves when `heir` is the leader. Rejects with etcd's errors, if the signal fires, or if the member stops. */
+  async handOverTo(heir: MemberId, signal?: Signal): Promise<void> {
     const { localId } = this.#context;
     if (this.#stopped !== undefined) throw this.#stopped;
     if (this.#context.lead !== localId) throw new KvError("notLeader");
-    const member = this.#context.membership.get(target);
+    const member = this.#context.membership.get(heir);
     if (member === undefined || member.isLearner) throw new KvError("badLeaderTransferee");
-    await this.#transfer(target, signal);
+    await this.#handOverAndWait(heir, signal);
   }
 
   /** Returns the voters other than the leader. A follower knows only its own position, so it prefers itself. */
   #possibleHeirs(): PossibleHeir[] {
     const { identity, lead, link, localId, membership, node } = this.#context;
     const { progress } = node.status();
-    const isStalled = (id: MemberId): boolean => {
-      if (id === localId) return this.#disk.isStalled || !identity.mayVote;
+    const isUnfit = (id: MemberId): boolean => {
+      if (id === localId) return this.#fsync.isOverdue || !identity.mayVote;
       if (link.activeSince(id) === 0 || identity.peer(id).standing === "fenced") return true;
       return lead === localId && !this.#isHealthy(id);
     };
@@ -108,18 +113,18 @@ export class Leadership {
       .map((id) => ({
         id,
         match: id === localId ? node.lastIndex : (progress.find((one) => one.id === id)?.match ?? 0),
-        isStalled: isStalled(id),
-        hasFailed: id === this.#heir.id,
+        isUnfit: isUnfit(id),
+        hasFailed: id === this.#attempt.id,
       }));
   }
 
   /** Starts an attempt, and returns its heir. Writes wait during an attempt, so a failed one is followed by a pause. */
   #maybeBegin(cause: HandOverCause, others: readonly PossibleHeir[]): MemberId | undefined {
     const { clock, node, options } = this.#context;
-    if (clock.nowMs() < this.#heir.nextMs || node.isTransferring) return undefined;
+    if (clock.nowMs() < this.#attempt.nextMs || node.isTransferring) return undefined;
     const heir = chooseHeir(cause, others);
     if (heir === undefined) return undefined;
-    this.#heir = { id: heir, nextMs: clock.nowMs() + 2 * options.electionMs };
+    this.#attempt = { id: heir, nextMs: clock.nowMs() + 2 * options.electionMs };
     node.transferLeader(heir);
     this.#context.schedule();
     return heir;
@@ -130,7 +135,7 @@ export class Leadership {
    *
    * @returns the voter, or undefined if no attempt starts.
    */
-  beginSuccession(mayLead: (id: MemberId) => boolean = () => true): MemberId | undefined {
+  beginHandOver(mayLead: (id: MemberId) => boolean = () => true): MemberId | undefined {
     const others = this.#possibleHeirs().filter(({ id }) => mayLead(id));
     const heir = this.#maybeBegin({ kind: "leaving", index: 0 }, others);
     if (heir === undefined) return undefined;
@@ -142,9 +147,9 @@ export class Leadership {
   }
 
   /** Resolves when another member than `leader` leads, or when the attempt has failed. Never rejects. */
-  async moveFrom(leader: MemberId): Promise<void> {
+  async handOverFrom(leader: MemberId): Promise<void> {
     if (leader === this.#context.localId && (await this.#findCurrentHeir()) === undefined) return;
-    if (this.beginSuccession() === undefined) return;
+    if (this.beginHandOver() === undefined) return;
     await this.#until(handOverElections, () => ![leader, noMember].includes(this.#context.lead));
   }
 
@@ -171,14 +176,14 @@ export class Leadership {
     return isHopeless() || this.#stopped !== undefined ? undefined : chooseHeir(cause, this.#possibleHeirs());
   }
 
-  #transfer(target: MemberId, signal: Signal | undefined): Promise<void> {
-    if (this.#context.lead === target) return Promise.resolve();
-    this.#context.node.transferLeader(target);
+  #handOverAndWait(heir: MemberId, signal: Signal | undefined): Promise<void> {
+    if (this.#context.lead === heir) return Promise.resolve();
+    this.#context.node.transferLeader(heir);
     this.#context.schedule();
     return new Promise((resolve, reject) => {
       const waiter: LeadWaiter = {
         onLead: (lead) => {
-          if (lead !== target) return;
+          if (lead !== heir) return;
           this.#waiters.delete(waiter);
           resolve();
         },
@@ -195,34 +200,35 @@ export class Leadership {
   }
 
   /**
-   * Called at each tick. A leader whose disk stalls hands over, because it can apply nothing and end no lease meanwhile.
+   * Called at each tick. A leader whose fsync is overdue hands over, because it can apply nothing and end no lease meanwhile.
    *
-   * @param syncingMs duration of the current fsync of the WAL.
+   * @param syncStartedMs the start of the running fsync of the WAL.
    */
-  onTick(syncingMs: number): void {
+  onTick(syncStartedMs: number | undefined): void {
     const { localId, logger, node } = this.#context;
-    this.#disk.onTick(syncingMs, node);
-    if (!this.#disk.isStalled || node.role !== "leader") return;
+    this.#fsync.onTick(syncStartedMs);
+    this.#bypass.onTick(node);
+    if (!this.#fsync.isOverdue || node.role !== "leader") return;
     const durable = node.status().progress.find(({ id }) => id === localId)?.match ?? 0;
-    const cause = { kind: "slow-disk", isBypassed: this.#disk.isBypassed(durable) } as const;
+    const cause = { kind: "overdue-disk", isBypassed: this.#bypass.isBypassed(durable, this.#fsync) } as const;
     const heir = this.#maybeBegin(cause, this.#possibleHeirs());
     if (heir === undefined) return;
     logger.log("warn", "the disk of the log is slow; handing over leadership", {
       "local-member-id": hexId(localId),
       "transferee-member-id": hexId(heir),
-      took: `${syncingMs.toFixed(3)}ms`,
+      took: `${this.#fsync.ms}ms`,
     });
   }
 
-  /** Fails all current and later transfers. */
+  /** Fails all current and later hand-overs. */
   stop(error: Error): void {
     this.#stopped = error;
     for (const waiter of [...this.#waiters]) waiter.onStop?.(error);
     this.#waiters.clear();
   }
 
-  /** Called before a stop. Hands leadership to a voter that is current. Never rejects. */
-  async handOver(): Promise<void> {
+  /** Hands over to a voter that is current. Never rejects. */
+  async handOverBeforeStop(): Promise<void> {
     const { localId, logger, link, clock, node } = this.#context;
     const facts = { "local-member-id": hexId(localId), "current-leader-member-id": hexId(this.#context.lead) };
     if (this.#context.lead !== localId) {
@@ -238,21 +244,21 @@ export class Leadership {
       logger.log("info", "no leadership transfer is possible: this member is the only voter", facts);
       return;
     }
-    const target = await this.#findCurrentHeir();
-    if (target === undefined) {
+    const heir = await this.#findCurrentHeir();
+    if (heir === undefined) {
       logger.log("warn", "leadership transfer failed", { ...facts, error: "etcdserver: unhealthy cluster" });
       return;
     }
-    logger.log("info", "leadership transfer starting", { ...facts, "transferee-member-id": hexId(target) });
+    logger.log("info", "leadership transfer starting", { ...facts, "transferee-member-id": hexId(heir) });
     const startedMs = clock.nowMs();
-    node.transferLeader(target);
+    node.transferLeader(heir);
     this.#context.schedule();
-    // If all members are stopped together, the target may stop before it receives the request.
-    await this.#until(handOverElections, () => this.#context.lead === target || link.activeSince(target) === 0);
-    if (this.#context.lead === target) {
+    // If all members are stopped together, the heir may stop before it receives the request.
+    await this.#until(handOverElections, () => this.#context.lead === heir || link.activeSince(heir) === 0);
+    if (this.#context.lead === heir) {
       logger.log("info", "leadership transfer finished", {
         ...facts,
-        "transferee-member-id": hexId(target),
+        "transferee-member-id": hexId(heir),
         took: `${(clock.nowMs() - startedMs).toFixed(3)}ms`,
       });
       await sleepOn(clock, lateProposalsMs);

@@ -71,7 +71,7 @@ test.each([
   const { cluster, leader, followers } = await startWithLease();
   const { clock } = cluster;
   const handOver = (round: number): void =>
-    void leader.leadership.moveTo((followers[round % 2] as Member).id).catch(() => undefined);
+    void leader.leadership.handOverTo((followers[round % 2] as Member).id).catch(() => undefined);
   await clock.advance(150);
   if (isHandedOver) {
     for (const follower of followers) cluster.cut(cluster.nameOf(follower), cluster.nameOf(leader));

@@ -53,7 +53,7 @@ export class OperationDriver {
   readonly #context: MemberContext;
   readonly #log: LeaderLog;
   readonly #readiness: Readiness;
-  readonly #leadership: Pick<Leadership, "beginSuccession">;
+  readonly #leadership: Pick<Leadership, "beginHandOver">;
   readonly #checks: StepChecks;
   readonly #repeats: RepeatFilter;
   #led = { term: 0, sinceMs: 0 };
@@ -68,7 +68,7 @@ export class OperationDriver {
     context: MemberContext,
     log: LeaderLog,
     readiness: Readiness,
-    leadership: Pick<Leadership, "beginSuccession">,
+    leadership: Pick<Leadership, "beginHandOver">,
   ) {
     this.#context = context;
     this.#log = log;
@@ -134,8 +134,8 @@ export class OperationDriver {
     const isFit = (id: MemberId): boolean => this.#readiness.isHealthy(id) && supports(this.#context, id, "operations");
     const stays = (id: MemberId): boolean =>
       edits?.some((edit) => edit.id === id && (edit.action === "remove" || edit.action === "demote")) !== true;
-    if (this.#leadership.beginSuccession((id) => isFit(id) && stays(id)) === undefined)
-      this.#leadership.beginSuccession(isFit);
+    if (this.#leadership.beginHandOver((id) => isFit(id) && stays(id)) === undefined)
+      this.#leadership.beginHandOver(isFit);
   }
 
   /** Needs no operation, because the rows can be lost while the configuration is not. */
@@ -183,7 +183,7 @@ export class OperationDriver {
   #handOver(operation: KnownOperation, plan: Plan, heir: MemberEdit): void {
     if (heir.id === this.#context.localId) return this.#finish(operation, plan, "succeeded");
     this.#wait(operation, { text: `${heir.member} has not taken over the leadership`, isProgress: false });
-    if (this.#log.isSettled) this.#leadership.beginSuccession((id) => id === heir.id && this.#readiness.isHealthy(id));
+    if (this.#log.isSettled) this.#leadership.beginHandOver((id) => id === heir.id && this.#readiness.isHealthy(id));
   }
 
   /** Falls back to single steps if a member has turned out to run etcd. @returns false if it has stored a change. */

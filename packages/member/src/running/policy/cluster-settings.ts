@@ -13,12 +13,12 @@ import { pinnedTermKey, pinRow } from "../../records/spares.ts";
 export class ClusterSettings {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
-  readonly #leadership: Pick<Leadership, "moveTo">;
+  readonly #leadership: Pick<Leadership, "handOverTo">;
 
   constructor(
     context: MemberContext,
     requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
-    leadership: Pick<Leadership, "moveTo">,
+    leadership: Pick<Leadership, "handOverTo">,
   ) {
     this.#context = context;
     this.#requests = requests;
@@ -57,7 +57,7 @@ export class ClusterSettings {
   /** etcd's `MoveLeader`. `leader-zone` leaves this leader alone until the next election. */
   async chooseLeader(id: MemberId, signal?: Signal): Promise<void> {
     const { node, storage } = this.#context;
-    await this.#leadership.moveTo(id, signal);
+    await this.#leadership.handOverTo(id, signal);
     if (settingsOf(storage.machine.own).leaderZone === "") return;
     await this.#requests.proposeOwn([{ key: pinnedTermKey, value: String(node.term) }]);
   }

@@ -16,7 +16,7 @@ test("no proposal fails while the leadership moves from member to member", async
     const others = cluster.up().filter((member) => member !== leader);
     const target = others[round % others.length];
     if (target === undefined) throw new Error("no other member");
-    const moving = leader.leadership.moveTo(target.id);
+    const moving = leader.leadership.handOverTo(target.id);
     for (let i = 0; i < 20; i++) {
       for (const member of cluster.up()) {
         sent += 1;

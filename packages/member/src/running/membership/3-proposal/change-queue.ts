@@ -21,7 +21,7 @@ export const changesMax = 64;
 export interface ChangeParts {
   readonly queue: ChangeQueue;
   readonly requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
-  readonly leadership: Pick<Leadership, "beginSuccession" | "moveFrom" | "untilChange">;
+  readonly leadership: Pick<Leadership, "beginHandOver" | "handOverFrom" | "untilChange">;
 }
 
 /** Who asks for a change. Empty if this member asks. */

@@ -70,7 +70,7 @@ export class ForwardedChanges {
   #handOverBefore({ id, type, nodeId }: ConfChange, sender: MemberId): void {
     if (type !== ConfChangeType.removeNode || nodeId !== this.#context.localId) return;
     if (this.#handedOver.get(sender) === id) return;
-    if (this.#parts.leadership.beginSuccession() !== undefined) this.#handedOver.set(sender, id);
+    if (this.#parts.leadership.beginHandOver() !== undefined) this.#handedOver.set(sender, id);
   }
 
   #check(change: ConfChange): ChangeRefusal | undefined {

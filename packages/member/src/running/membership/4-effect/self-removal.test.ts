@@ -5,8 +5,8 @@ import { MemoryCluster } from "../../../testing/cluster.ts";
 
 // A leader commits its own removal only if nobody takes over.
 beforeEach(() => {
-  vi.spyOn(Leadership.prototype, "beginSuccession").mockReturnValue(undefined);
-  vi.spyOn(Leadership.prototype, "moveFrom").mockResolvedValue();
+  vi.spyOn(Leadership.prototype, "beginHandOver").mockReturnValue(undefined);
+  vi.spyOn(Leadership.prototype, "handOverFrom").mockResolvedValue();
 });
 afterEach(() => void vi.restoreAllMocks());
 
