@@ -70,6 +70,9 @@ const addedLater = new Set([
   "ClusterStatusResponse.leader_losses",
 ]);
 
+/** Texts with a fixed set of words. */
+const worded = new Set(["MemberHealth.role", "MemberHealth.state"]);
+
 /** Numbers that may use all 64 bits. */
 const wide = new Set(["StatusResponse.dbSizeQuota"]);
 
@@ -169,6 +172,7 @@ const scalarType = (f) => {
 };
 
 function tsType(f) {
+  if (worded.has(f.key)) return `StatusWord<"${f.name}">`;
   if (f.map) return `Map<string, ${scalarType(f)}>`;
   if (f.repeated) return `${scalarType(f)}[]`;
   if (f.message || f.oneof || f.nullable) return `${scalarType(f)} | undefined`;
@@ -271,7 +275,7 @@ function readValue(f) {
     case "bool":
       return "r.bool()";
     case "string":
-      return "r.string()";
+      return worded.has(f.key) ? `r.string() as ${tsType(f)}` : "r.string()";
     case "bytes":
       return "r.bytes()";
     case "int32":
@@ -538,6 +542,7 @@ export function generate() {
     const base = ["ClusterId", "MemberId", "LeaseId", "RequestId"].filter((b) => new RegExp(`\\b${b}\\b`).test(text));
     if (base.length > 0) head.push(`import type { ${base.join(", ")} } from "@quorate/base";`);
     if (/\bemptyBytes\b/.test(text)) head.push('import { emptyBytes } from "@quorate/base";');
+    if (text.includes("StatusWord<")) head.push('import type { StatusWord } from "../status-words.ts";');
     const wire = ["numbersMax", "type Reader", "startReader", "startWriter", "type Writer"].filter((n) =>
       new RegExp(`\\b${n.replace("type ", "")}\\b`).test(text),
     );

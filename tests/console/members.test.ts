@@ -45,6 +45,24 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       await page.unrouteAll({ behavior: "wait" });
     });
 
+  if (program === "quorate")
+    test("the row of a member that lacks CPU says so, and does not offer the leadership", long, async () => {
+      const { cluster } = started();
+      const leader = await cluster.leader();
+      const [slow, fast] = cluster.members.filter((member) => member !== leader);
+      const page = await open((await startConsole(cluster)).url);
+      await page.route("**/api/state*", async (route) => {
+        const state = await (await route.fetch()).json();
+        state.members.find(({ label }) => label === slow.name).fault = "lacks CPU";
+        await route.fulfill({ json: state });
+      });
+      await see(page, "! slow");
+      const offers = ({ name }) => page.getByRole("button", { name: `Make ${name} the leader` }).count();
+      expect([await offers(slow), await offers(fast)]).toEqual([0, 1]);
+      await inspect(page, "slow");
+      await page.unrouteAll({ behavior: "wait" });
+    });
+
   test(
     "the first screen follows a killed member, a lost quorum, their return, and the console's end",
     long,

@@ -3,7 +3,11 @@ import { durationText } from "@quorate/base";
 import type { MemberHealth, PolicyStatus } from "./gen/quorate.gen.ts";
 
 /** Returns the role, with `spare` and `standby` for these kinds of learners. */
-export function roleText({ role, isSpare, isStandby }: Pick<MemberHealth, "role" | "isSpare" | "isStandby">): string {
+export function roleText({
+  role,
+  isSpare,
+  isStandby,
+}: Pick<MemberHealth, "role" | "isSpare" | "isStandby">): MemberHealth["role"] | "spare" | "standby" {
   if (!isSpare) return role;
   return isStandby ? "standby" : "spare";
 }

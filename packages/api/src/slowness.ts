@@ -53,7 +53,7 @@ export function faultPhrases(member: MemberHealth, members: readonly MemberHealt
 
 /** Tells whether the running voters are a quorum only together with those whose disks hang. That needs no recovery. */
 export function waitsForDisks(members: readonly MemberHealth[]): boolean {
-  const isQuorum = (...states: string[]): boolean =>
+  const isQuorum = (...states: MemberHealth["state"][]): boolean =>
     hasQuorum(
       halvesOf(members).map((half) => half.map(({ state }) => ({ zone: "", isHealthy: states.includes(state) }))),
     );

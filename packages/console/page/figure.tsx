@@ -24,10 +24,20 @@ const signs: Readonly<Record<string, string>> = {
   "crash-looping": "↯",
 };
 
-/** The sign of a state, so that no colour is needed to read it. */
-export const signOf = (state: string): string => signs[state] ?? "✕";
-
 export const isWorking = ({ state }: MemberRow): boolean => state === "healthy";
+
+/** Such a member counts for the quorum, but should not lead. */
+export const isSlow = (member: MemberRow): boolean => isWorking(member) && member.fault !== "";
+
+/** The sign of a member's state, so that no colour is needed to read it. */
+export const signOf = (member: MemberRow): string => (isSlow(member) ? "!" : (signs[member.state] ?? "✕"));
+
+export const stateText = (member: MemberRow): string => (isSlow(member) ? "slow" : member.state);
+
+function lookOf(member: MemberRow): string {
+  if (isSlow(member) || member.state === "catching-up" || member.state === "unstarted") return "coming";
+  return isWorking(member) ? "up" : "down";
+}
 
 export interface FigureProps {
   readonly members: readonly MemberRow[];
@@ -97,20 +107,20 @@ export function Figure({ members, hasQuorum, away = new Set(), onToggle }: Figur
             );
           })}
         {ordered.map((member) => {
-          const { id, label, role, state, isLeader } = member;
+          const { id, label, role, isLeader } = member;
           const isAway = away.has(id);
           const note = isAway ? "away" : isLeader ? "leader" : role === "pending-voter" ? "learner" : role;
           return (
             <g
               key={id}
-              class={`member ${isAway ? "away" : isWorking(member) ? "up" : state === "catching-up" || state === "unstarted" ? "coming" : "down"} ${role === "voter" ? "" : "learner"}`}
+              class={`member ${isAway ? "away" : lookOf(member)} ${role === "voter" ? "" : "learner"}`}
               transform={`translate(${placeOf(member).join()})`}
               {...toggling([member], label)}
             >
-              <title>{`${label}: ${state}`}</title>
+              <title>{`${label}: ${stateText(member)}`}</title>
               <circle r={ordered.length > 7 ? 29 : 35} />
               <text class="sign" y="-16">
-                {isAway ? "✕" : signOf(state)}
+                {isAway ? "✕" : signOf(member)}
               </text>
               <text class={label.length > 6 ? "name long" : "name"} y="1">
                 {short(label, 9)}

@@ -5,7 +5,7 @@ import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { ClusterState, Downtime, Health, MemberRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
-import { Figure, isWorking, signOf } from "./figure.tsx";
+import { Figure, isSlow, isWorking, signOf, stateText } from "./figure.tsx";
 import { Card, CommandBox, DataTable, Loaded, toleranceCell } from "./parts.tsx";
 import type { Polled } from "./server.ts";
 
@@ -128,12 +128,12 @@ function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }
           {isLeader ? "leader" : role}
           {half && ` (${half})`}
         </td>
-        <td class={`tight ${isWorking(member) ? "good" : "bad"}`} title={reason}>
-          {signOf(state)} {state}
+        <td class={`tight ${isSlow(member) ? "warn" : isWorking(member) ? "good" : "bad"}`} title={reason}>
+          {signOf(member)} {stateText(member)}
         </td>
         <td class="tight">{role === "standby" ? lagText(member.lagMs) : entries}</td>
         <td class="end">
-          {canLead && role === "voter" && !isLeader && isWorking(member) && (
+          {canLead && role === "voter" && !isLeader && isWorking(member) && !isSlow(member) && (
             <button
               type="button"
               aria-label={`Make ${label} the leader`}
@@ -151,6 +151,7 @@ function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }
           ))}
           {version !== "" && <span>{version}</span>}
           {down !== undefined && <span class="bad">{downText(down)}</span>}
+          {isSlow(member) && <span class="warn">{member.fault}</span>}
           {state === "catching-up" && reason !== "" && <span>{reason}</span>}
         </td>
       </tr>

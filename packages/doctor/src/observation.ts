@@ -138,13 +138,15 @@ export async function observeCluster(prober: EndpointProber, hashTimeoutMs?: num
   const sorted = own.toSorted((a, b) => usefulness(b) - usefulness(a));
   const hasQuorum = own.some(reachesQuorum);
   const health = sorted.find((view) => view.health?.hasQuorum === hasQuorum && view.health.members.length > 0)?.health;
-  const listed = (sorted.find((view) => view.members !== undefined)?.members ?? []).map(({ isLearner, ...member }) => ({
-    ...newMemberHealth(),
-    ...member,
-    role: isLearner ? "learner" : "voter",
-    isForeign: true,
-    lastContactMs: -1,
-  }));
+  const listed: MemberHealth[] = (sorted.find((view) => view.members !== undefined)?.members ?? []).map(
+    ({ isLearner, ...member }) => ({
+      ...newMemberHealth(),
+      ...member,
+      role: isLearner ? "learner" : "voter",
+      isForeign: true,
+      lastContactMs: -1,
+    }),
+  );
   const commitIndex = Math.max(0, ...own.map(({ status }) => status?.raftIndex ?? 0));
   const revisions = own.flatMap((view) => (reachesQuorum(view) ? (view.status?.header?.revision ?? []) : []));
   const members = await Promise.all(

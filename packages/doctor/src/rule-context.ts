@@ -86,7 +86,7 @@ export class RuleContext {
   }
 
   /** @param state what doctor has found, if the cluster tells another one. */
-  advice(member: ObservedMember, state: string = member.state): Step[] {
+  advice(member: ObservedMember, state: ObservedMember["state"] = member.state): Step[] {
     const { members } = this.observation;
     return adviceSteps(this.machine(member), memberAdvice(members, { ...member, state }, this.canChangeMembers));
   }

@@ -1,6 +1,7 @@
 // Generated from proto/quorate.proto by `npm run gen`. Do not edit.
 import type { MemberId } from "@quorate/base";
 import { emptyBytes } from "@quorate/base";
+import type { StatusWord } from "../status-words.ts";
 import { numbersMax, type Reader, startReader, startWriter, type Writer } from "../wire.ts";
 import { type ResponseHeader, readResponseHeader, writeResponseHeader, type AlarmMember, readAlarmMember, writeAlarmMember } from "./rpc.gen.ts";
 
@@ -441,9 +442,9 @@ export function decodeCanLose(bytes: Uint8Array): CanLose {
 export interface MemberHealth {
   id: MemberId;
   name: string;
-  role: string;
+  role: StatusWord<"role">;
   zone: string;
-  state: string;
+  state: StatusWord<"state">;
   reason: string;
   lagEntries: number;
   isLagUnknown: boolean;
@@ -596,13 +597,13 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
         m.name = r.string();
         break;
       case 26:
-        m.role = r.string();
+        m.role = r.string() as StatusWord<"role">;
         break;
       case 34:
         m.zone = r.string();
         break;
       case 42:
-        m.state = r.string();
+        m.state = r.string() as StatusWord<"state">;
         break;
       case 50:
         m.reason = r.string();

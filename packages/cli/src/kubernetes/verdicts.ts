@@ -124,7 +124,7 @@ export function restartRisks({ pods, members, shrink }: RestartFacts): string[] 
     .map((one) => {
       const pod = pods.find(({ name }) => name === one.name);
       const faults = pod ? faultOf(pod) : one.state === "healthy" ? [] : [`${nameOrId(one)} is ${one.state}`];
-      return { ...one, role: "voter", faults, isHealthy: faults.length === 0 };
+      return { ...one, role: "voter" as const, faults, isHealthy: faults.length === 0 };
     });
   if (toleranceOf(halvesOf(voters)).members > 0) return [];
   // A pod that is down may be the reason why fewer than three voters stay.

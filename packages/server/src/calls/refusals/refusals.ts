@@ -151,7 +151,7 @@ export class Refusals {
     const rows = members.map((row) =>
       row.id === member.id || isMissing(row) || this.#status.isConnected(row.id)
         ? row
-        : { ...row, state: "unreachable" },
+        : { ...row, state: "unreachable" as const },
     );
     const noQuorum =
       quorumDoubt === "" ? explainQuorum(rows, member.id, member.options.advertiseClientUrls.slice(0, 1)) : undefined;
