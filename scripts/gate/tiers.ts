@@ -124,9 +124,9 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
 
 export const enduranceFile = "tests/endurance/endurance.test.ts";
 
-/** These files start Kubernetes or systemd, or allow no call to time out. So no other file may run next to them. */
+/** These files start Kubernetes or systemd, keep all cores busy, or allow no call to time out. So no other file may run next to them. */
 export const needsWholeMachine = (file: string): boolean =>
-  file.startsWith("tests/containers/") || file === enduranceFile;
+  file.startsWith("tests/containers/") || file === "tests/doctor/busy-host.test.ts" || file === enduranceFile;
 
 function tierOf(file: string): string | undefined {
   const rows = Object.entries(tiers).flatMap(([tier, paths]) => paths.map((path) => ({ tier, path })));

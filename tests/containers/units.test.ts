@@ -52,6 +52,9 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run("nice -n -1 nice 2>/dev/null")).toBe(await run("nice"));
     await run(member("ETCD_DATA_DIR=/var/lib/quorate/m1"), restart("quorate", serves));
     expect(await run("systemctl show --value -p CPUWeight quorate")).toBe("1000\n");
+    await run(blocksOf("systemd.md", "CPU")[0]);
+    expect(await run("systemctl show --value -p CPUWeight quorate")).toBe("[not set]\n");
+    await run("rm -r /etc/systemd/system.control/quorate.service.d");
   });
 
   test("both units run the manual's set-up, also with earlier settings of the agent and with the strict drop-in", async () => {

@@ -252,6 +252,14 @@ describe.skipIf(!canTrace)("slow machines", () => {
     },
   );
 
+  test("doctor finds fsyncs of 200 ms in a cluster that gets a write every ten seconds", long, async () => {
+    const cluster = await ServerCluster.start(scopeOfTest(), { program: "quorate", members: 1 });
+    const keys = clientOfTest({ endpoints: cluster.endpoints }).keyspace("");
+    await delaySyncs(cluster.members[0], 200);
+    for (let i = 0; i < 6; i++) await keys.put("k", "v").then(() => pause(10_000));
+    expect((await doctor(cluster.endpoints)).names).toContain("slow-disk m1");
+  });
+
   test("doctor finds nothing while clients write as fast as they can", long, async () => {
     const cluster = await ServerCluster.start(scopeOfTest(), { program: "quorate" });
     const keys = clientOfTest({ endpoints: cluster.endpoints, timeoutMs: 60_000 }).keyspace("");

@@ -34,6 +34,8 @@ export class ServerMember implements MemberAddress {
   env: Record<string, string>;
   /** Options for Node. Only used for `quorate`. */
   nodeOptions: string[];
+  /** See `ProgramOptions`. */
+  ownSession = false;
   readonly #scope: Scope;
   #process: Program | undefined;
 
@@ -78,11 +80,17 @@ export class ServerMember implements MemberAddress {
         `${this.program} is missing; call serverCommand first, and skip the test if it returns undefined`,
       );
     if (this.#process !== undefined && this.#process.exit === undefined) throw new Error(`${this.name} already runs`);
-    const { name, flags, env } = this;
+    const { name, flags, env, ownSession } = this;
     const node = this.program === "quorate" && this.nodeOptions.length > 0;
     this.#process = node
-      ? this.#scope.spawn({ name, command: process.execPath, args: [...this.nodeOptions, command, ...flags], env })
-      : this.#scope.spawn({ name, command, args: flags, env });
+      ? this.#scope.spawn({
+          name,
+          command: process.execPath,
+          args: [...this.nodeOptions, command, ...flags],
+          env,
+          ownSession,
+        })
+      : this.#scope.spawn({ name, command, args: flags, env, ownSession });
     return this.#process;
   }
 

@@ -17,6 +17,8 @@ export interface ProgramOptions {
   readonly command: string;
   readonly args: readonly string[];
   readonly cwd?: string;
+  /** Starts a session with `setsid`. With autogroups, Linux then schedules the program as it does a container. */
+  readonly ownSession?: boolean;
   /** Environment variables, in addition to {@link cleanEnvironment}. */
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -64,10 +66,11 @@ export class Program {
   #exit: Exit | undefined;
   #output = "";
 
-  constructor({ name, command, args, cwd, env }: ProgramOptions) {
+  constructor({ name, command, args, cwd, env, ownSession = false }: ProgramOptions) {
     this.name = name;
     this.#child = spawn(...spawnable(command, args), {
       cwd,
+      detached: ownSession,
       env: cleanEnvironment({ ...memoryLimitOf([command, ...args]), ...env }),
       stdio: ["ignore", "pipe", "pipe"],
     });

@@ -2,7 +2,7 @@
 import { cgroupThrottledMs, readOrEmpty } from "./cgroups.ts";
 
 /** What the thread has done during `spanMs`. */
-export interface ThreadTimes {
+interface ThreadTimes {
   readonly spanMs: number;
   readonly ranMs: number;
   /** It had work, but no core. */
@@ -22,7 +22,7 @@ const windowMs = { acute: 1000, lasting: 10_000 } as const;
 const sampleMs = windowMs.acute / 2;
 
 /** Returns the evidence of a shortage, or undefined. */
-export function shortageIn({ spanMs, ranMs, waitedMs, throttledMs }: ThreadTimes): string | undefined {
+function shortageIn({ spanMs, ranMs, waitedMs, throttledMs }: ThreadTimes): string | undefined {
   const share = (ms: number): string => `${Math.min(100, Math.round((100 * ms) / spanMs))} %`;
   if (throttledMs >= throttledShareMin * spanMs) return `its CPU limit stops it for ${share(throttledMs)} of the time`;
   if (waitedMs < waitedShareMin * spanMs || waitedMs < waitPerRunMin * ranMs) return undefined;
@@ -46,17 +46,12 @@ export class CpuShortage {
     this.#read = read;
   }
 
-  /** Returns how long the thread has run and waited since its start. */
-  totals(): Pick<ThreadTimes, "ranMs" | "waitedMs"> {
-    const [ran = 0, waited = 0] = this.#read("/proc/thread-self/schedstat").split(" ").map(Number);
-    return { ranMs: ran / 1e6, waitedMs: waited / 1e6 };
-  }
-
   /** Call this often, on the thread itself. It needs no timer, so it also works while a member opens its files. */
   update(atMs: number): void {
     const last = this.#samples.at(-1);
     if (last !== undefined && atMs - last.atMs < sampleMs) return;
-    const totals = this.totals();
+    const [ranNs = 0, waitedNs = 0] = this.#read("/proc/thread-self/schedstat").split(" ").map(Number);
+    const totals = { ranMs: ranNs / 1e6, waitedMs: waitedNs / 1e6 };
     const throttledMs = last && last.throttledMs + this.#throttledPart(totals.waitedMs - last.waitedMs);
     const now = { ...totals, atMs, throttledMs: throttledMs ?? 0 };
     if (this.#samples.push(now) > 1 + windowMs.lasting / sampleMs) this.#samples.shift();

@@ -31,10 +31,16 @@ export interface Started {
   readonly secureUrls: readonly string[];
 }
 
+interface Layout {
+  readonly members?: number;
+  readonly tls?: readonly ("peers" | "clients")[];
+  readonly ownSession?: boolean;
+}
+
 /** With `clients`, each member gets a second client port. The first one stays without TLS, for the checks. */
 export async function startCluster(
   { scope, server, flags, nodeOptions, certificates }: Trial,
-  { members = 3, tls = [] }: { readonly members?: number; readonly tls?: readonly ("peers" | "clients")[] } = {},
+  { members = 3, tls = [], ownSession = false }: Layout = {},
 ): Promise<Started> {
   const tlsFlags = (prefix: string): string[] => [
     `--${prefix}cert-file=${certificates.path("member.pem")}`,
@@ -57,6 +63,7 @@ export async function startCluster(
   const ports = tls.includes("clients") ? await freePorts(members) : [];
   const secureUrls = ports.map((port) => `https://127.0.0.1:${port}`);
   for (const [at, member] of cluster.members.entries()) {
+    member.ownSession = ownSession;
     member.flags = member.flags.map((flag) => {
       if (tls.includes("peers") && /^--(initial-cluster|.*peer-urls)=/.test(flag))
         return flag.replaceAll("http:", "https:");

@@ -38,7 +38,9 @@ function print(results: readonly LightResult[], servers: readonly string[]): voi
     );
     const cells = series.map((values, at) => {
       const ratio = median(values.map((value, round) => value / (series[0]?.[round] ?? 0)));
-      return `${median(values).toFixed(1)}${at === 0 ? "" : ` (${ratio.toFixed(2)})`}`.padStart(18);
+      return `${median(values).toFixed(1)}${at === 0 || !Number.isFinite(ratio) ? "" : ` (${ratio.toFixed(2)})`}`.padStart(
+        18,
+      );
     });
     console.log(`${`${workload}: ${name}`.padEnd(30)}${cells.join("")}`);
   }

@@ -75,7 +75,7 @@ export async function openServerParts(
     cpu.update(clock.nowMs());
     clock.longTurnMs = cpu.isAcute ? heartbeatMs : undefined;
   };
-  const slowness = new SlownessMeter({ clock, random, disk, logger, heartbeatMs, cpuMs: usedCpuMs });
+  const slowness = new SlownessMeter({ clock, random, disk, logger, cpu, heartbeatMs, cpuMs: usedCpuMs });
   clock.onTimer = (lateMs) => {
     metrics.loop.onTimer(lateMs);
     slowness.onTimer(lateMs);

@@ -68,7 +68,7 @@ test.each(["lost", "queued"])("no %s write whose call is cancelled reaches the n
 
 test.each(["an election", "a hand-over"])("a call that requires a leader waits for the end of %s", async (kind) => {
   const { cluster, leader, member, served, lose } = await atFollower();
-  const changing = kind === "an election" ? lose([]) : leader.leadership.moveTo(member.id);
+  const changing = kind === "an election" ? lose([]) : leader.leadership.handOverTo(member.id);
   if (kind === "an election") await changing;
   while (member.lead === leader.id) await cluster.clock.advance(0.5);
   expect(member.lead).toBe(noMember);

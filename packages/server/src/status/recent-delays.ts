@@ -5,19 +5,20 @@ export interface DelayLimits {
   readonly count: number;
   /** A duration is slow from this value on. */
   readonly slowMs: number;
-  /** The slow durations must reach this sum without the longest one. */
+  /** The slow durations must reach this sum without the longest one, which may be an accident. */
   readonly totalMs: number;
 }
 
-interface Delay {
-  readonly ms: number;
-  readonly atMs: number;
-}
-
-/** Without further operations, a verdict ends after this time. */
+/** A verdict ends this long after its newest evidence. That spans two writes of a client that writes every ten seconds. */
 const freshMs = 20_000;
-/** Long delays that repeat count also if many fast operations lie between them. */
-const spikes = { ms: 500, count: 3, withinMs: 30_000, freshMs: 10_000 } as const;
+/** A delay of half the usual election timeout hurts also between many fast operations. Three of them are no accident. */
+const spikes = { ms: 500, count: 3 } as const;
+
+type Delay = Readonly<Record<"ms" | "atMs", number>>;
+
+const ifFresh = (delays: Delay[], nowMs: number): Delay[] =>
+  nowMs - (delays.at(-1)?.atMs ?? 0) <= freshMs ? delays : [];
+const longestFirst = (delays: Delay[]): number[] => delays.map(({ ms }) => ms).sort((a, b) => b - a);
 
 export class RecentDelays {
   readonly #limits: DelayLimits;
@@ -33,7 +34,7 @@ export class RecentDelays {
   add(ms: number, atMs: number, allowedMs = 0): void {
     const { count, slowMs } = this.#limits;
     const position = ++this.#position;
-    if (ms - allowedMs >= spikes.ms) this.#spikes = [...this.#spikes, { ms, atMs }].slice(-spikes.count);
+    if (ms - allowedMs >= spikes.ms) this.#spikes = [...ifFresh(this.#spikes, atMs), { ms, atMs }].slice(-spikes.count);
     if (ms - allowedMs >= slowMs) this.#slow = [...this.#slow, { ms, atMs, position }].slice(-count);
     else if (position - (this.#slow.at(-1)?.position ?? position) >= count / 3) this.#slow = [];
   }
@@ -41,13 +42,10 @@ export class RecentDelays {
   /** Returns the median of the slow durations, or undefined if they are too few or too old. */
   slowMs(nowMs: number): number | undefined {
     const { count, totalMs } = this.#limits;
-    const within = (delays: readonly Delay[], ageMs: number): number[] =>
-      delays.flatMap(({ ms, atMs }) => (nowMs - atMs <= ageMs ? ms : [])).sort((a, b) => b - a);
     const latest = this.#slow.filter(({ position }) => this.#position - position < count);
-    const slow = within(latest, freshMs);
+    const slow = longestFirst(ifFresh(latest, nowMs));
     if (slow.slice(1).reduce((sum, ms) => sum + ms, 0) >= totalMs) return slow[slow.length >> 1];
-    const long = within(this.#spikes, spikes.withinMs);
-    const isRepeating = long.length === spikes.count && within(this.#spikes, spikes.freshMs).length > 0;
-    return isRepeating ? long[long.length >> 1] : undefined;
+    const long = longestFirst(ifFresh(this.#spikes, nowMs));
+    return long.length === spikes.count ? long[long.length >> 1] : undefined;
   }
 }

@@ -3,6 +3,7 @@ import type { MemberId } from "@quorate/base";
 
 /** About an hour of probes. After that time, a longer round trip is the usual one. */
 const probesKept = 900;
+/** A smaller rise is the jitter of a healthy network, and delays no heartbeat by a whole interval. */
 const riseMsMin = 100;
 /** A peer without an answer for this time is down or removed. */
 const freshMs = 15_000;

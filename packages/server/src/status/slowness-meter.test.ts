@@ -9,6 +9,7 @@ interface Phase {
   /** One operation follows the other, and each takes this time. */
   readonly syncMs?: number;
   readonly commitMs?: number;
+  readonly cpu?: { isAcute?: boolean; lasting?: string };
   readonly syncBytes?: number;
   readonly roundTripsMs?: readonly number[];
 }
@@ -20,12 +21,14 @@ function run(phases: readonly Phase[]): { causes: string[]; lines: string[] } {
   const lines: string[] = [];
   let nowMs = 0;
   let draws = 0;
+  const shortage = { isAcute: false };
   const startTimer = (ms: number, fire: () => void): unknown => timers.set(fire, nowMs + ms);
   const meter = new SlownessMeter({
     clock: { nowMs: () => nowMs, startTimer } as Clock,
     random: { below: (bound) => (++draws * 337) % bound },
     disk: { blockedMs: () => spent.read },
     logger: { log: (_level, message) => void lines.push(message) },
+    cpu: shortage,
     heartbeatMs: 100,
     cpuMs: () => spent.work,
   });
@@ -33,7 +36,16 @@ function run(phases: readonly Phase[]): { causes: string[]; lines: string[] } {
   const beat = (): void => void startTimer(100, beat);
   beat();
   meter.start();
-  for (const { seconds, held, syncMs = Infinity, commitMs = Infinity, syncBytes = 0, roundTripsMs = [] } of phases) {
+  for (const {
+    seconds,
+    cpu,
+    held,
+    syncMs = Infinity,
+    commitMs = Infinity,
+    syncBytes = 0,
+    roundTripsMs = [],
+  } of phases) {
+    Object.assign(shortage, { isAcute: false, lasting: undefined }, cpu);
     const started = { sync: nowMs, commit: nowMs };
     for (let at = 0; at < 1000 * seconds; at++, nowMs++) {
       if (held !== undefined && at % held[2] < held[1]) {
@@ -63,6 +75,7 @@ function run(phases: readonly Phase[]): { causes: string[]; lines: string[] } {
 
 const fast: Phase = { seconds: 5, syncMs: 1, commitMs: 20, roundTripsMs: [1, 1] };
 const held = (...how: NonNullable<Phase["held"]>): Phase => ({ ...fast, seconds: 10, syncMs: 8, held: how });
+const quiet: Phase[] = [{ seconds: 0.3, syncMs: 200 }, { seconds: 9.7 }];
 const spike: Phase = { seconds: 0.7, syncMs: 600 };
 
 test.each<[string, string[], Phase[]]>([
@@ -86,6 +99,9 @@ test.each<[string, string[], Phase[]]>([
     ],
   ],
   ["slow fsyncs, and then none", [], [{ seconds: 9, syncMs: 2000 }, { seconds: 20 }]],
+  ["an fsync of 200 ms every ten seconds", ["wal"], [1, 2, 3, 4, 5].flatMap(() => quiet)],
+  ["long fsyncs while Linux counts a shortage", ["cpu"], [{ seconds: 9, syncMs: 600, cpu: { lasting: "it waits" } }]],
+  ["long fsyncs during a short burst of other programs", [], [{ seconds: 3, syncMs: 600, cpu: { isAcute: true } }]],
   ["slow commits", ["database"], [{ ...fast, commitMs: 800 }]],
   ["reads that block", ["database"], [held("read", 200, 220)]],
   ["a quota with the period of the heartbeat", ["cpu"], [held("kernel", 90, 100)]],

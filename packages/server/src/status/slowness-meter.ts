@@ -1,33 +1,26 @@
 /**
  * Finds out whether the CPU, a disk or the network makes this member slow.
  *
- * A late timer has one of three causes: the process has worked, a read or a write has blocked it, or it did not get to
- * run. The first two are measured, and the rest is the lack of CPU. The event loop also times fsyncs and round trips,
- * so these count only if late timers do not explain them.
+ * Linux counts the wait for a core. Pauses of the process, and that wait on other systems, show as a late timer that
+ * neither work nor the disk explains.
  */
 import { type KnownSlowness, type SlowCause, slowCauses } from "@quorate/api";
-import {
-  type Clock,
-  type Disk,
-  durationText,
-  type Logger,
-  type MemberId,
-  type Random,
-  RepeatFilter,
-  type Timer,
-} from "@quorate/base";
-import type { MemberObserver } from "@quorate/member";
+import { durationText, type MemberId, RepeatFilter, type Timer } from "@quorate/base";
+import type { MemberObserver, MemberPorts } from "@quorate/member";
+import type { CpuShortage } from "@quorate/platform";
 import { RecentDelays } from "./recent-delays.ts";
 import { RoundTrips } from "./round-trips.ts";
 
-/**
- * The longest pause between two samples. The pauses are random, because a CPU quota has the same period as the default
- * heartbeat, whose timer then is never late. Samples are frequent only after a late timer.
- */
-const sampleMsMax = { calm: 500, late: 100 } as const;
-/** A timer is late from `ms` on, and is remembered for `keptMs`. */
-const late = { ms: 15, keptMs: 2000 } as const;
+/** Samples come at random, because a fixed interval could always miss pauses with the same period. */
+const sampleMsMax = 200;
+/** Timers of Windows are up to `ms` late on an idle machine. A later one casts doubt on measurements for `keptMs`. */
+const late = { ms: 16, keptMs: 2000 } as const;
+/** About six seconds of samples, of which the member has lost one. */
 const waitLimits = { count: 64, slowMs: late.ms, totalMs: 1000 } as const;
+/** A healthy disk needs up to 10 ms. Together, the slow fsyncs have cost most of an election timeout. */
+const walLimits = { count: 32, slowMs: 32, totalMs: 750 } as const;
+/** Commits are rarer and larger, and hold nothing up until they take several of their intervals of 100 ms. */
+const databaseLimits = { ...walLimits, count: 12, slowMs: 250 } as const;
 /** How often each operation may have to wait for the event loop. */
 const turns = { wal: 4, database: 10, network: 3 } as const;
 /** Under load, an operation queues after the bytes of about the last second. A healthy machine moves them this fast. */
@@ -42,11 +35,8 @@ const messages = {
   database: "the disk of the database is slow",
 } as const;
 
-export interface SlownessParts {
-  readonly clock: Clock;
-  readonly random: Pick<Random, "below">;
-  readonly disk: Pick<Disk, "blockedMs">;
-  readonly logger: Logger;
+export interface SlownessParts extends Pick<MemberPorts, "clock" | "disk" | "logger" | "random"> {
+  readonly cpu: Pick<CpuShortage, "isAcute" | "lasting">;
   readonly heartbeatMs: number;
   /** Returns the CPU time that the process has used. */
   readonly cpuMs: () => number;
@@ -57,12 +47,9 @@ export class SlownessMeter {
   current: readonly KnownSlowness[] = [];
   readonly #parts: SlownessParts;
   readonly #repeats: RepeatFilter;
-  readonly #cpuWaits = new RecentDelays(waitLimits);
+  readonly #pauses = new RecentDelays(waitLimits);
   readonly #diskWaits = new RecentDelays(waitLimits);
-  readonly #syncs = {
-    wal: new RecentDelays({ count: 32, slowMs: 32, totalMs: 750 }),
-    database: new RecentDelays({ count: 12, slowMs: 250, totalMs: 750 }),
-  };
+  readonly #syncs = { wal: new RecentDelays(walLimits), database: new RecentDelays(databaseLimits) };
   readonly #written = { bytes: 0, atMs: 0 };
   readonly #roundTrips = new RoundTrips();
   #worstTimer = { lateMs: 0, atMs: 0 };
@@ -75,15 +62,15 @@ export class SlownessMeter {
   }
 
   start(): void {
-    const { clock, random, disk, cpuMs } = this.#parts;
-    const delayMs = random.below(this.#lateMs() > 0 ? sampleMsMax.late : sampleMsMax.calm);
+    const { clock, random, disk, cpu, cpuMs } = this.#parts;
+    const delayMs = random.below(sampleMsMax);
     const before = { atMs: clock.nowMs(), cpuMs: cpuMs(), blockedMs: disk.blockedMs?.() ?? 0 };
     this.#timer = clock.startTimer(delayMs, () => {
       const nowMs = clock.nowMs();
       const waitedMs = nowMs - before.atMs - delayMs - (cpuMs() - before.cpuMs);
       const blockedMs = Math.min(waitedMs, (disk.blockedMs?.() ?? 0) - before.blockedMs);
-      this.#diskWaits.add(blockedMs, nowMs);
-      this.#cpuWaits.add(waitedMs - blockedMs, nowMs);
+      this.#diskWaits.add(cpu.isAcute ? 0 : blockedMs, nowMs);
+      this.#pauses.add(waitedMs - blockedMs, nowMs);
       this.current = this.#verdict(nowMs);
       for (const { cause, evidence } of this.current) this.#log(cause, evidence);
       this.start();
@@ -144,9 +131,10 @@ export class SlownessMeter {
     return Math.max(nowMs - atMs <= late.keptMs ? lateMs : 0, overdueMs >= late.ms ? overdueMs : 0);
   }
 
-  /** A duration tells nothing if late timers may have made it long. */
+  /** A duration tells nothing if late timers explain it, or if the threads for the disk may have waited for a core too. */
   #isTelling(cause: keyof typeof turns, ms: number): boolean {
-    return ms < 2 * late.ms || ms > turns[cause] * this.#lateMs();
+    const { isAcute, lasting } = this.#parts.cpu;
+    return ms < walLimits.slowMs || (!isAcute && lasting === undefined && ms > turns[cause] * this.#lateMs());
   }
 
   #onSync(cause: "wal" | "database", ms: number): void {
@@ -158,11 +146,13 @@ export class SlownessMeter {
   }
 
   #verdict(nowMs: number): KnownSlowness[] {
+    const { lasting } = this.#parts.cpu;
+    if (lasting !== undefined) return [{ cause: "cpu", evidence: lasting }];
     const found = (cause: SlowCause, delays: RecentDelays, what: string): KnownSlowness[] => {
       const ms = delays.slowMs(nowMs);
       return ms === undefined ? [] : [{ cause, evidence: `${what} about ${Math.round(ms)} ms` }];
     };
-    const cpu = found("cpu", this.#cpuWaits, "again and again, its process does not get to run for");
+    const cpu = found("cpu", this.#pauses, "again and again, its process does not get to run for");
     const network = this.#roundTrips.evidence(nowMs);
     const syncs = [
       ...found("wal", this.#syncs.wal, "recent fsyncs of its WAL took"),
