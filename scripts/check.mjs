@@ -13,7 +13,7 @@ const script = (name) => join(root, "scripts", name);
 
 /** @type {readonly { name: string, args: readonly string[] }[]} */
 const steps = [
-  { name: "types", args: [tools.tsc, "-p", "tsconfig.source.json"] },
+  { name: "types", args: [tools.tsc, "-p", "tsconfig.json"] },
   { name: "types-core", args: [tools.tsc, "-p", "tsconfig.core.json"] },
   { name: "types-page", args: [tools.tsc, "-p", "packages/console/page"] },
   { name: "lint", args: [tools.oxlint, "--deny-warnings"] },

@@ -131,7 +131,7 @@ describe("operations with real processes", () => {
     const { stdout } = await runProgram("/bin/sh", ["-c", script, ownBinary("quoratectl")]);
     expect(stdout).toMatch(/members have changed since the plan/);
     expect(await accepted(m1, "member history")).toMatch(
-      /^STARTED.*\n\S+Z +\(etcd API\) +127.0.0.1 +add-learner .*succeeded\n$/,
+      /^STARTED.*\n\S+Z +\(single change\) +127.0.0.1 +add-learner .*succeeded\n$/,
     );
   });
 

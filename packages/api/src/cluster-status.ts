@@ -12,8 +12,13 @@ export type MemberState =
   | "crash-looping"
   | "fenced";
 
+/** Tables tell spares and standbys from other learners. */
+export type ShownRole = MemberHealth["role"] | "spare" | "standby";
+
 /** Returns the voters: one list, or the new and the old half of a joint configuration. */
-export function halvesOf<Row extends Pick<MemberHealth, "role" | "half">>(members: readonly Row[]): Row[][] {
+export function halvesOf<Row extends { readonly role: ShownRole; readonly half: string }>(
+  members: readonly Row[],
+): Row[][] {
   const voters = members.filter(({ role }) => role === "voter");
   if (!voters.some(({ half }) => half === "incoming" || half === "outgoing")) return [voters];
   return [voters.filter(({ half }) => half !== "outgoing"), voters.filter(({ half }) => half !== "incoming")];

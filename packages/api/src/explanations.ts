@@ -76,7 +76,7 @@ export const defaultExplanations: Readonly<Record<KvErrorCode, string>> = {
   noInflightDowngrade: "No downgrade is running. Nothing is left to cancel.",
   canceled: gaveUp,
   deadlineExceeded: late,
-  raftProposalDropped: "The leader is handing over, or has too many uncommitted entries. Nothing was written. Retry.",
+  raftProposalDropped: "The leader has too many uncommitted entries, or was removed. Nothing was written. Retry.",
   raftStopped: stopping,
   contextDeadlineExceeded: "No leader accepted the request in time. Nothing was written. Retry.",
   contextCanceled: gaveUp,

@@ -1,5 +1,6 @@
 /** How `member status`, doctor and the console show spares, standbys and the policy. */
 import { durationText } from "@quorate/base";
+import type { ShownRole } from "./cluster-status.ts";
 import type { MemberHealth, PolicyStatus } from "./gen/quorate.gen.ts";
 
 /** Returns the role, with `spare` and `standby` for these kinds of learners. */
@@ -7,7 +8,7 @@ export function roleText({
   role,
   isSpare,
   isStandby,
-}: Pick<MemberHealth, "role" | "isSpare" | "isStandby">): MemberHealth["role"] | "spare" | "standby" {
+}: Pick<MemberHealth, "role" | "isSpare" | "isStandby">): ShownRole {
   if (!isSpare) return role;
   return isStandby ? "standby" : "spare";
 }

@@ -4,9 +4,9 @@ const lingerMs = 20;
 /**
  * Ends the process after all output was written.
  *
- * An immediate `process.exit` can hang for ever in Node 24: it waits for a compiler thread, which may be waiting for a
- * garbage collection in the main thread (https://github.com/nodejs/node/issues/54918). So the process ends by itself
- * if it can, and otherwise gets time for that collection.
+ * With an immediate `process.exit`, a program with large buffers hung in 6 of 119 runs on Node 24, and with this function
+ * in none of 283. The probable cause is a compiler thread that waits for a garbage collection in the main thread. Node has
+ * such a deadlock at the natural exit too (https://github.com/nodejs/node/issues/54918), so a hang remains possible.
  */
 export function endProcess(code: number): void {
   process.exitCode = code;

@@ -1,5 +1,5 @@
 /** What the server of the console and its page tell each other, as JSON. IDs are hexadecimal, and bytes are base64. */
-import type { CatchUp, MemberHealth } from "@quorate/api";
+import type { CatchUp, MemberHealth, ShownRole } from "@quorate/api";
 import type { Authorship, Finding, Top, Usage } from "@quorate/doctor/finding";
 
 export interface CanLose {
@@ -19,7 +19,7 @@ export interface MemberRow {
   /** The name, or the ID if it has none. */
   readonly label: string;
   /** Also `spare` or `standby`. */
-  readonly role: MemberHealth["role"] | "spare" | "standby";
+  readonly role: ShownRole;
   /** `incoming` or `outgoing` in a joint configuration. */
   readonly half: string;
   readonly zone: string;

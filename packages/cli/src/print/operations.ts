@@ -96,7 +96,7 @@ export function historyText(operations: readonly Operation[], isBoxed: boolean):
   const counts = (step: PlanStep | undefined): string => `${step?.canLose?.members ?? 0}/${step?.canLose?.zones ?? 0}`;
   const rows = operations.map(({ id, state, reason, requestedBy, startedAtMs, plan }) => [
     timeOf(startedAtMs)?.replace(/\.\d+/, "") ?? "unknown",
-    id || "(etcd API)",
+    id || "(single change)",
     requestedBy || "unknown",
     (plan?.edits ?? []).map((edit) => editText(edit).slice(2)).join("; "),
     plan?.after?.voters.join(",") ?? "",

@@ -3,6 +3,7 @@ import {
   decodeAuthenticateResponse,
   decodeAuthUserAddRequest,
   decodeAuthUserChangePasswordRequest,
+  KvError,
   methodSchemas,
 } from "@quorate/api";
 import { type LogFields, noMember, utf8Encode } from "@quorate/base";
@@ -101,6 +102,8 @@ describe("identifying the user of a call", () => {
     [{}, "root"],
     [{ "sec-fetch-mode": "cors" }, "root"],
     [{ origin: "https://example.com" }, "userEmpty"],
+    [{ origin: "billing" }, "root"],
+    [{ origin: "billing", "sec-fetch-site": "cross-site" }, "userEmpty"],
     [{ origin: "null" }, "userEmpty"],
     [{ origin: "" }, "userEmpty"],
     [{ "sec-fetch-site": "same-origin" }, "userEmpty"],
@@ -375,4 +378,12 @@ describe("the service Auth", () => {
     expect(sign.mock.calls).toEqual([[{ username: "ann", authRevision: 1 }, expect.stringMatching(/^\$2a\$/)]]);
     expect(proposals.mock.calls.filter(([kind]) => kind === RequestKind.authenticate)).toEqual([]);
   });
+});
+
+test("the refusal of a certificate with a browser's origin names that header", async () => {
+  const { refusals } = await ServedMember.start();
+  const sent = [];
+  const call = { ...callWith({ origin: "https://example.com" }, "root"), fail: (...args) => sent.push(args) };
+  refusals.answer(call, new KvError("userEmpty"));
+  expect(Buffer.from(sent[0][2].statusDetails).toString()).toContain("with the header origin");
 });

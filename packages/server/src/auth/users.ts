@@ -3,7 +3,7 @@ import { type Call, noMember, textOfBytes, utf8Encode } from "@quorate/base";
 import type { Access } from "@quorate/calls";
 import { BootError, type Member } from "@quorate/member";
 import { anonymous, type AuthStore, type Denial, indexOfToken, type Requester } from "@quorate/state";
-import { pageHeaders } from "../http/credential-headers.ts";
+import { pageHeaderIn } from "../http/credential-headers.ts";
 import type { JwtTokens } from "./jwt.ts";
 import type { OpenedTokens } from "./token-opening.ts";
 
@@ -23,8 +23,8 @@ export function tokenOf({ metadata }: CallCredentials): string | undefined {
  * its clients. A browser does so for any web page, which would allow cross-site request forgery, also over gRPC.
  */
 function certificateUser({ metadata, peer }: CallCredentials): string | undefined {
-  const has = (name: string): boolean => metadata.get(name) !== undefined;
-  return has("grpcgateway-accept") || pageHeaders.some(has) ? undefined : peer.commonName;
+  const isForOthers = metadata.get("grpcgateway-accept") !== undefined || pageHeaderIn(metadata) !== undefined;
+  return isForOthers ? undefined : peer.commonName;
 }
 
 export function refuse(denial: Denial): void {

@@ -24,6 +24,7 @@ import {
 import { methods } from "@quorate/calls";
 import { LockQueueError } from "@quorate/locks";
 import type { Member } from "@quorate/member";
+import { pageHeaderIn } from "../../http/credential-headers.ts";
 import type { StatusMonitor } from "../../status/monitor.ts";
 import { isResumedStream, RedirectError } from "../redirect-rules.ts";
 import { explainCorruption, explainQuota } from "./active-alarms.ts";
@@ -51,6 +52,14 @@ function statusOf({ metadata, path }: Call, { code, status }: KvError): number {
   if (code !== "notSupportedForLearner") return status;
   const needsOldStatus = isResumedStream(path) || metadata.get("client-api-version") === "3.5";
   return needsOldStatus ? Status.unavailable : status;
+}
+
+function explainPageHeader({ metadata, peer }: Call): Explained | undefined {
+  const header = pageHeaderIn(metadata);
+  if (header === undefined || peer.commonName === undefined) return undefined;
+  return {
+    explanation: `The certificate names no user, because a request with the header ${header} may come from a web page. Omit that header, or pass --user.`,
+  };
 }
 
 function explainLimit(limit: number, unit: string, flag: string): Explained {
@@ -133,6 +142,8 @@ export class Refusals {
         return explainTransferee(this.#view(), requestOf(call));
       case "notSupportedForLearner":
         return explainLearner(this.#view());
+      case "userEmpty":
+        return explainPageHeader(call);
       case "requestTooLarge":
         return explainLimit(member.options.requestBytesMax, "bytes", "--max-request-bytes");
       case "tooManyOps":
