@@ -3,7 +3,7 @@ import { becomeProgram } from "./lib/program.mjs";
 import { setup } from "./setup.mjs";
 
 const usage = `usage: npm run bench -- [--quick] [options]
-       npm run bench -- --bounds | --light | --overload | --busy | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --slow-join | --large | --export | --standby | --lifecycle | --usage | --library [options]
+       npm run bench -- --faults | --bounds | --light | --overload | --busy | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --slow-join | --large | --export | --standby | --lifecycle | --usage | --library [options]
 
 docs/internals/benchmarks.md describes the method, and what each of these measures.
 
@@ -32,6 +32,8 @@ By default, etcd's load generator sends these requests to three warm members wit
   renewal           64 clients renew a lease each
   put-large         8 clients put 64 kB
   watchers          50 clients put, and 500 watchers on 100 connections receive each change
+
+With --faults, the cases of the README: wiped-disk, mistyped-add, zone-swap, killed-leader and cut-off.
 
 With --light, compared with etcd 3.7:
 

@@ -9,6 +9,7 @@ import { runBackup } from "./backup.ts";
 import { runBounds } from "./bounds/run.ts";
 import { busyWorkloads } from "./busy-host.ts";
 import { runExport } from "./export.ts";
+import { faultCases, runFaults } from "./faults.ts";
 import { runGrowth } from "./growth.ts";
 import { runLarge } from "./large-store.ts";
 import { runLibrary } from "./library.ts";
@@ -75,6 +76,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["light"] === true) return () => runLight(readLightOptions(values, lightWorkloads));
   if (values["overload"] === true) return () => runLight(readLightOptions(values, overloadWorkloads));
   if (values["busy"] === true) return () => runLight(readLightOptions(values, busyWorkloads));
+  if (values["faults"] === true) return () => runFaults(readLightOptions({ rounds: "1", ...values }, faultCases));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));
   return undefined;

@@ -9,7 +9,6 @@ import type { ReplaceOptions } from "./replace.ts";
 import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
 import { type LargeOptions, largeParts } from "./large-store.ts";
 import type { LightOptions } from "./light/run.ts";
-import type { Workloads } from "./light/workloads.ts";
 import type { StandardOptions } from "./standard/run.ts";
 import { standardWorkloads } from "./standard/workloads.ts";
 import { type SizeOptions, sizeParts } from "./sizes.ts";
@@ -44,6 +43,7 @@ export function readValues(): Values {
       library: { type: "boolean", default: false },
       light: { type: "boolean", default: false },
       overload: { type: "boolean", default: false },
+      faults: { type: "boolean", default: false },
       busy: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },
@@ -177,8 +177,11 @@ export function readOwnClientsOptions(values: Values): OwnClientsOptions {
   };
 }
 
-/** Reads the options of `--light`, `--overload` and `--busy`. */
-export function readLightOptions(values: Values, table: Workloads): LightOptions {
+/** Reads the options of `--light`, `--overload`, `--busy` and `--faults`. */
+export function readLightOptions<Table extends object>(
+  values: Values,
+  table: Table,
+): Omit<LightOptions, "workloads"> & { readonly workloads: Table } {
   const all = Object.keys(table);
   const unknown = list(textOf(values["only"]))?.find((name) => !all.includes(name));
   if (unknown !== undefined) throw new Error(`--only ${unknown}: choose from ${all.join(", ")}`);

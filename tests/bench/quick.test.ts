@@ -18,6 +18,7 @@ test.skipIf(realBinary("benchmark") === undefined).each([
   // That one needs an API server.
   [oneOf(Object.keys(lightWorkloads).filter((name) => name !== "kubernetes")), ["--light"]],
   // At a low priority, the loops do not starve other tests.
+  ["mistyped-add", ["--faults"]],
   ["nice-loops", ["--busy"]],
 ])("a short round of the benchmark %s measures etcd and Quorate", { timeout: timeoutMs }, async (workload, flags) => {
   const args = [program, "--quick", "--servers=etcd-3.7,quorate", `--only=${workload}`, ...flags];

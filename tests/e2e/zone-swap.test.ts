@@ -1,8 +1,8 @@
 /** m1, m2 and m3 stand in three zones, and m4 replaces m3 in its zone. In each phase, a zone fails. */
-import { connect } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import { ownBinary, runProgram, scaled, Scope, type ServerMember, waitFor } from "../support/index.ts";
 import { accepted } from "./support/advice.ts";
+import { holdJoint } from "./support/hold-joint.ts";
 import { clientOf, expectMembers, startZones } from "./support/operations.ts";
 import { KvClient } from "./support/kv-client.ts";
 import { Writers } from "./support/writers.ts";
@@ -15,13 +15,6 @@ afterEach(async () => {
 
 type Three = [ServerMember, ServerMember, ServerMember];
 
-/** The leader stays in the joint configuration while the leaving member waits for a client that does not hang up. */
-function holdJoint({ clientUrl }: ServerMember): void {
-  const socket = connect(Number(new URL(clientUrl).port), "127.0.0.1").on("error", () => undefined);
-  socket.write(`PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0`);
-  scope.defer(() => void socket.destroy());
-}
-
 async function untilJoint() {
   const cluster = await startZones(scope);
   const [m1, m2, m3] = cluster.members as Three;
@@ -31,7 +24,7 @@ async function untilJoint() {
   const isJoint = async (): Promise<true | undefined> =>
     (await client.clusterStatus()).members.some(({ half }) => half === "outgoing") || undefined;
   const enter = async (): Promise<void> => {
-    holdJoint(m3);
+    holdJoint(scope, m3);
     m4.startJoining([m1.clientUrl], "--zone=c");
     await waitFor("the joint configuration", isJoint, { intervalMs: 5 });
   };
