@@ -32,6 +32,20 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
     await machines.healthy(["m1", "m2", "m4"]);
   });
 
+  test.each(["voter", "learner"])("etcd's own steps in the runbook add a %s, and remove a member", async (role) => {
+    const [add, start, addLearner, promote, remove] = blocksOf("etcd-flags.md", "Change members with etcd's commands");
+    const machines = await Machines.start(scope);
+    await machines.run("quoratectl put a kept");
+    await machines.runWhenConnected(role === "voter" ? add : addLearner);
+    await machines.addWithFlags("m4", start);
+    if (role === "learner") await machines.runWhenConnected(promote);
+    await machines.healthy([...names, "m4"]);
+    await machines.runWhenConnected(remove);
+    expect((await machines.process("m3").waitForExit()).code).toBe(80);
+    await machines.healthy(["m1", "m2", "m4"]);
+    await machines.expectValue("a", "kept", ["m4"]);
+  });
+
   test("with quorate start, the runbooks replace, recover, restore and move the members", {
     timeout: 240_000,
   }, async () => {

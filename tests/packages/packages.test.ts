@@ -45,7 +45,7 @@ const snippets = documents
     return texts.map((text, at) => ({ document, number: at + 1, text: whole(text) }));
   });
 
-test.each(snippets)("example $number of $document prints what its comments say", async ({ text }) => {
+test.each(snippets)("example $number of $document prints what its comments say, twice", async ({ text }) => {
   const [endpoint = ""] = (await clusterOfTest()).endpoints;
   write(
     "example.mjs",
@@ -53,7 +53,7 @@ test.each(snippets)("example $number of $document prints what its comments say",
   );
   const promised = [...text.matchAll(/console\.log\(.*\); \/\/ (.*)/g)].map(([, line]) => line);
   expect(promised).not.toEqual([]);
-  expect(await node("example.mjs")).toBe(`${promised.join("\n")}\n`);
+  for (const run of ["first", "second"]) expect(await node("example.mjs"), run).toBe(`${promised.join("\n")}\n`);
 });
 
 const imports = {

@@ -92,6 +92,11 @@ export class Machines {
     return this.#boot(name, documentedSettings("systemd.md") + urls, firstStart);
   }
 
+  /** Gives a machine the settings with etcd's flags, and runs `firstStart` there. */
+  addWithFlags(name: string, firstStart: string): Promise<void> {
+    return this.#boot(name, documentedSettings("etcd-flags.md"), firstStart);
+  }
+
   async #boot(name: string, settingsOfM1: string, firstStart = "systemctl start quorate"): Promise<void> {
     mkdirSync(this.translate("/etc/quorate", name), { recursive: true });
     mkdirSync(this.translate("/var/lib/quorate", name));
