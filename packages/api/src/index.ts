@@ -39,6 +39,7 @@ export * from "./remedy/remedy.ts";
 export * from "./remedy/remedy-text.ts";
 export * from "./remedy/status-holders.ts";
 export * from "./status-details.ts";
+export type * from "./status-words.ts";
 export * from "./tolerance.ts";
 export * from "./traffic-amounts.ts";
 export * from "./txn-size.ts";

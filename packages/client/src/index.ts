@@ -80,6 +80,8 @@ export {
   type ResponseHeader,
   type ResponseOp,
   ServingStatus,
+  type StatusWord,
+  type StatusWords,
   type SnapshotResponse,
   type Slowness,
   SortOrder,

@@ -109,7 +109,7 @@ test("a disconnected leader answers no linearizable read", async () => {
   const old = await leaderOf(cluster);
   cluster.isolate(cluster.nameOf(old));
   const read = new Promise<void>((resolve, reject) => old.linearizable({ ready: resolve, fail: reject }));
-  expect(["leaderChanged", "timeout"]).toContain(await refusalOf(cluster, read));
+  expect(await refusalOf(cluster, read)).toBe("noLeader");
 });
 
 test("a linearizable read at a follower sees all writes that were acknowledged before", async () => {

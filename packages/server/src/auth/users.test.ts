@@ -383,7 +383,8 @@ describe("the service Auth", () => {
 test("the refusal of a certificate with a browser's origin names that header", async () => {
   const { refusals } = await ServedMember.start();
   const sent = [];
-  const call = { ...callWith({ origin: "https://example.com" }, "root"), fail: (...args) => sent.push(args) };
+  const metadata = new Metadata().add("origin", "https://example.com");
+  const call = { metadata, peer: { commonName: "root" }, fail: (...args) => sent.push(args) };
   refusals.answer(call, new KvError("userEmpty"));
   expect(Buffer.from(sent[0][2].statusDetails).toString()).toContain("with the header origin");
 });
