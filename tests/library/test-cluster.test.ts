@@ -81,7 +81,8 @@ test("a member that is cut off or paused gets no writes, and catches up afterwar
   await cluster.partition(["m1"], cluster.members.slice(1));
   await here.put("a", "1");
   expect((await there.get("a", { serializable: true, timeoutMs: 20_000 }))?.value).toBe("0");
-  await expect(there.get("a")).rejects.toThrow("no leader");
+  // The refusal comes only when the election is overdue, after 1.1 s.
+  await expect(there.get("a", { timeoutMs: 2000 })).rejects.toThrow("no leader");
   await cluster.heal();
   await one.pause();
   await here.put("a", "2");
@@ -89,7 +90,7 @@ test("a member that is cut off or paused gets no writes, and catches up afterwar
   await one.resume();
   expect((await there.get("a", { timeoutMs: 20_000 }))?.value).toBe("2");
   await cluster.partition(...cluster.members);
-  await expect(here.get("a", { timeoutMs: 300 })).rejects.toThrow("no leader");
+  await expect(here.get("a", { timeoutMs: 2000 })).rejects.toThrow("no leader");
 });
 
 test("each wiped member rejoins with a new ID and all data", async () => {

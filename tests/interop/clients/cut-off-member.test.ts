@@ -17,14 +17,14 @@ describe.skipIf(!haveClients)("a member that cannot serve", () => {
   test.each([
     ["follower", "without"],
     ["leader", "with"],
-  ])("clients of each version move on from a %s that is cut off, %s users", async (role, users) => {
+  ])("clients move on from a %s that is cut off, %s users", async (role, users) => {
     const { cluster, network, ...members } = await cuttableCluster();
     const { endpoints } = cluster;
     for (const words of users === "with" ? ["user add root:pw", "auth enable"] : [])
       await ctlOk(words.split(" "), { endpoints });
-    // Before each stream, the client 3.4 logs in over a new connection to its first endpoint, and waits for that.
-    if (users === "with") endpoints.push(...endpoints.splice(endpoints.indexOf(members[role].clientUrl), 1));
-    const { clients, failures } = await steadyClients(endpoints, { flags: users === "with" ? ["-user=root:pw"] : [] });
+    // Before each stream, the client 3.4 logs in over a new connection, which is not sent on. The known issues say so.
+    const withUsers = { versions: ["3.5", "3.6", "3.7"], flags: ["-user=root:pw"] };
+    const { clients, failures } = await steadyClients(endpoints, users === "with" ? withUsers : {});
     network.cutOff(members[role]);
     await members[role].process.waitForOutput(hasNoLeader);
     expect(butPuts(await failures())).toEqual([]);

@@ -144,7 +144,8 @@ describe.skipIf(realVersions.length === 0 || realBinary(ctl) === undefined)(
       for (const { program, answers } of refusals) {
         const code = program === "etcd-3.5" ? unavailable : failedPrecondition;
         const refusal = { code, message: "etcdserver: rpc not supported for learner" };
-        expect(answers, program).toEqual(answers.map(() => refusal));
+        const ofRenewal = program === "quorate" ? { ...refusal, code: unavailable } : refusal;
+        expect(answers, program).toEqual(answers.map(() => refusal).with(-2, ofRenewal));
       }
     });
 

@@ -71,7 +71,8 @@ describe.skipIf(realVersions.length === 0 || realBinary("etcdctl-3.7") === undef
         return { program: learner.program, ...end };
       });
       for (const { program, ...end } of ends) {
-        const code = program === "etcd-3.5" ? unavailable : failedPrecondition;
+        // Go's client resumes a watch only after the status of 3.5.
+        const code = ["etcd-3.5", "quorate"].includes(program) ? unavailable : failedPrecondition;
         expect(end, program).toEqual({ code, message: "etcdserver: rpc not supported for learner" });
       }
     });
