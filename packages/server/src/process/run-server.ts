@@ -150,6 +150,8 @@ async function serve(
     const end = await serveOnce(config, logger, env, { hooks, once, audit, onStarted }, terminal);
     if (typeof end === "number") {
       await audit?.drain();
+      // A request to a peer may still fail, and its line would hide the cause of the exit.
+      logger.close();
       return end;
     }
     ({ once } = end);
