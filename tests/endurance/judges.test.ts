@@ -79,15 +79,30 @@ test("only a call that overlaps a fault may fail, and only the other calls count
     (problem) => problems.push(problem),
     () => nowMs++,
   );
-  await calls.make("list", failing());
-  await calls.make("write", () => calls.duringFault("cut", idle).then(failing()));
-  await calls.duringFault("cut", () => Promise.all([calls.make("write", failing()), calls.make("write", idle)]));
-  await calls.make("lease", failing());
-  await calls.make("lock", idle);
+  await calls.make("list", "one member", failing());
+  await calls.make("write", "one member", () => calls.duringFault("cut", idle).then(failing()));
+  await calls.duringFault("cut", () =>
+    Promise.all([calls.make("write", "one member", failing()), calls.make("write", "one member", idle)]),
+  );
+  await calls.make("lease", "one member", failing());
+  await calls.make("lock", "one member", idle);
   expect(problems).toEqual([expect.stringContaining("(list)"), expect.stringContaining("(lease)")]);
-  expect(calls).toMatchObject({ succeeded: { write: 1, lock: 1 }, faults: { cut: { count: 2, failedCalls: 2 } } });
-  expect(Object.entries(calls.causes)).toEqual([[expect.stringMatching(/^cut, write: /), 2]]);
+  expect(calls).toMatchObject({
+    succeeded: { write: 1, lock: 1 },
+    faults: { cut: { count: 2, failedCalls: { "one member": 2 } } },
+  });
+  expect(Object.entries(calls.causes["one member"])).toEqual([[expect.stringMatching(/^cut, write: /), 2]]);
   expect(calls.takeLatencies()).toEqual({ "lock p50": 1 });
+});
+
+test("the failed calls of clients that know all members are counted separately", async () => {
+  const calls = new Calls(expect.unreachable);
+  await calls.duringFault("cut", async () => {
+    for (const endpoints of ["one member", "all members", "one member"])
+      await calls.make("write", endpoints, failing());
+  });
+  expect(calls.faults.cut.failedCalls).toEqual({ "all members": 1, "one member": 2 });
+  expect(calls.causes["all members"]).toEqual({ "cut, write: Error: failed": 1 });
 });
 
 test.each([

@@ -9,6 +9,7 @@ export interface Report {
   readonly isLimitEnforced: boolean;
   readonly succeeded: Calls["succeeded"];
   readonly faults: Calls["faults"];
+  readonly causes: Calls["causes"];
   /** Outside a fault. */
   readonly failedCalls: readonly string[];
   readonly peaksMiB: Readonly<Record<string, number>>;

@@ -118,6 +118,7 @@ export class Run {
       isLimitEnforced: this.#deployment.isLimitEnforced,
       succeeded: this.calls.succeeded,
       faults: this.calls.faults,
+      causes: this.calls.causes,
       failedCalls: this.failedCalls,
       peaksMiB: this.monitor.peaksMiB,
       samples: this.samples,

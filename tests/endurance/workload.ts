@@ -10,7 +10,7 @@ import { SeededRandom } from "@quorate/base";
 import { secured } from "../e2e/support/key-cluster.ts";
 import { agedKey, agedLock } from "../support/aging.ts";
 import { pause, type ServerMember, testSeed } from "../support/index.ts";
-import type { CallKind, Calls } from "./calls.ts";
+import type { CallKind, Calls, Endpoints } from "./calls.ts";
 import { type Deployment, type Etcd, login } from "./deployment.ts";
 import { dataPrefix, type Ledger, type StoredKey } from "./ledger.ts";
 
@@ -61,21 +61,25 @@ export class Workload {
       const fixed = deployment.connect("app", [member]);
       const roaming = deployment.connect("app", [...new Set([member, ...deployment.members])]);
       this.#clients.push(fixed, roaming);
-      for (let writer = 0; writer < writersPerMember; writer++)
-        this.#repeat("write", () => this.#write(writer === 0 ? fixed : roaming), 1 / writersPerMember);
-      this.#repeat("lock", () => this.#lock(roaming));
-      this.#repeat("lease", () => this.#putWithLease(roaming));
-      this.#repeat("list", () => ledger.list(() => listKeys(fixed, dataPrefix)));
-      this.#repeat("connection", () => this.#visit(member));
-      this.#repeat("scrape", () => this.#scrape(member));
+      this.#repeat("write", "one member", () => this.#write(fixed), 1 / writersPerMember);
+      for (let writer = 1; writer < writersPerMember; writer++)
+        this.#repeat("write", "all members", () => this.#write(roaming), 1 / writersPerMember);
+      this.#repeat("lock", "all members", () => this.#lock(roaming));
+      this.#repeat("lease", "all members", () => this.#putWithLease(roaming));
+      this.#repeat("list", "one member", () => ledger.list(() => listKeys(fixed, dataPrefix)));
+      this.#repeat("connection", "one member", () => this.#visit(member));
+      this.#repeat("scrape", "one member", () => this.#scrape(member));
     }
   }
 
-  #repeat(kind: Exclude<CallKind, "event">, call: () => Promise<unknown>, share = 1): void {
+  #repeat(kind: Exclude<CallKind, "event">, endpoints: Endpoints, call: () => Promise<unknown>, share = 1): void {
     const periodMs = Math.round(1000 / (callsPerSecond[kind] * share));
     const loop = async (): Promise<void> => {
       while (this.#isCalling)
-        await Promise.all([this.#calls.make(kind, call), pause(periodMs / 2 + this.#random.below(periodMs))]);
+        await Promise.all([
+          this.#calls.make(kind, endpoints, call),
+          pause(periodMs / 2 + this.#random.below(periodMs)),
+        ]);
     };
     this.#callers.push(loop());
   }
@@ -155,7 +159,7 @@ export class Workload {
           this.#calls.count("event", changes.length);
         }
       } catch (error) {
-        if (!signal.aborted) this.#calls.onFailure("event", error);
+        if (!signal.aborted) this.#calls.onFailure("event", "one member", error);
       }
       await pause(100);
     }
