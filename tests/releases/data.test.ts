@@ -133,6 +133,7 @@ test("there is a data directory of each release", () => {
       "b358a180",
       "b8a1d962",
       "bf08261d",
+      "c88a8a48",
       "f625f28",
     ]),
   );
