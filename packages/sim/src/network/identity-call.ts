@@ -37,14 +37,13 @@ export function post(network: Network, call: IdentityCall, waitedMs = 0): Promis
       });
     };
     const broken = (): void => respond(brokenOff("the connection was closed", isOpen));
-    if (there.cut || back.cut) {
+    if (there.cut || back.cut || (host.powerLost && host.process === undefined)) {
       const pauseMs = waitedMs + firstRepeatMs;
       if (waitedMs + pauseMs >= timeoutMs) return;
       timeout.cancelled = true;
       scheduler.after(pauseMs * 1000, EventKind.query, process, () => resolve(post(network, call, waitedMs + pauseMs)));
       return;
     }
-    if (host.powerLost && host.process === undefined) return;
     const { member, waiting, process: listener } = host;
     const answerIdentity = member?.answerIdentity.bind(member) ?? waiting?.answer.bind(waiting);
     if (answerIdentity === undefined) {

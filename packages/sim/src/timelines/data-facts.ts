@@ -15,6 +15,8 @@ export interface DataFacts {
   isNewCopy: boolean;
   /** It has data that was never written, and no start has succeeded since. */
   isDamaged: boolean;
+  /** A forced start has begun, and no start has succeeded since. It may have written its entries. */
+  isBeingForced: boolean;
   /** The members that `--force-new-cluster` has removed on it. */
   forcedOut: readonly MemberId[];
   /** Its member was fenced or has stopped because of another disk or timeline, and had a reason. */
@@ -49,6 +51,7 @@ export const newData = (start?: TimelineNode): DataFacts => ({
   rollback: undefined,
   isNewCopy: false,
   isDamaged: false,
+  isBeingForced: false,
   forcedOut: [],
   hasStayedOut: false,
   isTakenForMoved: false,

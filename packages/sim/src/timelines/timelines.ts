@@ -96,6 +96,7 @@ export class Timelines implements LossWorld {
   /** A start with `--force-new-cluster` begins or is complete. Before its first start, a directory may have no origin. */
   onForce(node: SimNode): void {
     const reason = `${node.name} starts with --force-new-cluster`;
+    node.data.isBeingForced = true;
     if (node.data.owner !== undefined || node.data.last !== undefined) {
       const origin = this.originOf(node);
       origin.wasForced = true;
@@ -111,10 +112,9 @@ export class Timelines implements LossWorld {
       const logged = forcedRemovals(member);
       data.forcedOut = data.forcedOut.filter((id) => logged.includes(id) || member.machine.membership.isRemoved(id));
     }
-    if (member.options.forceNewCluster === true) {
-      this.onForce(node);
-      data.forcedOut = [...data.forcedOut, ...forcedRemovals(member)];
-    }
+    if (member.options.forceNewCluster === true) this.onForce(node);
+    if (data.isBeingForced) data.forcedOut = [...data.forcedOut, ...forcedRemovals(member)];
+    data.isBeingForced = false;
     const { snapshotIndex, entries } = member.storage.initial;
     let last = snapshotIndex > 0 ? data.last?.at(snapshotIndex) : undefined;
     for (const entry of entries) {
