@@ -257,7 +257,7 @@ describe("large writes in a thread", () => {
   });
 
   test("waiting writes go to their own segments if the WAL changes its segment among them", async () => {
-    const { disk, pause, resume } = pausableDisk();
+    const { disk, writes, pause, resume } = pausableDisk();
     await disk.syncDirectory("/");
     const wal = await Wal.create(disk, directory, metadata, { ...large, segmentBytes: 40_000 });
     const entries = [21_000, 12_000, 10, 12_000, 10, 10].map((size, i) => entryAt(i + 1, 1, size));
@@ -265,7 +265,9 @@ describe("large writes in a thread", () => {
     await wal.sync();
     await settle();
     pause();
+    writes.length = 0;
     for (const entry of entries.slice(1)) wal.append(undefined, [entry]);
+    expect(writes, "the start of the new segment waits for the end of the old one").toEqual([]);
     resume();
     await wal.sync();
     expect(wal.openPaths).toHaveLength(2);
