@@ -1,19 +1,34 @@
 import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { bundle } from "../../scripts/lib/bundle.mjs";
+import { planted } from "../../scripts/lib/planted.mjs";
 import { bundleProgram } from "../../scripts/lib/program.mjs";
+import mutants from "../mutants/mutants.json" with { type: "json" };
 import { cleanEnvironment, repositoryRoot } from "../support/index.ts";
 
-const programs = {
-  sim: await bundleProgram("packages/sim/src/bin/sim.ts"),
+const simulatorSource = "packages/sim/src/bin/sim.ts";
+
+export const programs = {
+  sim: await bundleProgram(simulatorSource),
   stories: await bundleProgram("packages/sim/src/bin/stories.ts"),
 };
+
+/** Returns the path of a simulator with this bug of `mutants.json`. */
+export async function simulatorWith(id: string): Promise<string> {
+  const mutant = mutants.find((one) => one.id === id);
+  if (mutant === undefined) throw new Error(`there is no planted bug ${id}`);
+  const program = join(repositoryRoot, "node_modules/.cache/mutants", `${id}.mjs`);
+  await bundle(join(repositoryRoot, simulatorSource), program, planted(mutant));
+  return program;
+}
 
 /** An error shows this many of the last lines that the simulator printed. */
 const linesMax = 150;
 
 /** How the simulator is started. */
 export interface SimulatorCommand {
-  /** By default `sim`. */
-  readonly program?: keyof typeof programs;
+  /** Its path; by default `programs.sim`. */
+  readonly program?: string;
   /** Path of the Node program; by default the one that runs the tests. */
   readonly node?: string;
   /** Options of Node. */
@@ -30,23 +45,19 @@ export interface SimulatorCommand {
  * @throws Error with the last of these lines when a seed fails, or when the time is over.
  */
 export function runSimulator({
-  program = "sim",
+  program = programs.sim,
   node = process.execPath,
   flags = [],
   args,
   timeoutMs,
 }: SimulatorCommand): string[] {
-  const { status, error, stdout, stderr } = spawnSync(
-    node,
-    [...flags, "--enable-source-maps", programs[program], ...args],
-    {
-      cwd: repositoryRoot,
-      env: cleanEnvironment(),
-      encoding: "utf8",
-      timeout: timeoutMs,
-      maxBuffer: 64 << 20,
-    },
-  );
+  const { status, error, stdout, stderr } = spawnSync(node, [...flags, "--enable-source-maps", program, ...args], {
+    cwd: repositoryRoot,
+    env: cleanEnvironment(),
+    encoding: "utf8",
+    timeout: timeoutMs,
+    maxBuffer: 64 << 20,
+  });
   const lines = stdout.trim().split("\n");
   if (status === 0) return lines;
   const reason = error?.message ?? `ended with ${status}`;

@@ -1,8 +1,8 @@
-/** Runs random seeds of the simulator, and those that have once failed. TEST_SLICE=3/20 runs only that share of them. */
+/** Runs random seeds of the simulator, and those of the corpus. TEST_SLICE=3/20 runs only that share of them. */
 import { expect, test } from "vitest";
 import { seeds } from "../support/index.ts";
 import corpus from "./corpus.json" with { type: "json" };
-import { runSimulator } from "./run-simulator.ts";
+import { runSimulator, simulatorWith } from "./run-simulator.ts";
 
 const sliceText = process.env["TEST_SLICE"] ?? "1/1";
 const [, slice = 0, slices = 0] = (/^(\d+)\/(\d+)$/.exec(sliceText) ?? []).map(Number);
@@ -29,16 +29,19 @@ for (const { what, hasPolicy, share } of draws.filter((draw) => draw.share.lengt
   });
 }
 
+// A change of the product can shift the schedule of a seed. If it no longer finds its bug, replace or delete it.
 test.each(shareOf(corpus).filter(({ knownIssue }) => knownIssue === undefined))(
-  "seed $seed, which once broke $broke, breaks no invariant",
-  { timeout: 60_000 },
-  ({ seed, flags = [] }) => {
-    const lines = runSimulator({ args: ["--seed", `${seed}`, ...flags], timeoutMs: 50_000 });
-    expect(lines.at(-1)).toMatch(new RegExp(`^seed ${seed}: held, \\d+ events, trace [0-9a-f]{16}(, policy: .+)?$`));
+  "seed $seed breaks no invariant, but $breaks with the planted bug $finds",
+  { timeout: 120_000 },
+  async ({ seed, flags = [], finds, breaks }) => {
+    const run = { args: ["--seed", `${seed}`, "--quick", ...flags], timeoutMs: 50_000 };
+    expect(runSimulator(run).at(-1)).toMatch(`seed ${seed}: held`);
+    const program = await simulatorWith(finds);
+    expect(() => runSimulator({ ...run, program })).toThrow(`seed ${seed}: ${breaks} failed`);
   },
 );
 
-// docs/reference/known-issues.md has these. When a seed holds again, remove its `knownIssue`.
+// docs/reference/known-issues.md has these. When a seed holds again, delete it.
 test.each(shareOf(corpus).filter(({ knownIssue }) => knownIssue !== undefined))(
   "the checks report the known issue of seed $seed",
   { timeout: 60_000 },

@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { scaled } from "../support/index.ts";
-import { runSimulator } from "./run-simulator.ts";
+import { programs, runSimulator } from "./run-simulator.ts";
 
 const slice = process.env["TEST_SLICE"] ?? "1/1";
 const slices = Number(slice.split("/")[1]);
@@ -17,7 +17,7 @@ test.each([
   ["quorate start", `^${withStart}`],
 ])(`no story of length ${steps} with %s splits a cluster or loses a write`, { timeout: timeoutMs }, (_, match) => {
   const args = [`--steps=${steps}`, `--part=${slice}`, `--match=${match}`];
-  const lines = runSimulator({ program: "stories", args, timeoutMs: Math.round(timeoutMs) });
+  const lines = runSimulator({ program: programs.stories, args, timeoutMs: Math.round(timeoutMs) });
   expect(lines).toEqual([expect.stringMatching(/^(\d+) of \1 stories: \d+ served, \d+ advised, 0 failed$/)]);
   expect(Number.parseInt(lines[0], 10)).toBeGreaterThanOrEqual(scaled(100, 6000) / slices);
 });
