@@ -124,9 +124,19 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
 
 export const enduranceFile = "tests/endurance/endurance.test.ts";
 
-/** These files start Kubernetes or systemd, keep all cores busy, or allow no call to time out. So no other file may run next to them. */
-export const needsWholeMachine = (file: string): boolean =>
-  file.startsWith("tests/containers/") || file === "tests/doctor/busy-host.test.ts" || file === enduranceFile;
+/** Files and folders next to which no other file may run. */
+const runAlone = [
+  // They start Kubernetes or systemd, or allow no call to time out.
+  "tests/containers/",
+  enduranceFile,
+  // They expect no finding of doctor. Next to another file, it would rightly report that the members lack CPU.
+  "tests/doctor/",
+  "tests/e2e/cut-links.test.ts",
+  "tests/e2e/key-access.test.ts",
+  "tests/e2e/whole-life.test.ts",
+];
+
+export const needsWholeMachine = (file: string): boolean => runAlone.some((path) => file.startsWith(path));
 
 function tierOf(file: string): string | undefined {
   const rows = Object.entries(tiers).flatMap(([tier, paths]) => paths.map((path) => ({ tier, path })));
