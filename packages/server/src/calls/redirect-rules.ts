@@ -25,17 +25,27 @@ export class RedirectError extends Error {
   }
 }
 
+/** Other programs with gRPC for Go send no version. */
+const isEtcdGoClient = ({ metadata }: Call): boolean =>
+  metadata.get("client-api-version") !== undefined && isGoClient(metadata.get("user-agent"));
+
 /** Tells whether a call comes from etcd's Go client, and does not ask for the refusal "no leader". */
-export function followsRedirects(call: Call): boolean {
-  const { metadata } = call;
-  // Other programs with gRPC for Go send no version.
-  const hasVersion = metadata.get("client-api-version") !== undefined;
-  return hasVersion && isGoClient(metadata.get("user-agent")) && !requiresLeader(call);
-}
+export const followsRedirects = (call: Call): boolean => isEtcdGoClient(call) && !requiresLeader(call);
 
 /** Go's client opens these streams again, at its next endpoint. */
 export const isResumedStream = (path: string): boolean =>
   path === WatchMethods.watch || path === LeaseMethods.leaseKeepAlive;
+
+/**
+ * Tells whether an open stream should move to another member.
+ *
+ * Go's client requires a leader for each keep-alive stream, whatever its program wants. The refusal "no leader" would end
+ * such a stream only after up to five election timeouts, which is too late for short leases.
+ */
+export function shouldMove(stream: Call, hasLeader: boolean): boolean {
+  if (stream.path === LeaseMethods.leaseKeepAlive && !hasLeader) return isEtcdGoClient(stream);
+  return isResumedStream(stream.path) && followsRedirects(stream);
+}
 
 /**
  * A tool that has just connected to a member without a leader gets the usual answers. If the quorum is lost, it would

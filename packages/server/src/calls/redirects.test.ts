@@ -108,19 +108,31 @@ test("a follower keeps a write back from a silent leader, so that it can still s
   expect([call.answer?.message, cluster.leader().machine.store.revision]).toEqual([redirect, 1]);
 });
 
-test.each([WatchMethods.watch, LeaseMethods.leaseKeepAlive])(
+test.each([
+  [WatchMethods.watch, "etcdserver: no leader"],
+  [LeaseMethods.leaseKeepAlive, redirect],
+])(
   "an isolated member ends %s of Go's client, on a new connection only after the request timeout",
-  async (path) => {
+  async (path, withHasLeader) => {
     const { cluster, served, cut } = await atFollower();
     const streams = [go, {}, { ...go, hasleader: "true" }].map((fields) => served.stream(path, metadataOf(fields)));
     await cut();
     streams.push(served.stream(path, metadataOf(go)));
     await cluster.clock.advance(6000);
-    expect(streams.map(({ failure }) => failure)).toEqual([redirect, undefined, "etcdserver: no leader", undefined]);
+    expect(streams.map(({ failure }) => failure)).toEqual([redirect, undefined, withHasLeader, undefined]);
     await cluster.clock.advance(2500);
     expect(streams[3].failure).toBe(redirect);
   },
 );
+
+test("a keep-alive stream of Go's client moves when the election is overdue, and a new one finds no leader", async () => {
+  const { served, cut } = await atFollower();
+  const open = (fields) => served.stream(LeaseMethods.leaseKeepAlive, metadataOf({ ...fields, hasleader: "true" }));
+  const streams = [open(go), open({})];
+  await cut();
+  streams.push(open(go));
+  expect(streams.map(({ failure }) => failure)).toEqual([redirect, undefined, "etcdserver: no leader"]);
+});
 
 test.each([
   [WatchMethods.watch, "3.7", api.Status.unavailable],

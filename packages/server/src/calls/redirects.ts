@@ -2,7 +2,7 @@ import { type Call, type Logger, noMember, sleepOn } from "@quorate/base";
 import type { Method } from "@quorate/calls";
 import type { Member } from "@quorate/member";
 import type { OpenStreams } from "./open-streams.ts";
-import { followsRedirects, isEstablished, isResumedStream, needsQuorum, RedirectError } from "./redirect-rules.ts";
+import { followsRedirects, isEstablished, needsQuorum, RedirectError, shouldMove } from "./redirect-rules.ts";
 
 const logTexts = {
   leaderless: "sending clients to the other members, because this member has no leader",
@@ -28,9 +28,13 @@ export class Redirects {
 
   /** Returns the error that sends a call on, or undefined if it stays here. Nothing of the call may have been proposed. */
   errorFor(call: Call): RedirectError | undefined {
+    if (this.#member.isolation.state === "connected" || !followsRedirects(call)) return undefined;
+    return this.#errorIfEstablished(call);
+  }
+
+  #errorIfEstablished({ peer: { openedMs } }: Call): RedirectError | undefined {
     const { isolation, clock, lead, requestTimeoutMs } = this.#member;
-    const { openedMs } = call.peer;
-    if (isolation.state === "connected" || openedMs === undefined || !followsRedirects(call)) return undefined;
+    if (openedMs === undefined) return undefined;
     const nowMs = clock.nowMs();
     const ledMs = lead === noMember ? isolation.ledMs : nowMs;
     return isEstablished(openedMs, { nowMs, ledMs, requestTimeoutMs }) ? this.#error : undefined;
@@ -62,6 +66,7 @@ export class Redirects {
     // New connections become established over time.
     if (state === "connected" || clock.nowMs() < this.#nextSweepMs) return;
     this.#nextSweepMs = clock.nowMs() + options.electionMs;
-    this.#streams.endSome((stream) => (isResumedStream(stream.path) ? this.errorFor(stream) : undefined));
+    const hasLeader = state !== "leaderless";
+    this.#streams.endSome((stream) => (shouldMove(stream, hasLeader) ? this.#errorIfEstablished(stream) : undefined));
   }
 }
