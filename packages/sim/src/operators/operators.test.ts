@@ -43,7 +43,7 @@ function setUp(ofLeader = {}, ofOther = {}) {
   const operators = new Operators(world);
   const onDone = vi.fn();
   const runUntil = async (seconds) => {
-    while (scheduler.nowUs < seconds * 1_000_000 && scheduler.step()) await undefined;
+    while (scheduler.nowUs < seconds * 1_000_000 && scheduler.step()) await Promise.resolve();
   };
   const recovery = new RecoveryOperator(world, operators, onDone);
   return { world, leader, other: nodes[1], listed, removed, operators, recovery, onDone, runUntil };
