@@ -34,6 +34,25 @@ test.each([
   expect(failure).toBeUndefined();
 });
 
+test("an answer that meets a cut link arrives after the cut, as with TCP", async () => {
+  const failure = await failureOf(2, async (cluster) => {
+    const from = cluster.node("m1");
+    const member = cluster.member("m2");
+    const answerIdentity = member.answerIdentity.bind(member);
+    member.answerIdentity = async (body) => {
+      if (body !== "question") return await answerIdentity(body);
+      cluster.isolate("m2");
+      return "answer";
+    };
+    const call = { from, process: from.process, urls: ["http://m2:2380"], body: "question", timeoutMs: 4000 };
+    const answer = post(cluster.world.network, call);
+    await cluster.wait(500);
+    cluster.heal();
+    expect(await answer).toMatchObject({ value: { body: "answer" } });
+  });
+  expect(failure).toBeUndefined();
+});
+
 test("a commit counts if a sole voter is killed in the event in which it answers", async () => {
   const failure = await failureOf(1, async (cluster) => {
     const { log } = cluster.node("m1");

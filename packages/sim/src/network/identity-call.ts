@@ -13,7 +13,7 @@ export interface IdentityCall {
   readonly timeoutMs: number;
 }
 
-/** TCP repeats an unanswered SYN after this time, and doubles it each time (RFC 6298). */
+/** TCP repeats an unanswered segment after this time, and doubles it each time (RFC 6298). */
 const firstRepeatMs = 1000;
 
 /** Sends the request over a new connection. A paused process accepts the connection, and answers when it resumes. */
@@ -29,8 +29,12 @@ export function post(network: Network, call: IdentityCall, waitedMs = 0): Promis
     if (host === undefined) return;
     const there = network.link(from, host);
     const back = network.link(host, from);
-    const respond = (answer: IdentityAnswer): void => {
-      if (back.cut) return;
+    const respond = (answer: IdentityAnswer, pauseMs = firstRepeatMs): void => {
+      if (back.cut) {
+        if (!isOpen || pauseMs >= timeoutMs) return;
+        scheduler.after(pauseMs * 1000, EventKind.query, host.process, () => respond(answer, 2 * pauseMs));
+        return;
+      }
       scheduler.after(network.travelUs(back), EventKind.query, process, () => {
         timeout.cancelled = true;
         resolve(answer);
