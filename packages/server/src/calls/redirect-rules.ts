@@ -39,8 +39,8 @@ export const isResumedStream = (path: string): boolean =>
 /**
  * Tells whether an open stream should move to another member.
  *
- * Go's client requires a leader for each keep-alive stream, whatever its program wants. The refusal "no leader" would end
- * such a stream only after up to five election timeouts, which is too late for short leases.
+ * Go's client always sends `hasleader` with a keep-alive stream. The refusal "no leader" would end such a stream only
+ * after three to five election timeouts, which is too late for short leases.
  */
 export function shouldMove(stream: Call, hasLeader: boolean): boolean {
   if (stream.path === LeaseMethods.leaseKeepAlive && !hasLeader) return isEtcdGoClient(stream);
