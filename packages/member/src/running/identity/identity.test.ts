@@ -6,6 +6,7 @@ import type { Member } from "../member.ts";
 import { AttributePublisher } from "../publishing/attribute-publisher.ts";
 import { profileOf } from "../../records/profiles.ts";
 import { Node, MemoryCluster } from "../../testing/cluster.ts";
+import { edit, request } from "../../testing/scripted-leader.ts";
 
 /** Returns a function that puts the present files back. The disk has no file identities, so nothing shows the rollback. */
 function imageOf(disk: MemoryDisk): () => Promise<void> {
@@ -402,4 +403,51 @@ test("a voter that lacks a write which only a learner has says why it is not ele
   await cluster.boot(leader);
   await put("accepted");
   await cluster.clock.until(() => cluster.node("m2").stopped?.kind === "conflict");
+});
+
+describe("copies from before the demotion of the only member that has the newest entry", () => {
+  async function blocked() {
+    const found = await started();
+    const { cluster, lines, put, leader, a, b } = found;
+    const copies = [leader, a];
+    const rollBacks = copies.map((name) => imageOf(cluster.node(name).disk));
+    const { operations } = cluster.node(leader).running;
+    await cluster.settle(operations.apply(request([edit("demote", b)], { allowLowerTolerance: true })));
+    await cluster.clock.until(() => operations.stored[0]?.state === "succeeded");
+    await put("acknowledged");
+    await cluster.clock.advance(500);
+    for (const name of copies) cluster.kill(name);
+    for (const rollBack of rollBacks) await rollBack();
+    for (const name of copies) {
+      cluster.node(name).overrides = { restored: true };
+      await cluster.boot(name);
+    }
+    await cluster.clock.advance(20_000);
+    expect(cluster.leader()).toBeUndefined();
+    const advice = lines.filter((line) => line.includes("votes for no log without them"));
+    expect(advice).toHaveLength(copies.length);
+    return { ...found, copies, advice };
+  }
+
+  test("name that learner for a forced start, which keeps the entry", async () => {
+    const { cluster, advice, copies, put, has, b } = await blocked();
+    for (const line of advice) expect(line).toMatch(RegExp(`that of ${b} .*\`--force-new-cluster --jump-revision\``));
+    for (const name of [...copies, b]) cluster.kill(name);
+    cluster.node(b).overrides = { forceNewCluster: true, jumpRevision: true };
+    await cluster.boot(b);
+    await put("after");
+    expect(has(b, "acknowledged")).toBe(true);
+  });
+
+  test("elect a leader with --trust-copy, which gives the entry up", async () => {
+    const { cluster, advice, copies, put, has, a } = await blocked();
+    for (const line of advice) expect(line).toContain("start this member once with --trust-copy");
+    for (const name of copies) {
+      cluster.kill(name);
+      cluster.node(name).overrides = { trustCopy: true };
+      await cluster.boot(name);
+    }
+    await put("after");
+    expect([has(a, "before"), has(a, "acknowledged")]).toEqual([true, false]);
+  });
 });
