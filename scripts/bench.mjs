@@ -10,6 +10,7 @@ docs/internals/benchmarks.md describes the method, and what each of these measur
   --rounds N                  repeats everything N times
   --only put,txn              only these workloads
   --servers etcd-3.7,quorate  only these servers. A path such as ../old/node_modules/.bin/quorate is another build
+  --control 0.8.0             with --faults, compares with this release or commit instead of etcd-3.7. It takes a list
   --clients 1,1000            numbers of clients for --proxy
   --keys N, --kills N, --points 10000,100000
                               smaller or larger measurements
@@ -33,7 +34,12 @@ By default, etcd's load generator sends these requests to three warm members wit
   put-large         8 clients put 64 kB
   watchers          50 clients put, and 500 watchers on 100 connections receive each change
 
-With --faults, the cases of the README: wiped-disk, mistyped-add, zone-swap, killed-leader and cut-off.
+With --faults, --only takes these names, or a case of the matrix such as kubespray/leader-frozen:
+
+  readme            the cases of the README: wiped-disk, mistyped-add, zone-swap, killed-leader and cut-off
+  matrix            leader-stopped, leader-killed, leader-frozen, follower-partitioned, leader-partitioned,
+                    no-quorum-5s, no-quorum-60s and member-removed, each with the profiles defaults and kubespray.
+                    The exit code is 1 if the last server fares worse than another one in three runs of a case
 
 With --light, compared with etcd 3.7:
 

@@ -16,7 +16,7 @@ const stampFile = join(root, ".peers/stamps.json");
 
 /** Debian's golang-etcd-server-dev puts the client of etcd 3.4 here. That version is no Go module. */
 const debianGoPath = "/usr/share/gocode";
-const steadyClient = (client) => ["main.go", client].map((file) => `../steady-client/${file}`);
+const steadyClient = (...files) => ["main.go", ...files].map((file) => `../steady-client/${file}`);
 
 /**
  * The programs: name of the binary, Go module in this repository, package or files to build, and the module whose version
@@ -34,7 +34,7 @@ const peers = [
     {
       name: `steady-client-${line}`,
       module: `etcd-${line}`,
-      files: steadyClient("client.go"),
+      files: steadyClient("client.go", "mixed.go"),
       of: "go.etcd.io/etcd/client/v3",
     },
   ]),

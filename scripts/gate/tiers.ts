@@ -8,6 +8,7 @@ export type Tier = "fast" | "gate" | "long";
 export const tiers: Readonly<Record<Tier, readonly string[]>> = {
   fast: [
     "packages/",
+    "tests/bench/faults/",
     "tests/console/server.test.ts",
     "tests/e2e/other-cluster.test.ts",
     "tests/e2e/started-file.test.ts",

@@ -9,7 +9,7 @@ import { runBackup } from "./backup.ts";
 import { runBounds } from "./bounds/run.ts";
 import { busyWorkloads } from "./busy-host.ts";
 import { runExport } from "./export.ts";
-import { faultCases, runFaults } from "./faults.ts";
+import { runFaults } from "./faults/run.ts";
 import { runGrowth } from "./growth.ts";
 import { runLarge } from "./large-store.ts";
 import { runLibrary } from "./library.ts";
@@ -22,6 +22,7 @@ import { overloadWorkloads } from "./overload/workloads.ts";
 import {
   readBackupOptions,
   readBoundOptions,
+  readFaultOptions,
   readGrowthOptions,
   readLightOptions,
   readStandardOptions,
@@ -76,7 +77,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["light"] === true) return () => runLight(readLightOptions(values, lightWorkloads));
   if (values["overload"] === true) return () => runLight(readLightOptions(values, overloadWorkloads));
   if (values["busy"] === true) return () => runLight(readLightOptions(values, busyWorkloads));
-  if (values["faults"] === true) return () => runFaults(readLightOptions({ rounds: "1", ...values }, faultCases));
+  if (values["faults"] === true) return () => runFaults(readFaultOptions(values));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));
   return undefined;

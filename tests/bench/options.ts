@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { serverCommand } from "../support/index.ts";
 import type { BackupOptions } from "./backup.ts";
 import { type BoundOptions, boundParts } from "./bounds/run.ts";
+import type { FaultOptions } from "./faults/run.ts";
 import type { ProxyOptions } from "./proxy.ts";
 import type { ReplaceOptions } from "./replace.ts";
 import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
@@ -55,12 +56,16 @@ export function readValues(): Values {
       rounds: { type: "string" },
       only: { type: "string" },
       servers: { type: "string" },
+      control: { type: "string" },
       clients: { type: "string" },
       flags: { type: "string" },
       json: { type: "string" },
       profile: { type: "string" },
     },
   });
+  if (values.control !== undefined && (!values.faults || values.servers !== undefined)) {
+    throw new Error("--control needs --faults, and takes the place of --servers");
+  }
   return values;
 }
 
@@ -177,7 +182,16 @@ export function readOwnClientsOptions(values: Values): OwnClientsOptions {
   };
 }
 
-/** Reads the options of `--light`, `--overload`, `--busy` and `--faults`. */
+/** Reads the options of `--faults`. */
+export function readFaultOptions(values: Values): FaultOptions {
+  return {
+    rounds: Number(values["rounds"] ?? 1),
+    servers: list(textOf(values["servers"])) ?? [...(list(textOf(values["control"])) ?? ["etcd-3.7"]), "quorate"],
+    only: list(textOf(values["only"])),
+  };
+}
+
+/** Reads the options of `--light`, `--overload` and `--busy`. */
 export function readLightOptions<Table extends object>(
   values: Values,
   table: Table,

@@ -64,6 +64,13 @@ export function realBinary(name: string): string | undefined {
   return path;
 }
 
+/** Returns an error that names missing programs, and the command that provides them. */
+export function missingError(...names: readonly string[]): Error {
+  const isBuilt = !names.some((name) => name in installedAs);
+  const remedy = isBuilt ? `"npm run peers -- --only ${names.join()}", which needs Go` : '".ci/install" on Debian 12';
+  return new Error(`${names.join(", ")} ${names.length === 1 ? "is" : "are"} missing; run ${remedy}`);
+}
+
 const localBin = join(repositoryRoot, "node_modules/.bin");
 
 /** Returns the arguments of `spawn`. Quorate's commands run on this Node, because only a shell starts npm's wrappers on Windows. */

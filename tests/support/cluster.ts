@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { ownBinary, realBinary } from "./binaries.ts";
+import { missingError, ownBinary, realBinary } from "./binaries.ts";
 import { freePorts } from "./ports.ts";
 import type { Exit, Program } from "./program.ts";
 import type { Scope } from "./scope.ts";
@@ -75,10 +75,7 @@ export class ServerMember implements MemberAddress {
   /** Starts the process. Does not wait until the member is ready. */
   start(): Program {
     const command = serverCommand(this.program);
-    if (command === undefined)
-      throw new Error(
-        `${this.program} is missing; call serverCommand first, and skip the test if it returns undefined`,
-      );
+    if (command === undefined) throw missingError(this.program);
     if (this.#process !== undefined && this.#process.exit === undefined) throw new Error(`${this.name} already runs`);
     const { name, flags, env, ownSession } = this;
     const node = this.program === "quorate" && this.nodeOptions.length > 0;
@@ -219,13 +216,14 @@ export class ServerCluster {
     return this.members.filter((member) => member.started && member.process.exit === undefined);
   }
 
-  /** Waits until a running member is the leader, and returns it. Uses etcdctl 3.4. */
+  /** Waits until a running member is the leader, and returns it. Uses etcdctl 3.4, or else 3.7. */
   leader(timeoutMs?: number): Promise<ServerMember> {
+    const program = realBinary("etcdctl-3.4") === undefined ? "etcdctl-3.7" : "etcdctl-3.4";
     return waitFor(
       "a leader",
       async () => {
         const running = this.running();
-        const answers = await statuses({ endpoints: running.map(({ clientUrl }) => clientUrl) });
+        const answers = await statuses({ program, endpoints: running.map(({ clientUrl }) => clientUrl) });
         const leading = answers.filter(({ memberId, leaderId }) => memberId === leaderId);
         // A former leader may not know yet that it was replaced. The current one has the higher term.
         const leader = leading.sort((a, b) => b.term - a.term)[0];

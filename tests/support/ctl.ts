@@ -1,4 +1,4 @@
-import { realBinary } from "./binaries.ts";
+import { missingError, realBinary } from "./binaries.ts";
 import { type Outcome, runProgram } from "./program.ts";
 
 /** Options for a call of etcdctl. */
@@ -17,8 +17,7 @@ export interface CtlOptions {
 export function ctl(args: readonly string[], options: CtlOptions): Promise<Outcome> {
   const { program = "etcdctl-3.4", endpoints, api = 3, env = {}, ...rest } = options;
   const path = program.includes("/") ? program : realBinary(program);
-  if (path === undefined)
-    throw new Error(`${program} is missing; call realBinary first, and skip the test if it returns undefined`);
+  if (path === undefined) throw missingError(program);
   // Only version 3.4 needs this variable.
   const api34 = program === "etcdctl-3.4" ? { ETCDCTL_API: String(api) } : {};
   return runProgram(path, ["--endpoints", endpoints.join(","), ...args], { ...rest, env: { ...api34, ...env } });

@@ -6,6 +6,7 @@ import type { Scope } from "./scope.ts";
 import { openerOf } from "./sockets.ts";
 
 const tlsHandshake = 0x16;
+const withoutSender = ["GET /raft/probing", "POST /leases"];
 
 /** A connection between two members, with both its sockets. */
 interface Link {
@@ -22,13 +23,14 @@ interface Link {
  *
  * Members advertise the URLs of proxies. While a member is cut off, the proxies drop its data in both directions, as in
  * a real partition: connections stay open, and no member gets an error. The requests of a connection tell which
- * member sends them. Those about leases and the status do not, so they still arrive from a cut-off member. TLS
- * hides the requests, and probes name no sender, so Linux is asked for the sender then.
+ * member sends them. Those about the status do not, so they still arrive from a cut-off member. TLS hides the
+ * requests, and those for probes and leases name no sender, so Linux is asked for the sender then.
  */
 export class PeerNetwork {
   readonly #advertised = new Map<ServerMember, string>();
   readonly #links = new Set<Link>();
   #cutOff: string | undefined;
+  #isAllCut = false;
   #onlyFrom: string | undefined;
   #firewalled: string | undefined;
   readonly #delaysMs = new Map<string | undefined, number>();
@@ -114,7 +116,7 @@ export class PeerNetwork {
     incoming.on("data", (bytes) => {
       // Raft's requests name their sender in a header, and those about identities in the body.
       link.from ||= /(?:^x-peerurls: |"peerUrls":\[")([^,"\r]+)/im.exec(bytes.toString("latin1"))?.[1] ?? "";
-      if (link.from === "" && process.platform === "linux" && bytes.includes("GET /raft/probing"))
+      if (link.from === "" && process.platform === "linux" && withoutSender.some((start) => bytes.includes(start)))
         link.from = this.#senderOf(incoming);
       if (!this.#isCut(link)) inward(() => pass(bytes, incoming, outgoing));
     });
@@ -150,7 +152,7 @@ export class PeerNetwork {
   }
 
   #isCut({ from, to, isDropped }: Link): boolean {
-    if (isDropped) return true;
+    if (isDropped || this.#isAllCut) return true;
     if (this.#onlyFrom !== undefined && from !== this.#onlyFrom && to !== this.#onlyFrom) return false;
     return this.#cutOff !== undefined && (from === this.#cutOff || to === this.#cutOff);
   }
@@ -161,10 +163,16 @@ export class PeerNetwork {
     this.#cutOff = this.#advertised.get(member);
   }
 
+  /** Partitions each member from each other one. */
+  cutAll(): void {
+    this.#isAllCut = true;
+  }
+
   /** Reconnects all members. Connections that have lost data are closed. */
   heal(): void {
     const cut = [...this.#links].filter((link) => this.#isCut(link));
     this.#cutOff = undefined;
+    this.#isAllCut = false;
     this.#firewalled = undefined;
     for (const { sockets } of cut) for (const socket of sockets) socket.destroy();
   }

@@ -35,7 +35,7 @@ export class SteadyClient {
   async endPhase(): Promise<SteadyPhase> {
     const line = new RegExp(`\\{"phase":${this.#phases++},.*?\\]\\}`);
     process.kill(this.program.pid, "SIGHUP");
-    const [json] = await this.program.waitForOutput(line, 30_000);
+    const [json] = await this.program.waitForOutput(line, 40_000);
     return JSON.parse(json) as SteadyPhase;
   }
 }

@@ -1,5 +1,5 @@
 // Uses a cluster as an application does, through etcd's unchanged Go client: it puts and gets at a fixed rate, watches, and
-// keeps leases alive. It builds with each version of the client.
+// keeps leases alive. It builds with each version of the client. With -mixed, it runs the load of mixed.go instead.
 //
 // SIGHUP ends a phase. The program then waits for the calls that began in that phase, and prints a line of
 // JSON about them. The next phase runs meanwhile.
@@ -55,7 +55,25 @@ func fail(p *phase, what string, why interface{}) {
 	p.Failures = append(p.Failures, fmt.Sprint(what, ": ", why))
 }
 
-func begin(what string, call func(context.Context, *phase) error) {
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// A limit gives a call its deadline, or none.
+type limit func(context.Context) (context.Context, context.CancelFunc)
+
+func withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, timeout)
+}
+
+// ownStream keeps a watch from sharing its stream, which only watches with equal metadata do.
+func ownStream(ctx context.Context, name interface{}) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "stream", fmt.Sprint(name))
+}
+
+func begin(parent context.Context, limited limit, what string, call func(context.Context, *phase) error) {
 	lock.Lock()
 	defer lock.Unlock()
 	p := current
@@ -63,7 +81,7 @@ func begin(what string, call func(context.Context, *phase) error) {
 	p.running.Add(1)
 	go func() {
 		defer p.running.Done()
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := limited(parent)
 		defer cancel()
 		if err := call(ctx, p); err != nil {
 			fail(p, what, err)
@@ -72,7 +90,7 @@ func begin(what string, call func(context.Context, *phase) error) {
 }
 
 func putAndGet(c *client, key string) {
-	begin("put", func(ctx context.Context, p *phase) error {
+	begin(context.Background(), withDeadline, "put", func(ctx context.Context, p *phase) error {
 		response, err := c.Put(ctx, key, "v")
 		lock.Lock()
 		defer lock.Unlock()
@@ -81,16 +99,14 @@ func putAndGet(c *client, key string) {
 		}
 		return err
 	})
-	begin("get", func(ctx context.Context, _ *phase) error {
+	begin(context.Background(), withDeadline, "get", func(ctx context.Context, _ *phase) error {
 		_, err := c.Get(ctx, key)
 		return err
 	})
 }
 
 func watch(c *client, i int) {
-	// Watches with different metadata do not share a stream.
-	ctx := metadata.AppendToOutgoingContext(context.Background(), "stream", fmt.Sprint(i))
-	responses := c.Watch(ctx, prefix, withPrefix())
+	responses := c.Watch(ownStream(context.Background(), i), prefix, withPrefix())
 	go func() {
 		for response := range responses {
 			for _, event := range response.Events {
@@ -104,21 +120,18 @@ func watch(c *client, i int) {
 	}()
 }
 
-func keepLease(c *client) {
+// keepLease renews a lease as a session does, on a stream of its own.
+func keepLease(ctx context.Context, c *client, what string, ttl int64) {
 	lessor := newLease(c)
-	lease, err := lessor.Grant(context.Background(), 10)
-	if err != nil {
-		log.Fatal(err)
-	}
-	renewals, err := lessor.KeepAlive(context.Background(), lease.ID)
-	if err != nil {
-		log.Fatal(err)
-	}
+	lease, err := lessor.Grant(ctx, ttl)
+	must(err)
+	renewals, err := lessor.KeepAlive(ctx, lease.ID)
+	must(err)
 	<-renewals
 	go func() {
 		for range renewals {
 		}
-		fail(nil, "lease", "lost")
+		fail(nil, what, "lost")
 	}()
 }
 
@@ -140,33 +153,42 @@ func endPhase() *phase {
 	return p
 }
 
-func main() {
-	endpoints := flag.String("endpoints", "", "client URLs, separated by commas")
-	user := flag.String("user", ":", "name:password")
-	interval := flag.Duration("interval", 100*time.Millisecond, "time between two puts")
-	flag.Parse()
-	name, password, _ := strings.Cut(*user, ":")
-	c, err := connect(config{Endpoints: strings.Split(*endpoints, ","), Username: name, Password: password})
-	if err != nil {
-		log.Fatal(err)
-	}
+func startSteady(c *client, interval time.Duration, ttl int64) (end func() *phase) {
 	for i := 0; i < streams; i++ {
-		keepLease(c)
+		keepLease(context.Background(), c, "lease", ttl)
 	}
 	for i := range seen {
 		watch(c, i)
 	}
 	go func() {
-		for now := range time.Tick(*interval) {
+		for now := range time.Tick(interval) {
 			putAndGet(c, fmt.Sprint(prefix, now.UnixNano()))
 		}
 	}()
+	return endPhase
+}
+
+func main() {
+	endpoints := flag.String("endpoints", "", "client URLs, separated by commas")
+	user := flag.String("user", ":", "name:password")
+	interval := flag.Duration("interval", 100*time.Millisecond, "time between two calls of one kind")
+	ttl := flag.Int64("ttl", 10, "TTL of the leases, in seconds")
+	mixed := flag.Bool("mixed", false, "run the mixed load, which has only one phase")
+	flag.Parse()
+	start := startSteady
+	if *mixed {
+		start = startMixed
+		// The client would log thousands of retries per second.
+		must(os.Setenv("ETCD_CLIENT_DEBUG", "fatal"))
+	}
+	name, password, _ := strings.Cut(*user, ":")
+	c, err := connect(config{Endpoints: strings.Split(*endpoints, ","), Username: name, Password: password})
+	must(err)
+	end := start(c, *interval, *ttl)
 	ends := make(chan os.Signal, 1)
 	signal.Notify(ends, syscall.SIGHUP)
 	fmt.Println("ready")
 	for range ends {
-		if err := json.NewEncoder(os.Stdout).Encode(endPhase()); err != nil {
-			log.Fatal(err)
-		}
+		must(json.NewEncoder(os.Stdout).Encode(end()))
 	}
 }
