@@ -8,6 +8,8 @@ test.each([
   [80, 0, 40],
   [80, 60, 80],
   [80, 200, 210],
+  [500, 0, 50],
+  [500, 80, 100],
 ])("with long turns of %s ms, work that starts %i ms into a turn may last until %i ms", (longTurnMs, atMs, endMs) => {
   let nowMs = atMs;
   const budget = new TurnBudget({ nowMs: () => nowMs, turnStartedMs: 0, longTurnMs }, { ms: 4, leastMs: 1 });

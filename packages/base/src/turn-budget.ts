@@ -2,13 +2,15 @@ import type { Clock } from "./ports.ts";
 
 /** All work of one turn together should not take much longer than this. */
 const turnMs = 8;
+/** The limit for a member that lacks CPU. A request needs several turns, so longer ones would mainly delay it. */
+const longTurnMsMax = 100;
 
 /**
  * Returns the factor for all budgets. They also count the time in which the thread waits for a core. Without the factor,
  * a member that lacks CPU would batch least when it needs that most.
  */
 export const budgetFactor = ({ longTurnMs = turnMs }: Pick<Clock, "longTurnMs">): number =>
-  Math.max(1, longTurnMs / turnMs);
+  Math.max(1, Math.min(longTurnMs, longTurnMsMax) / turnMs);
 
 export interface Budget {
   /** The most time in one turn. */
