@@ -78,3 +78,4 @@ export type { Waiter } from "./running/requests/pending-proposals.ts";
 export { anonymous, type Requester } from "@quorate/state";
 export type { PeerCaller } from "./options.ts";
 export { bootstrapRow, compactsNearQuota } from "./records/settings.ts";
+export { drainLimitMs } from "./running/membership/3-proposal/removal-notice.ts";

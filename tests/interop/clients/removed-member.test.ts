@@ -67,19 +67,20 @@ describe.skipIf(!haveClients)("the removal of a running member", () => {
     expect(await failures()).toEqual([]);
   });
 
-  test("a member serves again if no removal follows the notice, and no call fails meanwhile", async () => {
+  test("a member serves again if no removal follows the notice, ignores its retries, and no call fails", async () => {
     const cluster = await ServerCluster.start(scopeOfTest(), { program: "quorate" });
     const [member] = cluster.members;
     const endpoints = [member.clientUrl];
     const { failures } = await steadyClients(cluster.endpoints);
     const [{ clusterId }] = await statuses({ endpoints });
     const body = JSON.stringify({ leave: { clusterId: BigInt(clusterId).toString(16), id: await idAt(endpoints[0]) } });
-    for (let round = 0; round < 2; round++) {
-      await fetch(`${member.peerUrl}/quorate/identity`, { method: "POST", body });
-      expect(await (await fetch(`${member.clientUrl}/readyz`)).text()).toContain("is being removed");
-      await member.ready();
-      await ctlOk(["put", "k", "v"], { endpoints });
-    }
+    const notify = () => fetch(`${member.peerUrl}/quorate/identity`, { method: "POST", body });
+    await notify();
+    expect(await (await fetch(`${member.clientUrl}/readyz`)).text()).toContain("is being removed");
+    await member.ready();
+    await notify();
+    expect((await fetch(`${member.clientUrl}/readyz`)).status).toBe(200);
+    await ctlOk(["put", "k", "v"], { endpoints });
     expect(await failures()).toEqual([]);
   });
 });

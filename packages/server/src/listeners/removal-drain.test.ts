@@ -3,7 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { RemovalDrain } from "./removal-drain.ts";
 
-function draining({ leftMs = 0, appliedMs = 0 } = {}) {
+function draining({ leftMs = 0, appliedMs = 0, electionMs = 1000 } = {}) {
   const clock = new VirtualClock();
   const events = [];
   const counters = () => ({ proposalsPending: Number(clock.nowMs() < appliedMs) });
@@ -13,7 +13,7 @@ function draining({ leftMs = 0, appliedMs = 0 } = {}) {
     resume: () => events.push(`resume ${clock.nowMs()}`),
   };
   const parts = { listeners, streams: { endAll: () => undefined }, logger: silentLogger };
-  return { clock, events, drain: new RemovalDrain({ clock, counters, options: { electionMs: 1000 } }, parts) };
+  return { clock, events, drain: new RemovalDrain({ clock, counters, options: { electionMs } }, parts) };
 }
 
 test.each([
@@ -21,21 +21,36 @@ test.each([
   [{ leftMs: 40 }, 40],
   [{ appliedMs: 70 }, 70],
   [{ leftMs: 60_000 }, 1000],
-])("a leaving member waits for open calls, but at most for an election timeout (%j)", async (calls, tookMs) => {
+  [{ leftMs: 60_000, electionMs: 5000 }, 1000],
+  [{ leftMs: 60_000, electionMs: 500 }, 500],
+])("a leaving member waits for open calls, but at most for an election timeout or 1 s (%j)", async (calls, tookMs) => {
   const { clock, drain } = draining(calls);
   await clock.finish(drain.begin());
   expect(clock.nowMs()).toBe(tookMs);
 });
 
-test("a member serves again three election timeouts after the last notice, unless it was removed", async () => {
+test.each([1000, 5000])(
+  "a member serves again 3 s after a notice, unless it was removed (election timeout %i ms)",
+  async (electionMs) => {
+    const { clock, drain, events } = draining({ electionMs });
+    await drain.begin();
+    await clock.advance(60_000);
+    expect(drain.refusal).toBeUndefined();
+    await drain.begin();
+    drain.stop();
+    await clock.advance(10_000);
+    expect([events, drain.refusal]).toEqual([
+      ["pause 0", "resume 3000", "pause 60000"],
+      "this member is being removed",
+    ]);
+  },
+);
+
+test.each([1000, 10_000, 59_000])("a removal that is retried every %i ms drains the clients only once", async (ms) => {
   const { clock, drain, events } = draining();
-  for (const ms of [1000, 9000]) {
+  while (clock.nowMs() < 200_000) {
     await drain.begin();
     await clock.advance(ms);
   }
-  expect(drain.refusal).toBeUndefined();
-  await drain.begin();
-  drain.stop();
-  await clock.advance(10_000);
-  expect([events, drain.refusal]).toEqual([["pause 0", "resume 4000", "pause 10000"], "this member is being removed"]);
+  expect(events).toEqual(["pause 0", "resume 3000"]);
 });

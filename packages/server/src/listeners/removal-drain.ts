@@ -1,12 +1,14 @@
 import { ClusterMethods } from "@quorate/api";
-import { deadlinesFor, type Logger, sleepOn, type Timer } from "@quorate/base";
-import type { Member } from "@quorate/member";
+import { type Logger, sleepOn, type Timer } from "@quorate/base";
+import { drainLimitMs, type Member } from "@quorate/member";
 import type { OpenStreams } from "../calls/open-streams.ts";
 import type { ClientListeners } from "./client-listeners.ts";
 
 const pollMs = 5;
-/** One election timeout is for the open calls, and two are for the commit of the removal. */
-const awayElections = 3;
+/** How long the clients are kept away: one second for their open calls, and two for the commit of the removal. */
+const awayMs = 3000;
+/** A notice that follows the last one within this time is ignored. A tool may retry a removal that the leader refuses. */
+const retryWindowMs = 60_000;
 
 interface DrainParts {
   readonly listeners: Pick<ClientListeners, "grpc" | "pause" | "resume">;
@@ -24,6 +26,7 @@ export class RemovalDrain {
   /** Runs while the clients are kept away. */
   #timer: Timer | undefined;
   #drained: Promise<void> = Promise.resolve();
+  #noticeMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
 
   constructor(member: Member, parts: DrainParts) {
@@ -36,13 +39,14 @@ export class RemovalDrain {
     return this.#timer === undefined ? undefined : "this member is being removed";
   }
 
-  /** Sends the clients away. Resolves when their calls have ended, or after an election timeout. */
+  /** Drains the clients. Resolves when their calls have ended, or after `drainLimitMs`. */
   begin(): Promise<void> {
-    if (this.#isStopped) return this.#drained;
-    const { clock, options } = this.#member;
-    if (this.#timer === undefined) this.#drained = this.#drain();
-    this.#timer?.cancel();
-    this.#timer = clock.startTimer(awayElections * deadlinesFor(options).firstMs, () => this.#serveAgain());
+    const { clock } = this.#member;
+    const isRetry = clock.nowMs() - this.#noticeMs < retryWindowMs;
+    this.#noticeMs = clock.nowMs();
+    if (this.#isStopped || isRetry) return this.#drained;
+    this.#drained = this.#drain();
+    this.#timer = clock.startTimer(awayMs, () => this.#serveAgain());
     return this.#drained;
   }
 
@@ -51,7 +55,7 @@ export class RemovalDrain {
     const { listeners, logger, streams } = this.#parts;
     logger.log("info", "sending clients to the other members, because this member is being removed");
     listeners.pause("finish");
-    for (const endMs = clock.nowMs() + options.electionMs; clock.nowMs() < endMs; await sleepOn(clock, pollMs)) {
+    for (const endMs = clock.nowMs() + drainLimitMs(options); clock.nowMs() < endMs; await sleepOn(clock, pollMs)) {
       // A client can open streams until it has read the GOAWAY.
       streams.endAll("This member is being removed. Use another member.");
       // The call that removes this member may be one of its own. The proposals include those of the JSON gateway.

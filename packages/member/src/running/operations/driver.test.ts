@@ -428,7 +428,7 @@ describe("leaving members", () => {
 
   test.each([
     [500, 500],
-    [3000, 3000],
+    [3000, 1000],
   ])(
     "a leader leaves a joint configuration when the running members that it removes have answered (%i)",
     async (electionMs, timeoutMs) => {

@@ -20,8 +20,8 @@ const learningMs = 3000;
 /** An announced removal. */
 interface Notice {
   readonly key: string;
-  /** When all its members had answered, or missed their deadline. */
-  overMs?: number;
+  /** Whether all its members have answered, or missed their deadline. */
+  isOver: boolean;
 }
 
 export class StepChecks {
@@ -85,23 +85,19 @@ export class StepChecks {
 
   /** Tells whether the members that the next entry removes have sent their clients away. Otherwise asks them to. */
   haveClientsLeft(term: Term, leaving: readonly MemberId[]): boolean {
-    const { clock, membership, options } = this.#context;
+    const { clock, membership } = this.#context;
     const key = `${term} ${leaving.join()}`;
-    if (this.#told?.key === key) {
-      if (this.#told.overMs === undefined) return false;
-      // A member that is not removed soon serves again.
-      if (clock.nowMs() - this.#told.overMs <= options.electionMs) return true;
-    }
+    if (this.#told?.key === key) return this.#told.isOver;
     const running = membership.list().filter(({ id }) => leaving.includes(id) && this.#readiness.isHealthy(id));
     if (this.#noticed?.key !== key) this.#noticed = { key, atMs: clock.nowMs() };
     const stays = membership.list().some(({ id, isLearner }) => !isLearner && membership.halfOf(id) === "");
     if (!stays && running.length > 0 && clock.nowMs() - this.#noticed.atMs < learningMs) return false;
     if (running.length === 0) return true;
-    const told: Notice = { key };
+    const told: Notice = { key, isOver: false };
     this.#told = told;
     Promise.all(running.map(({ id }) => announceRemoval(this.#context, id)))
       .then(() => {
-        told.overMs = clock.nowMs();
+        told.isOver = true;
         this.#onAnswers();
       })
       .catch((error: unknown) => this.#context.fail(error));

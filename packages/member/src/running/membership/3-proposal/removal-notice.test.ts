@@ -57,6 +57,15 @@ test.each([
   expect(leader.machine.membership.isRemoved(follower.id)).toBe(true);
 });
 
+test("with an election timeout of 5 s, a removal waits for only 1 s for a silent member", async () => {
+  const cluster = await MemoryCluster.start(3, { overrides: { electionMs: 5000, heartbeatMs: 250 } });
+  await cluster.clock.advance(6000);
+  const follower = cluster.up().find(({ isLeader }) => !isLeader);
+  cluster.connectMs = 60_000;
+  await cluster.settle(cluster.leader().changes.remove(follower.id), 1050);
+  expect(cluster.leader().machine.membership.isRemoved(follower.id)).toBe(true);
+});
+
 test("a member that learns of its own removal only from the others answers that call", async () => {
   const { cluster, leader, follower } = await started();
   follower.holdEntries(true);
