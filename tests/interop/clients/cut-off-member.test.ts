@@ -1,17 +1,28 @@
 /** etcd's Go clients know all members, and one of these cannot serve them. */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { KvClient } from "../../e2e/support/kv-client.ts";
 import { read } from "../../e2e/support/machines.ts";
 import { scopeOfTest } from "../../library/support.ts";
-import { ctl, ctlOk, freePorts, pause, realBinary, ServerCluster } from "../../support/index.ts";
+import {
+  ctl,
+  ctlOk,
+  freePorts,
+  ownBinary,
+  pause,
+  planDevCluster,
+  realBinary,
+  ServerCluster,
+} from "../../support/index.ts";
 import { cuttableCluster, haveClients, steadyClients } from "./steady-clients.ts";
 
 const redirect = "there is no connection available";
 const hasNoLeader = /sending clients to the other members, because this member has no leader/;
 /** The outcome of a put that a member has proposed before it notices the cut is unknown. */
 const butPuts = (failures) => failures.filter((text) => !text.includes(" put: "));
+/** As with etcd, a watch stays at a partitioned member. It must get its events when that member is back. */
+const butSilence = (failures) => failures.filter((text) => !text.endsWith(" watch: silent"));
 
 describe.skipIf(!haveClients)("a member that cannot serve", () => {
   test.each([
@@ -27,10 +38,10 @@ describe.skipIf(!haveClients)("a member that cannot serve", () => {
     const { clients, failures } = await steadyClients(endpoints, users === "with" ? withUsers : {});
     network.cutOff(members[role]);
     await members[role].process.waitForOutput(hasNoLeader);
-    expect(butPuts(await failures())).toEqual([]);
+    expect(butPuts(butSilence(await failures()))).toEqual([]);
     // The cut lasts longer than the TTL of the leases.
     await pause(8000);
-    expect(await failures()).toEqual([]);
+    expect(butSilence(await failures())).toEqual([]);
     network.heal();
     await members[role].process.waitForOutput(/serving clients again/);
     await pause(1000);
@@ -72,6 +83,36 @@ describe.skipIf(!haveClients)("a member that cannot serve", () => {
     await pause(2000);
     // The clients end a lease by their own clock, which has run on during the outage.
     expect((await failures()).filter((text) => !text.endsWith("lease: lost"))).toEqual([]);
+  });
+
+  test("the cluster of npm start keeps lock waiters and quiet watches through two short losses of the quorum", async () => {
+    const dataDir = scopeOfTest().dir("dev");
+    const endpoints = await planDevCluster(dataDir);
+    const dev = scopeOfTest().spawn({
+      name: "dev",
+      command: ownBinary("quorate"),
+      args: ["dev", "--data-dir", dataDir],
+    });
+    scopeOfTest().defer(() => dev.stop());
+    await dev.waitForOutput(/is ready/);
+    const load = { versions: ["3.5", "3.7"], flags: ["-mixed", "-interval=1s", "-ttl=60"] };
+    const clients = [await steadyClients(endpoints, load), await steadyClients(endpoints.slice(0, 1), load)];
+    const { header } = JSON.parse(await ctlOk(["put", "k", "v", "-w=json"], { endpoints }));
+    await ctlOk(["compact", String(header.revision)], { endpoints });
+    const pids = readFileSync(`/proc/${dev.pid}/task/${dev.pid}/children`, "utf8").trim().split(" ").map(Number);
+    expect(pids).toHaveLength(3);
+    for (const frozen of [pids.slice(1), pids.slice(0, 2)]) {
+      for (const pid of frozen) process.kill(pid, "SIGSTOP");
+      await pause(5000);
+      for (const pid of frozen) process.kill(pid, "SIGCONT");
+      await ctlOk(["get", "k", "--command-timeout=20s"], { endpoints });
+      await pause(2000);
+    }
+    const failures = (await Promise.all(clients.map((client) => client.failures()))).flat();
+    expect(failures).toContain("3.7 put, WithRequireLeader: etcdserver: no leader");
+    expect(
+      failures.filter((text) => / (lock waiter|quiet watch|session|(get|grant), no deadline):/.test(text)),
+    ).toEqual([]);
   });
 
   test("clients from 3.5 on keep their calls, watches and leases with a learner among their endpoints", async () => {

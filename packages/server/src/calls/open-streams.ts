@@ -4,7 +4,7 @@ import { failCall, type FailContext, requiresLeader, type StreamReceiver } from 
 import type { Member } from "@quorate/member";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
-const looksWithoutLeaderMax = 3;
+export const looksWithoutLeaderMax = 3;
 
 /** Ends a stream with an error. Called once. */
 export type EndStream = (error: Error) => void;

@@ -1,4 +1,4 @@
-/** Decides which calls an isolated member sends on to another one (ADR 21). */
+/** Decides which calls an isolated member redirects to another one (ADR 21). */
 import {
   ClusterMethods,
   decodeMemberListRequest,
@@ -7,7 +7,6 @@ import {
   KVMethods,
   LeaseMethods,
   MaintenanceMethods,
-  WatchMethods,
 } from "@quorate/api";
 import { type Call, runAtOnce, type UnaryCall } from "@quorate/base";
 import { type Method, requiresLeader, shortBytesMax } from "@quorate/calls";
@@ -26,25 +25,29 @@ export class RedirectError extends Error {
 }
 
 /** Other programs with gRPC for Go send no version. */
-const isEtcdGoClient = ({ metadata }: Call): boolean =>
+export const isEtcdGoClient = ({ metadata }: Call): boolean =>
   metadata.get("client-api-version") !== undefined && isGoClient(metadata.get("user-agent"));
 
 /** Tells whether a call comes from etcd's Go client, and does not ask for the refusal "no leader". */
 export const followsRedirects = (call: Call): boolean => isEtcdGoClient(call) && !requiresLeader(call);
 
-/** Go's client opens these streams again, at its next endpoint. */
-export const isResumedStream = (path: string): boolean =>
-  path === WatchMethods.watch || path === LeaseMethods.leaseKeepAlive;
+/**
+ * Tells whether a call is a keep-alive stream of etcd's Go client, which opens it again at its next endpoint. It moves
+ * despite `hasleader`, because the refusal "no leader" ends an open stream too late for short leases.
+ *
+ * No other stream moves. A watch would resume at the revision of its last response, and fail if that is compacted.
+ */
+export const isMovableStream = (call: Call): boolean =>
+  call.path === LeaseMethods.leaseKeepAlive && isEtcdGoClient(call);
 
 /**
- * Tells whether an open stream should move to another member.
- *
- * Go's client always sends `hasleader` with a keep-alive stream. The refusal "no leader" would end such a stream only
- * after three to five election timeouts, which is too late for short leases.
+ * Returns how long a call waits before it is redirected. Go's client gives up after 100 attempts, so these must last until
+ * its deadline if no member can serve. The upper limit is for clients that do have another member.
  */
-export function shouldMove(stream: Call, hasLeader: boolean): boolean {
-  if (stream.path === LeaseMethods.leaseKeepAlive && !hasLeader) return isEtcdGoClient(stream);
-  return isResumedStream(stream.path) && followsRedirects(stream);
+export function holdMs({ path, deadlineMs = Number.POSITIVE_INFINITY }: Call, nowMs: number): number {
+  // The attempts of a keep-alive stream have no limit.
+  const shareMs = path === LeaseMethods.leaseKeepAlive ? 0 : (deadlineMs - nowMs) / 25;
+  return Math.max(100, Math.min(shareMs, 1000));
 }
 
 /**
@@ -62,7 +65,7 @@ export function isEstablished(
 
 /** Tells whether a call would wait for other members, and whether its client would try it again. */
 export function needsQuorum(call: Call, method: Method, txnOpsMax: number): boolean {
-  if (method.kind !== "unary") return isResumedStream(method.path);
+  if (method.kind !== "unary") return method.path === LeaseMethods.leaseKeepAlive;
   const { message } = call as UnaryCall;
   switch (method.path) {
     case KVMethods.range:

@@ -5,7 +5,7 @@ import { Metadata } from "@quorate/grpc";
 import { MemoryCluster } from "@quorate/member/testing";
 import { expect, test } from "vitest";
 import { ServedMember } from "../testing/served-member.ts";
-import { followsRedirects, isEstablished, needsQuorum } from "./redirect-rules.ts";
+import { followsRedirects, holdMs, isEstablished, needsQuorum } from "./redirect-rules.ts";
 
 const { AuthMethods, ClusterMethods, KVMethods, LeaseMethods, LockMethods, MaintenanceMethods, WatchMethods } = api;
 const redirect = "there is no connection available";
@@ -44,15 +44,31 @@ test.each([
   [ClusterMethods.memberList, true, api.encodeMemberListRequest({ linearizable: true })],
   [AuthMethods.authenticate, true],
   [LockMethods.lock, true],
-  [WatchMethods.watch, true],
+  [WatchMethods.watch, false],
   [LeaseMethods.leaseKeepAlive, true],
   [LeaseMethods.leaseLeases, false],
   [MaintenanceMethods.status, false],
   [MaintenanceMethods.snapshot, false],
   [MaintenanceMethods.defragment, false],
   [api.HealthMethods.check, false],
-])("%s is sent on for lack of a quorum: %s (%#)", (path, expected, message = new Uint8Array(0)) => {
+])("%s is redirected for lack of a quorum: %s (%#)", (path, expected, message = new Uint8Array(0)) => {
   expect(needsQuorum({ message }, methodOf(path), 128)).toBe(expected);
+});
+
+test.each([
+  [KVMethods.range, 1000, 100],
+  [KVMethods.range, 5000, 200],
+  [KVMethods.range, 60_000, 1000],
+  [KVMethods.range, undefined, 1000],
+  [LeaseMethods.leaseKeepAlive, undefined, 100],
+])("%s with a deadline of %s ms waits for %i ms before its redirect", (path, deadlineMs, expected) => {
+  expect(holdMs({ path, deadlineMs }, 0)).toBe(expected);
+});
+
+test.each([5000, 10_000, 30_000])("the 100 attempts of Go's client outlast a deadline of %i ms", (deadlineMs) => {
+  let nowMs = 0;
+  for (let attempt = 0; attempt < 100; attempt++) nowMs += holdMs({ path: KVMethods.range, deadlineMs }, nowMs);
+  expect(nowMs).toBeGreaterThan(deadlineMs);
 });
 
 async function atFollower() {
@@ -68,12 +84,12 @@ async function atFollower() {
   return { cluster, member, served, begin, cut };
 }
 
-test("an isolated member sends a new write on after a heartbeat interval, and keeps its answers for others", async () => {
+test("an isolated member redirects a new write without a deadline after 1 s, and keeps its answers for others", async () => {
   const { cluster, member, served, begin, cut } = await atFollower();
   await cut();
   const waiting = [begin(put, {}), begin(put, go, cluster.clock.nowMs())];
   const calls = [begin(put), begin(put, { ...go, hasleader: "true" }), ...waiting];
-  await cluster.clock.advance(99);
+  await cluster.clock.advance(999);
   expect(calls[0].answer).toBeUndefined();
   await cluster.clock.advance(200);
   expect(calls.map(({ answer }) => answer?.message)).toEqual([redirect, "etcdserver: no leader", undefined, undefined]);
@@ -108,30 +124,74 @@ test("a follower keeps a write back from a silent leader, so that it can still s
   expect([call.answer?.message, cluster.leader().machine.store.revision]).toEqual([redirect, 1]);
 });
 
+test("a member serves a held call as soon as its isolation ends", async () => {
+  const { cluster, member, begin, cut } = await atFollower();
+  await cut();
+  cluster.heal();
+  await cluster.clock.until(() => member.isolation.state === "catching-up");
+  const call = begin(put);
+  await cluster.clock.advance(200);
+  expect(call.answer).toBeInstanceOf(Uint8Array);
+});
+
 test.each([
-  [WatchMethods.watch, "etcdserver: no leader"],
-  [LeaseMethods.leaseKeepAlive, redirect],
+  ["login", AuthMethods.authenticate, api.encodeAuthenticateRequest({}), "etcdserver: authentication is not enabled"],
+  ["read of the auth status", AuthMethods.authStatus, new Uint8Array(0), undefined],
+  ["read-only transaction", KVMethods.txn, txnOf({ requestRange: { key } }), undefined],
+  [
+    "write that reads an old revision",
+    KVMethods.txn,
+    api.encodeTxnRequest({ success: [{ requestRange: { key, revision: 1 } }, { requestPut: { key } }] }),
+    undefined,
+  ],
 ])(
-  "an isolated member ends %s of Go's client, on a new connection only after the request timeout",
-  async (path, withHasLeader) => {
-    const { cluster, served, cut } = await atFollower();
-    const streams = [go, {}, { ...go, hasleader: "true" }].map((fields) => served.stream(path, metadataOf(fields)));
+  "a waiting %s of Go's client is redirected, or waits on, when an isolation begins",
+  async (_, path, message, error) => {
+    const { cluster, member, begin, cut } = await atFollower();
+    cluster.isolate(cluster.nameOf(member));
+    const calls = [go, {}, { ...go, hasleader: "true" }].map((fields) => begin([path, message], fields));
     await cut();
-    streams.push(served.stream(path, metadataOf(go)));
-    await cluster.clock.advance(6000);
-    expect(streams.map(({ failure }) => failure)).toEqual([redirect, undefined, withHasLeader, undefined]);
-    await cluster.clock.advance(2500);
-    expect(streams[3].failure).toBe(redirect);
+    expect(calls.map(({ answer }) => answer?.message)).toEqual([redirect, "etcdserver: no leader", undefined]);
+    cluster.heal();
+    await cluster.clock.until(() => calls[2].answer !== undefined);
+    expect(calls[2].answer.message).toBe(error);
   },
 );
 
-test("a keep-alive stream of Go's client moves when the election is overdue, and a new one finds no leader", async () => {
-  const { served, cut } = await atFollower();
-  const open = (fields) => served.stream(LeaseMethods.leaseKeepAlive, metadataOf({ ...fields, hasleader: "true" }));
+test("an isolated member keeps its watches and accepts new ones, unless they require a leader", async () => {
+  const { cluster, served, cut } = await atFollower();
+  const open = (fields) => served.stream(WatchMethods.watch, metadataOf(fields));
+  const streams = [go, {}, { ...go, hasleader: "true" }].map(open);
+  await cut();
+  streams.push(open(go));
+  await cluster.clock.advance(20_000);
+  cluster.heal();
+  await cluster.clock.advance(3000);
+  expect(streams.map(({ failure }) => failure)).toEqual([undefined, undefined, "etcdserver: no leader", undefined]);
+});
+
+test("an isolated member ends the keep-alive streams of Go's client, on a new connection only after the request timeout", async () => {
+  const { cluster, served, cut } = await atFollower();
+  const open = (fields) => served.stream(LeaseMethods.leaseKeepAlive, metadataOf(fields));
+  const streams = [go, {}, { ...go, hasleader: "true" }].map(open);
+  await cut();
+  streams.push(open(go));
+  await cluster.clock.advance(6000);
+  expect(streams.map(({ failure }) => failure)).toEqual([redirect, undefined, redirect, undefined]);
+  await cluster.clock.advance(2500);
+  expect(streams[3].failure).toBe(redirect);
+});
+
+test("a keep-alive stream of Go's client moves when the election is overdue, and finds no leader only three election timeouts after the loss", async () => {
+  const { cluster, served, cut } = await atFollower();
+  const open = (fields) => served.stream(LeaseMethods.leaseKeepAlive, metadataOf({ ...fields, hasleader: "true" }), 0);
   const streams = [open(go), open({})];
   await cut();
   streams.push(open(go));
-  expect(streams.map(({ failure }) => failure)).toEqual([redirect, undefined, "etcdserver: no leader"]);
+  await cluster.clock.advance(100);
+  expect(streams.map(({ failure }) => failure)).toEqual([redirect, undefined, redirect]);
+  await cluster.clock.advance(2500);
+  expect(open(go).failure).toBe("etcdserver: no leader");
 });
 
 test.each([

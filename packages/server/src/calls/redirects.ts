@@ -1,8 +1,17 @@
-import { type Call, type Logger, noMember, sleepOn } from "@quorate/base";
+import { KvError, KVMethods } from "@quorate/api";
+import { type Call, type Logger, noMember } from "@quorate/base";
 import type { Method } from "@quorate/calls";
 import type { Member } from "@quorate/member";
-import type { OpenStreams } from "./open-streams.ts";
-import { followsRedirects, isEstablished, needsQuorum, RedirectError, shouldMove } from "./redirect-rules.ts";
+import { looksWithoutLeaderMax, type OpenStreams } from "./open-streams.ts";
+import {
+  followsRedirects,
+  holdMs,
+  isEstablished,
+  isEtcdGoClient,
+  isMovableStream,
+  needsQuorum,
+  RedirectError,
+} from "./redirect-rules.ts";
 
 const logTexts = {
   leaderless: "sending clients to the other members, because this member has no leader",
@@ -10,12 +19,14 @@ const logTexts = {
   connected: "serving clients again",
 } as const;
 
-/** Sends the calls of etcd's Go client on to the other members while this one is isolated. Their connections stay open. */
+/** Redirects the calls of etcd's Go client to the other members while this one is isolated. Their connections stay open. */
 export class Redirects {
   readonly #member: Member;
   readonly #streams: Pick<OpenStreams, "endSome">;
   readonly #logger: Logger;
   readonly #error: RedirectError = new RedirectError();
+  /** For each call in `hold`, the function that ends its wait. */
+  readonly #held: Set<() => void> = new Set();
   #logged: Member["isolation"]["state"] = "connected";
   #nextSweepMs = 0;
 
@@ -26,10 +37,20 @@ export class Redirects {
     member.isolation.listener = () => this.#onTick();
   }
 
-  /** Returns the error that sends a call on, or undefined if it stays here. Nothing of the call may have been proposed. */
+  /** Returns the error that redirects a call, or undefined if it stays here. Nothing of the call may have been proposed. */
   errorFor(call: Call): RedirectError | undefined {
-    if (this.#member.isolation.state === "connected" || !followsRedirects(call)) return undefined;
-    return this.#errorIfEstablished(call);
+    if (this.#member.isolation.state === "connected") return undefined;
+    return followsRedirects(call) || this.#isReturningStream(call) ? this.#errorIfEstablished(call) : undefined;
+  }
+
+  /**
+   * Tells whether a call may be a keep-alive stream that was moved, and has come back. The refusal "no leader" ends the
+   * sessions that require a leader, so it must not come earlier than for a stream that has stayed.
+   */
+  #isReturningStream(call: Call): boolean {
+    const { clock, isolation, lead, options } = this.#member;
+    const isEarly = clock.nowMs() - isolation.ledMs < looksWithoutLeaderMax * options.electionMs;
+    return lead === noMember && isEarly && isMovableStream(call);
   }
 
   #errorIfEstablished({ peer: { openedMs } }: Call): RedirectError | undefined {
@@ -45,28 +66,51 @@ export class Redirects {
     return this.errorFor(call) !== undefined && needsQuorum(call, method, this.#member.options.txnOpsMax);
   }
 
-  /**
-   * Rejects after a heartbeat interval, unless the isolation has ended by then. Without this pause, a client that finds no
-   * other member would use up its 100 attempts within two seconds.
-   */
+  /** Resolves as soon as the isolation ends. Rejects with the redirect if that takes longer than `holdMs`. */
   async hold(call: Call): Promise<void> {
-    await sleepOn(this.#member.clock, this.#member.options.heartbeatMs);
+    const { clock } = this.#member;
+    await new Promise<void>((resolve) => {
+      const release = (): void => {
+        this.#held.delete(release);
+        timer.cancel();
+        resolve();
+      };
+      const timer = clock.startTimer(holdMs(call, clock.nowMs()), release);
+      this.#held.add(release);
+    });
     const error = this.errorFor(call);
     if (error !== undefined) throw error;
   }
 
+  /** Waits for a linearizable read, for a call that has proposed nothing yet. */
+  whenLinearizable(call: Call): Promise<void> {
+    return this.#member.whenLinearizable().catch((error: unknown) => this.retryRead(call, error));
+  }
+
+  /**
+   * Handles the failure of a linearizable read. An isolation fails the waiting reads with "no leader", so that their
+   * clients try another member. But Go's client does not retry a login or a transaction after that error. So its call is
+   * redirected if it can be, and otherwise waits on, as with etcd.
+   */
+  async retryRead(call: Call, error: unknown): Promise<void> {
+    if (!(error instanceof KvError && error.code === "noLeader" && isEtcdGoClient(call))) throw error;
+    const redirect = call.path === KVMethods.rangeStream ? undefined : this.errorFor(call);
+    if (redirect !== undefined) throw redirect;
+    await this.#member.whenLinearizable();
+  }
+
   #onTick(): void {
-    const { clock, isolation, options } = this.#member;
+    const { clock, isolation, options, scheduler } = this.#member;
     const { state } = isolation;
     if (state !== this.#logged) {
       const fields = state === "connected" ? {} : { "go-clients-log": this.#error.message };
       this.#logger.log(state === "leaderless" ? "warn" : "info", logTexts[state], fields);
       this.#logged = state;
     }
+    if (state === "connected") scheduler.clients.each([...this.#held], (release) => release());
     // New connections become established over time.
-    if (state === "connected" || clock.nowMs() < this.#nextSweepMs) return;
+    if (state !== "leaderless" || clock.nowMs() < this.#nextSweepMs) return;
     this.#nextSweepMs = clock.nowMs() + options.electionMs;
-    const hasLeader = state !== "leaderless";
-    this.#streams.endSome((stream) => (shouldMove(stream, hasLeader) ? this.#errorIfEstablished(stream) : undefined));
+    this.#streams.endSome((stream) => (isMovableStream(stream) ? this.#errorIfEstablished(stream) : undefined));
   }
 }

@@ -93,13 +93,13 @@ function registerChanges(routes: ServiceRoutes, context: CallContext, passwords:
 
 /** The reads are linearizable. They need no log entry, although etcd writes one. */
 function registerReads(routes: ServiceRoutes, context: CallContext): void {
-  const { member, headers, users } = context;
+  const { headers, users } = context;
   const serve = <Path extends PathOf<"unary">>(
     path: Path,
     read: (auth: AuthStore, who: Requester, request: MethodRequest<Path>) => object,
   ): void =>
     routes.async(path, async (request, { call }) => {
-      await member.whenLinearizable();
+      await context.redirects.whenLinearizable(call);
       return read(users.auth, users.identify(call), request);
     });
   // The generated codecs would change names that are not UTF-8.
@@ -150,7 +150,7 @@ export function registerAuth(routes: ServiceRoutes, context: CallContext, passwo
     return `${prefix}.${minorOf(context) < 5 ? index : index - 1}`;
   };
   routes.async(AuthMethods.authenticate, async ({ name, password }, { call, signal }) => {
-    await member.whenLinearizable();
+    await context.redirects.whenLinearizable(call);
     for (;;) {
       const { who, hash } = await checkPassword(users, passwords, name, password, signal, call.peer).catch(
         (error: unknown) => {

@@ -313,10 +313,10 @@ export class ServedMember {
     return this.#streamHandlers.has(path);
   }
 
-  stream(path: string, metadata: Metadata = new Metadata()): TestStream {
+  stream(path: string, metadata: Metadata = new Metadata(), openedMs: number = this.clock.nowMs()): TestStream {
     const handler = this.#streamHandlers.get(path);
     if (handler === undefined) throw new Error(`there is no ${path}`);
-    return new TestStream(path, handler, metadata, this.clock.nowMs());
+    return new TestStream(path, handler, metadata, openedMs);
   }
 
   /** Returns the store's metrics by name and labels. */

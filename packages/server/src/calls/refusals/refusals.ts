@@ -7,8 +7,10 @@ import {
   isOwnClient,
   KvError,
   type KvErrorCode,
+  LeaseMethods,
   refusalDetails,
   Status,
+  WatchMethods,
 } from "@quorate/api";
 import { FileReplacedError, NoSpaceError, SnapshotAbortedError } from "@quorate/backend";
 import {
@@ -26,7 +28,7 @@ import { LockQueueError } from "@quorate/locks";
 import type { Member } from "@quorate/member";
 import { pageHeaderIn } from "../../http/credential-headers.ts";
 import type { StatusMonitor } from "../../status/monitor.ts";
-import { isResumedStream, RedirectError } from "../redirect-rules.ts";
+import { RedirectError } from "../redirect-rules.ts";
 import { explainCorruption, explainQuota } from "./active-alarms.ts";
 import type { View } from "./members.ts";
 import { explainRevision, type RefusedRequest } from "./revisions.ts";
@@ -50,7 +52,8 @@ function requestOf(call: Call & Partial<Pick<UnaryCall, "message">>): RefusedReq
  */
 function statusOf({ metadata, path }: Call, { code, status }: KvError): number {
   if (code !== "notSupportedForLearner") return status;
-  const needsOldStatus = isResumedStream(path) || metadata.get("client-api-version") === "3.5";
+  const isResumedStream = path === WatchMethods.watch || path === LeaseMethods.leaseKeepAlive;
+  const needsOldStatus = isResumedStream || metadata.get("client-api-version") === "3.5";
   return needsOldStatus ? Status.unavailable : status;
 }
 

@@ -77,7 +77,8 @@ class ReadCall implements ReadWaiter {
   }
 
   fail(error: KvError): void {
-    this.#service.fail(this.#call, error);
+    if (this.#txn === undefined) this.#service.fail(this.#call, error);
+    else this.#service.retryRead(this.#call, error, () => this.ready());
   }
 }
 
@@ -125,6 +126,14 @@ export class KvService {
   fail(call: Call, error: unknown): void {
     this.#readBudgets.get(call)?.close();
     failCall(this.#context, call, error);
+  }
+
+  /** Handles the failed read of a transaction. Calls `ready` if a retry succeeds. */
+  retryRead(call: Call, error: KvError, ready: () => void): void {
+    this.#context.redirects
+      .retryRead(call, error)
+      .then(ready)
+      .catch((last: unknown) => this.fail(call, last));
   }
 
   /**
@@ -300,16 +309,14 @@ export class KvService {
       this.#propose(call, who, RequestKind.txn, body);
       return;
     }
-    this.#context.member.linearizable({
-      ready: () => {
-        const begin = (): Steps<KvErrorCode | undefined> => this.#context.member.machine.kv.unreadableRange(request);
-        this.#large.start("request", call, begin, (code) => {
-          if (code !== undefined) throw new KvError(code);
-          this.#propose(call, who, RequestKind.txn, body);
-        });
-      },
-      fail: (error) => this.fail(call, error),
-    });
+    const ready = (): void => {
+      const begin = (): Steps<KvErrorCode | undefined> => this.#context.member.machine.kv.unreadableRange(request);
+      this.#large.start("request", call, begin, (code) => {
+        if (code !== undefined) throw new KvError(code);
+        this.#propose(call, who, RequestKind.txn, body);
+      });
+    };
+    this.#context.member.linearizable({ ready, fail: (error) => this.retryRead(call, error, ready) });
   }
 
   #compact(request: CompactionRequest, call: UnaryCall, who: Requester): void {
