@@ -105,16 +105,19 @@ export class LeaseTime {
    * entries.
    */
   checkSuccession(): void {
+    if (this.#changed.size === 0) return;
+    // A question would run the code of a paused leader, and advance its lease clock. So it is asked after the pause.
+    const isPaused = (this.#world.leader()?.process?.resumeUs ?? 0) > this.#world.scheduler.nowUs;
     for (const id of this.#changed) {
       const answer = this.#answers.get(id);
       if (answer === undefined) continue;
       const leftUs = this.#leftUs(answer);
       if (leftUs <= 0) continue;
-      this.#askLeader(id, answer);
+      if (!isPaused) this.#askLeader(id, answer);
       const shortUs = leftUs - (this.#checkpoints.get(id) ?? Number.POSITIVE_INFINITY) * 1_000_000;
       check(shortUs <= 0, "I16", () => `the next leader takes lease ${id} for ${shortUs} µs older than it is`);
     }
-    this.#changed.clear();
+    if (!isPaused) this.#changed.clear();
   }
 
   /** Compares the remaining time on the newest leader, in whole seconds, with what the client was told. */
