@@ -1,11 +1,25 @@
 /** `npm test` and `npm run test:long`. Together they run each test file once. Both return the exit code. */
+import type * as Vitest from "vitest/node";
 import { conclude } from "./results.ts";
 import { matching, testFiles } from "./tiers.ts";
-import { type Checkout, fastRun, runVitest } from "./vitest.ts";
+import { type Checkout, fastRun, runVitest, type VitestRun } from "./vitest.ts";
 
-/** @param args for vitest. They choose among all files, also the slow ones. */
+/** A name in a variable keeps vitest out of the bundle of this script. */
+const vitestApi = "vitest/node";
+
+async function runFor(root: string, args: readonly string[]): Promise<VitestRun> {
+  const fast = fastRun(root);
+  if (args.length === 0) return fast;
+  // Only vitest knows whether a word is a path, or the value of an option.
+  const { parseCLI } = (await import(vitestApi)) as typeof Vitest;
+  const { filter, options } = parseCLI(["vitest", "run", ...args], { allowUnknownOptions: true });
+  const choosesFiles = filter.length > 0 || options.project !== undefined;
+  return { args: choosesFiles ? args : [...fast.args, ...args], files: [] };
+}
+
+/** @param args for vitest. A path or a project chooses among all files, also the slow ones. */
 export async function test(checkout: Checkout, args: readonly string[]): Promise<number> {
-  const run = args.length > 0 ? { args, files: [] } : fastRun(checkout.root);
+  const run = await runFor(checkout.root, args);
   return conclude((await runVitest(checkout, run)).result);
 }
 

@@ -56,6 +56,21 @@ test.each([
   expect([await gate.testLong(checkout, [], {}), lines.at(-1)]).toEqual([code, last]);
 });
 
+test.each([
+  ["--maxWorkers=1", true],
+  ["--maxWorkers 1", true],
+  ["-t vote", true],
+  ["--no-color tests/e2e", false],
+  ["tests/e2e -t vote", false],
+  ["--project gate", false],
+])("npm test -- %s runs only the fast files: %s", async (line, isFast) => {
+  const checkout = checkoutWith();
+  const run = vi.spyOn(checkout, "run");
+  await gate.test(checkout, line.split(" "));
+  const passed = run.mock.lastCall[1].join(" ");
+  expect([passed.includes("--project=fast*"), passed.endsWith(line)]).toEqual([isFast, true]);
+});
+
 test("--gate runs only the files of the gate, and their programs find the chosen Node", async () => {
   const checkout = { ...checkoutWith({}, [a, stories]), node: "/other/node" };
   const run = vi.spyOn(checkout, "run");
