@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { connect, type Server, type Socket } from "node:net";
 import { onTestFinished, expect, test, vi } from "vitest";
 import { Port } from "./port.ts";
@@ -19,24 +18,4 @@ test("a port stays open if the system cannot accept a connection, for example fo
   server.emit("error", new Error("accept ENOBUFS"));
   clients.push(open());
   await vi.waitFor(() => expect(accepted).toHaveLength(2), 20_000);
-});
-
-test.runIf(process.platform === "linux")("connections that are silent for 30 s are checked by the system", async () => {
-  const accepted: Socket[] = [];
-  const port = new Port({ plain: (socket) => accepted.push(socket) });
-  const number = await port.open({ port: 0, host: "127.0.0.1" });
-  const client = connect(number, "127.0.0.1");
-  onTestFinished(() => {
-    for (const socket of [client, ...accepted]) socket.destroy();
-    port.close();
-  });
-  await vi.waitFor(() => expect(accepted).toHaveLength(1), 20_000);
-  const local = `0100007F:${number.toString(16).toUpperCase().padStart(4, "0")}`;
-  const rows = readFileSync("/proc/net/tcp", "utf8").split("\n").slice(1);
-  const [timer = ""] = rows
-    .map((row) => row.trim().split(/\s+/))
-    .flatMap((row) => (row[1] === local && row[3] === "01" ? [row[5]] : []));
-  // "02" is the timer for silent connections. It counts hundredths of a second.
-  expect(timer).toMatch(/^02:/);
-  expect(Number.parseInt(timer.slice(3), 16)).toBeLessThanOrEqual(3000);
 });

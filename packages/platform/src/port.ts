@@ -1,11 +1,10 @@
 import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import type { ConnectionBudget } from "./connection-budget.ts";
+import { listenBacklog, probeWhenIdle } from "./tcp.ts";
 import type { TlsGate } from "./tls/index.ts";
 
 /** Time that a client has to send its first byte. */
 const firstByteTimeoutMs = 10_000;
-/** A connection without traffic is checked after this time. So those of clients that have vanished end. */
-const keepAliveMs = 30_000;
 /** First byte of a TLS handshake. No other protocol on these ports starts with it. */
 const handshakeRecord = 0x16;
 
@@ -26,8 +25,7 @@ export class Port {
 
   constructor(handlers: PortHandlers) {
     this.#handlers = handlers;
-    const options = { noDelay: true, allowHalfOpen: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs };
-    this.#server = createServer(options, (socket) => this.#accept(socket));
+    this.#server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => this.#accept(socket));
   }
 
   /**
@@ -39,7 +37,7 @@ export class Port {
   open(address: ListenOptions): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#server.once("error", reject);
-      this.#server.listen(address, () => {
+      this.#server.listen({ ...address, backlog: listenBacklog }, () => {
         this.#server.off("error", reject);
         // The system could not accept one connection, for example for lack of memory. Without a listener, Node would end
         // the process.
@@ -53,6 +51,7 @@ export class Port {
   #accept(socket: Socket): void {
     const { plain, secure, budget } = this.#handlers;
     if (budget?.admit(socket) === false) return;
+    probeWhenIdle(socket);
     if (secure === undefined) plain?.(socket);
     else if (plain === undefined) this.#secure(socket, secure);
     else this.#acceptEither(socket, plain, secure);

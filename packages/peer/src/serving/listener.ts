@@ -8,6 +8,7 @@ import { type AddressInfo, createServer as createTcpServer, type Server, type So
 import type { Duplex } from "node:stream";
 import { type Clock, listenHost, type Logger } from "@quorate/base";
 import { InputBudget, TlsGate, type TlsPolicy } from "@quorate/platform";
+import { listenBacklog } from "@quorate/platform/tcp";
 import { PeerConnectionLimits } from "./connection-limits.ts";
 import type { PeerLimits } from "../limits.ts";
 import { parseTarget, type UrlTarget } from "../dialing/urls.ts";
@@ -88,15 +89,13 @@ class Listener {
           new Error(`listen ${socketPath === undefined ? "tcp" : "unix"} ${where}: ${bindError(cause)}`, { cause }),
         );
       });
-      this.#server.listen(
-        socketPath === undefined ? { host: listenHost(hostname), port } : { path: socketPath },
-        () => {
-          this.#server.on("error", (cause) => {
-            this.#options.logger.log("error", "peer listener failed", { address: this.#url, error: cause.message });
-          });
-          resolve();
-        },
-      );
+      const address = socketPath === undefined ? { host: listenHost(hostname), port } : { path: socketPath };
+      this.#server.listen({ ...address, backlog: listenBacklog }, () => {
+        this.#server.on("error", (cause) => {
+          this.#options.logger.log("error", "peer listener failed", { address: this.#url, error: cause.message });
+        });
+        resolve();
+      });
     });
   }
 

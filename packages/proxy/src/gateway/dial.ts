@@ -1,14 +1,16 @@
 import type { Clock } from "@quorate/base";
 import { hostLookups } from "@quorate/platform";
+import { addressAttemptMs } from "@quorate/platform/tcp";
 import { connect, type Socket, type TcpNetConnectOpts } from "node:net";
 import { type Address, addressText } from "../addresses/address.ts";
 import { networkText } from "../addresses/errors.ts";
 
 const dialTimeoutMs = 2000;
-/** If a name has several addresses, the next one is tried after this time. */
-const nextAddressMs = 500;
-/** Time without traffic after which the system checks whether the other side still exists. */
-export const keepAliveMs = 15_000;
+/**
+ * Time without traffic after which the system probes a member. Node's short probes are right here, because the client
+ * learns of the loss, and reconnects to another member.
+ */
+const keepAliveMs = 15_000;
 
 /** Starts to connect, like `connect` of Node. */
 export type StartConnection = (options: TcpNetConnectOpts) => Socket;
@@ -30,7 +32,7 @@ export function dial(address: Address, clock: Clock, start: StartConnection = co
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: keepAliveMs,
-      autoSelectFamilyAttemptTimeout: nextAddressMs,
+      autoSelectFamilyAttemptTimeout: addressAttemptMs(),
     });
     const timer = clock.startTimer(dialTimeoutMs, () => socket.destroy(new Error(name.whyLate() ?? "i/o timeout")));
     socket.on("error", (error) => {

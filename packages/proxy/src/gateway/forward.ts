@@ -1,19 +1,25 @@
 import type { Socket } from "node:net";
 
-/** Forwards one direction. `pipe` reads only as fast as `to` takes the bytes, and passes on the end. */
-function forwardTo(from: Socket, to: Socket): void {
-  from.pipe(to);
-  // Without the reset, the receiver could not tell lost bytes from a regular end.
-  from.on("error", () => to.resetAndDestroy());
-}
-
 /**
- * Forwards all bytes between two sockets until both directions have ended. One direction may end before the other. If
- * one connection fails, the other one is reset.
+ * Forwards all bytes between two sockets until both directions have ended. One direction may end before the other.
+ * `pipe` reads only as fast as the receiver takes the bytes.
  *
- * @param a needs `allowHalfOpen`, and so does `b`.
+ * If one connection fails, the other one is reset, so that its receiver can tell lost bytes from a regular end. But if
+ * the server is unreachable, the gateway itself may be partitioned. TCP never retransmits a reset, so the
+ * client then gets a FIN.
+ *
+ * @param client needs `allowHalfOpen`, and so does `server`.
  */
-export function forwardBytes(a: Socket, b: Socket): void {
-  forwardTo(a, b);
-  forwardTo(b, a);
+export function forwardBytes(client: Socket, server: Socket): void {
+  client.pipe(server).pipe(client);
+  client.on("error", () => server.resetAndDestroy());
+  server.on("error", ({ code }: NodeJS.ErrnoException) => {
+    if (code === "ECONNRESET" || code === "EPIPE") client.resetAndDestroy();
+    else
+      client
+        .unpipe()
+        .end()
+        .once("data", () => client.destroy())
+        .resume();
+  });
 }

@@ -1,7 +1,7 @@
 import { type LogFields, type Logger, SeededRandom } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { once } from "node:events";
-import { connect, createServer, type Server, Socket } from "node:net";
+import { connect, createServer, Server, Socket } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
 import { freePort } from "../../../../tests/support/ports.ts";
 import type { GivenEndpoint } from "../addresses/address.ts";
@@ -254,14 +254,12 @@ test.each(["connect", "error"])(
   "after its client has gone, a dial that ends with %s leaves no connection and no further dial",
   async (event) => {
     const { sockets, start, nth } = scriptedDials();
-    const keepAlive = vi.spyOn(Socket.prototype, "setKeepAlive");
+    const emit = vi.spyOn(Server.prototype, "emit");
     const { clock, dial } = await openGateway([1, 2], start);
     const client = dial();
     const server = await nth(0);
-    const accepted = keepAlive.mock.contexts[
-      keepAlive.mock.calls.findIndex(([isOn, ms]) => isOn === true && ms === 15_000)
-    ] as Socket;
-    keepAlive.mockRestore();
+    const [, accepted] = emit.mock.calls.find(([name]) => name === "connection");
+    emit.mockRestore();
     client.resetAndDestroy();
     await vi.waitUntil(() => accepted.destroyed, soon);
     server.emit(event, new Error("refused"));

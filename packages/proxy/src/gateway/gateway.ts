@@ -3,7 +3,7 @@ import { type Clock, errorText, listenHost, type Logger, type Random, type Timer
 import { Port } from "@quorate/platform";
 import type { Socket } from "node:net";
 import type { Address, GivenEndpoint } from "../addresses/address.ts";
-import { dial, keepAliveMs, type StartConnection } from "./dial.ts";
+import { dial, type StartConnection } from "./dial.ts";
 import { type GatewayEndpoint, Endpoints, type MemberAddresses } from "./endpoints.ts";
 import { forwardBytes } from "./forward.ts";
 
@@ -60,7 +60,6 @@ export class TcpGateway {
   #serve(client: Socket): void {
     this.#keep(client);
     client.on("error", () => undefined); // The client may close the connection before it is forwarded.
-    client.setKeepAlive(true, keepAliveMs);
     const drop = (): void => void client.destroy();
     this.#reachAny(client).then((server) => (server === undefined ? drop() : this.#forward(client, server)), drop);
   }
