@@ -1,10 +1,11 @@
 import { EventEmitter, once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { connect, createServer, type Socket } from "node:net";
+import { connect, createServer, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeStatusDetails, ownUserAgent, Status } from "@quorate/api";
 import { GrpcClient, GrpcServer, realTimers, type ServerCall } from "@quorate/grpc";
+import { checkServerName } from "@quorate/platform/certificate-names";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { isPosix } from "../../../tests/support/system.ts";
 import { parseEndpoint } from "./endpoint.ts";
@@ -240,7 +241,7 @@ test("a second connection exists only while it has calls or the first one is ful
 });
 
 test("the TLS options of a connection verify the server by default, and take renewed certificates", () => {
-  const always = { rejectUnauthorized: true, allowPartialTrustChain: true };
+  const always = { rejectUnauthorized: true, allowPartialTrustChain: true, checkServerIdentity: checkServerName };
   expect(toNodeTls({})).toStrictEqual(always);
   const files = { ca: "a", cert: "c", key: "k" };
   expect(toNodeTls({ ...files, serverName: "n", insecureSkipVerify: true })).toEqual({
@@ -258,4 +259,12 @@ test("an IP address as the name of the server is only compared with the certific
     checkServerIdentity?.("host", { subject: {}, subjectaltname: `IP Address:${address}` });
   expect([servername, check("10.0.0.1"), check("10.0.0.2")]).toEqual(["", undefined, expect.any(Error)]);
   expect(toNodeTls({ serverName: "[::1]" }).servername).toBe("");
+});
+
+test.each([undefined, {}])("the client gives each address of a host 500 ms, with the TLS options %j", (tls) => {
+  const dial = vi.spyOn(Socket.prototype, "connect").mockReturnThis();
+  const transport = grpcConnect(parseEndpoint("localhost:1"), tls, limits);
+  transport.unary("/test.Echo/Say", Uint8Array.of(7), { metadata: [], timeoutMs: 60_000 }, () => undefined);
+  transport.close();
+  expect(dial.mock.calls.flat(2)[0].autoSelectFamilyAttemptTimeout).toBe(500);
 });

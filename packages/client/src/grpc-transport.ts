@@ -9,9 +9,10 @@ import {
   GrpcStatusError,
   Metadata,
 } from "@quorate/grpc";
+import { checkServerName } from "@quorate/platform/certificate-names";
 import { hostLookups } from "@quorate/platform/names";
+import { addressAttemptMs } from "@quorate/platform/tcp";
 import { isIP } from "node:net";
-import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import type { Endpoint } from "./endpoint.ts";
 import { soon } from "./time.ts";
 import type {
@@ -69,7 +70,7 @@ function nameOptions(serverName: string): Pick<NodeTlsOptions, "servername" | "c
   if (isIP(address) === 0) return { servername: serverName };
   return {
     servername: "",
-    checkServerIdentity: (_host, certificate) => checkServerIdentity(address, certificate as PeerCertificate),
+    checkServerIdentity: (_host, certificate) => checkServerName(address, certificate),
   };
 }
 
@@ -80,6 +81,7 @@ export function toNodeTls(tls: TlsOptions): NodeTlsOptions {
     ...(ca === undefined ? {} : { ca }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
+    checkServerIdentity: checkServerName,
     ...(tls.serverName === undefined ? {} : nameOptions(tls.serverName)),
     rejectUnauthorized: tls.insecureSkipVerify !== true,
     // As in Go, a CA need not be self-signed.
@@ -145,6 +147,7 @@ class GrpcTransport implements StreamTransport {
     this.#options = {
       target: endpoint.unix ? { path: host } : { host, port },
       newLookup: () => hostLookups.forSocket(),
+      addressAttemptMs: addressAttemptMs(),
       connectTimeoutMs: limits.dialTimeoutMs,
       connectMsMax: limits.dialMsMax,
       backoff,

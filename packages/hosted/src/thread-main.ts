@@ -2,6 +2,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { errorText } from "@quorate/base";
 import { InputError } from "@quorate/client";
+import { extendAddressAttempts } from "@quorate/platform/tcp";
 import { servePasswords } from "@quorate/server";
 import { InitHost } from "./embed/init-host.ts";
 import { MemberHost } from "./embed/member-host.ts";
@@ -12,6 +13,7 @@ import { ClusterHost } from "./test-cluster/cluster-host.ts";
 const unreadMax = 10_000;
 
 function serve({ host: kind, source, unread }: ThreadData): void {
+  extendAddressAttempts();
   const post = (message: ThreadMessage): void => parentPort?.postMessage(message);
   const emit = (event: unknown): void => {
     if (Atomics.load(unread, 0) >= unreadMax) return;

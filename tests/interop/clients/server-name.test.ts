@@ -9,7 +9,7 @@ import { afterAll, expect, test } from "vitest";
 const certificates = new Certificates();
 afterAll(() => certificates.remove());
 certificates.createCa("ca");
-certificates.certificate("server", { names: "IP:192.0.2.7,IP:2001:db8::7,IP:127.0.0.1,DNS:member.example" });
+certificates.certificate("server", { names: "IP:192.0.2.7,IP:2001:db8::7,IP:127.0.0.1,DNS:member.example,DNS:*.etcd" });
 
 /** Returns the name that the server has received. */
 async function handshake(serverName: string): Promise<unknown> {
@@ -40,4 +40,9 @@ test("a certificate without the address in serverName is refused, although it is
 
 test("a host name as serverName is sent", async () => {
   expect(await handshake("member.example")).toBe("member.example");
+});
+
+test("the client accepts a certificate for *.etcd for exactly one label", async () => {
+  expect(await handshake("m1.etcd")).toBe("m1.etcd");
+  await expect(handshake("a.m1.etcd")).rejects.toThrow("a.m1.etcd");
 });

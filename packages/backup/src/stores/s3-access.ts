@@ -3,6 +3,7 @@ import { type Agent, globalAgent as httpAgent } from "node:http";
 import { globalAgent as httpsAgent } from "node:https";
 import { errorText } from "@quorate/base";
 import { readBytes, readSystemCas } from "@quorate/platform";
+import { checkServerName } from "@quorate/platform/certificate-names";
 import type { AgentConnectOpts } from "agent-base";
 import { BackupError, StoreError } from "../errors.ts";
 import type { AwsCredentials, S3Location } from "./location.ts";
@@ -17,7 +18,7 @@ type Agents = Readonly<Record<"httpAgent" | "httpsAgent", Agent>>;
 async function agentsFor(proxies: Proxies, ca: CaBundle): Promise<Agents> {
   const { BaseAgent, HttpProxyAgent, HttpsProxyAgent } = await import("../backup-libraries.ts");
   // As in Go, a trusted CA need not be self-signed.
-  const trust = { ca, allowPartialTrustChain: true };
+  const trust = { ca, allowPartialTrustChain: true, checkServerIdentity: checkServerName };
   class ChoosingAgent extends BaseAgent {
     #proxied: Agent | undefined;
 

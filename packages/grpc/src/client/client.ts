@@ -227,9 +227,10 @@ export class GrpcClient implements SessionOwner {
   #open(onread: net.OnReadOpts, lookup: net.LookupFunction | undefined): Socket {
     const { target } = this.#options;
     const secrets = this.#options.tls;
+    const dial = { onread, lookup, autoSelectFamilyAttemptTimeout: this.#options.addressAttemptMs };
     if (secrets === undefined)
-      return "connect" in target ? target.connect() : net.connect({ ...target, noDelay: true, onread, lookup });
-    const where = "connect" in target ? { socket: target.connect() } : { ...target, onread, lookup };
+      return "connect" in target ? target.connect() : net.connect({ ...target, ...dial, noDelay: true });
+    const where = "connect" in target ? { socket: target.connect() } : { ...target, ...dial };
     const name = "host" in target && net.isIP(target.host) === 0 ? { servername: target.host } : {};
     const own = typeof secrets === "function" ? secrets() : secrets;
     const options: tls.ConnectionOptions = { ALPNProtocols: ["h2"], minVersion: "TLSv1.2", ...name, ...where, ...own };

@@ -35,6 +35,8 @@ export interface GrpcClientOptions {
   readonly target: DialTarget;
   /** Returns the lookup of the host for one attempt to connect. By default, Node looks it up. */
   readonly newLookup?: () => { readonly lookup: LookupFunction; whyLate(): string | undefined };
+  /** Time to connect to one of several addresses of the host. Default: that of Node. */
+  readonly addressAttemptMs?: number;
   /**
    * Options for `tls.connect`, or a function that returns them for each connection. Without them, the client does not use
    * TLS. The default for `servername` is the host. An open connection ends when the function no longer returns its

@@ -1,7 +1,7 @@
-/** Checks for which hosts a certificate is valid. As in Go, the common name does not count as a host name. */
+/** Checks for which hosts a certificate is valid. */
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import type { PeerCertificate } from "node:tls";
+import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import { findFastest } from "@quorate/base";
 import { HostLookups } from "../names/host-lookups.ts";
 
@@ -32,7 +32,7 @@ export interface AlternativeNames {
  */
 const alternativeName = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,]*)/g;
 
-export function alternativeNames(certificate: X509Certificate): AlternativeNames {
+export function alternativeNames(certificate: Pick<X509Certificate, "subjectAltName">): AlternativeNames {
   const dnsNames: string[] = [];
   const addresses: string[] = [];
   for (const [, kind, text = ""] of (certificate.subjectAltName ?? "").matchAll(alternativeName)) {
@@ -43,14 +43,31 @@ export function alternativeNames(certificate: X509Certificate): AlternativeNames
   return { dnsNames, addresses };
 }
 
-/** Tells whether a certificate is valid for a host name or an IP address. */
+/**
+ * Tells whether a wildcard name covers a host. The star stands for exactly one label, the first. Go accepts `*.etcd`
+ * and names with an underscore, but OpenSSL refuses both, and Node the former.
+ */
+function hasWildcardFor({ dnsNames }: AlternativeNames, host: string): boolean {
+  const name = host.toLowerCase().replace(/\.$/, "");
+  const domain = /^\w[\w-]*((?:\.\w[\w-]*)+)$/.exec(name)?.[1];
+  return domain !== undefined && isIP(name) === 0 && dnsNames.includes(`*${domain}`);
+}
+
+/** The option `checkServerIdentity` for tools and clients. It accepts what Node accepts, and Go's wildcards too. */
+export function checkServerName(host: string, certificate: Partial<PeerCertificate>): Error | undefined {
+  const names = alternativeNames({ subjectAltName: certificate.subjectaltname });
+  return hasWildcardFor(names, host) ? undefined : checkServerIdentity(host, certificate as PeerCertificate);
+}
+
+/** Tells whether a certificate is valid for a host name or an IP address. As in Go, its common name does not count. */
 export function isValidFor(certificate: X509Certificate, host: string): boolean {
   const address = host.replace(/^\[(.*)\]$/, "$1");
   if (isIP(address) !== 0) return certificate.checkIP(address) !== undefined;
   const rules = { subject: "never", partialWildcards: false } as const;
+  const names = alternativeNames(certificate);
   // A pattern such as `*.example.com` matches only the same pattern.
-  if (host.includes("*")) return alternativeNames(certificate).dnsNames.includes(host.toLowerCase());
-  return certificate.checkHost(host.replace(/\.$/, ""), rules) !== undefined;
+  if (host.includes("*")) return names.dnsNames.includes(host.toLowerCase());
+  return hasWildcardFor(names, host) || certificate.checkHost(host.replace(/\.$/, ""), rules) !== undefined;
 }
 
 /** Returns Go's text for a certificate that is not valid for a host. */

@@ -1,0 +1,25 @@
+import { X509Certificate } from "node:crypto";
+import { afterAll, expect, test } from "vitest";
+import { Certificates } from "../testing/certificates.ts";
+import { checkServerName, isValidFor } from "./names.ts";
+
+const files = new Certificates();
+afterAll(() => files.remove());
+files.createCa("ca");
+
+const inEtcd = ["m1.etcd", "M1.Etcd.", "m_1.etcd"];
+const hosts = [...inEtcd, "etcd", "etcd.", "a.b.etcd", "-m.etcd", "m1.my_net", "m_1.a.b", "127.0.0.1"];
+
+// The results are those of Go 1.26.
+test.each([
+  ["*.etcd", inEtcd],
+  ["*.ETCD", inEtcd],
+  ["*.my_net", ["m1.my_net"]],
+  ["*.a.b", ["m_1.a.b"]],
+  ...["*", "*.", "*.*", "*.etcd.", "m*.etcd", "a.*.etcd", "*.0.0.1"].map((name) => [name, []]),
+])("members and clients accept a certificate for %s at the hosts %j", (name, expected) => {
+  files.certificate("member", { names: `DNS:${name}` });
+  const certificate = new X509Certificate(files.read("member.pem"));
+  expect(hosts.filter((host) => isValidFor(certificate, host))).toEqual(expected);
+  expect(hosts.filter((host) => checkServerName(host, certificate.toLegacyObject()) === undefined)).toEqual(expected);
+});
