@@ -1,5 +1,14 @@
 import { errorText } from "@quorate/base";
 import type { TlsOptions } from "@quorate/client";
+import { parseCertificates } from "@quorate/platform/pem";
+import { dropsNamedCa, missingCaText } from "@quorate/platform/renewed-ca";
+
+/** @throws Error if a renewed CA no longer fits the client's certificate. Those of the members are probably alike. */
+function checkRenewedCa(previousCa: string | undefined, { ca, cert }: TlsOptions = {}): void {
+  if (ca === previousCa || ca === undefined || previousCa === undefined || cert === undefined) return;
+  if (dropsNamedCa(parseCertificates(cert), { before: parseCertificates(previousCa), after: parseCertificates(ca) }))
+    throw new Error(missingCaText("the client certificate", "the file of trusted CAs"));
+}
 
 /**
  * Reads certificates and keys now, and again for each connection. So a program that runs for months uses renewed files.
@@ -17,7 +26,9 @@ export function renewedTls(
   let reported = "";
   const renewed = (): TlsOptions => {
     try {
-      last = read() ?? last;
+      const next = read() ?? last;
+      checkRenewedCa(last?.ca, next);
+      last = next;
       reported = "";
     } catch (error) {
       const problem = errorText(error);

@@ -38,6 +38,7 @@ export async function openClientTls(settings: ClientTlsSettings, logger: Logger)
         logger.log("error", "cannot use the renewed TLS files; the proxy still uses the previous ones", {
           error: error.message,
         }),
+      onMissingCa: (message: string) => logger.log("error", message),
       onListProblem: (error: Error) =>
         logger.log("error", "cannot use the revocation list; the proxy refuses new connections; correct the file", {
           error: error.message,

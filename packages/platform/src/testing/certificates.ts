@@ -36,6 +36,8 @@ export interface CertificateOptions {
   readonly isCa?: boolean;
   /** Default: `ec`. */
   readonly keyType?: "ec" | "rsa" | "ed25519";
+  /** The certificate names the serial number of its CA, as those of easy-rsa do. */
+  readonly namesCaSerial?: boolean;
 }
 
 /** Optional files of a policy in addition to its own certificate. */
@@ -52,6 +54,15 @@ export class Certificates {
   /** Creates a CA. */
   createCa(name: string, days = 2, keyType: CertificateOptions["keyType"] = "ec"): void {
     this.certificate(name, { ca: name, isCa: true, names: "", purposes: "", days, keyType });
+  }
+
+  /** Creates a CA with the subject and the key of the CA `ca`, and a new serial number. */
+  renewCa(name: string, keyId?: string): void {
+    const own = { ...this.#signer("ca"), keyId };
+    const validity = { notBefore: new Date(), notAfter: new Date(Date.now() + 100 * dayMs) };
+    const extensions = [new x509.BasicConstraintsExtension(true, undefined, true)];
+    writeFileSync(this.path(`${name}.pem`), signCertificate(own, own, validity, extensions));
+    copyFileSync(this.path("ca.key"), this.path(`${name}.key`));
   }
 
   /** Creates a certificate signed by a CA. */
@@ -75,7 +86,12 @@ export class Certificates {
     const own = { name: new x509.Name(subject.slice(1).replaceAll("/", ", ")), key: newKeyPair[keyType]().privateKey };
     const notAfter = new Date(Date.now() + days * dayMs);
     const notBefore = new Date(notAfter.getTime() - Math.abs(days) * dayMs);
-    const pem = signCertificate(own, ca === name ? own : this.#signer(ca), { notBefore, notAfter }, extensions);
+    const pem = signCertificate(
+      own,
+      ca === name ? own : this.#signer(ca, options.namesCaSerial),
+      { notBefore, notAfter },
+      extensions,
+    );
     writeFileSync(this.path(`${name}.key`), own.key.export({ type: "pkcs8", format: "pem" }), { mode: 0o600 });
     writeFileSync(this.path(`${name}.pem`), pem);
   }
@@ -138,8 +154,12 @@ export class Certificates {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  #signer(ca: string): Signer {
-    const { subjectName } = new x509.X509Certificate(this.read(`${ca}.pem`));
-    return { name: subjectName, key: createPrivateKey(this.read(`${ca}.key`)) };
+  #signer(ca: string, hasSerial = false): Signer {
+    const { subjectName, serialNumber } = new x509.X509Certificate(this.read(`${ca}.pem`));
+    return {
+      name: subjectName,
+      key: createPrivateKey(this.read(`${ca}.key`)),
+      serial: hasSerial ? serialNumber : undefined,
+    };
   }
 }

@@ -10,6 +10,10 @@ import { randomSerial } from "../tls/self-signed.ts";
 export interface Signer {
   readonly name: x509.Name;
   readonly key: KeyObject;
+  /** In hexadecimal. Default: a hash of the key. */
+  readonly keyId?: string | undefined;
+  /** The serial number of a root CA, if its certificates name it. */
+  readonly serial?: string | undefined;
 }
 
 const signatureAlgorithms: Readonly<Record<string, Partial<asn.AlgorithmIdentifier>>> = {
@@ -21,13 +25,25 @@ const signatureAlgorithms: Readonly<Record<string, Partial<asn.AlgorithmIdentifi
 const algorithmOf = ({ key }: Signer) => new asn.AlgorithmIdentifier(signatureAlgorithms[key.asymmetricKeyType ?? ""]);
 const nameOf = ({ name }: Signer) => AsnConvert.parse(name.toArrayBuffer(), asn.Name);
 const publicKeyOf = ({ key }: Signer) => createPublicKey(key).export({ type: "spki", format: "der" });
-const keyIdOf = (signer: Signer) => createHash("sha1").update(publicKeyOf(signer)).digest("hex");
+const keyIdOf = (signer: Signer) => signer.keyId ?? createHash("sha1").update(publicKeyOf(signer)).digest("hex");
 const toAsn = ({ rawData }: x509.Extension) => AsnConvert.parse(rawData, asn.Extension);
 const fromHex = (hex: string) => Uint8Array.from(Buffer.from(hex, "hex")).buffer;
 
 function signatureOf(content: object, { key }: Signer): ArrayBuffer {
   const hash = key.asymmetricKeyType === "ed25519" ? null : "sha256";
   return Uint8Array.from(sign(hash, Buffer.from(AsnConvert.serialize(content)), key)).buffer;
+}
+
+function authorityOf(issuer: Signer): x509.Extension {
+  const { serial } = issuer;
+  const authority = new asn.AuthorityKeyIdentifier({
+    keyIdentifier: new asn.KeyIdentifier(fromHex(keyIdOf(issuer))),
+    ...(serial !== undefined && {
+      authorityCertIssuer: [new asn.GeneralName({ directoryName: nameOf(issuer) })],
+      authorityCertSerialNumber: fromHex(serial),
+    }),
+  });
+  return new x509.Extension(asn.id_ce_authorityKeyIdentifier, false, AsnConvert.serialize(authority));
 }
 
 /** Returns a certificate in PEM. */
@@ -40,9 +56,7 @@ export function signCertificate(
   const keyIds = [
     new x509.SubjectKeyIdentifierExtension(keyIdOf(subject)),
     // As in Go, equal names get no identifier.
-    ...(subject.name.toString() === issuer.name.toString()
-      ? []
-      : [new x509.AuthorityKeyIdentifierExtension(keyIdOf(issuer))]),
+    ...(subject.name.toString() === issuer.name.toString() ? [] : [authorityOf(issuer)]),
   ];
   const tbsCertificate = new asn.TBSCertificate({
     version: asn.Version.v3,

@@ -1,10 +1,11 @@
-import { constants } from "node:crypto";
+import { constants, type X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { errorText } from "@quorate/base";
 import { readBytes } from "../small-files.ts";
 import { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 import type { CertificateInUse, TlsMaterial, TlsVersions } from "./policy.ts";
+import { dropsNamedCa, lacksNamedCa, missingCaText } from "./renewed-ca.ts";
 import { revokedSerials, type SerialNumbers } from "./revocation-list.ts";
 import { systemCaFile } from "./system-cas.ts";
 
@@ -29,6 +30,8 @@ export interface TlsFileEvents {
   onProblem(error: Error): void;
   /** The new revocation list cannot be used. Listeners refuse all certificates until it is corrected. */
   onListProblem?(error: Error): void;
+  /** The files are in use, but lack the certificate of a renewed CA. Also called after the first read. */
+  onMissingCa?(message: string): void;
 }
 
 /**
@@ -80,6 +83,9 @@ export function parsed<T>(file: string, parse: (bytes: Buffer) => T): T {
 function certificatesIn(file: string): CertificateInUse[] {
   return parsed(file, (bytes) => parseCertificates(pemText(bytes))).map((certificate) => ({ file, certificate }));
 }
+
+const fromFile = (all: readonly CertificateInUse[], file: string): X509Certificate[] =>
+  all.filter((one) => one.file === file).map((one) => one.certificate);
 
 /** Reads a certificate and its key. @throws Error that names the files, if they cannot be used together. */
 function readPair(certFile: string, keyFile: string): { readonly cert: string; readonly key: string } {
@@ -139,7 +145,7 @@ export class TlsFiles {
     const paths = [certFile, keyFile, clientCertFile, clientKeyFile, this.#caFile, crlFile];
     this.#paths = paths.filter((path) => path !== "");
     this.#stamp = this.#stampNow();
-    this.#material = { ...this.#readCertificates(), revoked: this.#readList() };
+    this.#material = { ...this.#readCertificates([]), revoked: this.#readList() };
   }
 
   /** Returns the current certificates and keys. The result is the same object until a file changes. */
@@ -148,7 +154,7 @@ export class TlsFiles {
     if (stamp === this.#stamp && !this.#hasListRecovered()) return this.#material;
     this.#stamp = stamp;
     // A faulty renewal of a certificate must not hold back a revocation, so each part is read by itself.
-    const certificates = attempt(() => this.#readCertificates());
+    const certificates = attempt(() => this.#readCertificates(this.#material.certificates));
     const list = attempt(() => this.#readList());
     this.#material = {
       ...(certificates instanceof Error ? this.#material : certificates),
@@ -181,10 +187,26 @@ export class TlsFiles {
     return crlFile === "" ? new Set() : parsed(crlFile, revokedSerials);
   }
 
-  #readCertificates(): Omit<TlsMaterial, "revoked"> {
+  /**
+   * Reports certificates that do not fit their renewed CA. A start goes on, because Go's clients accept them.
+   *
+   * @throws Error if they fit the previous CAs.
+   */
+  #checkCas(certificates: readonly CertificateInUse[], previous: readonly CertificateInUse[]): void {
+    const { certFile, clientCertFile, trustedCaFile } = this.#names;
+    const cas = { before: fromFile(previous, trustedCaFile), after: fromFile(certificates, trustedCaFile) };
+    for (const file of new Set([certFile, clientCertFile])) {
+      const chain = fromFile(certificates, file);
+      if (dropsNamedCa(chain, cas)) throw new Error(missingCaText(file, trustedCaFile));
+      if (lacksNamedCa(chain, cas.after)) this.#events.onMissingCa?.(missingCaText(file, trustedCaFile));
+    }
+  }
+
+  #readCertificates(previous: readonly CertificateInUse[]): Omit<TlsMaterial, "revoked"> {
     const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = this.#names;
     const named = [certFile, clientCertFile, trustedCaFile].filter((path) => path !== "");
     const certificates = named.flatMap(certificatesIn);
+    this.#checkCas(certificates, previous);
     const server = this.#contextOptions(certFile, keyFile);
     const client = clientCertFile === "" ? server : this.#contextOptions(clientCertFile, clientKeyFile);
     const serverContext = contextOf(server, certFile, keyFile);

@@ -129,6 +129,7 @@ class PolicyMaker {
         const message = `cannot use the renewed ${portKind} TLS files; the member still uses the previous files; correct the new ones`;
         logger.log("error", message, { error: error.message });
       },
+      onMissingCa: (message: string) => logger.log("error", message),
       onListProblem: (error: Error) => {
         const message = `cannot use the ${portKind} revocation list; the member refuses new ${portKind} connections with a certificate; correct the file`;
         logger.log("error", message, { error: error.message });
