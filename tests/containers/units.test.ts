@@ -234,9 +234,9 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run(`for round in $(seq 40); do ${start}; done`)).toBe("failed\n".repeat(40));
   });
 
-  test("a member returns after SIGHUP, and gets a folder back that root has restored", async () => {
+  test("a member returns after SIGTERM, and gets a folder back that root has restored", async () => {
     await run(member("ETCD_DATA_DIR=/var/lib/quorate/m1"), restart("quorate", serves));
-    await run(": > /var/quorate.log; systemctl kill --signal=HUP quorate", logs("quorate", serves));
+    await run(": > /var/quorate.log; systemctl kill --signal=TERM quorate", logs("quorate", serves));
     await run(
       "systemctl stop quorate; chown -R root: /var/lib/quorate; chmod 755 /var/lib/quorate",
       restart("quorate", serves),

@@ -1,8 +1,10 @@
 import { loadCached } from "@quorate/platform/code-cache";
+import { extendAddressAttempts } from "@quorate/platform/tcp";
 import { versionText } from "@quorate/server/version";
 import { stopWithDev } from "../dev/parent.ts";
 import { endProcess } from "../exit.ts";
 import { obeySignalsAsFirstProcess } from "../first-process.ts";
+import { ignoreSignals } from "../ignored-signals.ts";
 import type * as member from "./member.ts";
 
 /** Loads only the modules that the command needs, so that `--version` answers at once. */
@@ -30,5 +32,7 @@ async function main(args: readonly string[]): Promise<number> {
 
 // A stop on request is no failure.
 obeySignalsAsFirstProcess(0);
+ignoreSignals();
+extendAddressAttempts();
 stopWithDev();
 endProcess(await main(process.argv.slice(2)));

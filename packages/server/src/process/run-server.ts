@@ -127,8 +127,6 @@ function openLogger(config: ServerConfig, terminal: TerminalLog | undefined): Za
 }
 
 const signals = ["SIGTERM", "SIGINT"] as const;
-/** etcd ignores these signals. Without a handler, Node would open a debugger on the first and exit on the second. */
-const signalsWithoutMeaning = ["SIGUSR1", "SIGUSR2"] as const;
 
 async function serve(
   config: ServerConfig,
@@ -136,7 +134,6 @@ async function serve(
   env: Environment,
   { hooks, terminal }: { readonly hooks: StartHooks | undefined; readonly terminal: TerminalLog | undefined },
 ): Promise<number> {
-  for (const name of signalsWithoutMeaning) process.on(name, () => undefined);
   const { auditLog, rotation } = config.log;
   let audit: AuditOutput | undefined;
   try {
