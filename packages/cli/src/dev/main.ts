@@ -1,17 +1,18 @@
 /** `quorate dev` runs a cluster of three members on this machine. Its data stays in a directory. */
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { resolve } from "node:path";
 import { devTokenPrefix } from "@quorate/api";
 import { Asker, deadlinesFor } from "@quorate/base";
 import { Client, grpcConnect } from "@quorate/client";
 import { printHelp, printUsageError } from "../help-output.ts";
+import { looksLikeNohup } from "../ignored-signals.ts";
 import { CommandError, Exit } from "../io.ts";
 import { systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
 import { processStreams, sizeOf } from "../process-streams.ts";
 import { createDevFolder } from "./folder.ts";
+import { isPortFree } from "./free-port.ts";
 import { DevMembers } from "./members.ts";
 import { clientUrl, type DevMember, type DevPlan, devEndpoints, makeDevPlan, memberArgs, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
@@ -49,21 +50,13 @@ ETCDCTL_ENDPOINTS, and its exit code is that of quorate dev.
 const pollMs = 500;
 const ctrlC = "\x03";
 
-function isFree(port: number): Promise<boolean> {
-  return new Promise((done) => {
-    const server = createServer();
-    server.once("error", () => done(false));
-    server.listen({ port, host: "127.0.0.1", exclusive: true }, () => server.close(() => done(true)));
-  });
-}
-
 /** Reads the plan from the directory, or creates one. */
 async function loadPlan(folder: string): Promise<{ readonly plan: DevPlan; readonly isNew: boolean }> {
   const path = `${folder}/cluster.json`;
   try {
     if (existsSync(path)) return { plan: parsePlan(readFileSync(path, "utf8"), path), isNew: false };
     createDevFolder(folder);
-    const plan = await makeDevPlan(`${devTokenPrefix}${randomBytes(4).toString("hex")}`, isFree);
+    const plan = await makeDevPlan(`${devTokenPrefix}${randomBytes(4).toString("hex")}`, isPortFree);
     writeFileSync(`${path}.new`, `${JSON.stringify(plan, undefined, 2)}\n`, { mode: 0o600 });
     renameSync(`${path}.new`, path);
     return { plan, isNew: true };
@@ -77,7 +70,7 @@ async function loadPlan(folder: string): Promise<{ readonly plan: DevPlan; reado
 async function checkPorts(plan: DevPlan, folder: string): Promise<void> {
   for (const member of plan.members) {
     for (const port of [member.clientPort, member.peerPort]) {
-      if (await isFree(port)) continue;
+      if (await isPortFree(port)) continue;
       const who = `port ${port} of ${member.name} is in use, perhaps by another "quorate dev" in ${folder}.`;
       throw new CommandError(
         Exit.error,
@@ -127,7 +120,8 @@ class DevCluster {
         done();
       };
     });
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => this.#stop());
+    for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => this.#stop());
+    if (!looksLikeNohup()) process.on("SIGHUP", () => this.#stop());
     // The reader of the output has gone, as in `quorate dev | head`.
     process.stdout.on("error", () => this.#stop());
     this.#listenToKeys();

@@ -1,0 +1,57 @@
+/** A terminal closes while commands run in it. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { scopeOfTest } from "../library/support.ts";
+import { ownBinary, pause, planDevCluster, realBinary, runProgram, waitFor } from "../support/index.ts";
+import { isLinux } from "../support/system.ts";
+
+const script = isLinux ? realBinary("script") : undefined;
+
+function isRunning(pid: number): boolean {
+  try {
+    return !readFileSync(`/proc/${pid}/stat`, "utf8").includes(") Z ");
+  } catch {
+    return false;
+  }
+}
+
+/** Runs a job in the background of a new terminal, and closes that when the job has printed `ready`. */
+async function hangUp(job: string, ready: RegExp): Promise<number> {
+  const scope = scopeOfTest();
+  const args = ["-qc", `: >out; ${job} >>out & echo "job $!."; tail -f out`, "/dev/null"];
+  const terminal = scope.spawn({
+    name: "terminal",
+    command: script,
+    args,
+    cwd: scope.dir(),
+    env: { SHELL: "/bin/sh" },
+  });
+  const pid = Number((await terminal.waitForOutput(/job (\d+)\./))[1]);
+  scope.defer(async () => {
+    if (isRunning(pid)) process.kill(pid);
+    await waitFor("the end of the job", () => !isRunning(pid));
+  });
+  await terminal.waitForOutput(ready, 60_000);
+  await terminal.kill();
+  return pid;
+}
+
+test.runIf(script)("a cluster and the holder of a lock outlive their terminal only under nohup", async () => {
+  const folder = join(scopeOfTest().dir(), "dev");
+  const endpoints = `--endpoints=${await planDevCluster(folder)}`;
+  const dev = `'${ownBinary("quorate")}' dev --data-dir='${folder}'`;
+  const lock = `'${ownBinary("quoratectl")}' ${endpoints} lock`;
+  const plainDev = await hangUp(dev, /The cluster is ready/);
+  await waitFor("the end of the cluster", () => !isRunning(plainDev));
+
+  const lasting = [
+    await hangUp(`nohup ${dev}`, /The cluster is ready/),
+    await hangUp(`nohup ${lock} a -- nohup sh -c 'echo holding; sleep 100'`, /holding/),
+  ];
+  const plainLock = await hangUp(`${lock} held`, /held\//);
+  await waitFor("the end of the lock", () => !isRunning(plainLock));
+  await pause(1000);
+  expect(lasting.map(isRunning)).toEqual([true, true]);
+  expect((await runProgram(ownBinary("quoratectl"), [endpoints, "endpoint", "health"])).code).toBe(0);
+});
