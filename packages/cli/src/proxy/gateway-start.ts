@@ -16,6 +16,7 @@ import { systemConnect } from "../connect.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { ownUser } from "./own-user.ts";
+import { hasOnlyPlainEndpoints, unusedGatewayFlags } from "./unused-flags.ts";
 
 /** One invocation of `quorate gateway start`. */
 export interface GatewayContext {
@@ -23,20 +24,6 @@ export interface GatewayContext {
   readonly options: Options;
   /** The arguments after `quorate`, for the log. */
   readonly args: readonly string[];
-}
-
-/** @throws CommandError if an option would have no effect. */
-function refuseUseless(options: Options): void {
-  const refuse = (name: string, why: string): never => {
-    throw new CommandError(Exit.error, `--${name} has no effect ${why}`);
-  };
-  if (options.given("credentials") && options.given("trusted-ca-file")) refuse("trusted-ca-file", "with --credentials");
-  if (options.string("discovery-srv") !== "") return;
-  if (options.string("discovery-srv-name") !== "") refuse("discovery-srv-name", "without --discovery-srv");
-  if (options.bool("insecure-discovery")) refuse("insecure-discovery", "without --discovery-srv");
-  const isPlain = options.strings("endpoints").every((endpoint) => endpoint.toLowerCase().startsWith("http://"));
-  for (const name of ["trusted-ca-file", "credentials"])
-    if (options.string(name) !== "" && isPlain) refuse(name, "if all endpoints use http://");
 }
 
 /** Returns the text of `--trusted-ca-file`. Undefined without this option. */
@@ -62,11 +49,13 @@ function readCredentials(options: Options): TlsOptions | undefined {
 
 function toSettings(c: GatewayContext): GatewaySettings {
   const { options } = c;
-  refuseUseless(options);
+  const isPlain = hasOnlyPlainEndpoints(options);
+  if (isPlain && options.string("credentials") !== "")
+    throw new CommandError(Exit.error, "--credentials has no effect if all endpoints use http://");
   const retryDelayMs = options.number("retry-delay");
   if (retryDelayMs <= 0) throw new CommandError(Exit.error, "--retry-delay must be longer than 0s");
   const credentials = readCredentials(options);
-  const ca = credentials?.ca ?? readCa(c);
+  const ca = isPlain ? undefined : (credentials?.ca ?? readCa(c));
   const domain = options.string("discovery-srv");
   const isInsecure = options.bool("insecure-discovery");
   const serviceName = options.string("discovery-srv-name");
@@ -90,6 +79,7 @@ export async function startGatewayCommand(c: GatewayContext): Promise<number> {
   const style = { level: "info", format: "json" } as const;
   const logger = new ZapLogger(new LogOutputs(["stderr"]), style, "gateway/gateway.ts:1");
   logger.log("info", "Running: ", { args: ["quorate", ...hideSecrets(c.args)] });
+  for (const warning of unusedGatewayFlags(c.options)) logger.log("warn", warning);
   try {
     await startGateway(settings, { logger, clock: new NodeClock(), random: new NodeRandom(), localAddresses });
     await notifyReady(c.io.variables, logger);

@@ -17,12 +17,7 @@ test("gateway without a command prints the usage", async () => {
 });
 
 test.each([
-  [["--discovery-srv-name=x"], "--discovery-srv-name has no effect without --discovery-srv"],
-  [["--insecure-discovery"], "--insecure-discovery has no effect without --discovery-srv"],
-  [
-    ["--endpoints=http://a:1", "--trusted-ca-file=ca.pem"],
-    "--trusted-ca-file has no effect if all endpoints use http://",
-  ],
+  [["--endpoints=http://a:1", "--credentials=c"], "--credentials has no effect if all endpoints use http://"],
   [["--trusted-ca-file=ca.pem"], "--trusted-ca-file ca.pem: open ca.pem: no such file or directory"],
   [["--retry-delay=0s"], "--retry-delay must be longer than 0s"],
   [["--endpoints", "a:1,", "b:1"], 'unexpected argument "b:1"'],

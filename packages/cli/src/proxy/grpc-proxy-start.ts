@@ -20,6 +20,7 @@ import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { renewedTls } from "../renewed-tls.ts";
 import { ownUser } from "./own-user.ts";
+import { unusedProxyFlags } from "./unused-flags.ts";
 
 /** One invocation of `quorate grpc-proxy start`. */
 export interface ProxyCommandContext {
@@ -100,7 +101,7 @@ function checkNumbers(options: Options): void {
   if (options.number(interval) < 0) fail(`--${interval} must not be negative`);
 }
 
-/** Refuses options that would have no effect. */
+/** Refuses an option that lacks its counterpart, as etcd does. */
 function checkCombinations(options: Options): void {
   const prefix = options.string("resolver-prefix");
   const ttl = options.number("resolver-ttl");
@@ -111,22 +112,11 @@ function checkCombinations(options: Options): void {
   if ((options.string("cert-file") === "") !== (options.string("key-file") === "")) {
     fail("--cert-file and --key-file must be given together");
   }
-  if (options.bool("auto-tls") && options.string("cert-file") !== "") fail("--auto-tls has no effect with --cert-file");
   if (options.string("metrics-addr").startsWith("https:") && !hasCertificate) {
     fail("--metrics-addr with https needs --cert-file or --auto-tls");
   }
-  const needed: readonly (readonly [names: readonly string[], condition: boolean, without: string])[] = [
-    [
-      ["trusted-ca-file", "client-crl-file", "listen-cipher-suites", "tls-min-version", "tls-max-version"],
-      hasCertificate,
-      "--cert-file or --auto-tls",
-    ],
-    [["data-dir", "self-signed-cert-validity"], options.bool("auto-tls"), "--auto-tls"],
-    [["discovery-srv-name", "insecure-discovery"], options.string("discovery-srv") !== "", "--discovery-srv"],
-  ];
-  for (const [names, condition, without] of needed) {
-    const name = names.find((one) => options.given(one));
-    if (!condition && name !== undefined) fail(`--${name} has no effect without ${without}`);
+  if (options.string("trusted-ca-file") !== "" && !hasCertificate) {
+    fail("--trusted-ca-file needs --cert-file or --auto-tls");
   }
 }
 
@@ -134,6 +124,8 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
   const { options } = c;
   checkNumbers(options);
   checkCombinations(options);
+  for (const warning of unusedProxyFlags(options)) logger.log("warn", warning);
+  const isSelfSigned = options.bool("auto-tls") && options.string("cert-file") === "";
   const tls = renewedTls(
     () => clusterTls(c),
     (error) =>
@@ -173,7 +165,7 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
         keyFile: options.string("key-file"),
         trustedCaFile: options.string("trusted-ca-file"),
         crlFile: options.string("client-crl-file"),
-        ownCertificateIn: options.bool("auto-tls") ? options.string("data-dir") : undefined,
+        ownCertificateIn: isSelfSigned ? options.string("data-dir") : undefined,
         validityYears: options.number("self-signed-cert-validity"),
         host: listenAddress.replace(/:\d+$/, ""),
         versions: {

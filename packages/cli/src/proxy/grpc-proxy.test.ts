@@ -11,6 +11,7 @@ test.each([
   [["--max-concurrent-streams=0"], "--max-concurrent-streams must be at least 1"],
   [["--endpoints-auto-sync-interval=-1s"], "--endpoints-auto-sync-interval must not be negative"],
   [["--metrics-addr=https://127.0.0.1:1"], "--metrics-addr with https needs --cert-file or --auto-tls"],
+  [["--trusted-ca-file=ca.pem"], "--trusted-ca-file needs --cert-file or --auto-tls"],
   [["--auto-tls", "--tls-min-version=TLS9"], 'unexpected TLS version "TLS9"; use TLS1.2 or TLS1.3'],
   [
     ["--cert-file=a", "--key-file=b", "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"],

@@ -101,14 +101,14 @@ const options: readonly Option[] = rows.map(([name, kind, fallback, help]) => {
   return { name, kind, fallback, help, isExact: prefixes.includes(name) };
 });
 
-/** Options of etcd that would have no effect here. They are refused. */
+/** Options of etcd that have no effect here. They get a warning. */
 const unsupported: readonly Option[] = [
-  { name: "enable-pprof", kind: "bool", fallback: "false", help: "Not supported: this program is not written in Go" },
+  { name: "enable-pprof", kind: "bool", fallback: "false", help: "No effect: this program is not written in Go" },
   {
     name: "permit-without-stream",
     kind: "bool",
     fallback: "false",
-    help: "Not supported: idle connections are not pinged",
+    help: "No effect: idle connections are not pinged",
   },
 ];
 
@@ -117,13 +117,7 @@ const start: Command<ProxyCommandContext> = {
   usage: "",
   help: "Starts the proxy",
   options: [],
-  run: async (c) => {
-    for (const { name, help } of unsupported) {
-      if (c.options.given(name))
-        throw new CommandError(Exit.error, `--${name}: ${help[0]?.toLowerCase()}${help.slice(1)}`);
-    }
-    return await (await import("./grpc-proxy-start.ts")).startGrpcProxyCommand(c);
-  },
+  run: async (c) => await (await import("./grpc-proxy-start.ts")).startGrpcProxyCommand(c),
 };
 
 /** The proxy creates its own client. So `--help` need not load one. */
