@@ -1,6 +1,6 @@
 /** The connections and the credentials for S3. Both libraries are loaded with the first request. */
 import { type Agent, globalAgent as httpAgent } from "node:http";
-import { globalAgent as httpsAgent } from "node:https";
+import { Agent as HttpsAgent, globalAgent } from "node:https";
 import { errorText } from "@quorate/base";
 import { readBytes, readSystemCas } from "@quorate/platform";
 import { checkServerName } from "@quorate/platform/certificate-names";
@@ -10,6 +10,9 @@ import type { AwsCredentials, S3Location } from "./location.ts";
 import { type Proxies, proxyFor } from "./proxies.ts";
 
 export const silenceMsMax = 30_000;
+
+/** Node 24 reuses a connection only if the check of the name belongs to the agent, and not just to the request. */
+const httpsAgent = new HttpsAgent({ ...globalAgent.options, checkServerIdentity: checkServerName });
 
 type CaBundle = Buffer | string | undefined;
 type Agents = Readonly<Record<"httpAgent" | "httpsAgent", Agent>>;

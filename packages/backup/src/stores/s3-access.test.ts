@@ -1,0 +1,30 @@
+import { once } from "node:events";
+import { createServer, get } from "node:https";
+import { Certificates } from "@quorate/platform/testing";
+import { expect, onTestFinished, test } from "vitest";
+import { S3Access } from "./s3-access.ts";
+
+test("a server of S3 may have a certificate for *.minio, and its connection is reused", async () => {
+  const files = new Certificates();
+  onTestFinished(() => files.remove());
+  files.createCa("ca");
+  files.certificate("s3", { names: "DNS:*.minio" });
+  const server = createServer({ cert: files.read("s3.pem"), key: files.read("s3.key") }, (_, response) =>
+    response.end(),
+  );
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const bucketUrl = `https://127.0.0.1:${server.address().port}`;
+  const { httpsAgent: agent } = await new S3Access({
+    bucketUrl,
+    caFile: files.path("ca.pem"),
+    proxies: { https: "" },
+  }).agents();
+  const isReused = async (servername: string) => {
+    const request = get(bucketUrl, { agent, servername }, (response) => response.resume());
+    await once(request, "close");
+    return request.reusedSocket;
+  };
+  expect([await isReused("s3.minio"), await isReused("s3.minio")]).toEqual([false, true]);
+  await expect(isReused("a.s3.minio")).rejects.toThrow("a.s3.minio");
+});
