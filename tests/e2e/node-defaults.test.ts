@@ -21,7 +21,7 @@ function start(name: "quorate" | "quoratectl", args: readonly string[]): Program
   const scope = scopeOfTest();
   const cwd = scope.dir();
   writeFileSync(join(cwd, "probe.mjs"), probe);
-  const env = { NODE_OPTIONS: `--import=${pathToFileURL(join(cwd, "probe.mjs"))}` };
+  const env = { NODE_OPTIONS: `--import=${pathToFileURL(join(cwd, "probe.mjs")).href}` };
   return scope.spawn({ name, command: ownBinary(name), args, cwd, env });
 }
 

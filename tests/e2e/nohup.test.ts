@@ -39,7 +39,7 @@ async function hangUp(job: string, ready: RegExp): Promise<number> {
 
 test.runIf(script)("a cluster and the holder of a lock outlive their terminal only under nohup", async () => {
   const folder = join(scopeOfTest().dir(), "dev");
-  const endpoints = `--endpoints=${await planDevCluster(folder)}`;
+  const endpoints = `--endpoints=${(await planDevCluster(folder)).join()}`;
   const dev = `'${ownBinary("quorate")}' dev --data-dir='${folder}'`;
   const lock = `'${ownBinary("quoratectl")}' ${endpoints} lock`;
   const plainDev = await hangUp(dev, /The cluster is ready/);

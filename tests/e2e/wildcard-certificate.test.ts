@@ -15,8 +15,8 @@ test.runIf(canHaveOwnNetwork && etcd)("Quorate and etcd form a cluster with a ce
   const [ca, cert, key] = ["ca.pem", "all.pem", "all.key"].map((file) => files.path(file));
   const network = new OwnNetwork(scope);
   const machines = [await network.add("m1.etcd"), await network.add("m2.etcd")];
-  const members = machines.map(({ name, spawn }, at) =>
-    spawn(
+  const members = machines.map(({ name }, at) =>
+    machines[at].spawn(
       [ownBinary("quorate"), etcd][at],
       `--name=${name}`,
       "--listen-client-urls=https://0.0.0.0:2379",

@@ -261,10 +261,10 @@ test("an IP address as the name of the server is only compared with the certific
   expect(toNodeTls({ serverName: "[::1]" }).servername).toBe("");
 });
 
-test.each([undefined, {}])("the client gives each address of a host 500 ms, with the TLS options %j", (tls) => {
+test.each([undefined, {}])("the client gives each address of a host 500 ms, with the TLS options %j", async (tls) => {
   const dial = vi.spyOn(Socket.prototype, "connect").mockReturnThis();
   const transport = grpcConnect(parseEndpoint("localhost:1"), tls, limits);
   transport.unary("/test.Echo/Say", Uint8Array.of(7), { metadata: [], timeoutMs: 60_000 }, () => undefined);
-  transport.close();
+  await transport.close();
   expect(dial.mock.calls.flat(2)[0].autoSelectFamilyAttemptTimeout).toBe(500);
 });

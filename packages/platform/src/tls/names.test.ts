@@ -11,7 +11,7 @@ const inEtcd = ["m1.etcd", "M1.Etcd.", "m_1.etcd"];
 const hosts = [...inEtcd, "etcd", "etcd.", "a.b.etcd", "-m.etcd", "m1.my_net", "m_1.a.b", "127.0.0.1"];
 
 // The results are those of Go 1.26.
-test.each([
+test.each<[string, string[]]>([
   ["*.etcd", inEtcd],
   ["*.ETCD", inEtcd],
   ["*.my_net", ["m1.my_net"]],
