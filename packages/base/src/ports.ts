@@ -127,7 +127,7 @@ export interface Disk {
   list(path: string): string[];
   /** Creates a directory and its missing parents, by default with mode 0o700. An existing one does not change. */
   makeDirectory(path: string, mode?: number): void;
-  /** Replaces `to` if it exists. The change is durable only after `syncDirectory` of the parent. */
+  /** Replaces `to` if it exists, but on Windows only a file. The change is durable only after `syncDirectory` of the parent. */
   rename(from: string, to: string): void;
   /** Removes a file. A missing file is not an error. */
   remove(path: string): void;

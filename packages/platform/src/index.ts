@@ -1,5 +1,6 @@
 export { ConnectionBudget, peerConnectionsMax } from "./connection-budget.ts";
 export { decodeText } from "./decode-text.ts";
+export { withoutTrailingSeparator } from "./directory-path.ts";
 export { hostName, localAddresses, localNetworks, stateHome } from "./host.ts";
 export { PinnedDisk } from "./pinned-disk.ts";
 export { HttpConnections, keepWhileAnswering } from "./http-connections.ts";

@@ -1,5 +1,6 @@
 /** snapshot save */
 import { randomBytes } from "node:crypto";
+import { dirname } from "node:path";
 import { type Disk, DiskError, type DiskFile } from "@quorate/base";
 import { checkedSnapshot, type Client, ClientError, Status } from "@quorate/client";
 import { hasOtherBytes } from "../byte-text.ts";
@@ -27,15 +28,10 @@ async function receive(client: Client, file: DiskFile, progress: ProgressBar, si
   return version;
 }
 
-const parentOf = (path: string): string => {
-  const slash = path.lastIndexOf("/");
-  return slash < 0 ? "." : path.slice(0, slash) || "/";
-};
-
 /** Some file systems cannot fsync a directory. The file itself is durable then. */
 async function syncParent(disk: Disk, path: string): Promise<void> {
   try {
-    await disk.syncDirectory(parentOf(path));
+    await disk.syncDirectory(dirname(path));
   } catch (error) {
     if (!(error instanceof DiskError) || !["EINVAL", "EACCES", "EROFS"].includes(error.code)) throw error;
   }

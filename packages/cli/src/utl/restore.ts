@@ -17,7 +17,7 @@ import {
   verifyBackup,
 } from "@quorate/member";
 import { sameUrls } from "@quorate/peer";
-import { NodeClock } from "@quorate/platform";
+import { NodeClock, withoutTrailingSeparator } from "@quorate/platform";
 import { parseInitialCluster, ValueError } from "@quorate/server";
 import { CommandError, Exit } from "../io.ts";
 import { ProgressBar } from "../progress.ts";
@@ -91,7 +91,7 @@ interface Target {
 
 /** Returns `--wal-dir`, unless it is the default. */
 function ownWalDir(c: UtlContext, dataDir: string): string | undefined {
-  const walDir = normalize(c.options.string("wal-dir") || ".").replace(/\/$/, "");
+  const walDir = withoutTrailingSeparator(normalize(c.options.string("wal-dir") || "."));
   return walDir === "." || walDir === normalize(`${dataDir}/member/wal`) ? undefined : walDir;
 }
 

@@ -6,7 +6,7 @@
  * write of a client. All other files are renamed.
  */
 import { encodeMetadata } from "@quorate/api";
-import { type Disk, DiskError, equalBytes, invariant, type MemberId } from "@quorate/base";
+import { type Disk, DiskError, equalBytes, invariant, type MemberId, parentDirectory } from "@quorate/base";
 import { hasWal, listSegments, logStart, readWal, segmentName } from "@quorate/wal";
 import type { MemberOptions } from "../options.ts";
 import type { NewCluster } from "./first-log.ts";
@@ -54,7 +54,7 @@ export async function quarantine(
   if (taken !== undefined) return `${taken} exists already; move it away`;
   for (const path of paths.filter((one) => disk.info(one) !== undefined)) {
     disk.rename(path, path + mark + label);
-    await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/")) || "/" : ".");
+    await disk.syncDirectory(parentDirectory(path));
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 /** Builds the typed configuration from checked values. */
 import { quoteSetting, settingItems } from "@quorate/base";
-import { parseMemoryLimit } from "@quorate/platform";
+import { parseMemoryLimit, withoutTrailingSeparator } from "@quorate/platform";
 import type { AuthToken, AutoCompaction, FeatureGate, LogConfig, ServerConfig, TlsConfig } from "./config.ts";
 import { parseDurationMs, ValueError } from "./go-values.ts";
 import { FlagFailure } from "./outcome.ts";
@@ -144,7 +144,7 @@ export function buildConfig(v: FlagValues): ServerConfig {
   return Object.freeze<ServerConfig>({
     name,
     dataDir: v.string("data-dir") === "" ? `${name}.etcd` : v.string("data-dir"),
-    walDir: v.string("wal-dir").replace(/(?<=.)\/+$/, ""),
+    walDir: withoutTrailingSeparator(v.string("wal-dir")),
     listenPeerUrls: v.urls("listen-peer-urls"),
     listenClientUrls: v.urls("listen-client-urls"),
     listenClientHttpUrls: v.urls("listen-client-http-urls"),
