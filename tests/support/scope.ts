@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noteWarningsOfLogs } from "./node-warnings.ts";
@@ -17,9 +17,9 @@ import { Program, type ProgramOptions } from "./program.ts";
 export class Scope {
   readonly #cleanups: (() => Promise<void> | void)[] = [];
 
-  /** Creates a temporary folder. */
+  /** Creates a temporary folder. Returns its real path, because macOS reaches it by a link, and Windows by a short name. */
   dir(label = "test"): string {
-    const path = mkdtempSync(join(tmpdir(), `quorate-${label}-`));
+    const path = mkdtempSync(join(realpathSync.native(tmpdir()), `quorate-${label}-`));
     this.defer(() => {
       noteWarningsOfLogs(path);
       if (process.env["KEEP"] === undefined) rmSync(path, { recursive: true, force: true, maxRetries: 3 });

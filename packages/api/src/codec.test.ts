@@ -102,7 +102,7 @@ function message(type: protobuf.Type, depth: number): fc.Arbitrary<Record<string
   return fc.record(shape, { requiredKeys: required });
 }
 
-const sourceFile = (type: protobuf.Type): string => (type.filename ?? "").replace(/^.*\//, "");
+const sourceFile = (type: protobuf.Type): string => (type.filename ?? "").replace(/^.*[\\/]/, "");
 
 describe("generated codecs agree with protobufjs", () => {
   const types = [...typesIn(root)];

@@ -22,8 +22,12 @@ function codeOf(run: () => unknown): string {
   return "none";
 }
 
-/** Defines the tests. Each one runs on a new disk from `make`. */
-export function describeDisk(name: string, make: () => DiskUnderTest): void {
+/**
+ * Defines the tests. Each one runs on a new disk from `make`.
+ *
+ * @param isPosix false for Windows. It has no modes, replaces no directory, and may list a removed file while it is open.
+ */
+export function describeDisk(name: string, make: () => DiskUnderTest, isPosix = true): void {
   describe(`disk: ${name}`, () => {
     let under: DiskUnderTest;
     let disk: Disk;
@@ -159,7 +163,7 @@ export function describeDisk(name: string, make: () => DiskUnderTest): void {
         expect(codeOf(() => disk.open(at("none/f"), "create"))).toBe("ENOENT");
       });
 
-      test("a new file has the requested mode, by default 0600", () => {
+      test.runIf(isPosix)("a new file has the requested mode, by default 0600", () => {
         disk.open(at("f"), "create").close();
         disk.open(at("g"), "createNew", 0o640).close();
         expect(disk.info(at("f"))?.mode).toBe(0o600);
@@ -176,15 +180,15 @@ export function describeDisk(name: string, make: () => DiskUnderTest): void {
         disk.makeDirectory(at("a/b/c"));
         writeFile(at("a/b/f"), bytes(1));
         disk.makeDirectory(at("a/b"), 0o755);
-        expect(disk.info(at("a/b"))).toMatchObject({ kind: "directory", mode: 0o700 });
+        expect(disk.info(at("a/b"))).toMatchObject({ kind: "directory", ...(isPosix && { mode: 0o700 }) });
         expect(contentOf(at("a/b/f"))).toEqual([1]);
         expect(codeOf(() => disk.makeDirectory(at("a/b/f/g")))).toBe("ENOTDIR");
       });
 
       test("a directory lists its names in order", () => {
-        for (const name of ["b", "B", "a", "10", "9"]) writeFile(at(name), bytes());
+        for (const name of ["b", "C", "a", "10", "9"]) writeFile(at(name), bytes());
         disk.makeDirectory(at("d"));
-        expect(disk.list(under.directory)).toEqual(["10", "9", "B", "a", "b", "d"]);
+        expect(disk.list(under.directory)).toEqual(["10", "9", "C", "a", "b", "d"]);
         expect(codeOf(() => disk.list(at("none")))).toBe("ENOENT");
       });
 
@@ -215,14 +219,21 @@ export function describeDisk(name: string, make: () => DiskUnderTest): void {
         expect(codeOf(() => disk.rename(at("new"), at("x")))).toBe("ENOENT");
       });
 
-      test("a rename moves a directory with its content, and replaces only an empty directory", () => {
+      test("a rename moves a directory with its content, but not onto a directory with files", () => {
+        disk.makeDirectory(at("d/e"));
+        writeFile(at("d/e/f"), bytes(1));
+        disk.rename(at("d"), at("moved"));
+        disk.makeDirectory(at("g"));
+        expect(codeOf(() => disk.rename(at("g"), at("moved")))).toBe(isPosix ? "ENOTEMPTY" : "EPERM");
+        expect(contentOf(at("moved/e/f"))).toEqual([1]);
+      });
+
+      test.runIf(isPosix)("a rename replaces an empty directory", () => {
         disk.makeDirectory(at("d/e"));
         writeFile(at("d/e/f"), bytes(1));
         disk.makeDirectory(at("empty"));
         disk.rename(at("d"), at("empty"));
         expect(contentOf(at("empty/e/f"))).toEqual([1]);
-        disk.makeDirectory(at("g"));
-        expect(codeOf(() => disk.rename(at("g"), at("empty")))).toBe("ENOTEMPTY");
       });
 
       test("files and directories can be removed, and a missing one is no error", () => {
@@ -240,9 +251,10 @@ export function describeDisk(name: string, make: () => DiskUnderTest): void {
         const file = disk.open(at("f"), "create");
         file.writeAt(new Uint8Array(100_000), 0);
         await disk.removeLarge(at("f"));
-        expect(disk.info(at("f"))).toBeUndefined();
+        if (isPosix) expect(disk.info(at("f"))).toBeUndefined();
         expect(file.size()).toBe(100_000);
         file.close();
+        expect(disk.info(at("f"))).toBeUndefined();
         await disk.removeLarge(at("f"));
       });
 

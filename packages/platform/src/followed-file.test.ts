@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { isPosix } from "../../../tests/support/system.ts";
 import { openFollowed } from "./followed-file.ts";
 
 const rotation = { bytesMax: 4, ageMsMax: 0, backupsMax: 0, isLocalTime: false, compresses: false };
@@ -32,7 +33,8 @@ test.for([false, true])("the audit log follows its path after a rename (own rota
   expect(contents()).toEqual(["a\n", "b\n", "c\n"]);
 });
 
-test("the audit log refuses lines while its folder is missing, and continues afterwards", () => {
+// On Windows, an open file keeps its folder from being removed.
+test.runIf(isPosix)("the audit log refuses lines while its folder is missing, and continues afterwards", () => {
   const { folder, output, contents } = open(false);
   rmSync(folder, { recursive: true });
   expect(() => output.write("a\n")).toThrow("ENOENT");

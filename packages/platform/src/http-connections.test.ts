@@ -51,7 +51,8 @@ test("an HTTP connection that has not sent a complete request after a minute is 
   const gone = closed(slow);
   await clock.advance(12_000);
   await gone;
-  expect(connections.count).toBe(1);
+  // The client may see the end before the server does.
+  await expect.poll(() => connections.count).toBe(1);
   used.destroy();
 });
 

@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describeDisk } from "@quorate/base/conformance";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { hasFlock, isLinux } from "../../../tests/support/system.ts";
+import { hasFlock, isLinux, isPosix } from "../../../tests/support/system.ts";
 import { runOnDescriptor } from "./descriptor-command.ts";
 import { NodeClock, NodeDisk, NodeRandom, processFacts } from "./index.ts";
 
@@ -22,10 +22,14 @@ type WriteDone = (error: null, written: number) => void;
 
 const newDirectory = (): string => mkdtempSync(join(tmpdir(), "quorate-disk-"));
 
-describeDisk("NodeDisk", () => {
-  const directory = newDirectory();
-  return { disk: new NodeDisk(), directory, remove: () => rmSync(directory, { recursive: true, force: true }) };
-});
+describeDisk(
+  "NodeDisk",
+  () => {
+    const directory = newDirectory();
+    return { disk: new NodeDisk(), directory, remove: () => rmSync(directory, { recursive: true, force: true }) };
+  },
+  isPosix,
+);
 
 describe("the clock", () => {
   test("functions passed to nextTurn run in order, and those that they pass run one turn later", async () => {

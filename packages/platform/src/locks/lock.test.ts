@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describeDisk } from "@quorate/base/conformance";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { hasFlock } from "../../../../tests/support/system.ts";
+import { hasFlock, isPosix } from "../../../../tests/support/system.ts";
 import { NodeDisk } from "../node-disk.ts";
 import { lockInFolder } from "./sockets.ts";
 
@@ -22,11 +22,15 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-describeDisk("NodeDisk without the flock command", () => {
-  const own = mkdtempSync(join(tmpdir(), "quorate-disk-"));
-  vi.stubEnv("PATH", own);
-  return { disk: new NodeDisk(), directory: own, remove: () => rmSync(own, { recursive: true, force: true }) };
-});
+describeDisk(
+  "NodeDisk without the flock command",
+  () => {
+    const own = mkdtempSync(join(tmpdir(), "quorate-disk-"));
+    vi.stubEnv("PATH", own);
+    return { disk: new NodeDisk(), directory: own, remove: () => rmSync(own, { recursive: true, force: true }) };
+  },
+  isPosix,
+);
 
 describe.runIf(process.platform === "linux")("locks on Linux", () => {
   test.runIf(hasFlock)("a lock with flock and a lock without it exclude each other, in both orders", async () => {

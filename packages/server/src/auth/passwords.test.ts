@@ -100,7 +100,7 @@ test.each([undefined, "the program"])(
       constructor(main: string | URL, options: { workerData: string; eval: boolean }) {
         super();
         Object.assign(thread, { workerData: options.workerData, worker: this });
-        calls.push([String(main).replace(/.*\//, ""), options.eval]);
+        calls.push([String(main).replace(/.*[\\/]/, ""), options.eval]);
       }
       postMessage = (job: PasswordJob) => queueMicrotask(() => port.emit("message", job));
       unref = () => calls.push("unref");

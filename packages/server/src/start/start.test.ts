@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { readCommand } from "../flags/read-command.ts";
 import { startFlagsOf } from "../status/advised-flags.ts";
@@ -194,7 +194,7 @@ test.each([
   const folder = mkdtempSync(join(tmpdir(), "quorate-flags-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const [path] of flags.matchAll(/\/\S+/g)) writeFileSync(folder + path, "");
-  const { config } = read(`--peers=a ${flags.replaceAll("=/", `=${folder}/`)}`);
+  const { config } = read(`--peers=a ${flags.replaceAll("=/", `=${folder}${sep}`)}`);
   const { clusterKey, peerTls, clientTls, listenClientUrls } = config;
   expect(read(`--peers=a ${startFlagsOf(config).join(" ")}`).config).toMatchObject({
     clusterKey,

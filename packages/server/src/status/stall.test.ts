@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { expect, test } from "vitest";
 import { StallDetector } from "../disk/stall-detector.ts";
 import { othersCanServe } from "./stall-handler.ts";
@@ -36,7 +37,9 @@ test.each([
 
 test("with a short election timeout, a stall needs 1.5 s, and names the directory", () => {
   expect(stateAfter([{ ms: 1400 }], 100).kind).toBe("overdue");
-  expect(stateAfter([{ ms: 1500 }], 100).reason).toBe("its disk hangs: a sync in /data/member/wal has lasted 2 s");
+  expect(stateAfter([{ ms: 1500 }], 100).reason).toBe(
+    `its disk hangs: a sync in ${resolve("/data/member/wal")} has lasted 2 s`,
+  );
 });
 
 const well = { role: "voter", half: "", state: "healthy", isDiskSlow: false };

@@ -1,6 +1,6 @@
 /** Data directories that real etcd has written, unpacked into memory. */
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MemoryDisk } from "@quorate/base/testing";
 import { filesOfArchive } from "../../../../tests/support/archive.ts";
@@ -11,6 +11,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "../../../../tests/go
 export function goldenArchives(): string[] {
   return readdirSync(root, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".data.tar.gz"))
+    .map((path) => path.replaceAll(sep, "/"))
     .sort();
 }
 
