@@ -134,6 +134,7 @@ test("there is a data directory of each release", () => {
       "b8a1d962",
       "bf08261d",
       "c88a8a48",
+      "f03ff5d2",
       "f625f28",
     ]),
   );

@@ -40,7 +40,7 @@ const client = compile(Object.values(ofClient));
 const server = compile(Object.values(ofServer), { noResolve: true });
 
 /** Each paragraph has the name of a library, and then the exports that earlier files lack. Never remove one. */
-const paragraphs = ["7aa57b88", "52c47564", "0745835f", "c88a8a48"]
+const paragraphs = ["7aa57b88", "52c47564", "0745835f", "c88a8a48", "f03ff5d2"]
   .flatMap((release) => readFileSync(join(import.meta.dirname, `exports-${release}.txt`), "utf8").split("\n\n"))
   .map((paragraph) => paragraph.trim().split(/\s+/));
 

@@ -90,7 +90,7 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
   }, 120_000);
 });
 
-describe.each(["7aa57b88", "52c47564", "bf08261d", "0745835f", "c88a8a48"])("a cluster of %s", (commit) => {
+describe.each(["7aa57b88", "52c47564", "bf08261d", "0745835f", "c88a8a48", "f03ff5d2"])("a cluster of %s", (commit) => {
   test.skipIf(!haveCtl || !hasRelease(commit))(
     `a rolling upgrade from ${commit} and the way back keep writes, zones and the operations of both releases`,
     async () => {
