@@ -300,8 +300,18 @@ export interface ClusterDirectory {
   ): Promise<Asked<boolean>>;
   /** Asks the leader at `urls` to promote a learner. */
   promote(urls: readonly string[], id: MemberId, timeoutMs: number, token?: string): Promise<PromoteAnswer>;
-  /** Posts JSON to `/quorate/identity` at all `urls` of one member. On a kept connection, it may arrive twice. */
-  identity(urls: readonly string[], body: string, timeoutMs: number, over: ConnectionUse): Promise<IdentityAnswer>;
+  /**
+   * Posts JSON to `/quorate/identity` of one machine. With several URLs or a kept connection, it may arrive twice.
+   *
+   * @param member prefers its answer to that of another member at one of `urls`.
+   */
+  identity(
+    urls: readonly string[],
+    body: string,
+    timeoutMs: number,
+    over: ConnectionUse,
+    member?: MemberId,
+  ): Promise<IdentityAnswer>;
   /** Posts bytes, such as a request about a lease, over a connection that stays open. */
   lease(urls: readonly string[], path: string, body: Uint8Array, timeoutMs: number): Promise<LeaseAnswer>;
 }

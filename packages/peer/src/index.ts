@@ -2,7 +2,8 @@ export { type ApplicantRoutes, listenAsApplicant } from "./serving/applicant.ts"
 export type { PeerTraffic } from "./context.ts";
 export type { DialSettings } from "./dialing/dialer.ts";
 export { type PeerAnswer, type PeerBinaryAnswer, type PeerHost } from "./host.ts";
-export { keptConnections, mostInformative, statusCaller } from "./queries/ask.ts";
+export { keptConnections, statusCaller } from "./queries/ask.ts";
+export { raceUrls } from "./queries/url-race.ts";
 export { checkConnection } from "./queries/connection-check.ts";
 export { callIdentity, identityPath } from "./queries/identity-call.ts";
 export { defaultLimits, type PeerLimits } from "./limits.ts";

@@ -6,6 +6,7 @@ import type {
   IdentityAnswer,
   MemberPorts,
   RemoteCluster,
+  RemoteMember,
   RemoteVersions,
 } from "../options.ts";
 import { toJson } from "../records/json.ts";
@@ -29,12 +30,15 @@ export class Machines {
   readonly #directory: ClusterDirectory;
   readonly #asker: Asker;
   readonly #left: Pick<LeftUrls, "bars"> | undefined;
+  readonly #members: () => readonly RemoteMember[];
 
   constructor(
     { clock, directory }: Pick<MemberPorts, "clock" | "directory">,
     deadlines: Deadlines,
     left?: Pick<LeftUrls, "bars">,
+    members: () => readonly RemoteMember[] = () => [],
   ) {
+    this.#members = members;
     this.#left = left;
     this.deadlines = deadlines;
     this.whileClientWaits = { onceMs: 3 * deadlines.firstMs };
@@ -54,7 +58,10 @@ export class Machines {
     how: How = {},
   ): Promise<Heard<ResponseOf<Kind>>> {
     const json = toJson({ [kind]: request });
-    const send = (ms: number): Promise<IdentityAnswer> => this.#directory.identity(urls, json, ms, how.over ?? "kept");
+    const member =
+      urls.length > 1 ? this.#members().find(({ peerUrls }) => peerUrls.join() === urls.join()) : undefined;
+    const send = (ms: number): Promise<IdentityAnswer> =>
+      this.#directory.identity(urls, json, ms, how.over ?? "kept", member?.id);
     const result = await this.#ask(urls, send, how);
     if (result.kind !== "answer") return result;
     const { status, body } = result.value;

@@ -73,7 +73,7 @@ export class RunningContext implements MemberContext {
     this.logger = ports.logger;
     this.directory = ports.directory;
     this.left = new LeftUrls(storage, ports.peers !== undefined, fail);
-    this.machines = new Machines(ports, deadlinesFor(options), this.left);
+    this.machines = new Machines(ports, deadlinesFor(options), this.left, () => this.membership.list());
     this.observer = ports.observer;
     const guarded = new GuardedLink(link);
     this.link = guarded;

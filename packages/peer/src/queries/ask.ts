@@ -6,7 +6,7 @@ import { DeadlineError, Dialer, type DialSettings, type ExchangeOptions, type Ht
 import { statusPath } from "../host.ts";
 
 export interface AskOptions extends DialSettings {
-  /** The time limit for each URL, from the start of the connection to the end of the response. */
+  /** The time limit from the start of the connection to the end of the response. */
   readonly timeoutMs: number;
   /** From `keptConnections`. The question may then arrive twice. Without it, the question gets a new connection. */
   readonly kept?: Dialer | undefined;
@@ -56,11 +56,4 @@ export function statusCaller(
   const headers = { "Content-Type": "application/protobuf" };
   const question = { method: "POST", path: statusPath, headers, answerBytesMax: 16 * 1024 * 1024 };
   return (url, body, timeoutMs) => askAt(url, { ...question, body }, { timeoutMs, kept });
-}
-
-/** Returns the result for a machine from those for its URLs. It has refused only if all of them have. */
-export function mostInformative<T>(results: readonly Asked<T>[]): Asked<T> {
-  const unknown = results.filter((result) => result.kind === "unknown");
-  const answer = results.find(({ kind }) => kind === "answer");
-  return answer ?? unknown.find(({ isOpen }) => isOpen) ?? unknown[0] ?? { kind: "closed" };
 }

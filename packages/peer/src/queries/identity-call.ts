@@ -1,25 +1,30 @@
 /** The call with which members of Quorate exchange their identities. etcd answers its path with the status 404. */
-import { type Asked, findFastest } from "@quorate/base";
+import { type Asked, hexId, type MemberId } from "@quorate/base";
 import type { HttpAnswer } from "../dialing/dialer.ts";
-import { askAt, type AskOptions, mostInformative } from "./ask.ts";
+import { headerOf, serverFrom } from "../headers.ts";
+import { askAt, type AskOptions } from "./ask.ts";
+import { raceUrls } from "./url-race.ts";
 
 export const identityPath = "/quorate/identity";
 /** The limit for requests and responses. It has room for the longest permitted URLs and names of 30 members. */
 export const identityBytesMax: number = 1024 * 1024;
 
-/** Calls all URLs of one member at once. Returns the first usable response, or the most telling other result. */
-export async function callIdentity(
+/** Calls one machine. @param member prefers its answer to that of another member at one of `urls`. */
+export function callIdentity(
   urls: readonly string[],
   json: string,
   options: AskOptions,
+  member?: MemberId,
 ): Promise<Asked<HttpAnswer>> {
   const headers = { "Content-Type": "application/json" };
   const body = Buffer.from(json);
   const question = { method: "POST", path: identityPath, headers, body, answerBytesMax: identityBytesMax };
-  const calls = urls.map((url) => askAt(url, question, options));
-  const usable = await findFastest(calls, async (call) => {
-    const result = await call;
-    return result.kind === "answer" && [200, 404].includes(result.value.status);
+  // Earlier releases and waiting machines do not name themselves.
+  const isOther = (from: string | undefined): boolean =>
+    from !== undefined && member !== undefined && from !== hexId(member);
+  return raceUrls(urls, {
+    timeoutMs: options.timeoutMs,
+    send: (url, timeoutMs) => askAt(url, question, { ...options, timeoutMs }),
+    isDoubtful: (answer) => ![200, 404].includes(answer.status) || isOther(headerOf(answer.headers, serverFrom)),
   });
-  return usable ?? mostInformative(await Promise.all(calls));
 }

@@ -1,9 +1,12 @@
 import { newScheduler, toMemberId } from "@quorate/base";
 import { processClock } from "@quorate/base/testing";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { TransportMember } from "../testing/cluster.ts";
 import { MemoryLogger, testClusterId } from "../testing/fake-host.ts";
+import { relayTo } from "../testing/relay.ts";
 import { StartedMembers } from "../testing/started-members.ts";
+import { callIdentity } from "./identity-call.ts";
+import { LeaseQueries } from "./lease-queries.ts";
 import { fetchDowngradeEnabled, fetchHashKv, fetchMembers, fetchVersions, postPromote } from "./queries.ts";
 
 const scope = new StartedMembers();
@@ -76,5 +79,47 @@ describe("queries to members", () => {
       body: "no\n",
     });
     expect(await postPromote(["http://127.0.0.1:1"], known, options)).toBeUndefined();
+  });
+});
+
+describe("a member with several URLs", () => {
+  // A request that waits for the silent URL outlasts the test.
+  const options = { timeoutMs: 600_000, logger: new MemoryLogger(), scheduler: newScheduler(processClock) };
+  const renew = (urls) => new LeaseQueries({}).ask(urls, "/leases", Uint8Array.of(1), options.timeoutMs);
+  const relay = () => relayTo(Number(new URL(member.url).port), scope);
+
+  beforeEach(() => {
+    member.host.promotion = { status: 200, body: "[]" };
+    member.host.leases = async () => ({ status: 200, body: Uint8Array.of(7) });
+    member.host.identity = async () => "right";
+  });
+
+  test("each request succeeds although the first URL is silent", async () => {
+    const silent = await relay();
+    silent.freeze();
+    const urls = [`http://127.0.0.1:${silent.port}`, member.url];
+    expect((await renew(urls)).status).toBe(200);
+    expect((await postPromote(urls, known, options)).status).toBe(200);
+    expect((await fetchHashKv(urls, testClusterId, 7, options)).value.status).toBe(200);
+    for (const fetch of [fetchMembers, fetchVersions]) expect((await fetch(urls, options)).kind).toBe("answer");
+  });
+
+  test("each request gets the member's answer although another member holds the first URL", async () => {
+    const other = await scope.start(0xc3n);
+    other.host.promotion = { status: 500, body: "not the leader" };
+    other.host.leases = async () => ({ status: 400, body: "not a primary lessor" });
+    other.host.identity = async () => "wrong";
+    const urls = [other.url, member.url];
+    expect((await renew(urls)).status).toBe(200);
+    expect((await postPromote(urls, known, options)).status).toBe(200);
+    expect((await callIdentity(urls, "{}", options, member.host.memberId)).value.body).toBe("right");
+  });
+
+  test("a promotion and a hash arrive only once although both URLs work", async () => {
+    const urls = [`http://127.0.0.1:${(await relay()).port}`, member.url];
+    const spies = [vi.spyOn(member.host, "promote"), vi.spyOn(member.host, "hashKv")];
+    await postPromote(urls, known, options);
+    await fetchHashKv(urls, testClusterId, 7, options);
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
   });
 });

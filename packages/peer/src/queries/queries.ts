@@ -9,7 +9,6 @@ import {
   type MemberId,
   type Scheduler,
   toClusterId,
-  type Unanswered,
   whyUnanswered,
 } from "@quorate/base";
 import type { HttpAnswer } from "../dialing/dialer.ts";
@@ -25,8 +24,9 @@ import {
   serverVersion,
 } from "../headers.ts";
 import { minClusterVersionText } from "../version.ts";
-import { askAt, type AskOptions, type HttpQuestion, mostInformative } from "./ask.ts";
+import { askAt, type AskOptions, type HttpQuestion } from "./ask.ts";
 import { parseMembers, type PeerMember } from "./members-json.ts";
+import { raceUrls, secondAnswerMs } from "./url-race.ts";
 
 export interface QueryOptions extends AskOptions {
   readonly logger: Logger;
@@ -56,7 +56,7 @@ export interface QueryAnswer {
   readonly body: string;
 }
 
-/** Requests the members from each of `peerUrls`, in ascending order, until one responds. */
+/** Requests the members from the member at `peerUrls`. */
 export async function fetchMembers(
   peerUrls: readonly string[],
   options: QueryOptions & { readonly scheduler: Scheduler },
@@ -69,7 +69,7 @@ export async function fetchMembers(
       members: await options.scheduler.peers.run(parseMembers(bytes)),
     };
   };
-  return await firstOf([...peerUrls].sort(), "/members", options, { answerBytesMax: listBytesMax }, read);
+  return await firstOf(peerUrls, "/members", options, { answerBytesMax: listBytesMax }, read);
 }
 
 /** Requests the versions from the member at `peerUrls`. */
@@ -114,19 +114,9 @@ export async function postPromote(
 ): Promise<QueryAnswer | undefined> {
   const headers: Record<string, string> = {};
   if (options.authorization !== undefined) headers["Authorization"] = options.authorization;
-  let last: QueryAnswer | undefined;
-  await firstOf(
-    peerUrls,
-    `/members/promote/${id}`,
-    options,
-    { method: "POST", headers, answerBytesMax: listBytesMax },
-    (answer) => {
-      last = { status: answer.status, body: answer.body };
-      if (answer.status >= 500) throw new Error(`status ${answer.status}: ${answer.body.trim()}`);
-      return last;
-    },
-  );
-  return last;
+  const question = { method: "POST", path: `/members/promote/${id}`, headers, answerBytesMax: listBytesMax };
+  const result = await askWithoutHedging(peerUrls, question, options);
+  return result.kind === "answer" ? result.value : undefined;
 }
 
 /** Requests the hash of the keys up to `revision` from the member at `peerUrls`. 0 means all keys. */
@@ -138,10 +128,7 @@ export async function fetchHashKv(
 ): Promise<Asked<QueryAnswer>> {
   const headers = { "Content-Type": "application/json", [clusterIdHeader]: hexId(clusterId) };
   const body = Buffer.from(JSON.stringify({ revision }));
-  return await firstOf(peerUrls, "/members/hashkv", options, { headers, body }, ({ status, body }) => ({
-    status,
-    body,
-  }));
+  return await askWithoutHedging(peerUrls, { path: "/members/hashkv", headers, body }, options);
 }
 
 /** The identity of a process at a peer URL. */
@@ -174,35 +161,84 @@ export async function findRunning(
   const path = `/raft/stream/message/${hexId(memberId)}`;
   const isItself = ({ status, body, headers: theirs }: HttpAnswer): boolean =>
     status === 404 && headerOf(theirs, clusterIdHeader) === hexId(clusterId) && body.trimEnd() === senderNotFound;
-  const results = await Promise.all(peerUrls.map((url) => firstOf([url], path, options, { headers }, isItself)));
-  const telling = results.filter((result) => (result.kind === "answer" ? result.value : result.kind === "unknown"));
-  return mostInformative(telling.length > 0 ? telling : results);
+  let hasOther = false;
+  const send = async (url: string, timeoutMs: number): Promise<Asked<boolean>> => {
+    const found = await readAt(url, { path, headers }, { ...options, timeoutMs }, isItself);
+    if (found.kind !== "answer" || found.value) return found;
+    // Another server at this URL does not rule out that the member runs at a silent one.
+    hasOther = true;
+    return { kind: "closed" };
+  };
+  const result = await raceUrls(peerUrls, { timeoutMs: options.timeoutMs, send });
+  return result.kind === "closed" && hasOther ? answered(false) : result;
 }
 
 /** The longest list of members. It has room for 30 members with the longest permitted URLs and names. */
 const listBytesMax = 1024 * 1024;
 
-/** Returns the first response that `read` accepts, from one URL after the other. */
+/** Throws if it does not accept the response. */
+type ReadAnswer<T> = (answer: HttpAnswer) => T | Promise<T>;
+
+async function readAt<T>(
+  url: string,
+  question: HttpQuestion,
+  options: QueryOptions,
+  read: ReadAnswer<T>,
+): Promise<Asked<T>> {
+  const result = await askAt(url, question, options);
+  try {
+    return result.kind === "answer" ? answered(await read(result.value)) : result;
+  } catch (cause) {
+    return brokenOff(errorText(cause), true);
+  }
+}
+
+/** Returns the first response that `read` accepts. */
 async function firstOf<T>(
   urls: readonly string[],
   path: string,
   options: QueryOptions,
   request: Omit<HttpQuestion, "path">,
-  read: (answer: HttpAnswer) => T | Promise<T>,
+  read: ReadAnswer<T>,
 ): Promise<Asked<T>> {
-  const failures: Unanswered[] = [];
-  for (const url of urls) {
-    let result = await askAt(url, { ...request, path }, options);
-    if (result.kind === "answer") {
-      try {
-        return answered(await read(result.value));
-      } catch (cause) {
-        result = brokenOff(errorText(cause), true);
-      }
-    }
-    failures.push(result);
-    const fields = { address: `${url}${path}`, error: whyUnanswered(result) };
-    options.logger.log("warn", "failed to get an answer from a peer URL", fields);
+  const result = await raceUrls(urls, {
+    timeoutMs: options.timeoutMs,
+    send: (url, timeoutMs) => readAt(url, { ...request, path }, { ...options, timeoutMs }, read),
+  });
+  if (result.kind === "answer") return result;
+  const fields = { address: urls.map((url) => `${url}${path}`).join(), error: whyUnanswered(result) };
+  options.logger.log("warn", "failed to get an answer from a peer URL", fields);
+  return result;
+}
+
+/**
+ * Sends a request that must not run twice at the same time: a second promotion is refused, and a hash reads the whole
+ * database. So a cheap request finds a URL that works. After a server error, the other URLs are tried.
+ */
+async function askWithoutHedging(
+  urls: readonly string[],
+  question: HttpQuestion,
+  options: QueryOptions,
+): Promise<Asked<QueryAnswer>> {
+  const endMs = performance.now() + options.timeoutMs;
+  const leftMs = (): number => Math.max(1, Math.ceil(endMs - performance.now()));
+  const ask = (url: string): Promise<Asked<QueryAnswer>> =>
+    firstOf([url], question.path, { ...options, timeoutMs: leftMs() }, question, ({ status, body }) => ({
+      status,
+      body,
+    }));
+  if (urls.length === 1) return await ask(urls.join());
+  const unasked = new Set(urls);
+  let last: Asked<QueryAnswer> | undefined;
+  for (;;) {
+    const found = await raceUrls([...unasked], {
+      timeoutMs: last === undefined ? leftMs() : Math.min(leftMs(), secondAnswerMs),
+      send: (url, timeoutMs) => readAt(url, { path: "/version" }, { ...options, timeoutMs }, () => url),
+    });
+    if (found.kind !== "answer") return last ?? found;
+    unasked.delete(found.value);
+    const result = await ask(found.value);
+    if (result.kind === "answer" && result.value.status < 500) return result;
+    if (result.kind === "answer" || last === undefined) last = result;
   }
-  return mostInformative(failures);
 }

@@ -455,6 +455,7 @@ export class PeerHandler {
     answer(
       response,
       body === undefined ? { status: 400, body: "malformed request" } : { status: 200, body, contentType: json },
+      { [serverFrom]: hexId(host.memberId) },
     );
   }
 

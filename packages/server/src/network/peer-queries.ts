@@ -24,8 +24,8 @@ export function createPeerQueries(scheduler: Scheduler, logger: Logger, dial: Di
   const kept = keptConnections(dial);
   return {
     lease: async (urls, path, body, timeoutMs) => await leaseQueries.ask(urls, path, body, timeoutMs),
-    identity: (urls, body, timeoutMs, over) =>
-      callIdentity(urls, body, { ...options(timeoutMs), ...(over === "kept" && { kept }) }),
+    identity: (urls, body, timeoutMs, over, member) =>
+      callIdentity(urls, body, { ...options(timeoutMs), ...(over === "kept" && { kept }) }, member),
     members: (urls, timeoutMs) => fetchMembers(urls, { ...options(timeoutMs), kept, scheduler }),
     versions: (urls, timeoutMs) => fetchVersions(urls, { ...options(timeoutMs), kept }),
     runsAs: (urls, who, timeoutMs) => findRunning(urls, { ...who, serverVersion: etcdVersion }, options(timeoutMs)),

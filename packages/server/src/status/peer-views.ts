@@ -7,12 +7,11 @@ import {
   brokenOff,
   deadlinesFor,
   errorText,
-  findFastest,
   type MemberId,
   timedOut,
 } from "@quorate/base";
 import type { Member, RemoteMember } from "@quorate/member";
-import { mostInformative } from "@quorate/peer";
+import { raceUrls } from "@quorate/peer";
 
 /** `foreign`: the server does not have the path. `closed` also stands for a URL at which something else answers. */
 export type PeerViewAnswer = Asked<ClusterStatusResponse | "foreign">;
@@ -68,11 +67,11 @@ export class PeerViews {
 
   #start({ id, peerUrls }: RemoteMember, report: Uint8Array): Question {
     const { clock } = this.#member;
-    const result = this.#asker.ask(peerUrls.join(), async (ms) => {
-      const calls = peerUrls.map((url) => this.#askAt(url, id, report, ms));
-      const first = await findFastest(calls, async (call) => (await call).kind === "answer");
-      question.staleAtMs = first === undefined ? 0 : clock.nowMs() + freshMs;
-      return first ?? mostInformative(await Promise.all(calls));
+    const result = this.#asker.ask(peerUrls.join(), async (timeoutMs) => {
+      const send = (url: string, ms: number): Promise<PeerViewAnswer> => this.#askAt(url, id, report, ms);
+      const answer = await raceUrls(peerUrls, { timeoutMs, send }, clock);
+      question.staleAtMs = answer.kind === "answer" ? clock.nowMs() + freshMs : 0;
+      return answer;
     });
     const question: Question = { startedMs: clock.nowMs(), result, staleAtMs: Number.POSITIVE_INFINITY };
     return question;

@@ -65,3 +65,9 @@ test("a batch waits for a confirmation of the leader that takes longer than a he
   expect(await renew([100, 101])).toEqual([7, 7]);
   expect(paths()).toEqual([leasePaths.renewBatch]);
 });
+
+test("a follower refuses a batch, so that its sender tries the other URLs of the leader", async () => {
+  const { cluster } = await start();
+  const follower = cluster.up().find(({ isLeader }) => !isLeader);
+  expect((await cluster.settle(follower.leases.answer(leasePaths.renewBatch, new Uint8Array(16)))).status).toBe(503);
+});

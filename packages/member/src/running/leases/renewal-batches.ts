@@ -83,12 +83,14 @@ export class RenewalBatches {
  */
 export async function answerBatch(
   { clock, options }: MemberContext,
-  lessor: Pick<Lessor, "renew">,
+  lessor: Pick<Lessor, "renew" | "isPrimary">,
   body: Uint8Array,
 ): Promise<LeaseAnswer> {
   if (body.length % fieldBytes !== 0 || body.length > renewalsMax * fieldBytes) {
     return { status: 400, body: `a batch must have at most ${renewalsMax} lease IDs of ${fieldBytes} bytes` };
   }
+  // The sender may have reached this member at a virtual IP of the leader. After a refusal, it uses another URL.
+  if (!lessor.isPrimary) return { status: 503, body: "this member is not the leader" };
   const ids = decode(body);
   const ttls = ids.map(() => 0n);
   const renewals = ids.map(async (id, at) => {
