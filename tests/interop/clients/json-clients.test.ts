@@ -2,6 +2,7 @@
 import { chmodSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
+import { canTrace, delaySyncs } from "../../doctor/slow-fsyncs.ts";
 import { KeyCluster } from "../../e2e/support/key-cluster.ts";
 import { addUsers, cheapHashes, clientAs, root } from "../../e2e/support/users.ts";
 import {
@@ -11,6 +12,7 @@ import {
   runProgram,
   Scope,
   ServerCluster,
+  type ServerMember,
   untilClusterVersion,
   waitFor,
 } from "../../support/index.ts";
@@ -201,6 +203,47 @@ test.skipIf(patroni === undefined)(
     await cluster.run("quorateutl cluster-key revoke cluster.pem --user db");
     await cluster.distribute();
     await becomes(node, "replica");
+  },
+  180_000,
+);
+
+/** Each leaves the client port open. Patroni is paused meanwhile, so that it does not notice a restart. */
+const outages: Record<string, (member: ServerMember) => Promise<void>> = {
+  "has a hung disk": async (member) => {
+    const strace = await delaySyncs(member, 600_000);
+    scope.defer(() => strace.kill());
+  },
+  "waits for a cluster": async (member) => {
+    await member.kill();
+    const urls = member.flags.filter((flag) => flag.includes("-urls="));
+    member.flags = ["start", "--insecure", `--peers=${member.peerUrl}`, `--data-dir=${scope.dir("empty")}`, ...urls];
+    member.start();
+    await waitFor("the client port", async () => (await fetch(`${member.clientUrl}/livez`)).ok);
+  },
+};
+
+test.skipIf(patroni === undefined || !canTrace).each(Object.keys(outages))(
+  "Patroni keeps its primary while its member, one of three, %s",
+  async (outage) => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate" });
+    await untilClusterVersion(cluster.endpoints);
+    const node = await startNode("pg1", cluster.endpoints, {});
+    await node.process.waitForOutput(/the leader with the lock/, 60_000);
+    const selected = [...node.process.output.matchAll(/Selected new etcd server (\S+)/g)].at(-1)?.[1];
+    const member = cluster.members.find(({ clientUrl }) => clientUrl === selected) ?? expect.fail(node.process.tail());
+    const others = cluster.endpoints.filter((url) => url !== selected);
+    node.process.signal("SIGSTOP");
+    try {
+      await outages[outage](member);
+      await clientAs(scope, others).put({ key: Buffer.from("k") });
+      await waitFor("the refusal", async () => (await fetch(`${selected}/version`)).status === 503);
+    } finally {
+      node.process.signal("SIGCONT");
+    }
+    const loops = (): number => node.process.output.split("the leader with the lock").length;
+    const before = loops();
+    await waitFor("Patroni to renew its lock", () => loops() > before + 8, { timeoutMs: 60_000 });
+    expect(node.process.output).not.toMatch(/demot/i);
   },
   180_000,
 );

@@ -4,6 +4,7 @@ import { type Logger, noMember } from "@quorate/base";
 import type { HttpExchange } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import { type JsonGateway, gatewayPath } from "../gateway/gateway.ts";
+import { refuseAsNotReady } from "../gateway/not-ready.ts";
 import { metricsPath } from "../http/extra-listener.ts";
 import { type HttpCall, Http2Call, NodeHttpCall } from "../http/http-call.ts";
 import { requestUrl } from "../http/request-url.ts";
@@ -118,9 +119,10 @@ export class Router {
     const isExplained = isClientPort || member.lead !== noMember || member.identity.fence !== undefined;
     const stall = this.#parts.stall?.();
     const notReady = stall ?? (isExplained ? this.#parts.notReady?.() : undefined);
-    const gateway = isClientPort && notReady === undefined ? this.#parts.gateway?.() : undefined;
+    const gateway = isClientPort ? this.#parts.gateway?.() : undefined;
     const method = gatewayPath(call.url);
-    if (gateway !== undefined && method !== undefined) return await gateway.handle(call, method);
+    if (gateway !== undefined && method !== undefined)
+      return notReady === undefined ? await gateway.handle(call, method) : refuseAsNotReady(call, method, notReady);
     const at = requestUrl(call.url);
     if (at === undefined) {
       sendError(call, 400, "400 Bad Request");

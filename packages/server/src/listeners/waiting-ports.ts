@@ -5,7 +5,10 @@ import { backupPath, type WaitingHost } from "@quorate/member";
 import { type ApplicantRoutes, identityPath, listenAsApplicant } from "@quorate/peer";
 import { ConnectionBudget } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
+import { gatewayPath } from "../gateway/gateway.ts";
+import { refuseAsNotReady } from "../gateway/not-ready.ts";
 import { ExtraListener } from "../http/extra-listener.ts";
+import { NodeHttpCall } from "../http/http-call.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
 import { groupByAddress } from "../network/listen-addresses.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
@@ -38,10 +41,14 @@ export async function openWaitingPorts(
     [identityPath, async (body: Buffer) => ({ status: 200, body: await host.answer(body.toString()) })],
     [backupPath, (body: Buffer) => host.receive(body)],
   ]);
-  const handle: RequestListener = ({ url = "" }, response) => {
+  const handle: RequestListener = (request, response) => {
+    const { url = "" } = request;
+    const method = config.enableGrpcGateway ? gatewayPath(url) : undefined;
+    response.setHeader("Connection", "close");
+    if (method !== undefined) return refuseAsNotReady(new NodeHttpCall(request, response), method, host.reason);
     const [status, text] = answerTo(url.replace(/\?.*/s, ""), host.reason);
     const headers = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
-    response.writeHead(status, { ...headers, Connection: "close" }).end(text);
+    response.writeHead(status, headers).end(text);
   };
   const shared = { scheduler, logger, handle, budget: new ConnectionBudget(() => undefined) };
   const clients = new ExtraListener({ ...shared, tls: tls.client, endpoint: "client", whyNoGrpc: () => host.reason });
