@@ -227,14 +227,18 @@ test("with one CA and users, the first advice replaces a dead voter by a machine
   await shows(/^OK.*3 of 3/s);
 });
 
-test("with one CA and users, only root and the members can recover", async () => {
+test("with one CA and users, only root and the members can forward an operation or recover", async () => {
   const cluster = await found("flags", kinds["one CA"]);
   await enableUsers(cluster);
   await succeed(cluster.ctl("user add app --no-password"));
-  const second = (await machine({ peer: asPeer("node-2") })).start(cluster.peerUrl);
+  const follower = await machine({ peer: asPeer("node-2") });
+  const second = follower.start(cluster.peerUrl);
   await endingOf(second);
   await announce(cluster, second);
   await cluster.process.waitForOutput(/promote member/, 60_000);
+  await succeed(
+    `quoratectl --endpoints=${follower.clientUrl} --user=root:secret member plan --add m9=https://127.0.0.1:1`,
+  );
   await second.kill();
   const recover = (name, more = "") =>
     run(`quorate recover --peers=${cluster.peerUrl} ${asPeer(name)} --timeout=30s ${more}`);
@@ -249,11 +253,13 @@ test("with one CA and users, only root and the members can recover", async () =>
       stderr: expect.stringMatching(endings.distrusted),
     });
   // An earlier release of the command does not look at the refusal in the report.
-  const order = JSON.stringify({ pause: { badge: "", term: 9 } });
-  const curl = wordsOf(
-    `-s --noproxy * --cacert ca.pem --cert app.pem --key app.key ${cluster.peerUrl}/quorate/identity -d ${order}`,
-  );
-  expect((await runProgram("curl", curl, { cwd })).stdout).toMatch(endings.distrusted);
+  const order = { pause: { badge: "", term: 9 } };
+  for (const request of [order, { operation: { clusterId: "1", call: "plan", request: "" } }]) {
+    const curl = wordsOf(
+      `-s --noproxy * --cacert ca.pem --cert app.pem --key app.key ${cluster.peerUrl}/quorate/identity -d ${JSON.stringify(request)}`,
+    );
+    expect((await runProgram("curl", curl, { cwd })).stdout).toMatch(endings.distrusted);
+  }
   for (const name of ["node-1", "node-2"]) expect((await recover(name)).stdout).toContain(cluster.name);
   expect(await recover("root", "--yes")).toMatchObject({ code: 0 });
   await succeed(cluster.ctl("put a 1"));

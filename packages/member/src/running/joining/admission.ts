@@ -49,6 +49,20 @@ export function whyDistrusted(terms: Terms, caller: PeerCaller): string | undefi
   );
 }
 
+/**
+ * Like `whyDistrusted`, for a request that members forward. Up to 0.2.0, members did not publish the names in their
+ * certificates. So next to such a member, each name counts that is not that of a user.
+ */
+export function whyNoMember(terms: Terms, caller: PeerCaller): string | undefined {
+  const hasUnnamed = terms.members.some(
+    ({ profile }) => profile !== undefined && profile.certificateNames === undefined,
+  );
+  // A connection that has closed meanwhile shows no name.
+  const isNoUser =
+    caller.kind === "client" && !caller.isRevoked && caller.name !== "" && terms.userOf(caller.name) === "unknown";
+  return hasUnnamed && isNoUser ? undefined : whyDistrusted(terms, caller);
+}
+
 const isLocalUrl = (url: string): boolean => /^(unixs?:|https?:\/\/(127\.|localhost:|\[::1\]))/.test(url);
 
 /** With TLS, a member that does not tell may require certificates. */

@@ -21,7 +21,7 @@ import { laterMembers } from "../handshake/own-handshake.ts";
 import { passedMax } from "../split-brain/branch-watch.ts";
 import { haveDiverged } from "../handshake/divergence.ts";
 import { divergentWritesOf } from "../split-brain/divergent-writes.ts";
-import { termsOf, whyDistrusted } from "../joining/admission.ts";
+import { termsOf, whyDistrusted, whyNoMember } from "../joining/admission.ts";
 import type { MemberParts } from "../parts.ts";
 
 /** Undefined if this member cannot answer, because it stops, or because the question is for another one. */
@@ -33,15 +33,45 @@ type Call<Kind extends QuestionKind> = (
   caller: PeerCaller,
 ) => Promise<Response<Kind>> | Response<Kind>;
 
-/** Refuses an order of `quorate recover` if its caller lacks the rights of a member. */
-const order =
-  <Kind extends OrderKind>(call: Call<Kind>): Call<Kind> =>
-  (request, parts, caller) => {
-    const why = whyDistrusted(termsOf(parts.context.storage.machine), caller);
-    return why === undefined ? call(request, parts, caller) : { kind: "refused", why };
-  };
-
 type MemberKind = Exclude<QuestionKind, InitKind>;
+
+/** Who may send a kind of request. `anyone` is each caller that the peer port accepts, which may include clients. */
+type Senders<Kind extends QuestionKind> =
+  | "anyone"
+  | { readonly whyNot: typeof whyDistrusted; readonly refusal: (why: string) => Response<Kind> };
+
+/** The orders of `quorate recover`. */
+const operators: Senders<OrderKind> = { whyNot: whyDistrusted, refusal: (why) => ({ kind: "refused", why }) };
+
+const senders: { readonly [Kind in MemberKind]: Senders<Kind> } = {
+  // A machine sends these before the cluster knows its certificate.
+  handshake: "anyone",
+  newDisk: "anyone",
+  emptyStart: "anyone",
+  rival: "anyone",
+  // The terms of admission decide, and they accept any certificate of an announced machine.
+  rejoin: "anyone",
+  // A caller without the rights of a member gets no keys.
+  report: "anyone",
+  // These change nothing.
+  find: "anyone",
+  applicant: "anyone",
+  space: "anyone",
+  limits: "anyone",
+  token: "anyone",
+  reach: "anyone",
+  operation: {
+    whyNot: whyNoMember,
+    refusal: (explanation) => ({ refusal: { code: "permissionDenied", explanation } }),
+  },
+  leave: { whyNot: whyDistrusted, refusal: () => ({}) },
+  votes: { whyNot: whyDistrusted, refusal: () => ({ areSettled: false }) },
+  hold: operators,
+  recover: operators,
+  pause: operators,
+  stop: operators,
+  drop: operators,
+};
 
 const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
   handshake: (handshake, { context }) => context.identity.answer(handshake).then((own) => own && { handshake: own }),
@@ -95,17 +125,16 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
       trust: trust === true ? context.options.clusterKey?.trust() : undefined,
     };
   },
-  hold: order<"hold">(({ replaces, ...seen }, { recovery }) => recovery.hold(seen, replaces)),
-  recover: order<"recover">(({ recovery, ...seen }, parts) => parts.recovery.recover(seen, recovery)),
-  pause: order<"pause">(({ runId, term }, { recovery }) => recovery.pause(runId, term)),
-  stop: order<"stop">(({ kept }, { recovery }) => recovery.stopFor(kept)),
-  drop: order<"drop">(({ runId, logs }, { recovery }) => recovery.drop(runId, logs)),
+  hold: ({ replaces, ...seen }, { recovery }) => recovery.hold(seen, replaces),
+  recover: ({ recovery, ...seen }, parts) => parts.recovery.recover(seen, recovery),
+  pause: ({ runId, term }, { recovery }) => recovery.pause(runId, term),
+  stop: ({ kept }, { recovery }) => recovery.stopFor(kept),
+  drop: ({ runId, logs }, { recovery }) => recovery.drop(runId, logs),
   applicant: (_request, { context }) => ({ token: context.identity.runId }),
   operation: ({ clusterId, call, request }, { context, operations }) =>
     clusterId === context.clusterId && call !== undefined ? operations.answer(call, fromHex(request)) : {},
-  leave: async ({ clusterId, id }, { context }, caller) => {
-    const isTrusted = whyDistrusted(termsOf(context.storage.machine), caller) === undefined;
-    if (isTrusted && clusterId === context.clusterId && id === context.localId) await context.drainClients();
+  leave: async ({ clusterId, id }, { context }) => {
+    if (clusterId === context.clusterId && id === context.localId) await context.drainClients();
     return {};
   },
   votes: async ({ clusterId, id, runId, phase }, { context, policy }) =>
@@ -123,11 +152,18 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
 
 const isForMember = (question: ParsedRequest): question is ParsedRequest<MemberKind> => question.kind in calls;
 
-const answer = <Kind extends MemberKind>(
+function answer<Kind extends MemberKind>(
   { kind, request }: ParsedRequest<Kind>,
   parts: MemberParts,
   caller: PeerCaller,
-): ReturnType<Call<Kind>> => calls[kind](request, parts, caller);
+): ReturnType<Call<Kind>> {
+  const allowed: Senders<Kind> = senders[kind];
+  if (allowed !== "anyone") {
+    const why = allowed.whyNot(termsOf(parts.context.storage.machine), caller);
+    if (why !== undefined) return allowed.refusal(why);
+  }
+  return calls[kind](request, parts, caller);
+}
 
 /** Returns the body of the response. Undefined if the request is malformed. */
 export async function answerIdentityCall(
