@@ -66,6 +66,7 @@ const addedLater = new Set([
   "MemberHealth.transfer",
   "CatchUp.transfer",
   "MemberHealth.slowness",
+  "MemberHealth.starts",
   "ClusterStatusResponse.write_stall",
   "ClusterStatusResponse.leader_losses",
 ]);

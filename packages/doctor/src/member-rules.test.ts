@@ -240,6 +240,21 @@ test.each([
     [flapping("m1 has lost its connection to it 3 times within 100 s")],
   ],
   [
+    "one process has lost its connection five times",
+    { all: { ...quorate, ageSeconds: 100 }, m3: { ...young, health: { reconnections: 5, starts: 1 } } },
+    [],
+  ],
+  [
+    "four processes have run",
+    { all: { ...quorate, ageSeconds: 100 }, m3: { ...young, health: { reconnections: 3, starts: 4 } } },
+    ["warning member-flapping m3"],
+  ],
+  [
+    "an old process of etcd has only connected again",
+    [{ m1: quorate, m3: { health: { state: "crash-looping" } } }, { m1: quorate }],
+    [],
+  ],
+  [
     "a dead member is no witness",
     { size: 5, all: lost(3), m3: young, m5: down },
     ["warning member-flapping m3", "warning member-dead m5"],

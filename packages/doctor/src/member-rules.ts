@@ -20,7 +20,7 @@ import { hexId } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { linkFaultsIn } from "./connection-rules.ts";
 import { critical, type Finding, type Step, warning } from "./finding.ts";
-import { ageSecondsOf, hasLeader, type ObservedMember, processesIn, reachesQuorum } from "./observation.ts";
+import { ageSecondsOf, hasLeader, type ObservedMember, processesIn, reachesQuorum, startOf } from "./observation.ts";
 import { lostQuorum } from "./lost-quorum.ts";
 import { lacksCpu, slownessSteps } from "./slowness-rules.ts";
 
@@ -50,11 +50,16 @@ const withQuorum = (c: RuleContext, steps: readonly Step[]): readonly Step[] => 
 function flappingEvidence(c: RuleContext, member: ObservedMember): string | undefined {
   const seen = [...c.earlier, c.observation].map(({ members }) => members.find(({ id }) => id === member.id));
   const looping = seen.findLast((one) => one?.state === "crash-looping");
-  if (looping !== undefined) return looping.reason;
+  const ageOf = (view: ObservedMember["view"]): number => ageSecondsOf(c.observation, view);
+  // For a member of etcd, each new connection counts as a start. The age of its process can refute that.
+  const isRefuted = member.isForeign && startOf(member.view) !== undefined && ageOf(member.view) > youngSeconds;
+  if (looping !== undefined && !isRefuted) return looping.reason;
   const views = seen.map((one) => one?.view);
   const restarts = processesIn(views).length - 1;
   if (restarts >= 2) return `it has restarted ${restarts} times while doctor watched`;
-  const ageOf = (view: ObservedMember["view"]): number => ageSecondsOf(c.observation, view);
+  // Connections also break without a restart, for example with a wrong MTU.
+  const { starts = 0 } = member;
+  if (starts > 0 && starts - 1 <= disconnectsMax) return undefined;
   if (member.view !== undefined && ageOf(member.view) > youngSeconds) return undefined;
   // One process has lived through these outages, so they were no restarts.
   if ((member.view?.health?.leaderLosses?.length ?? 0) > disconnectsMax) return undefined;

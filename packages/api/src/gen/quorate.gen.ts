@@ -469,6 +469,7 @@ export interface MemberHealth {
   dataDir: string;
   transfer?: Transfer | undefined;
   slowness?: Slowness[];
+  starts?: number;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -503,11 +504,13 @@ export function newMemberHealth(): MemberHealth {
     dataDir: "",
     transfer: undefined,
     slowness: [],
+    starts: 0,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  w.numberField(240, m.starts);
   if (m.slowness !== undefined) {
     for (let i = m.slowness.length - 1; i >= 0; i--) {
       const end = w.mark();
@@ -682,11 +685,14 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 234:
         (m.slowness ??= []).push(readSlowness(r, r.lengthEnd()));
         continue;
+      case 240:
+        m.starts = r.uint32();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30]);
     }
     fields += 1;
-    if (fields > 23) r.countExtraField();
+    if (fields > 24) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

@@ -363,6 +363,7 @@ export class LocalView {
       isLagUnknown: found.index === undefined,
       lastContactMs: isMet ? Math.max(0, Math.round(nowMs - record.contactMs)) : -1,
       reconnections: Math.max(record.reconnections, restartsMs.length),
+      starts: standing === "foreign" ? 0 : startsMs.length,
       peerUrls: [...one.peerUrls],
       clientUrls: [...one.clientUrls],
       isForeign: found.isForeign,
