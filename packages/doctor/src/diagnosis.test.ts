@@ -348,3 +348,24 @@ test.each([
   const metrics = { [`quorate_machine_blocked_info{name="${name}",reason="no room"}`]: 1 };
   expect(codesOf((await examined([{ all: { metrics } }])).report.findings)).toEqual(codes);
 });
+
+test.each([[["m1"]], [["m1", "m2", "m3"]]])(
+  "with the endpoints %j, a machine that is off is reported within 10 s",
+  async (names) => {
+    vi.useFakeTimers();
+    const prober = new FakeProber({ given: urlsOf(...names), m3: { ...down, peerPort: "silent" } });
+    const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+    // The other members answer after their own attempt to connect to it.
+    for (const [question, usualMs] of Object.entries({ view: 1500, knock: 1 })) {
+      const ask = prober[question].bind(prober);
+      const deadlinesMs = [2000];
+      prober[question] = (at, ...rest) =>
+        sleep(at.host === "m3" ? (deadlinesMs.pop() ?? 2500) : usualMs).then(() => ask(at, ...rest));
+    }
+    const onReport = vi.fn(({ findings }) => codesOf(findings));
+    const examination = diagnosisWith(prober).examine(700, sleep).then(onReport);
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(onReport).toHaveBeenCalled();
+    expect(await examination).toEqual(["no-tolerance", "member-dead"]);
+  },
+);

@@ -179,7 +179,7 @@ export class Diagnosis {
    * @param hashTimeoutMs undefined compares no data.
    */
   async next(hashTimeoutMs?: number): Promise<Examination> {
-    const observation = await observeCluster(this.#prober, hashTimeoutMs);
+    const observation = await observeCluster(this.#prober, hashTimeoutMs, this.#observations.at(-1));
     const c = new RuleContext(observation, [...this.#observations], this.#start);
     const { findings: agreement, isOneCluster } = agreementFindings(c);
     const all = withSplitBrain(observation, [
@@ -226,6 +226,7 @@ export class Diagnosis {
 
   /** Observes a healthy cluster once, and another one up to three times. */
   async examine(hashTimeoutMs: number, sleep: (ms: number) => Promise<void>): Promise<DoctorReport> {
+    let startedMs = Date.now();
     let last = await this.next(hashTimeoutMs);
     const isCompared = isSlowToHash(last.observation) && hasEqualData(last);
     // A fault that has only just appeared needs one more observation.
@@ -233,7 +234,11 @@ export class Diagnosis {
       const isConfirmed =
         this.#observations.length > pausesMs.length && last.report.findings.length === last.suspected.length;
       if (last.isSettled || isConfirmed) break;
-      await sleep(pauseMs);
+      // The wait for a silent address has given a passing fault its time already.
+      const { views, wallMs } = last.observation;
+      const waitedMs = views.some(({ id }) => id === undefined) ? Math.max(0, wallMs - startedMs) : 0;
+      await sleep(Math.max(0, pauseMs - waitedMs));
+      startedMs = Date.now();
       last = await this.next(isCompared ? undefined : hashTimeoutMs);
     }
     // A fault in the last observation counts also if each observation has seen another one.

@@ -12,6 +12,7 @@ import { type Endpoint, parseEndpoint } from "@quorate/client";
 import { groupsOf } from "./finding.ts";
 import type { HttpProbeResult } from "./http-probe.ts";
 import type { EndpointProber, EndpointView } from "./prober.ts";
+import { QuestionRound } from "./round.ts";
 import type { PortTrust } from "./trust-probe.ts";
 
 export interface ObservedMember extends MemberHealth {
@@ -97,29 +98,29 @@ function stateOf(
   return { state: hasQuorum && peers.some(({ isAlive }) => isAlive) ? "healthy" : "unreachable", reason: "" };
 }
 
-async function viewsOf(prober: EndpointProber): Promise<Pick<Observation, "given" | "views" | "own">> {
-  prober.begin();
-  const given = await Promise.all(prober.given.map((endpoint) => prober.view(endpoint)));
+function clusterOf(given: readonly EndpointView[]): bigint | undefined {
   const answering = given.filter(({ clusterId }) => clusterId !== undefined);
-  const clusterId = groupsOf(answering, (view) => view.clusterId)[0]?.[0].clusterId;
-  const isOwn = (view: EndpointView): boolean => view.id !== undefined && (view.clusterId ?? clusterId) === clusterId;
-  const known = new Set(prober.given.map(addressOf));
-  const listed = endpointsIn(
-    given
-      .filter(isOwn)
-      .flatMap(({ members, health }) => (members ?? health?.members ?? []).flatMap(({ clientUrls }) => clientUrls)),
-  );
-  // A client that was told to use TLS must not send its token in the clear.
-  const trustedAt = ({ tls }: Endpoint): bigint =>
-    tls || prober.given.some((one) => !one.tls) ? (clusterId ?? 0n) : 0n;
-  const more = await Promise.all(
-    listed
-      .filter((endpoint) => !known.has(addressOf(endpoint)))
-      .map((endpoint) => prober.view(endpoint, trustedAt(endpoint))),
-  );
-  const views = [...given, ...more];
-  return { given, views, own: views.filter(isOwn) };
+  return groupsOf(answering, (view) => view.clusterId)[0]?.[0].clusterId;
 }
+
+/** Starts the questions to the addresses that `given` lists. Returns the views of the other client URLs. */
+function askListed(round: QuestionRound, given: readonly EndpointView[]): Promise<EndpointView[]> {
+  const clusterId = clusterOf(given);
+  const known = new Set(given.map(({ endpoint }) => addressOf(endpoint)));
+  const listed = ownOf(given, clusterId).flatMap<Pick<MemberHealth, "peerUrls" | "clientUrls">>(
+    ({ members, health }) => members ?? health?.members ?? [],
+  );
+  for (const endpoint of endpointsIn(listed.flatMap(({ peerUrls }) => peerUrls)))
+    round.knock(endpoint).catch(() => undefined);
+  return Promise.all(
+    endpointsIn(listed.flatMap(({ clientUrls }) => clientUrls))
+      .filter((endpoint) => !known.has(addressOf(endpoint)))
+      .map((endpoint) => round.view(endpoint, clusterId)),
+  );
+}
+
+const ownOf = (views: readonly EndpointView[], clusterId: bigint | undefined): EndpointView[] =>
+  views.filter((view) => view.id !== undefined && (view.clusterId ?? clusterId) === clusterId);
 
 /** A member reads all its old revisions for a hash. Above this size, that takes seconds. */
 const largeBytes = 256 * 2 ** 20;
@@ -132,9 +133,21 @@ const extraHashMs = ({ status }: EndpointView): number =>
 
 export const isSlowToHash = ({ own }: Observation): boolean => own.some((view) => extraHashMs(view) > 0);
 
-/** @param hashTimeoutMs undefined compares no data. */
-export async function observeCluster(prober: EndpointProber, hashTimeoutMs?: number): Promise<Observation> {
-  const { given, views, own } = await viewsOf(prober);
+/**
+ * @param hashTimeoutMs undefined compares no data.
+ * @param previous lets the questions to its addresses start at once.
+ */
+export async function observeCluster(
+  prober: EndpointProber,
+  hashTimeoutMs?: number,
+  previous?: Observation,
+): Promise<Observation> {
+  const round = new QuestionRound(prober);
+  const asked = Promise.all(prober.given.map((endpoint) => prober.view(endpoint)));
+  askListed(round, previous?.given ?? []).catch(() => undefined);
+  const given = await asked;
+  const views = [...given, ...(await askListed(round, given))];
+  const own = ownOf(views, clusterOf(given));
   const sorted = own.toSorted((a, b) => usefulness(b) - usefulness(a));
   const hasQuorum = own.some(reachesQuorum);
   const health = sorted.find((view) => view.health?.hasQuorum === hasQuorum && view.health.members.length > 0)?.health;
@@ -153,17 +166,18 @@ export async function observeCluster(prober: EndpointProber, hashTimeoutMs?: num
     (health?.members ?? listed).map(async (member): Promise<ObservedMember> => {
       const view = own.find(({ id }) => id === member.id);
       const isHashed = hashTimeoutMs !== undefined && view !== undefined && reachesQuorum(view) && revisions.length > 1;
-      const secure = own.every(checksConnections) ? undefined : endpointsIn(member.peerUrls).find(({ tls }) => tls);
       const [peers, hash] = await Promise.all([
         Promise.all(
           endpointsIn(member.peerUrls).map(async (endpoint) => ({
             url: endpoint.text,
-            ...(await prober.knock(endpoint)),
+            ...(await round.knock(endpoint)),
           })),
         ),
         isHashed ? prober.hash(view, Math.min(...revisions), hashTimeoutMs + extraHashMs(view)) : undefined,
       ]);
-      const trust = secure && peers.some(({ late }) => late === undefined) ? await prober.trust(secure) : undefined;
+      const prompt = endpointsIn(peers.flatMap(({ url, late }) => (late === undefined ? url : [])));
+      const secure = own.every(checksConnections) ? undefined : prompt.find(({ tls }) => tls);
+      const trust = secure && (await prober.trust(secure));
       const lag = {
         lagEntries: commitIndex - (view?.status?.raftAppliedIndex ?? 0),
         isLagUnknown: view?.status === undefined,
