@@ -516,4 +516,8 @@ export class Member {
   receiveDatabase(index: LogIndex): DatabaseSink {
     return this.#parts.snapshots.receive(index);
   }
+
+  get isReceivingSnapshot(): boolean {
+    return this.#parts.snapshots.isReceiving;
+  }
 }

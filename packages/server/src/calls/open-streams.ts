@@ -1,7 +1,8 @@
-import { KvError } from "@quorate/api";
+import { KvError, LeaseMethods } from "@quorate/api";
 import { noMember, type StreamCall, type Timer } from "@quorate/base";
 import { failCall, type FailContext, requiresLeader, type StreamReceiver } from "@quorate/calls";
 import type { Member } from "@quorate/member";
+import { ReplicationCheck } from "./replication-check.ts";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
 export const looksWithoutLeaderMax = 3;
@@ -10,12 +11,13 @@ export const looksWithoutLeaderMax = 3;
 export type EndStream = (error: Error) => void;
 
 /**
- * The open streaming calls. The server ends them when it stops. It also ends a stream when the member has no leader and
- * the client requires one (`hasleader` in its metadata).
+ * The open streaming calls. The server ends them when it stops. It also ends a stream when the member has no leader, or
+ * gets no entries from it, and the client requires one (`hasleader` in its metadata).
  */
 export class OpenStreams {
   readonly #member: Member;
   readonly #failures: FailContext;
+  readonly #replication: ReplicationCheck;
   readonly #streams: Map<StreamCall, EndStream> = new Map();
   /** Streams whose clients require a leader. */
   readonly #needLeader: Set<StreamCall> = new Set();
@@ -28,6 +30,7 @@ export class OpenStreams {
   constructor(member: Member, failures: FailContext) {
     this.#failures = failures;
     this.#member = member;
+    this.#replication = new ReplicationCheck(member);
   }
 
   get size(): number {
@@ -114,8 +117,20 @@ export class OpenStreams {
       this.#needLeader.clear();
       this.#member.scheduler.clients.each(streams, (stream) => this.#end(stream, new KvError("noLeader")));
     }
-    if (this.#needLeader.size > 0) this.#lookLater();
-    else this.#looksWithoutLeader = 0;
+    if (this.#replication.check()) this.#endSilentWatches();
+    if (this.#needLeader.size > 0) return this.#lookLater();
+    this.#looksWithoutLeader = 0;
+    this.#replication.reset();
+  }
+
+  #endSilentWatches(): void {
+    const explanation =
+      "This member hears its leader, but receives no entries. Use another member, and check the MTU on the path from the leader.";
+    // Renewals need no entries, so they still work.
+    const streams = [...this.#needLeader].filter(({ path }) => path !== LeaseMethods.leaseKeepAlive);
+    this.#member.scheduler.clients.each(streams, (stream) =>
+      this.#end(stream, new KvError("noLeader", { explanation })),
+    );
   }
 
   /** Ends each stream for which `errorFor` returns an error. If there are very many, this takes several turns. */

@@ -77,6 +77,7 @@ export class Snapshots {
   readonly jointGuard: JointGuard;
   readonly transfers: Transfers;
   readonly #context: MemberContext;
+  readonly #sinks: Set<DatabaseSink> = new Set();
   readonly #applier: Applier;
   readonly #proposals: Pick<Requests["proposals"], "lastProposed">;
   #lastIndex: LogIndex;
@@ -308,7 +309,21 @@ export class Snapshots {
   /** Returns the file for the database of a snapshot that is being received. */
   receive(index: LogIndex): DatabaseSink {
     this.#received.add(index, this.#proposals.lastProposed);
-    return this.#context.storage.receiveDatabase(index);
+    const sink = this.#context.storage.receiveDatabase(index);
+    this.#sinks.add(sink);
+    return {
+      write: (...chunks) => sink.write(...chunks),
+      commit: () => sink.commit().finally(() => this.#sinks.delete(sink)),
+      abort: () => {
+        this.#sinks.delete(sink);
+        sink.abort();
+      },
+    };
+  }
+
+  /** Whether a database is being received or checked. */
+  get isReceiving(): boolean {
+    return this.#sinks.size > 0;
   }
 
   /** Removes the received database of the snapshot at `index`. */
