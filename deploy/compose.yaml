@@ -17,7 +17,7 @@ x-member: &member
   <<: *quorate
   command: [start, --data-dir=/var/lib/quorate/data, --auto-compaction-retention=24h]
   restart: unless-stopped
-  stop_grace_period: 15s
+  stop_grace_period: 45s
   mem_limit: 1g
   healthcheck:
     test: ["CMD", "quoratectl", "endpoint", "health"]

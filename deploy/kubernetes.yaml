@@ -66,7 +66,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: quorate }
     spec:
-      terminationGracePeriodSeconds: 15
+      terminationGracePeriodSeconds: 45
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:

@@ -59,6 +59,13 @@ export function deadlinesFor({ electionMs = 0, limitMs = 0 }: { electionMs?: num
   return { firstMs, lastMs: Math.max(8 * firstMs, limitMs) };
 }
 
+/** The timeout of etcdctl. A client that sends no deadline may have one too. */
+const usualCallMs = 5000;
+
+/** Returns how long one wait of a client's call may take. The rest is for its proposal, or for its refusal to arrive. */
+export const shareOfCallMs = (deadlineMs: number | undefined, nowMs: number): number =>
+  Math.max(0, Math.floor(0.6 * (deadlineMs === undefined ? usualCallMs : deadlineMs - nowMs)));
+
 interface Pace {
   /** Doubles with each deadline that passes, until the machine answers or refuses. */
   grownMs: number;

@@ -5,6 +5,7 @@ export {
   brokenOff,
   type Deadlines,
   deadlinesFor,
+  shareOfCallMs,
   sleepOn,
   timedOut,
   type Unanswered,

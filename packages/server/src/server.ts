@@ -1,6 +1,14 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Disk, hexId, LogLimit, type MemberId, type SharedMemoryBudget } from "@quorate/base";
 import { logWhenFull } from "@quorate/calls";
-import { type KeyWait, Member, type MemberPorts, type MemberStopReason, whyNoQuarantine } from "@quorate/member";
+import {
+  type KeyWait,
+  Member,
+  type MemberPorts,
+  type MemberStopReason,
+  shutdownLimits,
+  whyNoQuarantine,
+} from "@quorate/member";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
 import { peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import { AuditLog } from "./audit/audit-log.ts";
@@ -66,6 +74,8 @@ export class QuorateServer {
   #hasServed = false;
   #isRemoved = false;
   #peerPort: number | undefined;
+  /** Settles when a closing member has transferred its vote and its leadership, or has given that up. */
+  #handOver: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(
@@ -375,17 +385,26 @@ export class QuorateServer {
     return this.#closing;
   }
 
+  /** Like `close`, but gives up on a hung disk after the `shutdownLimits`. Never rejects. */
+  async shutDown(): Promise<void> {
+    const closed = this.close();
+    const limit = async (): Promise<void> => {
+      await Promise.all([this.#handOver, sleep(shutdownLimits.graceMs, undefined, { ref: false })]);
+      await sleep(shutdownLimits.closeMs, undefined, { ref: false });
+    };
+    await Promise.race([closed, limit()]).catch(() => undefined);
+  }
+
   async #close(): Promise<void> {
     const facts = { name: this.config.name, "data-dir": this.config.dataDir };
     this.#logger.log("info", "closing etcd server", facts);
     this.#upkeep?.stop();
     this.#slowness.stop();
     this.#status.stop();
-    // As in etcd, running calls get the time after which they would fail anyway.
-    const clients = this.#listeners.close(this.member.requestTimeoutMs);
+    const clients = this.#listeners.close(Math.min(this.member.requestTimeoutMs, shutdownLimits.graceMs));
     // Waiting lock calls delete their keys first, because a leader that transfers its leadership refuses these writes.
-    await Promise.race([this.#streams.whenWorkIsOver(), clients]);
-    await this.member.handOver();
+    this.#handOver = Promise.race([this.#streams.whenWorkIsOver(), clients]).then(() => this.member.handOver());
+    await this.#handOver;
     await clients;
     try {
       await this.member.stop();

@@ -32,9 +32,6 @@ export interface MemberEnd {
   readonly message: string | undefined;
 }
 
-/** Time for closing the server, in addition to the time for its running calls. */
-const closeMs = 5000;
-
 /**
  * The member opens this port only when it is ready. A closed connection stays on the port for a while, so that the system
  * gives it to nobody else meanwhile.
@@ -161,9 +158,7 @@ export class MemberHost {
   async #closeServer(): Promise<void> {
     const server = this.#server;
     this.#server = undefined;
-    if (server === undefined) return;
-    const late = sleep(server.member.requestTimeoutMs + closeMs, undefined, { ref: false });
-    await Promise.race([server.close().catch(() => undefined), late]);
+    await server?.shutDown();
   }
 
   /** Resolves when the member has stopped, and has closed its files. */

@@ -1,5 +1,14 @@
 /** Asks other machines at their peer URLs. No method rejects. */
-import { type Asked, Asker, brokenOff, type ClusterId, type Deadlines, type MemberId, type Wait } from "@quorate/base";
+import {
+  type Asked,
+  Asker,
+  brokenOff,
+  type ClusterId,
+  type Deadlines,
+  type MemberId,
+  shareOfCallMs,
+  type Wait,
+} from "@quorate/base";
 import type {
   ClusterDirectory,
   ConnectionUse,
@@ -25,8 +34,7 @@ export interface How extends Wait {
 
 export class Machines {
   readonly deadlines: Deadlines;
-  /** For a question on which a client's call waits. Its refusal should arrive before the usual timeout of 5 s. */
-  readonly whileClientWaits: { readonly onceMs: number };
+  readonly #clock: MemberPorts["clock"];
   readonly #directory: ClusterDirectory;
   readonly #asker: Asker;
   readonly #left: Pick<LeftUrls, "bars"> | undefined;
@@ -41,9 +49,23 @@ export class Machines {
     this.#members = members;
     this.#left = left;
     this.deadlines = deadlines;
-    this.whileClientWaits = { onceMs: 3 * deadlines.firstMs };
+    this.#clock = clock;
     this.#directory = directory;
     this.#asker = new Asker(clock, deadlines);
+  }
+
+  /**
+   * The limit for questions on which a client's call waits. Each question gets its share of the time that is left then. A
+   * hasty client cannot make a running member look silent, because no question gets less than a second.
+   */
+  whileClientWaits(deadlineMs: number | undefined): { readonly onceMs: number } {
+    const clock = this.#clock;
+    const { firstMs } = this.deadlines;
+    return {
+      get onceMs(): number {
+        return Math.max(1000, Math.min(3 * firstMs, shareOfCallMs(deadlineMs, clock.nowMs())));
+      },
+    };
   }
 
   #ask<T>(urls: Urls, send: (deadlineMs: number) => Promise<Asked<T>>, wait: Wait | undefined): Promise<Asked<T>> {

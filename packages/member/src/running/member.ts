@@ -20,6 +20,7 @@ import { WatchHub } from "@quorate/watch";
 import type { LeftUrls } from "../asking/left-urls.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { MemberOptions, MemberPorts, PeerCaller, PeerLink } from "../options.ts";
+import { shutdownLimits } from "./policy/shutdown-limits.ts";
 import { isPendingVoter, listedForPeers } from "../records/pending-voters.ts";
 import { isSpareWith } from "../records/spares.ts";
 import type { ApplyListener } from "./applying/applier.ts";
@@ -224,8 +225,9 @@ export class Member {
 
   /** Call this before `stop`. Gives the vote of this member to a spare, and its leadership to a voter, if it can. */
   async handOver(): Promise<void> {
+    const endMs = this.clock.nowMs() + shutdownLimits.graceMs;
     await this.#parts.voteWait.beforeStop();
-    await this.leadership.handOverBeforeStop();
+    await this.leadership.handOverBeforeStop(Math.max(endMs, this.clock.nowMs() + shutdownLimits.transferMs));
   }
 
   get applied(): LogIndex {

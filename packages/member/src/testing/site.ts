@@ -1,13 +1,19 @@
 import { editText, isByPolicy, newApplyRequest, newMemberEdit } from "@quorate/api";
 import { noMember } from "@quorate/base";
 import { expect } from "vitest";
+import type { MemberOptions } from "../options.ts";
 import type { Member } from "../running/member.ts";
 import { Node, MemoryCluster } from "./cluster.ts";
 
 /** The letter of a name is its zone, and `m` has none. Members in the zone `s` are standbys. */
 export class MachineSet extends MemoryCluster {
-  static async of(voters: string, settings: string, spares = ""): Promise<MachineSet> {
-    const site = new MachineSet();
+  static async of(
+    voters: string,
+    settings: string,
+    spares = "",
+    overrides: Partial<MemberOptions> = {},
+  ): Promise<MachineSet> {
+    const site = new MachineSet({ overrides });
     for (const name of voters.split(" ")) site.add(name);
     for (const name of voters.split(" ")) await site.boot(name);
     await site.clock.until(() => site.up().every(({ publisher }) => publisher.isPublished));

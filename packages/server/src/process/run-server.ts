@@ -257,7 +257,7 @@ function report(logger: ZapLogger, reason: Exclude<MemberStopReason, { kind: "re
   return 1;
 }
 
-/** Time for closing the server, in addition to the time for its running calls. */
+/** Time for closing a server whose member has stopped. */
 const closeMs = 5000;
 
 /** Closes the server, but waits at most `limitMs`. */
@@ -279,7 +279,7 @@ async function onSignal(
   stopListening: () => void,
 ): Promise<void> {
   logger.log("info", "received signal; shutting down", { signal: signal === "SIGTERM" ? "terminated" : "interrupt" });
-  await settle(server, server.member.requestTimeoutMs + closeMs);
+  await server.shutDown();
   await audit?.drain();
   logger.close();
   if (process.pid === 1) process.exit(0);

@@ -154,9 +154,9 @@ export class Leadership {
   }
 
   /** Waits until `isOver`, for at most this number of election timeouts, and only while the member runs. */
-  async #until(elections: number, isOver: () => boolean): Promise<void> {
+  async #until(elections: number, isOver: () => boolean, deadlineMs = Number.POSITIVE_INFINITY): Promise<void> {
     const { clock, options } = this.#context;
-    const endMs = clock.nowMs() + elections * options.electionMs;
+    const endMs = Math.min(deadlineMs, clock.nowMs() + elections * options.electionMs);
     while (this.#stopped === undefined && clock.nowMs() < endMs && !isOver()) await sleepOn(clock, handOverCheckMs);
   }
 
@@ -164,7 +164,7 @@ export class Leadership {
    * Appends an empty entry, and returns one of the first voters that store it. In an idle cluster, a voter whose disk
    * hangs looks current otherwise. Writes go on meanwhile.
    */
-  async #findCurrentHeir(): Promise<MemberId | undefined> {
+  async #findCurrentHeir(deadlineMs?: number): Promise<MemberId | undefined> {
     const { link, node } = this.#context;
     const isHopeless = (): boolean =>
       node.role !== "leader" || this.#possibleHeirs().every(({ id }) => link.activeSince(id) === 0);
@@ -172,7 +172,7 @@ export class Leadership {
     node.propose([emptyBytes]);
     this.#context.schedule();
     const cause = { kind: "leaving", index: node.lastIndex } as const;
-    await this.#until(1, () => isHopeless() || chooseHeir(cause, this.#possibleHeirs()) !== undefined);
+    await this.#until(1, () => isHopeless() || chooseHeir(cause, this.#possibleHeirs()) !== undefined, deadlineMs);
     return isHopeless() || this.#stopped !== undefined ? undefined : chooseHeir(cause, this.#possibleHeirs());
   }
 
@@ -228,7 +228,7 @@ export class Leadership {
   }
 
   /** Hands over to a voter that is current. Never rejects. */
-  async handOverBeforeStop(): Promise<void> {
+  async handOverBeforeStop(deadlineMs?: number): Promise<void> {
     const { localId, logger, link, clock, node } = this.#context;
     const facts = { "local-member-id": hexId(localId), "current-leader-member-id": hexId(this.#context.lead) };
     if (this.#context.lead !== localId) {
@@ -244,7 +244,7 @@ export class Leadership {
       logger.log("info", "no leadership transfer is possible: this member is the only voter", facts);
       return;
     }
-    const heir = await this.#findCurrentHeir();
+    const heir = await this.#findCurrentHeir(deadlineMs);
     if (heir === undefined) {
       logger.log("warn", "leadership transfer failed", { ...facts, error: "etcdserver: unhealthy cluster" });
       return;
@@ -254,7 +254,7 @@ export class Leadership {
     node.transferLeader(heir);
     this.#context.schedule();
     // If all members are stopped together, the heir may stop before it receives the request.
-    await this.#until(handOverElections, () => this.#context.lead === heir || link.activeSince(heir) === 0);
+    await this.#until(handOverElections, () => this.#context.lead === heir || link.activeSince(heir) === 0, deadlineMs);
     if (this.#context.lead === heir) {
       logger.log("info", "leadership transfer finished", {
         ...facts,

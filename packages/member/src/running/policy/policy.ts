@@ -34,6 +34,7 @@ import {
   type PolicyMember,
   type PolicyVerdict,
 } from "./verdict.ts";
+import { shutdownLimits } from "./shutdown-limits.ts";
 import { mayBeReady, mayStop } from "./wait-verdict.ts";
 
 /** A member is steady after this number of election timeouts. Each recent action for it doubles that. */
@@ -217,12 +218,13 @@ export class Policy {
     if (!isSafe && cutLinksIn(layoutOf(this.#context, this.#parts.readiness, []).members).length > 0) return;
     invariant(isSafe, "an action of the policy lowers the tolerance", () => ({ action: actionText(action) }));
     this.#actedMs = clock.nowMs();
+    const waitMs = Math.ceil(waitElections[action.kind === "move-leader" ? "leader" : "voters"] * options.electionMs);
     this.#parts.decisions.begin(plan, {
       id: `${action.kind}-${node.term}-${node.lastIndex + 1}`,
       requestedBy: policyRequester,
       reason: action.reason,
       allowLowerTolerance: false,
-      waitTimeoutMs: Math.ceil(waitElections[action.kind === "move-leader" ? "leader" : "voters"] * options.electionMs),
+      waitTimeoutMs: action.kind === "hand-over" ? Math.min(waitMs, shutdownLimits.voteAttemptMs) : waitMs,
     });
   }
 }

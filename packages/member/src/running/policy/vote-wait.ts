@@ -4,10 +4,8 @@ import type { RunPhase } from "../../asking/questions.ts";
 import { storedOperations } from "../../records/operation-store.ts";
 import { isSpare } from "../../records/spares.ts";
 import type { MemberContext } from "../context.ts";
+import { shutdownLimits } from "./shutdown-limits.ts";
 import type { Policy } from "./policy.ts";
-
-/** A stop waits for this number of request timeouts at most. The files in `deploy/` leave time for that. */
-const stopPeriodsMax = 5;
 
 /** Lets a member that starts or stops wait until the leader has moved the votes. `wait-verdict.ts` has the leader's rules. */
 export class VoteWait {
@@ -38,7 +36,7 @@ export class VoteWait {
 
   /** Waits as long as for the open requests of clients, and longer while votes move. A stop in between can take the quorum. */
   async beforeStop(): Promise<void> {
-    const { clock, link, localId, membership, options, requestTimeoutMs, storage } = this.#context;
+    const { clock, link, localId, membership, options, storage } = this.#context;
     const runs = (id: MemberId): boolean => id === localId || link.activeSince(id) > 0;
     const mayChange = (): boolean => {
       const { voters, learners } = membership.confState();
@@ -52,10 +50,10 @@ export class VoteWait {
     const lastAction = (): Operation | undefined => storedOperations(storage.machine.own).findLast(isByPolicy);
     await new Promise<void>((resolve, reject) => {
       const wait = (periods: number, before: Operation | undefined): Timer =>
-        clock.startTimer(requestTimeoutMs, () => {
+        clock.startTimer(shutdownLimits.graceMs, () => {
           const action = lastAction();
           const isMoving = action?.state === "running" || action?.id !== before?.id || action?.state !== before?.state;
-          if (isMoving && periods < stopPeriodsMax) timer = wait(periods + 1, action);
+          if (isMoving && periods < shutdownLimits.votePeriodsMax) timer = wait(periods + 1, action);
           else resolve();
         });
       let timer = wait(1, lastAction());

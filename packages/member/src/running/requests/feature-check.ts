@@ -31,9 +31,10 @@ export class FeatureCheck {
    * Resolves if the cluster may use a feature. It asks the members as they are applied here. So a follower should do a
    * linearizable read before.
    *
+   * @param deadlineMs that of the client.
    * @throws KvError `notCapable`, with an explanation that names the members.
    */
-  async require(feature: Feature): Promise<void> {
+  async require(feature: Feature, deadlineMs?: number): Promise<void> {
     const isInUse = this.#isInUse(feature);
     const asked = new Set<MemberId>();
     // Members can be added while the others answer.
@@ -41,7 +42,7 @@ export class FeatureCheck {
       const members = this.#toAsk(isInUse).filter(({ id }) => !asked.has(id));
       if (members.length === 0) return;
       for (const { id } of members) asked.add(id);
-      const obstacles = await Promise.all(members.map((member) => this.#ask(member, feature)));
+      const obstacles = await Promise.all(members.map((member) => this.#ask(member, feature, deadlineMs)));
       const reasons = members.flatMap(({ id, name }, i) => {
         const obstacle = obstacles[i];
         if (obstacle === undefined || (isInUse && !obstacle.isCertain)) return [];
@@ -65,9 +66,14 @@ export class FeatureCheck {
     return membership.list().filter(({ id }) => id !== localId && (!isInUse || link.activeSince(id) > 0));
   }
 
-  async #ask({ peerUrls }: MemberRecord, feature: Feature): Promise<Obstacle | undefined> {
+  async #ask(
+    { peerUrls }: MemberRecord,
+    feature: Feature,
+    deadlineMs: number | undefined,
+  ): Promise<Obstacle | undefined> {
     const { directory, machines } = this.#context;
-    const result = await machines.versions(peerUrls, machines.whileClientWaits);
+    const wait = machines.whileClientWaits(deadlineMs);
+    const result = await machines.versions(peerUrls, wait);
     if (result.kind !== "answer") return silent;
     const answer = result.value;
     const version = parseVersion(result.value.server);
@@ -84,8 +90,7 @@ export class FeatureCheck {
       };
     }
     // f625f28 reports the same version as etcd 3.6, but it alone has no leases. No lease has the ID 0 of this renewal.
-    const { onceMs } = machines.whileClientWaits;
-    const renewal = await directory.lease(peerUrls, leasePaths.renew, emptyBytes, onceMs).catch(() => undefined);
+    const renewal = await directory.lease(peerUrls, leasePaths.renew, emptyBytes, wait.onceMs).catch(() => undefined);
     if (renewal === undefined) return silent;
     return lacksLeases(renewal) ? { isCertain: true, reason: "runs the first build of Quorate 0.1.0" } : undefined;
   }

@@ -73,7 +73,7 @@ export class Requests {
     if (feature === undefined || !this.features.mustAsk(feature)) return this.#queue(kind, body, waiter, who, onlyTerm);
     const copy = copyBytes(body);
     this.features
-      .require(feature)
+      .require(feature, waiter.caller?.deadlineMs)
       .then(() => this.#queue(kind, copy, waiter, who, onlyTerm))
       .catch((error: unknown) => (error instanceof KvError ? waiter.fail(error) : this.#context.fail(error)));
   }

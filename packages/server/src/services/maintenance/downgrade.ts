@@ -69,7 +69,7 @@ export function registerDowngrade(routes: ServiceRoutes, { member, headers }: Ca
     if (action === Action.VALIDATE) {
       await validate(member, version, "validate");
       // The other actions get this check with their proposals.
-      await member.features.require("downgrade");
+      await member.features.require("downgrade", call.deadlineMs);
     } else if (action === Action.ENABLE) await set(member, who, await validate(member, version, "enable"));
     else if (action === Action.CANCEL) {
       await member.whenLinearizable();

@@ -25,6 +25,7 @@ const callerOf = ({ signal, call, who }: { signal: AbortSignal; call: Call; who:
   name: clientName(call, who),
   token: tokenOf(call),
   signal,
+  deadlineMs: call.deadlineMs,
 });
 
 /** `etcdserverpb.Cluster`. */

@@ -1,5 +1,5 @@
 import { forAnyShell, KvError } from "@quorate/api";
-import { hexId, invariant, LogLimit, type MemberId, plural } from "@quorate/base";
+import { hexId, invariant, LogLimit, type MemberId, plural, shareOfCallMs } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
 import { checkedPeerUrls, isPeerUrlOfEtcd34 } from "../../../records/member-data.ts";
@@ -82,7 +82,7 @@ export class MembershipChanges {
 
   async #proposeAddition(peerUrls: readonly string[], addition: Addition, caller: ChangeCaller): Promise<MemberRecord> {
     const { role, obstacle } = addition;
-    const probed = obstacle && (await this.#counted(() => silentVoters(this.#context)));
+    const probed = obstacle && (await this.#counted(() => silentVoters(this.#context, caller.deadlineMs)));
     const check: ChangeCheck = () =>
       checkAddition(viewOf(this.#context), addition, probed?.ids) ?? checkUnchanged(this.#context, probed?.judgedFor);
     refuseChange(check());
@@ -133,7 +133,7 @@ export class MembershipChanges {
 
   async #judgeAndUpdate(id: MemberId, peerUrls: readonly string[], caller: ChangeCaller): Promise<void> {
     this.#parts.queue.checkWanted(caller);
-    const verdict = await this.#counted(() => judgeUpdate(this.#context, id, peerUrls));
+    const verdict = await this.#counted(() => judgeUpdate(this.#context, id, peerUrls, caller.deadlineMs));
     if (verdict.kind === "answers") return await this.recordUrls(id, peerUrls, caller);
     if (verdict.kind === "refused")
       throw toChangeError(checkUnchanged(this.#context, verdict.judgedFor) ?? verdict.refusal);
@@ -169,8 +169,9 @@ export class MembershipChanges {
     const facts = () => promotionFacts(this.#context, this.#readiness, id);
     const check: ChangeCheck = () => checkPromotion(facts(), isStrict);
     const startedMs = clock.nowMs();
+    const limitMs = this.#promotionWaitMs(caller);
     for (let waitedMs = 0; ; waitedMs = clock.nowMs() - startedMs) {
-      const verdict = decidePromotion(facts(), isStrict, waitedMs);
+      const verdict = decidePromotion(facts(), isStrict, waitedMs, limitMs);
       if (verdict.kind === "not-leader") throw new KvError("notLeader");
       if (verdict.kind === "refuse") throw toChangeError(verdict.refusal);
       if (verdict.kind === "promote") return await this.proposePromotion(id, check, caller);
@@ -202,11 +203,15 @@ export class MembershipChanges {
     return peerUrls;
   }
 
+  #promotionWaitMs({ deadlineMs }: ChangeCaller): number {
+    return Math.min(promotionWaitMs, shareOfCallMs(deadlineMs, this.#context.clock.nowMs()));
+  }
+
   /** Waits until the last changes of the cluster are applied here, and for a promotion that is near. */
   async #catchUp(caller: ChangeCaller): Promise<void> {
     const { clock } = this.#context;
     const { queue, requests } = this.#parts;
-    const deadlineMs = clock.nowMs() + promotionWaitMs;
+    const deadlineMs = clock.nowMs() + this.#promotionWaitMs(caller);
     await this.#counted(async () => {
       await requests.whenLinearizable();
       while (isPromotionNear(viewOf(this.#context)) && clock.nowMs() < deadlineMs) await queue.pause(20, caller);

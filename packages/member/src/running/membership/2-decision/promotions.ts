@@ -7,7 +7,7 @@ import type { Readiness } from "../facts/readiness.ts";
 import { appliedRefusal, learnerBehind, neededLearner } from "./change-refusals.ts";
 import { checkPromote, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
 
-/** Time for which a request waits until a running learner is ready or promoted. Tools give up after 5 s. */
+/** The longest time for which a request waits until a running learner is ready or promoted. */
 export const promotionWaitMs = 3000;
 /** A learner can be promoted on request if it has this share of the leader's log. */
 const learnerReadyShare = 0.9;
@@ -35,13 +35,18 @@ export function promotionFacts(context: MemberContext, readiness: Readiness, id:
 }
 
 /** @param waitedMs 0 for a new request. After the verdict `wait`, ask again. */
-export function decidePromotion(facts: PromotionFacts, isStrict: boolean, waitedMs: number): PromotionVerdict {
+export function decidePromotion(
+  facts: PromotionFacts,
+  isStrict: boolean,
+  waitedMs: number,
+  limitMs: number = promotionWaitMs,
+): PromotionVerdict {
   if (!facts.isLeader) return { kind: "not-leader" };
   if (waitedMs === 0) {
     const refusal = checkProgress(facts) ?? (isStrict ? checkPromote(facts.view, facts.id) : undefined);
     if (refusal !== undefined) return { kind: "refuse", refusal };
   }
-  if (isStrict && checkNeeded(facts) !== undefined && waitedMs < promotionWaitMs) return { kind: "wait" };
+  if (isStrict && checkNeeded(facts) !== undefined && waitedMs < limitMs) return { kind: "wait" };
   const refusal = checkPromotion(facts, isStrict);
   return refusal === undefined ? { kind: "promote" } : { kind: "refuse", refusal };
 }

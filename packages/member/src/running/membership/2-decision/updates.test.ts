@@ -164,3 +164,23 @@ test("two members that swap their addresses record both, even if one of them sta
   expect(listed()).toEqual(swapped);
   expect(third.committed - committed).toBeLessThan(4);
 });
+
+test.each([
+  [undefined, 3],
+  [5000, 3],
+  [2000, 1.2],
+  [100, 1],
+  [60_000, 15],
+])(
+  "with an election timeout of 5 s and a deadline of %s ms, an update waits %d s for silent URLs",
+  async (ms, seconds) => {
+    const cluster = await MemoryCluster.start(3, { overrides: { electionMs: 5000, heartbeatMs: 250 } });
+    const leader = cluster.leader();
+    cluster.connectMs = 600_000;
+    const update = leader.changes.update(leader.id, ["http://off:1"], { deadlineMs: ms && cluster.clock.nowMs() + ms });
+    await expect(cluster.settle(update, seconds * 1000 + 100)).rejects.toMatchObject({
+      reason: "UPDATE_TAKES_QUORUM",
+      explanation: expect.stringContaining(`did not answer within ${seconds} s`),
+    });
+  },
+);

@@ -45,14 +45,17 @@ export function checkUnchanged(context: MemberContext, judgedFor: number | undef
  * Returns the voters that are connected, but do not answer at their listed URLs. A machine may be unable to call itself, so
  * this member is called only if its listed URLs differ from its flags.
  */
-export async function silentVoters(context: MemberContext): Promise<{ ids: MemberId[]; judgedFor: number }> {
+export async function silentVoters(
+  context: MemberContext,
+  deadlineMs: number | undefined,
+): Promise<{ ids: MemberId[]; judgedFor: number }> {
   const { link, localId, membership, options } = context;
   const members = membership.list();
   const asked = voters(members).filter(({ id, peerUrls }) =>
     id === localId ? peerUrls.join() !== options.advertisePeerUrls.join() : link.activeSince(id) > 0,
   );
   const answers = await Promise.all(
-    asked.map(({ id, peerUrls }) => probe(context, id, peerUrls, context.machines.whileClientWaits)),
+    asked.map(({ id, peerUrls }) => probe(context, id, peerUrls, context.machines.whileClientWaits(deadlineMs))),
   );
   return {
     ids: asked.flatMap(({ id }, at) => (answers[at]?.answers === true ? [] : id)),
@@ -72,6 +75,7 @@ export async function judgeUpdate(
   context: MemberContext,
   id: MemberId,
   peerUrls: readonly string[],
+  deadlineMs: number | undefined,
 ): Promise<UpdateVerdict> {
   const members = context.membership.list();
   const judgedFor = checksumOf(members);
@@ -79,7 +83,7 @@ export async function judgeUpdate(
   // The members refuse an unknown ID and a taken URL when they apply the entry.
   if (current === undefined || urlHolder(members, peerUrls, id) !== undefined) return { kind: "tolerable", judgedFor };
   const silenceOf = async (member: MemberRecord): Promise<Silent[]> => {
-    const answer = await probe(context, member.id, member.peerUrls, context.machines.whileClientWaits);
+    const answer = await probe(context, member.id, member.peerUrls, context.machines.whileClientWaits(deadlineMs));
     if (!answer.answers) return [{ member, why: answer.why }];
     const isFenced = answer.handshake?.fence !== undefined || context.identity.peer(member.id).standing === "fenced";
     return isFenced && member.id !== id ? [{ member, why: "it is fenced" }] : [];

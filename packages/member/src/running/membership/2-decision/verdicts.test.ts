@@ -123,6 +123,11 @@ test.for<[string, number, string, string, Partial<PromotionFacts>]>([
   expect(verdicts.map(outcomeOf)).toEqual([strict, lax]);
 });
 
+test("a promotion waits for a needed learner only as long as its caller allows", () => {
+  const verdicts = [1199, 1200].map((waitedMs) => decidePromotion({ ...ready, ...needed }, true, waitedMs, 1200));
+  expect(verdicts.map(outcomeOf)).toEqual(["wait", "learnerNotReady"]);
+});
+
 test("a promotion is not proposed if the quorum has come to need the unready learner", () => {
   expect(checkPromotion({ ...ready, ...needed }, true)?.explanation).toContain("the quorum would need it");
 });

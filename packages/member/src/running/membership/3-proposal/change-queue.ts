@@ -31,6 +31,8 @@ export interface ChangeCaller {
   /** Lets the leader check the user of a forwarded promotion. */
   readonly token?: string | undefined;
   readonly signal?: Signal;
+  /** When the client gives up, by the clock of this member. */
+  readonly deadlineMs?: number | undefined;
 }
 
 /** Checks a change against the current members before each proposal. Returns the reason if it must not be made now. */
