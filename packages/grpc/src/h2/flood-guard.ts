@@ -59,7 +59,8 @@ export class FloodGuard {
     this.#resets += 1;
     if (this.#resets <= this.#limits.rapidResetsMax) return false;
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#resetsSinceMs <= this.#limits.windowMs) return true;
+    // A call that has timed out while this process was frozen arrives together with its reset.
+    if (nowMs - this.#resetsSinceMs <= this.#limits.windowMs && this.#clock.wasFrozen?.() !== true) return true;
     this.#resetsSinceMs = nowMs;
     this.#resets = 1;
     return false;

@@ -107,6 +107,22 @@ describe("floods", () => {
     expectClosed(setup, peer, ErrorCode.enhanceYourCalm);
   });
 
+  test("a client whose calls have timed out while the server was frozen keeps its connection", () => {
+    const setup = new ServerSetup();
+    const peer = setup.open();
+    const timedOut = (first: number) =>
+      Array.from({ length: 200 }, (_, i) => first + 2 * i).flatMap((id) => [
+        peer.request(id, "/test.Echo/Say"),
+        frame(FrameType.rstStream, 0, id, uint32(ErrorCode.cancel)),
+      ]);
+    setup.clock.wasFrozen = () => true;
+    peer.send(...timedOut(1));
+    expect(peer.goAwayCode(peer.receive())).toBe(-1);
+    setup.clock.wasFrozen = () => false;
+    peer.send(...timedOut(1001));
+    expectClosed(setup, peer, ErrorCode.enhanceYourCalm);
+  });
+
   test("a client that sometimes cancels a call immediately keeps its connection", () => {
     const setup = new ServerSetup();
     const peer = setup.open();
