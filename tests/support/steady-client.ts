@@ -27,7 +27,7 @@ export class SteadyClient {
     const name = `steady-client-${version}`;
     const args = [`-endpoints=${endpoints.join()}`, ...flags];
     const program = scope.spawn({ name, command: realBinary(name) ?? name, args });
-    await program.waitForOutput(/^ready$/m);
+    await program.waitForOutput(/^ready$/m, 60_000);
     return new SteadyClient(program);
   }
 

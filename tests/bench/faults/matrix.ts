@@ -36,7 +36,8 @@ interface Stage {
 type Fault = (stage: Stage) => Promise<void>;
 
 async function during(ms: number, begin: () => unknown, end: () => unknown): Promise<void> {
-  await Promise.all([begin(), pause(ms)]);
+  await begin();
+  await pause(ms);
   end();
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"math/rand"
 	"strings"
 	"time"
@@ -80,7 +81,10 @@ func lockWaiter(ctx context.Context, c *client, key string) action {
 	must(held.Lock(ctx))
 	result := make(chan error, 1)
 	go func() { result <- despiteNewToken(ctx, concurrency.NewMutex(waiter, key).Lock) }()
-	for queued := int64(0); queued < 2; {
+	for queued := int64(0); queued < 2; time.Sleep(5 * time.Millisecond) {
+		if len(result) > 0 {
+			log.Fatal("the wait for a held lock has ended: ", <-result)
+		}
 		response, err := c.Get(ctx, key+"/", withPrefix())
 		must(err)
 		queued = response.Count
