@@ -1,11 +1,13 @@
 /** `npm test` and `npm run test:long`. Together they run each test file once. Both return the exit code. */
+import { createRequire } from "node:module";
+import { pathToFileURL } from "node:url";
 import type * as Vitest from "vitest/node";
 import { conclude } from "./results.ts";
 import { matching, testFiles } from "./tiers.ts";
 import { type Checkout, fastRun, runVitest, type VitestRun } from "./vitest.ts";
 
-/** A name in a variable keeps vitest out of the bundle of this script. */
-const vitestApi = "vitest/node";
+/** A computed URL keeps vitest out of the bundle of this script. In a test on Windows, the bare name is not found. */
+const vitestApi = pathToFileURL(createRequire(import.meta.url).resolve("vitest/node")).href;
 
 async function runFor(root: string, args: readonly string[]): Promise<VitestRun> {
   const fast = fastRun(root);

@@ -182,7 +182,7 @@ export function describeDisk(name: string, make: () => DiskUnderTest, isPosix = 
         disk.makeDirectory(at("a/b"), 0o755);
         expect(disk.info(at("a/b"))).toMatchObject({ kind: "directory", ...(isPosix && { mode: 0o700 }) });
         expect(contentOf(at("a/b/f"))).toEqual([1]);
-        expect(codeOf(() => disk.makeDirectory(at("a/b/f/g")))).toBe("ENOTDIR");
+        expect(codeOf(() => disk.makeDirectory(at("a/b/f/g")))).toBe(isPosix ? "ENOTDIR" : "ENOENT");
       });
 
       test("a directory lists its names in order", () => {
