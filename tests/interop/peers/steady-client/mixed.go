@@ -128,9 +128,12 @@ func startMixed(c *client, interval time.Duration, ttl int64) (end func() *phase
 	}
 	ticker := time.NewTicker(interval / time.Duration(len(calls)))
 	go func() {
-		for i := 0; ; i++ {
-			<-ticker.C
-			calls[i%len(calls)]()
+		for {
+			// The client takes its endpoints in turn, so a fixed order would tie each kind of call to one member.
+			for _, i := range rand.Perm(len(calls)) {
+				<-ticker.C
+				calls[i]()
+			}
 		}
 	}()
 	return func() *phase {
