@@ -3,13 +3,16 @@ import { CommandError, Exit, type Io } from "./io.ts";
 import { takesNext, wordsAt } from "./tool-help.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
 
-/** The first argument with which a script asks. The typed words follow, and then the current one after a colon. */
+/**
+ * The first argument of a call from a completion script. The typed words follow, and then the unfinished word with a
+ * colon before it.
+ */
 export const completionRequest = "__complete";
 
 /** Returns the words that may follow, one on each line. Without any, the shell completes the names of files. */
 export function completions<T extends CommandShape>(tool: ToolShape<T>, args: readonly string[]): string {
   const typed = args.slice(0, -1);
-  // Some shells drop an empty argument.
+  // The script adds the colon, because some shells drop an empty argument.
   const begun = (args.at(-1) ?? "").replace(/^:/, "");
   const words = wordsAt(typed, tool.options).map((at) => typed[at]);
   const fitting = tool.commands.filter(({ path }) =>

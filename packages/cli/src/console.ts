@@ -32,7 +32,7 @@ such as QUORATE_PEERS, QUORATE_CLUSTER_KEY and ETCDCTL_ENDPOINTS.
 const unused = ["write-out", "hex"];
 
 export interface RunningConsole {
-  /** With the token. */
+  /** The address of the page, including the access token. */
   readonly url: string;
   close(): Promise<void>;
 }
@@ -71,7 +71,7 @@ async function start(args: readonly string[], io: Io): Promise<RunningConsole | 
   return await serve(await prepareContext(io, given, []));
 }
 
-/** Serves the console of `quorate dev`. The variables of the user are for another cluster. */
+/** Serves the console of `quorate dev`. It ignores the user's environment variables, which are for another cluster. */
 export function startOwnConsole(endpoints: string, allowsChanges: boolean): Promise<RunningConsole | undefined> {
   return start([`--endpoints=${endpoints}`, `--allow-changes=${allowsChanges}`], {
     ...guestIo(systemConnect),

@@ -6,7 +6,7 @@ import type { Options } from "./pflag.ts";
 /**
  * Returns the file of `--cacert`, `--cert` or `--key`, or an empty text.
  *
- * @param prefix of the flags.
+ * @param prefix the start of the flags' names, such as `dest-`.
  */
 export function pemPath(options: Options, name: string, prefix = ""): string {
   const flag = prefix + name;

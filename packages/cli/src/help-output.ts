@@ -37,7 +37,7 @@ export function printHelp(io: HelpIo, text: string, inTerminal: string = text): 
   io.out(io.isOutputTerminal ? fitHelp(`${inTerminal.trimEnd()}\n`, io.terminalSize().columns) : text);
 }
 
-/** The line of etcd's tools. It stands for the whole help, which would scroll an error away. */
+/** Returns the hint that etcd's tools print. It replaces the full help, which would scroll the error away. */
 export const helpHint = (command: string): string => `Run '${command} --help' for usage.\n`;
 
 /** @param error whole lines. @param usage follows the error, unless a person reads it in a terminal. */

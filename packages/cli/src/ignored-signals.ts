@@ -1,4 +1,4 @@
-/** Signals that leave etcd and its tools running, but not a program of Node. */
+/** Ignores the signals that etcd and its tools survive, but that would end or disturb a Node process. */
 import { isatty } from "node:tty";
 
 /**
@@ -12,7 +12,7 @@ export function looksLikeNohup(
   return platform !== "win32" && !(platform === "linux" ? [0, 1, 2] : [1, 2]).some((one) => isTerminal(one));
 }
 
-/** Without handlers, Node would open its debugger on SIGUSR1, and exit on SIGUSR2. */
+/** Installs empty handlers. Without them, Node would open its debugger on SIGUSR1, and exit on SIGUSR2. */
 export function ignoreSignals(): void {
   for (const name of ["SIGUSR1", "SIGUSR2"] as const) process.on(name, () => undefined);
   if (looksLikeNohup()) process.on("SIGHUP", () => undefined);

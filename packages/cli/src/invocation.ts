@@ -14,14 +14,14 @@ export interface FlagContext {
 export const badArgs = (message: string, advice?: string): CommandError =>
   new CommandError(Exit.badArgs, message, advice);
 
-/** It has no separators of thousands, because scripts read these numbers. */
+/** Formats a number of keys without thousands separators, because scripts read it. */
 export const keyCountText = (count: number): string => `${count} ${plural(count, "key")}`;
 
 export function throwWithAdvice(error: unknown): never {
   throw error instanceof KeysError ? new CommandError(Exit.error, escapeControls(error.message), error.advice) : error;
 }
 
-/** An empty value is refused. An unset variable in a script must not choose the default. */
+/** Returns the value of a flag, if given. Refuses an empty value, which may be an unset variable in a script. */
 export function givenText({ options }: FlagContext, name: string): string | undefined {
   if (!options.given(name)) return undefined;
   if (options.string(name) === "") throw badArgs(`--${name} is empty`);
@@ -50,7 +50,7 @@ export function givenRevision(c: FlagContext, name: string): number | undefined 
   throw badArgs(`--${name} must be a whole number of 1 or more, not ${JSON.stringify(text)}`);
 }
 
-/** Shows the progress of `use`. A first interrupt lets it clean up, and a second one ends the process. */
+/** Shows the progress of `use`. A first interrupt lets `use` clean up, and a second one ends the process. */
 export async function withWork<Result>(
   io: Io,
   use: (work: LongTask, endLine: () => void) => Promise<Result>,

@@ -37,13 +37,13 @@ export interface Io {
   openDisk(): Promise<Disk>;
   /** Whether a person reads standard error as it is written. */
   readonly isTerminal: boolean;
-  /** Whether standard output is a terminal too. */
+  /** Whether standard output is a terminal. */
   readonly isOutputTerminal: boolean;
-  /** The present size of that terminal. */
+  /** Returns the current size of the terminal. */
   readonly terminalSize: () => TerminalSize;
   /** Monotonic milliseconds. */
   nowMs(): number;
-  /** Also resolves when the signal fires. */
+  /** Resolves after `ms`, or earlier if the signal fires. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
   /**
    * Runs a program until it ends. It inherits standard output and standard error.

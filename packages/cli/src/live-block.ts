@@ -20,10 +20,10 @@ export class LiveBlock {
     this.#size = size;
   }
 
-  /** Replaces the block. What does not fit the terminal is cut off. */
+  /** Replaces the block. Text that does not fit the terminal is truncated. */
   show(lines: readonly string[]): void {
     const { columns, rows } = this.#size();
-    // Some terminals move a screen to their history when it is erased from its first row.
+    // Leave one row free. Some terminals move the screen to their scrollback when it is erased from its first row.
     const shown = lines.slice(0, Math.max(1, rows - 1)).map((line) => escapeControls(line).slice(0, columns));
     const up = shown.length > 1 ? `\x1b[${shown.length - 1}A` : "";
     // A character may take two columns, so a cut line could still wrap.

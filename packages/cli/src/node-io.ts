@@ -97,13 +97,17 @@ const interrupts = ["SIGINT", "SIGTERM"] as const;
 /** The exit status of a program that SIGPIPE ended, as shells report it. */
 const brokenPipe = 141;
 
-/** The real process. It exits without a message if the reader of its output is gone, as in `| head -1`. */
+/**
+ * Returns the `Io` of this process, which exits without a message if the reader of its output is gone, as in `
+ *
+ * head -1`.
+ */
 export function nodeIo(connect: Connect): Io {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => process.exit(error.code === "EPIPE" ? brokenPipe : 1));
   return guestIo(connect);
 }
 
-/** The real process, for a part of a command that handles the end of its reader itself. */
+/** Like `nodeIo`, but the caller handles a closed output pipe. */
 export function guestIo(connect: Connect): Io {
   const toFile = fileOutput((reason) => {
     process.stderr.write(`Error: ${reason}\n`);

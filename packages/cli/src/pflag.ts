@@ -21,11 +21,11 @@ export interface Option {
   /** The default, as on the command line. */
   readonly fallback: string;
   readonly help: string;
-  /** The command line is invalid without it. */
+  /** Whether the command line must contain this option. */
   readonly required?: boolean;
   /**
-   * Every character of the value counts, as in a password or a key, also a comma in a list. Other values lose quotation
-   * marks and white space.
+   * Whether every character of the value counts, as in a password or a key. A comma then does not split a list. Other
+   * values lose their quotation marks and surrounding white space.
    */
   readonly isExact?: boolean;
 }
@@ -147,7 +147,7 @@ interface Mention {
   readonly option: Option | undefined;
   /** The value, if it is in the same word. */
   readonly text: string | undefined;
-  /** How errors call this use. */
+  /** The word for this flag in error messages. */
   readonly noun: "flag" | "shorthand flag";
   readonly label: string;
 }

@@ -1,4 +1,4 @@
-/** A database is read at many positions, so one from a pipe passes a temporary file. */
+/** Copies a piped database to a temporary file, because reading a database needs random access. */
 import { isPipe } from "@quorate/platform/small-files";
 import type { Io } from "./io.ts";
 import type { Options } from "./pflag.ts";

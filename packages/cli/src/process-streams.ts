@@ -3,7 +3,7 @@ import { isatty } from "node:tty";
 import type { HelpIo } from "./help-output.ts";
 import type { TerminalSize } from "./io.ts";
 
-/** A serial line or a new container may report a size of 0. */
+/** Returns the size of a terminal, or 80 × 24 instead of the 0 that a serial line or a new container may report. */
 export const sizeOf = ({ columns, rows }: TerminalSize): TerminalSize => ({ columns: columns || 80, rows: rows || 24 });
 
 export const processStreams: HelpIo = {

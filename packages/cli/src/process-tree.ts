@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 const graceMs = 5000;
 const pollMs = 50;
 
-/** Returns undefined if the process has ended, may not be touched, or the system has no `/proc`. */
+/** Runs `act`. Returns undefined if it throws: the process has exited, access is denied, or there is no `/proc`. */
 function attempt<Result>(act: () => Result): Result | undefined {
   try {
     return act();

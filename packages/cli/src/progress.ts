@@ -5,7 +5,7 @@ import { humanBytes } from "./print/go-text.ts";
 /** Minimum time between two updates of the line. */
 const intervalMs = 200;
 
-/** Shows on a terminal how far long work is. Where standard error is no terminal, it prints nothing. */
+/** Shows the progress of long work. It prints nothing unless standard error is a terminal. */
 export class ProgressBar {
   readonly #io: Io;
   readonly #block: LiveBlock;
@@ -13,7 +13,7 @@ export class ProgressBar {
   readonly #format: (amount: number) => string;
   #shownAtMs = Number.NEGATIVE_INFINITY;
 
-  /** @param what is being done, for example "Receiving". */
+  /** @param what the name of the work, for example "Receiving". */
   constructor(io: Io, what: string, format: (amount: number) => string = humanBytes) {
     this.#format = format;
     this.#io = io;

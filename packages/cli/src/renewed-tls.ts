@@ -3,7 +3,10 @@ import type { TlsOptions } from "@quorate/client";
 import { parseCertificates } from "@quorate/platform/pem";
 import { dropsNamedCa, missingCaText } from "@quorate/platform/renewed-ca";
 
-/** @throws Error if a renewed CA no longer fits the client's certificate. Those of the members are probably alike. */
+/**
+ * @throws Error if a renewed CA no longer fits the client's certificate. It then probably does not fit the members'
+ * certificates either.
+ */
 function checkRenewedCa(previousCa: string | undefined, { ca, cert }: TlsOptions = {}): void {
   if (ca === previousCa || ca === undefined || previousCa === undefined || cert === undefined) return;
   if (dropsNamedCa(parseCertificates(cert), { before: parseCertificates(previousCa), after: parseCertificates(ca) }))

@@ -40,7 +40,7 @@ export function runProgram(
   const [program = "", ...args] = command;
   // `spawn` throws for an empty name.
   if (program === "") return Promise.resolve({ exitCode: 1, failure: "exec: no command" });
-  // Node would replace the other bytes, and the program could use another file.
+  // Node would replace bytes that are not valid UTF-8, and the program could use another file.
   if (command.some(hasOtherBytes)) {
     return Promise.resolve({ exitCode: 1, failure: "exec: the command must be valid UTF-8" });
   }

@@ -2,7 +2,7 @@
 import { distance } from "fastest-levenshtein";
 import { helpHint } from "./help-output.ts";
 
-/** What the other programs may suggest. A test compares it with their commands. */
+/** The commands of each program that the other programs may suggest. A test compares this list with the real ones. */
 export const wellKnown: readonly string[] = Object.entries({
   quorate: "start,init,recover,dev,console,join,gateway,grpc-proxy,help,version",
   quoratectl:
@@ -16,7 +16,7 @@ const otherNames: ReadonlyMap<string, string> = new Map([
   ["restore", restore],
   ["backup restore", restore],
   ["status", "quoratectl member status"],
-  // By its letters, it is nearer to `get`.
+  // By edit distance alone, `set` would suggest `get`.
   ["set", "quoratectl put"],
 ]);
 
@@ -31,7 +31,7 @@ const synonyms: readonly (readonly string[])[] = [
 
 const lettersOf = (word: string): string => word.split("").sort().join("");
 
-/** Infinity if the words are not alike. */
+/** Returns how much a typed word differs from a name. Infinity if the words are not alike. */
 function unlikeness(typed: string, name: string): number {
   const edits = distance(typed, name);
   if (edits <= Math.ceil(name.length / 5) || (edits === 2 && lettersOf(typed) === lettersOf(name))) return edits;
@@ -79,7 +79,7 @@ export function flagSuggestion(flag: string, names: readonly string[]): string {
   return didYouMean(meant === undefined ? undefined : `--${meant}`);
 }
 
-/** The whole error. Its first and last lines are those of etcd's tools. */
+/** Returns the error text for an unknown command. Its first and last lines are those of etcd's tools. */
 export function unknownCommandText(...[program, words, unknownAt, paths]: Parameters<typeof suggestionFor>): string {
   const group = [program, ...words.slice(0, unknownAt)].join(" ");
   const suggestion = suggestionFor(program, words, unknownAt, paths);

@@ -6,14 +6,14 @@ export interface HelpPage {
   /** The words in front of `--help`. */
   readonly command: string;
   readonly text: string;
-  /** Ends with the commands, or with the usage of one command. */
+  /** The help for a terminal. It ends with the commands, or with the usage of one command. */
   readonly inTerminal: string;
 }
 
 /** What the command line selects. */
 export type Found<T> =
   | { readonly kind: "command"; readonly command: T; readonly args: readonly string[] }
-  /** `options`: the only valid ones, if the command line names no complete command. */
+  /** `options`: the only valid options, if the command line names no complete command. */
   | { readonly kind: "help"; readonly page: HelpPage; readonly options?: readonly Option[] }
   | { readonly kind: "unknown"; readonly words: readonly string[]; readonly at: number };
 
@@ -37,7 +37,10 @@ export function wordsAt(args: readonly string[], options: readonly Option[]): nu
   return words;
 }
 
-/** In the order of their arrival. They do not make a prefix ambiguous that worked before them, such as `comp` for `compaction`. */
+/**
+ * Commands that later releases added, oldest group first. An abbreviation prefers the older command, so `comp` still
+ * means `compaction`.
+ */
 const laterCommands: readonly (readonly string[])[] = [
   ["auth", "check", "completion", "make-mirror", "role", "user"],
   ["undo", "usage"],
@@ -111,7 +114,7 @@ export function helpFor<T extends CommandShape>(command: CommandShape, tool: Too
   return { command: `${tool.name} ${name}`, text: head + options + global, inTerminal: global + options + head };
 }
 
-/** More commands than these do not fit a screen of 24 lines, because many descriptions wrap. */
+/** With more commands than this, the help gets an index of their names. Their descriptions would not fit 24 lines. */
 const describedCommandsMax = 10;
 
 /** Lists only the names: the commands of one word, and then a row for each group. */

@@ -50,7 +50,7 @@ function showHelp(page: HelpPage, io: Io): number {
   return Exit.success;
 }
 
-/** A pipe gets the whole help on stdout, as from etcd's tools. */
+/** Prints a usage error. A pipe gets the whole help on stdout, as from etcd's tools. */
 function refuseUsage(error: UsageError, page: HelpPage, io: Io): number {
   if (!io.isOutputTerminal) io.out(page.text);
   io.err(error.lines + (io.isOutputTerminal ? helpHint(page.command) : "\n"));

@@ -1,4 +1,4 @@
-/** backup accept */
+/** The command `backup accept`. */
 import { retainedTimelines, retainedTimelineLines, release } from "@quorate/backup";
 import { escapeControls } from "@quorate/base";
 import { confirm } from "../confirm.ts";

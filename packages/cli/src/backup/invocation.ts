@@ -52,7 +52,7 @@ export function withTarget<Result>(
   );
 }
 
-/** Tells which state was taken from a backup. */
+/** Prints the revision, the timeline and the time of a state that was rebuilt from a backup. */
 export function printRebuilt(io: Io, request: RestoreRequest, { timeline, revision, atMs, warnings }: Rebuilt): void {
   const subject = request.atMs === undefined ? "This" : `The state of ${timeText(request.atMs)}`;
   io.out(`${subject} is revision ${revision} of timeline ${timeline.name}.\n`);

@@ -8,7 +8,7 @@ import { CommandError, Exit, type Io } from "../io.ts";
 export async function withCopy<Result>(io: Io, path: string, use: (path: string) => Promise<Result>): Promise<Result> {
   try {
     return await withScratchFile(async (copy) => {
-      // Errors and printed commands name the copy.
+      // Tell the user about the copy, because errors and printed commands contain its path.
       io.err(`Reading the pipe ${path} through the temporary file ${copy}.\n`);
       await pipeline(createReadStream(path), createWriteStream(copy)).catch((error: unknown) => {
         throw new CommandError(Exit.error, `cannot copy ${path} into TMPDIR: ${errorText(error)}`);

@@ -1,4 +1,4 @@
-/** backup list, verify and export */
+/** The commands `backup list`, `backup verify` and `backup export`. */
 import {
   exportSnapshot,
   retainedAdvice,
@@ -89,7 +89,7 @@ export async function exportFile(c: Context): Promise<number> {
   const request = restoreRequestOf(c);
   if (path === "" || hasOtherBytes(path)) throw badArgs("the file name must be valid UTF-8, and not empty");
   warnOfStrayCharacters("the file name", path, (text) => c.io.err(text));
-  // The complete file replaces an existing one. For root, this could be /dev/null.
+  // The export replaces the file at this path. For root, that could even be /dev/null.
   if (((await c.io.openDisk()).info(path)?.kind ?? "file") !== "file")
     throw badArgs(`${path} exists and is not a regular file`);
   const rebuilt = await withTarget(c, name, (target, work) => exportSnapshot(target, request, path, work));

@@ -1,4 +1,4 @@
-/** backup run */
+/** The command `backup run`. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { AgentClock, metricsText, newMetrics, openTarget, periodMs, runAgent } from "@quorate/backup";
@@ -10,10 +10,10 @@ import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
 import { badArgs, expectArguments, writeOutOf, givenText, withWork } from "../invocation.ts";
 
-/** The alert for an old backup, and the wait of `verify`, assume this limit. */
+/** The maximum of `--interval`. The alert for an old backup, and the wait of `verify`, assume this limit. */
 const intervalMsMax = 60_000;
 const stallMs = 30_000;
-/** The agent repeats each job by itself, and logs a failure only after this time. */
+/** How long an S3 target retries a failed request. After that, the agent logs the failure and retries the job. */
 const retryWindowMs = 10_000;
 /** etcd sends up to 1,000 revisions at once. Above this size, the client asks for fragments. */
 const responseBytesMax = 64 * 1024 * 1024;
@@ -73,7 +73,7 @@ export async function run(c: Context): Promise<number> {
     stallMs,
     snapshotIntervalMs: period(c, "snapshot-interval"),
     acceptedClusterId: acceptedCluster(c),
-    // It logs in with its first call, so the agent can start before the cluster.
+    // The client logs in with its first call, so the agent can start before the cluster.
     client: c.own(
       new Client({ responseBytesMax, ...(await c.callerOptions()), followMembers: true, namesLastError: true }),
     ),

@@ -1,4 +1,4 @@
-/** undo */
+/** The command `undo`. */
 import { keysInBackup } from "@quorate/backup";
 import { escapeControls } from "@quorate/base";
 import type { Client } from "@quorate/client";
@@ -53,7 +53,7 @@ function rangesOf({ options, args }: Context): RequestRange[] {
   const isPrefix = options.given("prefix");
   const isAll = options.bool("all-keys");
   if (isPrefix && isAll) throw badArgs("--prefix and --all-keys exclude each other");
-  // `del app/ --prefix` has this order.
+  // The user may have put the prefix before the flag, as in `del app/ --prefix`.
   if (args.length > 0 && options.strings("prefix").some((prefix) => prefix.startsWith("-")))
     throw badArgs("here, the prefix comes after its flag, as in: undo --prefix app/");
   expectArguments(args, ...(isPrefix || isAll ? [] : ["--prefix or one key"]));
@@ -65,7 +65,7 @@ function rangesOf({ options, args }: Context): RequestRange[] {
   return isPrefix ? rangesOfPrefixes(keys) : keys.map((key) => ({ key }));
 }
 
-/** `del` does not print its revision, so the error helps to find it. */
+/** Returns the error for a missing revision. It lists recent deletions, because `del` does not print its revision. */
 async function withoutRevision(c: Context, client: Client, message: string): Promise<CommandError> {
   const ranges = rangesOf(c);
   const [{ key, rangeEnd } = allKeys] = ranges;
@@ -126,7 +126,7 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
     const planWith = (deletedSince: Selection["deletedSince"], basis?: number): Promise<KeyPlan> =>
       planUndo(client, { ...settings, basis, deletedSince, isInBackup: found.isInBackup, past: found.keys.values() });
-    // A plan without a search tells which keys need one.
+    // Plan first without a search for deletions. This draft shows which keys need the search.
     const draft = await planWith({ keys: new Set(), isComplete: false });
     const missing = draft.skipped.filter(({ why }) => why === "mayBeDeleted").map(({ key }) => key);
     if (lostAfter === undefined || missing.length === 0) return draft;
@@ -157,7 +157,10 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
   });
 }
 
-/** Names the keys in the way back. It works without them, so it omits a key that looks like a flag or a revision. */
+/**
+ * Returns the arguments that name the keys in the printed undo command. They are optional there, so a key that looks
+ * like a flag or a revision is omitted.
+ */
 function scopeWords({ options, args }: Context): string[] {
   const wordOf = (text: string): string => keyWord(textToBytes(text));
   if (options.given("prefix")) return options.strings("prefix").map((text) => `--prefix ${wordOf(text)}`);
@@ -193,7 +196,7 @@ export async function undo(c: Context): Promise<number> {
   const client = await c.client();
   const plan = await planOf(c, client);
   await printAll(c.io, planLines(plan), "\n");
-  // After the keys, so that a long plan does not push it off the screen.
+  // Print the cluster after the keys, so that a long plan does not push this line off the screen.
   c.io.err(`${clusterLine(c, plan.clusterId)}\n`);
   let left = plan.skipped.filter((one) => isLeft(c, one)).length;
   if (plan.transactions.length === 0) {

@@ -5,7 +5,10 @@ import { runJoin } from "../join.ts";
 import { runStart } from "../lifecycle/start.ts";
 import { memberUsage } from "../member-usage.ts";
 
-/** By then, a member has run the code of its start. It may never end by itself, so the cache cannot wait for that. */
+/**
+ * The delay before the code cache is saved. By then, a member has run its startup code. Saving at the exit is not
+ * enough, because a member may run until it is killed.
+ */
 const saveAfterMs = 2000;
 
 /** @param saveCache undefined if the code cache is current. @returns the exit code. */

@@ -30,7 +30,7 @@ async function main(args: readonly string[]): Promise<number> {
   return (exports as typeof member).runMember(args, save);
 }
 
-// A stop on request is no failure.
+// A requested shutdown is not a failure, so its exit code is 0.
 obeySignalsAsFirstProcess(0);
 ignoreSignals();
 extendAddressAttempts();

@@ -15,7 +15,7 @@ export const memberVariable = (variables: Io["variables"], name: string): string
 
 interface Setting {
   readonly name: string;
-  /** As a word for the shell. */
+  /** The value, quoted for a shell. */
   readonly value: string;
 }
 
@@ -30,7 +30,7 @@ const connectionFlags = [
   ...credentialFlags,
 ];
 
-/** Returns the given options among `names`. The user has no password. */
+/** Returns the options among `names` that were given. The password is removed from `--user`. */
 function settingsOf(options: Options, names: readonly string[]): Setting[] {
   const textOf = (name: string): string => {
     if (name === "user") return userName(options);
@@ -58,7 +58,7 @@ export function sameClusterCommand(
   wordsWith: (flags: readonly string[]) => readonly string[],
 ): string {
   const settings = settingsOf(options, connectionFlags);
-  // Without its password, ETCDCTL_USER would replace a complete one that the shell has exported.
+  // Omit ETCDCTL_USER. Its value here has no password, and would override the value that the shell has exported.
   const set = settings.filter(({ name }) => name !== "user" && hasVariable(name, variables)).map(variableText);
   const peers = memberVariable(variables, "QUORATE_PEERS");
   if (peers !== "" && !["endpoints", "peers", "discovery-srv"].some((name) => options.given(name)))
@@ -68,8 +68,8 @@ export function sameClusterCommand(
 }
 
 /**
- * A server does not know the TLS flags of its caller, so they are added, with the name of the user. A flag is refused if its environment variable
- * is set too, so then the command sets the variable instead.
+ * Adds the caller's TLS flags and user name to the commands in an explanation, because the server does not know them.
+ * quoratectl refuses a flag whose environment variable is set too, so in that case the command sets the variable.
  */
 export function adaptAdvice(explanation: string, options: Options, variables: Io["variables"]): string {
   const isSet = (flag: string): boolean => hasVariable(flag, variables);
@@ -79,7 +79,7 @@ export function adaptAdvice(explanation: string, options: Options, variables: Io
   const commandText = ({ flags }: AdvisedCommand): string => {
     const before = flags.filter(({ name }) => isSet(name)).map(variableText);
     const after = flags.filter(({ name }) => !isSet(name)).map(({ name, value }) => `--${name} ${value}`);
-    // The variables may name another cluster.
+    // Keep --peers, because the environment variables may name another cluster.
     if (options.given("peers") && !options.given("endpoints") && !flags.some(({ name }) => name === "endpoints"))
       after.push(`--peers ${shellWord(options.strings("peers").join())}`);
     return [...before, "quoratectl", ...after, ...tls].join(" ");

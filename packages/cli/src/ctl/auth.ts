@@ -19,7 +19,7 @@ interface AuthCommand {
   prepare(c: Context, first: string, second: string): Request | Promise<Request>;
 }
 
-/** Returns nothing if it has printed its result, which is then the same in every format. */
+/** Sends the request of a command. Returns nothing if it prints the result itself, the same in every format. */
 type Request = (auth: Auth) => Promise<AuthOutput | void>;
 
 export function authCommand(command: AuthCommand): CtlCommand {
@@ -43,7 +43,7 @@ export function authCommand(command: AuthCommand): CtlCommand {
   };
 }
 
-/** Gives the user root its role, if that is all that is missing. */
+/** Enables authentication. Gives the user root its role, if that is all that is missing. */
 async function enable(auth: Auth): Promise<void> {
   try {
     await auth.enable();

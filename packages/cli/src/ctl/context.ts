@@ -32,10 +32,10 @@ export class Context {
   readonly io: Io;
   readonly options: Options;
   readonly args: readonly string[];
-  /** From the command line, from DNS or from the peers. They are final when the command runs. */
+  /** The endpoints from the command line, from DNS or from the peers. They are final when the command runs. */
   endpoints: readonly string[];
   readonly #open: { close(): Promise<void> }[] = [];
-  /** A password is asked for only once. */
+  /** Caches the users, so that the tool asks for each password only once. */
   readonly #users: Partial<Record<FlagPrefix, Promise<User | undefined>>> = {};
   readonly #tls: Partial<Record<FlagPrefix, Promise<TlsOptions | undefined>>> = {};
   readonly #explained: Set<string> = new Set();

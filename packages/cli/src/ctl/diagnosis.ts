@@ -3,12 +3,12 @@ import { type CommandStart, Diagnosis, EndpointProber, type DoctorReport, withLa
 import { type Context, toCommandError } from "./context.ts";
 import { readUsage } from "./usage-read.ts";
 
-/** The first deadline of a question, unless --dial-timeout is higher. The third observation uses --command-timeout. */
+/** The minimum of the first timeout for a request to a member. The third observation uses --command-timeout. */
 const firstMsMin = 2000;
 /** The time to find the largest prefix, unless --command-timeout is given. */
 const usageMs = 120_000;
 
-/** The commands connect like this invocation. */
+/** Builds the start of each suggested command, so that the command connects like this invocation. */
 export const commandStartOf =
   (c: Context): CommandStart =>
   (endpoints) =>
@@ -20,7 +20,7 @@ async function ownRevocations({ options }: Context): Promise<string[]> {
   return revocationsOf(readClusterKey(options.string("cluster-key"))).map(revocationText);
 }
 
-/** Returns a diagnosis of the endpoints of an invocation. It is closed together with it. */
+/** Returns a diagnosis of the endpoints of an invocation. It is closed together with the context. */
 export async function diagnosisOf(c: Context): Promise<Diagnosis> {
   const options = await c.callerOptions();
   try {

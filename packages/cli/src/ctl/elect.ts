@@ -14,8 +14,8 @@ function badArgs(message: string): CommandError {
 }
 
 /**
- * With at most two arguments, those after `--` are also the name and the proposal, as in etcdctl. So they can start
- * with a dash.
+ * Separates the arguments of `elect` from the command to run. As in etcdctl, up to two words in total are the name and
+ * the proposal, even after `--`. So both can start with a dash.
  */
 function namesAndCommand(
   words: readonly string[],

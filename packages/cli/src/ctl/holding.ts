@@ -13,7 +13,7 @@ export interface Acquirable {
 
 export interface HoldingOptions {
   readonly ttlSeconds: number;
-  /** Runs while the lock is held. If it is empty, quoratectl waits for SIGINT or SIGTERM. */
+  /** The command to run while the lock is held. If it is empty, quoratectl waits for SIGINT or SIGTERM. */
   readonly command: readonly string[];
   /** Prefix of the environment variables of the command: `ETCD_LOCK` for `ETCD_LOCK_KEY`. */
   readonly variables: string;

@@ -16,7 +16,7 @@ const unanswered: readonly number[] = [Status.unavailable, Status.deadlineExceed
 export class KeyHint {
   readonly #io: Io;
   #rejectedSinceMs: number | undefined;
-  /** A member has answered, or the user has the hint. */
+  /** Whether the hint is no longer needed: a member has answered, or the user has seen the hint. */
   #isSettled = false;
 
   constructor(io: Io) {
@@ -35,7 +35,11 @@ export class KeyHint {
     if (due !== undefined) this.#io.err(`${due}\n`);
   }
 
-  /** @param patienceMs a command that still retries after this time prints the hint without waiting for its end. */
+  /**
+   * Returns a `Connect` whose calls this object observes.
+   *
+   * @param patienceMs a command that still retries after this time prints the hint without waiting for its end.
+   */
   observedConnect(patienceMs: number): Connect {
     return (...settings) => {
       const transport = this.#io.connect(...settings);

@@ -36,7 +36,7 @@ async function factsOf(
   const ofMembers = members.flatMap((member) =>
     member.peerUrls.map(async (url) => {
       const spellings = await spellingsOf(url);
-      // A copy of a member keeps the URL of its original.
+      // A copied member keeps the URL of its original. So the local member's URL counts only if it is on this machine.
       return member !== self || spellings.some(isHere) ? spellings : [];
     }),
   );
@@ -69,7 +69,8 @@ export async function localEndpoints(
     Promise.all(peers.urls.map(spellingsOf)),
   ]);
   if (status instanceof CommandError) {
-    // The member of this machine may wait, hang, or want a user. Its named address means the named cluster in each case.
+    // The local member may be waiting, hang, or require a user. If QUORATE_PEERS names this machine, that address leads
+    // to the named cluster in each case.
     const own = peers.urls.find((_, at) => named[at]?.some((one) => one.port === 2380 && isNamedHere(one)));
     if (own !== undefined && !lacksKey) return [defaultClientUrl(own)];
     throw refusal(

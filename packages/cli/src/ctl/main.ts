@@ -110,7 +110,10 @@ const optionsWithVariables: readonly Option[] = [
   { name: "max-recv-bytes", kind: "int", fallback: "0", help: "Maximum size of a response in bytes; 0 means no limit" },
 ];
 
-/** `ETCDCTL_PEERS` stays unknown, because old versions of etcdctl had client URLs in it. */
+/**
+ * The options of all commands. `--peers` does not read `ETCDCTL_PEERS`, because old versions of etcdctl had client URLs
+ * in that variable.
+ */
 export const globalOptions: readonly Option[] = optionsWithVariables.toSpliced(1, 0, {
   name: "peers",
   kind: "list",

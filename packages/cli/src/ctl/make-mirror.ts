@@ -17,7 +17,7 @@ import { bool, exact, string } from "./options.ts";
 
 const reportMs = 30_000;
 const pageKeys = 1000;
-/** Below the default of `--max-request-bytes`. */
+/** The size limit of one transaction. It is below the default of `--max-request-bytes`. */
 const txnBytesMax = 1024 * 1024;
 
 const bytesOf = ({ requestPut, requestDeleteRange }: RequestOp): number =>
@@ -50,7 +50,7 @@ class Mirror {
     return { ...newRequestOp(), requestDeleteRange: { ...newDeleteRangeRequest(), key } };
   }
 
-  /** Uses one transaction if the operations fit into it. */
+  /** Writes to the destination, in one transaction if the operations fit. */
   async #write(ops: readonly RequestOp[]): Promise<void> {
     for (let from = 0; from < ops.length; ) {
       let bytes = 0;
@@ -90,7 +90,7 @@ class Mirror {
   }
 }
 
-/** A mirror into its own source would copy its own writes, until the database is full. */
+/** Refuses a mirror into its own source, which would copy its own writes until the database is full. */
 async function refuseCircle(source: Client, destination: Client, prefix: string, newPrefix: string): Promise<void> {
   if (!prefix.startsWith(newPrefix) && !newPrefix.startsWith(prefix)) return;
   const [from, to] = await Promise.all([source.memberList(false), destination.memberList(false)]);

@@ -58,7 +58,10 @@ async function askQuorate<T>(call: Promise<T>, instead: string): Promise<T> {
   }
 }
 
-/** Shows the plan, and asks. Returns undefined for the ID of an earlier operation, whose edits may be done. */
+/**
+ * Shows the plan, and asks for confirmation. Returns undefined without asking if the request has the ID of an earlier
+ * operation, whose edits may already be applied.
+ */
 async function agreeOnPlan(
   c: Context,
   client: Client,
@@ -119,14 +122,14 @@ function requestOf({ io, options }: Context, edits: readonly Edit[]): ChangeRequ
 
 async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
   const isJson = formOf(c) === "json";
-  // Standard output then has one JSON value, at the end.
+  // With JSON output, progress goes to stderr, so that stdout has only the final JSON value.
   const print = (text: string): void => (isJson ? c.io.err(text) : c.io.out(text));
   const wanted = requestOf(c, edits);
   const client = await c.lastingClient();
   const plan = await agreeOnPlan(c, client, wanted, print);
   const request = { ...wanted, configuration: plan?.configuration ?? "" };
   const { members } = await c.ask(client.clusterStatus());
-  // The change may remove the only endpoint.
+  // Discover the other members first, because the change may remove the only endpoint.
   await client.findMembers();
   const startLine = (edit: MemberEdit, operation: Operation): string => joinLine(edit, operation, members, c.endpoints);
   const view = new OperationView(c.io, print, startLine);

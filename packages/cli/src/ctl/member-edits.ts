@@ -1,4 +1,4 @@
-/** The flags that describe a change of members. */
+/** The flags that describe a membership change. */
 import { settingItems } from "@quorate/base";
 import type { Edit } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";

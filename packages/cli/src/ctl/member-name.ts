@@ -5,7 +5,10 @@ import { CommandError, Exit } from "../io.ts";
 import { goQuote } from "../print/go-text.ts";
 import type { Context } from "./context.ts";
 
-/** IDs are hashes of 16 digits, less their leading zeros. Shorter words such as `db1` are more likely names. */
+/**
+ * The fewest digits of a word that looks like an ID. IDs have 16 digits, minus any leading zeros. Shorter words such as
+ * `db1` are more likely names.
+ */
 const idDigitsMin = 13;
 
 function describe({ id, name, peerUrls }: Member): string {
@@ -33,7 +36,7 @@ export async function findMemberId(
     const explanation = `Nothing was changed. Name one of these by ${advice}:${meant.map(describe).join("")}`;
     throw new CommandError(Exit.badArgs, `${goQuote(word)} means ${meant.length} members`, explanation);
   }
-  // The cluster judges an unknown ID, because this list can be outdated.
+  // Pass an unknown ID on to the cluster, because this member list can be outdated.
   const found = meant[0]?.id ?? id;
   if (found !== undefined) return found;
   const why = /^[0-9a-fA-F]+$/.test(word) ? "value out of range" : "invalid syntax";

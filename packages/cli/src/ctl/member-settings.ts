@@ -15,7 +15,7 @@ import { tlsFileFlags } from "./credentials.ts";
 import { localEndpoints } from "./local-member.ts";
 import { clientUrlsOf, type NamedPeers, namedPeers } from "./named-peers.ts";
 
-/** `other`: a connection without the awaited event. */
+/** The result of a connection attempt. `other`: TCP connected, but a later step such as the TLS handshake failed. */
 type Answer = "connected" | "refused" | "unknown" | "other";
 
 async function answerOf(socket: Socket, event: string, signal: AbortSignal): Promise<Answer> {
@@ -23,7 +23,7 @@ async function answerOf(socket: Socket, event: string, signal: AbortSignal): Pro
   socket.on("error", () => undefined).once("connect", () => (isThere = true));
   const failed = (): Answer => (signal.aborted ? "unknown" : isThere ? "other" : "refused");
   const answer = await once(socket, event, { signal }).then((): Answer => "connected", failed);
-  // An orderly end leaves no warning in the log of the member.
+  // A graceful close leaves no warning in the log of the member.
   if (answer === "connected") socket.resume().end().unref();
   else socket.destroy();
   return answer;
@@ -34,7 +34,10 @@ async function refuses(endpoint: string, timeoutMs: number): Promise<boolean> {
   return (await answerOf(connect(port, host), "connect", AbortSignal.timeout(timeoutMs))) === "refused";
 }
 
-/** False if the first endpoint that answers has no TLS or another CA. Without an answer, the command will wait. */
+/**
+ * Tells whether the cluster key fits the endpoints. False if the first endpoint that answers has no TLS or another CA.
+ * Without an answer, the command will wait.
+ */
 async function fitsKey(path: string, endpoints: readonly string[], timeoutMs: number): Promise<boolean> {
   if (endpoints.some((text) => /^(http|unixs?):/i.test(text))) return false;
   const { clientCredentials, readClusterKey } = await import("@quorate/platform/cluster-key");
@@ -43,7 +46,7 @@ async function fitsKey(path: string, endpoints: readonly string[], timeoutMs: nu
   const signal = AbortSignal.timeout(timeoutMs);
   const answers = endpoints.map(async (text) => {
     const { host, port } = parseEndpoint(text);
-    // The command itself checks the name, and explains a wrong one.
+    // Skip the check of the host name. The command checks it later, and explains a mismatch.
     const answer = await answerOf(
       tls.connect({ ...own, host, port, checkServerIdentity: () => undefined }),
       "secureConnect",

@@ -6,7 +6,7 @@ import { clusterStatusJson, statusText } from "../print/cluster-status.ts";
 import type { CtlCommand } from "./command.ts";
 import { isCallFailure } from "./endpoint.ts";
 
-/** Earlier releases tell their alarms only in etcd's status. */
+/** Reads the cluster status with its alarms. Earlier releases report alarms only in etcd's status. */
 async function readStatus(client: Client): Promise<ClusterStatusResponse> {
   const status = await client.clusterStatus();
   if (status.listsAlarms || !status.hasQuorum) return status;

@@ -18,7 +18,7 @@ async function membersAt(
   signal: AbortSignal,
 ): Promise<PeerMemberList> {
   const { get } = url.startsWith("https:") ? await import("node:https") : await import("node:http");
-  // The members of one key trust each other at any address.
+  // Skip the check of the host name: members with the same cluster key trust each other at any address.
   const options = {
     signal,
     agent: false,
@@ -64,7 +64,7 @@ export async function namedPeers(
   return { urls, ask };
 }
 
-/** The default of `quorate start`: the port below the peer port. */
+/** Returns the default client URL of `quorate start`, whose port is the peer port minus one. */
 export const defaultClientUrl = (peerUrl: string): string =>
   peerUrl.replace(/\d+$/, (port) => String(Number(port) - 1));
 

@@ -1,4 +1,4 @@
-/** Shows a running change of members: its steps, the lines that start new machines, and the catch-up of learners. */
+/** Shows a running membership change: its steps, the lines that start new machines, and the catch-up of learners. */
 import {
   actionOf,
   type CatchUp,
@@ -25,7 +25,7 @@ const waitShownMs = 2000;
 /** Without a terminal, the progress of a transfer is printed this often. */
 const progressShownMs = 5000;
 
-/** Returns the command line that starts a new member. @param members the present ones. */
+/** Returns the command line that starts a new member. @param members the current members. */
 export function joinLine(
   edit: MemberEdit,
   { id, plan }: Operation,
@@ -126,7 +126,10 @@ export class OperationView {
     this.#announced.add(text);
   }
 
-  /** Leaders of etcd and of earlier releases tell no time left. It then follows from how fast the gap closes. */
+  /**
+   * Returns the progress bar of a learner. Leaders that run etcd or an earlier release do not report the remaining
+   * time, so this method estimates it from how fast the lag shrinks.
+   */
   #bar({ member, unit, done, total, transfer }: CatchUp): string {
     if (transfer?.totalBytes)
       return barLine(member, transfer.sentBytes / transfer.totalBytes, transferProgress(transfer));

@@ -10,14 +10,17 @@ const keptKey =
   "Warning: a removed machine still has the cluster key, which is root access to the cluster. Delete the file there.\n" +
   "If you no longer trust the machine, rotate the key. Begin with `quorateutl cluster-key rotate FILE --step trust`.\n";
 
-/** @param members those before the removal. @param hasKey the caller has used a cluster key. */
+/** @param members the members before the removal. @param hasKey whether the caller has used a cluster key. */
 export function removalWarnings(members: readonly MemberHealth[], hasKey = false): string {
   const isService =
     (hasKey || usesQuorateStart(members)) && members.every(({ peerUrls }) => podAt(peerUrls) === undefined);
   return (isService ? keptService : "") + (hasKey || usesClusterKey(members) ? keptKey : "");
 }
 
-/** The removal may end the only endpoint. A plain line of etcdctl sends only the requests of etcdctl, and gets none. */
+/**
+ * Reads the members before a removal, which may stop the only endpoint. Returns none for a plain etcdctl command line,
+ * so that such a line sends only the requests of etcdctl.
+ */
 export async function membersBeforeRemoval(c: Context): Promise<readonly MemberHealth[]> {
   const hasFlag = ["cluster-key", "cert", "credentials", "peers"].some((name) => c.options.given(name));
   if (!hasFlag && c.io.variables["QUORATE_PEERS"] === undefined) return [];

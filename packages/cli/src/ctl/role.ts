@@ -21,7 +21,7 @@ function keysOf({ options }: Context, [text = "", end]: readonly string[]): Pick
     throw new CommandError(Exit.badArgs, "--from-key and --prefix flags are mutually exclusive");
   if (flag !== undefined && end !== undefined)
     throw new CommandError(Exit.badArgs, `unexpected endkey argument with --${flag} flag`);
-  // No key is empty, so this is the first one.
+  // Keys cannot be empty, so a single zero byte is the lowest key.
   const key = text === "" ? nul : textToBytes(text);
   if (flag === undefined) return { key, rangeEnd: textToBytes(end ?? "") };
   return { key, rangeEnd: flag === "prefix" && text !== "" ? prefixEnd(key) : nul };

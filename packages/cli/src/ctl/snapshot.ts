@@ -1,4 +1,4 @@
-/** snapshot save */
+/** The command `snapshot save`. */
 import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
 import { type Disk, DiskError, type DiskFile } from "@quorate/base";
@@ -28,7 +28,7 @@ async function receive(client: Client, file: DiskFile, progress: ProgressBar, si
   return version;
 }
 
-/** Some file systems cannot fsync a directory. The file itself is durable then. */
+/** Fsyncs the directory of `path`. Some file systems cannot do that, and then only the file itself is fsynced. */
 async function syncParent(disk: Disk, path: string): Promise<void> {
   try {
     await disk.syncDirectory(dirname(path));
@@ -116,7 +116,7 @@ const save: CtlCommand = {
     const { signal, release } = deadlineOrInterrupt(c, c.options.given("command-timeout") ? c.timeoutMs : undefined);
     try {
       const disk = await c.io.openDisk();
-      // The complete file replaces an existing one. For root, this could be /dev/null.
+      // The snapshot replaces the file at this path. For root, that could even be /dev/null.
       if ((disk.info(path)?.kind ?? "file") !== "file") {
         throw new CommandError(Exit.badArgs, `${path} exists and is not a regular file`);
       }

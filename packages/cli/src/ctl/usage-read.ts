@@ -10,7 +10,7 @@ import { type Context, toCommandError } from "./context.ts";
 import { deadlineOrInterrupt } from "./snapshot.ts";
 
 interface Request extends UsageQuery {
-  /** Without it, the usage is that of the cluster. */
+  /** The database file to read. Without a file, the usage comes from the cluster. */
   readonly file?: string | undefined;
   readonly timeoutMs: number | undefined;
 }

@@ -36,7 +36,7 @@ function reportEnd(error: KvError | ClientError, printer: Printer, c: Context): 
   printer.watch({ header, events: [], compactRevision: compacted?.compactRevision ?? 0, canceled: true });
 }
 
-/** Adds the command for the events that are left to the explanation of a compaction. */
+/** Returns the explanation of an error. After a compaction, it adds a command that watches the remaining events. */
 function explanationOf(error: KvError | ClientError, request: WatchRequest, c: Context): string | undefined {
   if (!(error instanceof CompactedError)) return error.explanation;
   const flag = `--rev=${error.compactRevision}`;

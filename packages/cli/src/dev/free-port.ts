@@ -17,7 +17,7 @@ function refusesConnections(port: number): Promise<boolean> {
   return new Promise<boolean>((done) => {
     socket.once("connect", () => done(false));
     socket.once("error", ({ code }: NodeJS.ErrnoException) => done(code === "ECONNREFUSED"));
-    // Linux would not have let us bind next to a listener, so there a firewall has dropped the refusal.
+    // On Linux, the earlier bind has proved that nothing listens. So a timeout there comes from a firewall.
     socket.once("timeout", () => done(process.platform === "linux"));
   }).finally(() => socket.destroy());
 }

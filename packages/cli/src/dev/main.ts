@@ -192,7 +192,7 @@ class DevCluster {
       this.#wasReady = true;
       const table = process.stdout.isTTY === true ? "" : `${devStatusTable(this.#plan, this.#states, urlColumns)}\n`;
       this.#screen.say(`The cluster is ready.\n\n${table}${adviceText(this.#plan, this.#canPress, this.#shell)}\n`);
-      // Only a write finds a closed pipe. The line about the state follows with the next poll, when `head` has ended.
+      // Only a write detects a closed pipe. So print the status at the next poll, when a reader like `head` has exited.
       if (process.stdout.isTTY !== true) return;
     }
     this.#screen.show(devStatusTable(this.#plan, this.#states, endpointColumn), statusLine(this.#states));

@@ -1,4 +1,4 @@
-/** Ties the members of `quorate dev` to it, so that none keeps running if it crashes or is killed. */
+/** Stops the members of `quorate dev` if their parent process crashes or is killed. */
 
 /** `quorate dev` sets this variable for its members, and gives them a message channel. */
 export const devMemberVariable = "QUORATE_DEV_MEMBER";

@@ -3,7 +3,7 @@ import { answered, type Asked, brokenOff, errorText, timedOut } from "@quorate/b
 import type { Client } from "@quorate/client";
 import type { DevMemberState } from "./view.ts";
 
-/** Metrics need no user. */
+/** Reads the status of a member from its metrics, which need no login. */
 async function statusFromMetrics(url: string, signal: AbortSignal): Promise<DevMemberState["status"]> {
   const text = await (await fetch(`${url}/metrics`, { signal })).text();
   const metric = (name: string): number => Number(new RegExp(`^etcd_${name} (.*)`, "m").exec(text)?.[1] ?? 0);
@@ -15,7 +15,7 @@ async function statusFromMetrics(url: string, signal: AbortSignal): Promise<DevM
   };
 }
 
-/** Makes one attempt, so that a member that has stopped or is still starting costs no time. */
+/** Asks a member for its status. It does not retry, so a stopped or starting member causes no delay. */
 export async function askDevStatus(client: Client, url: string, ms: number): Promise<Asked<DevMemberState["status"]>> {
   const signal = AbortSignal.timeout(ms);
   const unknown = (error: unknown) => (signal.aborted ? timedOut(ms, false) : brokenOff(errorText(error), false));

@@ -26,11 +26,11 @@ export function stateWord(member: DevMemberState): string {
   return member.ended === undefined ? "stopped" : `dead (${member.ended})`;
 }
 
-/** By their headings. */
+/** The address columns of the table, by heading. */
 type AddressColumns = Readonly<Record<string, (member: DevMember) => string>>;
 
 export const urlColumns: AddressColumns = { CLIENTS: clientUrl, PEERS: peerUrl };
-/** With this, the table fits a terminal of 80 columns. */
+/** A single address column, with which the table fits a terminal of 80 columns. */
 export const endpointColumn: AddressColumns = { ENDPOINT: ({ clientPort }) => `127.0.0.1:${clientPort}` };
 
 /** Returns a table of all members. Ends with a newline. */

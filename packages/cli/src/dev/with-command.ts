@@ -43,7 +43,7 @@ export async function runWithCluster([program = "", ...args]: readonly string[],
   try {
     const child = spawn(program, args, { env, stdio: "inherit" });
     for (const signal of ["SIGTERM", "SIGHUP"] as const) process.on(signal, () => child.kill(signal));
-    // A terminal sends these to the command too. It may still need the cluster to clean up.
+    // A terminal sends these signals to the command too. Keep running, because its cleanup may need the cluster.
     for (const signal of ["SIGINT", "SIGQUIT"] as const) process.on(signal, () => hasTerminal() || child.kill(signal));
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
     return signal === null ? (code ?? 1) : signalled + constants.signals[signal];

@@ -8,7 +8,7 @@ import { slashWarning, wantsJson, withProgress } from "./output.ts";
 export async function exportPrefix(c: Context): Promise<number> {
   const { io } = c;
   const prefix = textToBytes(expectArguments(c.args, 'one prefix ("" for all keys)')[0] ?? "");
-  // Both formats are the same file.
+  // Only validate the output flags. The export is the same in both formats.
   wantsJson(c);
   const wanted = givenRevision(c, "rev");
   const client = await c.client();

@@ -87,7 +87,7 @@ function historyJson(history: KeyHistory, authors: Authors): Iterable<string> {
   });
 }
 
-/** A prefix is always scanned. */
+/** Returns a `history` command that forces a scan. It uses --prefix, because a prefix is always scanned. */
 function scanCommand({ options, io }: Context, key: Uint8Array): string {
   const word = keyWord(key);
   return sameClusterCommand(options, io.variables, (flags) =>

@@ -31,7 +31,7 @@ import { CommandError, Exit } from "../io.ts";
 import { base64Of, clusterLine, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
 import { printedCommand, stoppedAdvice, undoCommand } from "./way-back.ts";
 
-/** A longer preview ends with its counts. */
+/** The preview of a plan with more keys than this ends with a summary. */
 const shortPlanKeys = 10;
 
 function checkFlags({ options }: Context, prefix: string): void {
@@ -46,7 +46,7 @@ function checkFlags({ options }: Context, prefix: string): void {
   if (!prunesAll && options.bool("all-keys")) throw badArgs("--all-keys needs --prune and the empty prefix");
 }
 
-/** A failed export leaves no bytes in its pipe or file. A script must not take that for a success. */
+/** Refuses blank input that may come from a failed export, so that a script does not take it for a success. */
 function checkNotBlank({ options }: Context, path: string, bytes: Uint8Array): void {
   if (decodeText(bytes).trim() !== "") return;
   if (path !== "-" && !options.bool("check") && statSync(path).isFile()) return;
@@ -96,7 +96,7 @@ function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
   yield* importLines(plan);
   if (kept > 0) yield `Keeps ${keyCountText(kept)} that the file lacks. Only --prune deletes.`;
   if (transactions.length > 1 || (transactions[0]?.length ?? 0) > shortPlanKeys) yield planSummary(plan);
-  // A process that is killed between two transactions cannot print the way back.
+  // Print the revision now. A process that is killed between two transactions cannot print the undo command.
   if (transactions.length > 1) yield `The state before this import is revision ${basis}.`;
 }
 
@@ -132,7 +132,7 @@ function checkPrune(c: Context, request: ImportRequest, plan: ImportPlan): void 
     );
 }
 
-/** A dry run must not pass if the real one would fail. `NOSPACE` still allows deletions. */
+/** Refuses a plan that an alarm would block, so that a dry run fails too. `NOSPACE` still allows deletions. */
 async function checkAlarms(client: Client, { transactions }: ImportPlan): Promise<void> {
   if (transactions.length === 0) return;
   // Some versions of etcd tell their status only to root.

@@ -7,7 +7,7 @@ import type { Io } from "../io.ts";
 import { ProgressBar } from "../progress.ts";
 
 const chunkCharacters = 64 * 1024;
-/** Shorter work shows no progress, which could mix with the output of the next command in a pipe. */
+/** Progress appears only after this time, because it could mix with the output of the next command in a pipe. */
 const longWorkMs = 500;
 
 /** Tells whether `-w json` is given. @throws CommandError for other formats. */

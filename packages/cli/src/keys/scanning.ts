@@ -1,4 +1,4 @@
-/** What the commands share that search old revisions. */
+/** Shared code of the commands that search old revisions. */
 import type { Client } from "@quorate/client";
 import { type ScanCost, scanCostOf } from "@quorate/keys";
 import type { Context } from "../ctl/context.ts";

@@ -1,4 +1,4 @@
-/** The commands that import and undo print. */
+/** Builds the commands that `import` and `undo` suggest, such as the command that reverts their writes. */
 import { revisionSpansText, type StoppedError } from "@quorate/keys";
 import { sameClusterCommand } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";

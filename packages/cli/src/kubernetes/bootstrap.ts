@@ -56,7 +56,7 @@ export async function checkInitRequest(
 /** Returns the present record, if it lets this job bootstrap a cluster. */
 async function allowingRecord(release: Release, c: LifecycleContext, request: InitRequest): Promise<BootstrapRecord> {
   const record = (await bootstrapRecordOf(release)) ?? {};
-  // The hook of the first chart records nothing.
+  // Only a job with --source can be withdrawn. The hook of the chart's first version records no request.
   if (c.options.given("source") && isWithdrawn(record, request))
     throw refused(
       "a later upgrade has changed the values under init",

@@ -85,7 +85,7 @@ const initOnce: Command<Context> = {
     // A parent chart creates this Secret only after the hook.
     if (options.string("key-secret") !== "") await ensureSecrets(c, secretsIn(options));
     const request = initRequestIn(options);
-    // The first chart has no --source.
+    // The first version of the chart does not pass --source.
     const source = request.source || options.string("from");
     if (!options.bool("only-secrets")) await bootstrapOnce(c, await contextOf(io, options), { ...request, source });
     return Exit.success;

@@ -53,7 +53,7 @@ export async function readReleaseMembers(
   }
 }
 
-/** Returns the exit status. */
+/** Applies the membership change for a lower number of replicas. Returns the exit status. */
 export function applyShrink(
   io: Io,
   flags: readonly string[],

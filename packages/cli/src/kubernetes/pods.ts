@@ -6,13 +6,13 @@ import { hasCondition, type KubernetesObject } from "./api.ts";
 import type { PodHealth } from "./verdicts.ts";
 
 const metricsPort = 2381;
-/** As for the readiness probe. */
+/** The same timeout as that of the readiness probe. */
 const timeoutMs = 10_000;
 
 export const isPodRunning = ({ metadata, status }: KubernetesObject): boolean =>
   status?.phase === "Running" && status.podIP !== undefined && metadata.deletionTimestamp === undefined;
 
-/** Returns undefined without an answer. */
+/** Fetches `path` from the metrics port of a pod. Returns undefined if the pod does not answer. */
 async function ask(io: Io, { metadata, status }: KubernetesObject, path: string): Promise<string | undefined> {
   const address = status?.podIP ?? "";
   const url = `http://${isIPv6(address) ? `[${address}]` : address}:${metricsPort}${path}`;
@@ -24,7 +24,10 @@ async function ask(io: Io, { metadata, status }: KubernetesObject, path: string)
   }
 }
 
-/** Kubernetes calls a pod ready for up to a minute after the end of its node, so the pod must confirm that. */
+/**
+ * Returns the health of a pod. Kubernetes reports a pod as ready for up to a minute after its node has failed, so this
+ * function asks the pod too.
+ */
 export async function healthOf(io: Io, name: string, pod: KubernetesObject | undefined): Promise<PodHealth> {
   if (pod === undefined || !isPodRunning(pod) || !hasCondition(pod, "Ready"))
     return { name, state: "not-ready", seesNoReserve: false };

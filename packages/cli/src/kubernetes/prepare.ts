@@ -15,7 +15,7 @@ export interface ReleaseChange {
   readonly replicas: number;
   readonly isInsecure: boolean;
   readonly chart: string;
-  /** Empty for the first chart, whose role may list nothing. */
+  /** Identifies the new pod template. Empty for the first version of the chart, whose role cannot list objects. */
   readonly template: string;
   readonly forceRestart: string;
   readonly job: string;
@@ -26,13 +26,13 @@ export interface ReleaseChange {
 interface ReleaseState {
   readonly set: KubernetesObject | undefined;
   readonly pods: readonly KubernetesObject[];
-  /** Undefined before the installation. */
+  /** The current number of replicas. Undefined before the installation. */
   readonly replicasNow: number | undefined;
 }
 
 const podNames = ({ name }: Release, length: number): string[] => Array.from({ length }, (_, at) => `${name}-${at}`);
 
-/** Under another name, Helm would delete the members, and bootstrap an empty cluster on new volumes. */
+/** Refuses to rename the StatefulSet. Helm would delete the members, and bootstrap an empty cluster on new volumes. */
 async function checkName(release: Release, chart: string): Promise<void> {
   const earlier = (await release.api.list("statefulsets", selectorOf(release, "instance"))).find(
     ({ metadata, spec }) =>
@@ -80,7 +80,7 @@ async function checkRestart(
 ): Promise<void> {
   const differs = (marks: LabelsAndAnnotations | undefined): boolean =>
     marks?.annotations?.["quorate/template"] !== template;
-  // The change raises the generation, so a code that stays in the values counts only once.
+  // The code for `forceRestart`. Each change raises the generation, so a code left in the values works only once.
   const code = `${template}-${set?.metadata.generation ?? 0}`;
   if (!differs(set?.spec?.template.metadata) || forceRestart === code) return;
   const staying = podNames(release, Math.min(replicas, replicasNow)).map(async (name) => {
@@ -105,7 +105,7 @@ async function prepareMembers(
   const { domain, replicas } = change;
   const { replicasNow, pods } = present;
   if (replicasNow === undefined) return Exit.success;
-  // Such a cluster has no quorum to lose, and can remove no member.
+  // A cluster without a ready pod has no quorum to lose, and can remove no member.
   const isDown = pods.length > 0 && !pods.some((pod) => hasCondition(pod, "Ready"));
   if (isDown && replicas >= replicasNow) return Exit.success;
   const endpoints = podNames(release, replicas).map((pod) => `${pod}.${domain}:2379`);

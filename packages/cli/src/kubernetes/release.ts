@@ -6,25 +6,25 @@ import type { BootstrapRecord } from "./verdicts.ts";
 export interface Release {
   readonly io: Io;
   readonly api: KubernetesApi;
-  /** Of the StatefulSet. The names of all other objects begin with it. */
+  /** The name of the StatefulSet. The names of all other objects begin with it. */
   readonly name: string;
   readonly marks: LabelsAndAnnotations;
 }
 
-/** After this exit code, Kubernetes does not repeat a job of the chart. */
+/** Returns the error for a refusal. After its exit code, Kubernetes does not retry a job of the chart. */
 export const refused = (message: string, advice: string): CommandError =>
   new CommandError(Exit.invalidInput, message, advice);
 
 export const selectorOf = ({ marks }: Release, label: "name" | "instance"): string =>
   `app.kubernetes.io/${label}=${marks.labels?.[`app.kubernetes.io/${label}`]}`;
 
-/** Argo CD can take each object with the label of the instance as its own, and delete it because no template has it. */
+/** Annotations that keep Argo CD from pruning an object that has the instance label, but is in no template. */
 const notPruned = {
   "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
   "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
 };
 
-/** Helm does not own these objects, so they outlive an uninstallation, as the volumes do. */
+/** Returns an object that Helm does not own. It outlives an uninstallation, as the volumes do. */
 export const keptObject = (
   { name, marks }: Release,
   suffix: string,
@@ -38,7 +38,7 @@ export const keptObject = (
   data,
 });
 
-/** Undefined if this release has never begun to bootstrap or restore a cluster. */
+/** Reads the bootstrap record. Undefined if this release has never begun to bootstrap or restore a cluster. */
 export const bootstrapRecordOf = async ({ api, name }: Release): Promise<BootstrapRecord | undefined> =>
   (await api.get("configmaps", `${name}-founded`))?.data;
 

@@ -58,7 +58,10 @@ export interface WantedSecrets {
   readonly users: readonly string[];
 }
 
-/** A cluster without TLS gets its Secrets too, so that its clients can prepare for TLS. */
+/**
+ * Creates the cluster key and the users' credentials if they are missing. A cluster without TLS gets its Secrets too,
+ * so that its clients can prepare for TLS.
+ */
 export async function ensureSecrets(release: Release, { keySecret, users }: WantedSecrets): Promise<ClusterKey> {
   const key = await ensureKey(release, keySecret);
   for (const user of users) await ensureCredentials(release, key, user);

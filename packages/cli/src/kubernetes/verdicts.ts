@@ -9,14 +9,19 @@ export interface InitRequest {
   readonly source: string;
 }
 
-/** The record of a release. `replaces` and `source` have led to `clusterId`. The first chart did not record them. */
+/**
+ * The record of a release. `replaces` and `source` have led to `clusterId`. The first version of the chart did not
+ * record them.
+ */
 export interface BootstrapRecord extends Partial<InitRequest> {
   readonly clusterId?: string;
-  /** The `requestText` of a bootstrap that a job has begun since. The job may have ended before it could record the result. */
+  /**
+   * The `requestText` of a later bootstrap that a job has begun. The job may have exited before it recorded the result.
+   */
   readonly begun?: string;
-  /** After the last change by Helm. The members outlive `kubectl scale` and an uninstallation. */
+  /** The number of replicas after Helm's last change. The members outlive `kubectl scale` and an uninstallation. */
   readonly replicas?: string;
-  /** The `requestText` of that change. Helm leaves the job of a failed upgrade running. */
+  /** The `requestText` of Helm's last change. Helm leaves the job of a failed upgrade running. */
   readonly wanted?: string;
 }
 
@@ -55,12 +60,12 @@ export type ReleaseMember = Pick<
 >;
 
 export interface ShrinkFacts {
-  /** Of the StatefulSet. */
+  /** The name of the StatefulSet. */
   readonly name: string;
   /** The host of a pod is `NAME-ORDINAL.DOMAIN`. */
   readonly domain: string;
   readonly replicas: number;
-  /** Undefined before the installation. */
+  /** The current number of replicas. Undefined before the installation. */
   readonly replicasNow: number | undefined;
   /** Undefined if no quorum has answered. */
   readonly members: readonly ReleaseMember[] | undefined;
@@ -71,7 +76,7 @@ export type ShrinkVerdict =
   | { readonly kind: "apply"; readonly remove: readonly ReleaseMember[]; readonly promote: readonly ReleaseMember[] };
 
 export function decideShrink({ name, domain, replicas, replicasNow = 0, members }: ShrinkFacts): ShrinkVerdict {
-  // An upgrade that stops no pod may be the repair.
+  // Without a quorum, allow an upgrade that removes no pod, because it may be the repair.
   if (members === undefined) return { kind: replicas < replicasNow ? "no-quorum" : "nothing" };
   // A member that has never started has no name yet.
   const isSurplus = (url: string): boolean => {
@@ -91,16 +96,16 @@ export function decideShrink({ name, domain, replicas, replicasNow = 0, members 
 
 export interface PodHealth {
   readonly name: string;
-  /** `unknown`: Kubernetes calls it ready, but it has not answered. */
+  /** `unknown`: Kubernetes reports the pod as ready, but it has not answered. */
   readonly state: "ready" | "not-ready" | "unknown";
-  /** It leads, and says that the cluster can lose no member. */
+  /** Whether the pod is the leader, and reports that the cluster tolerates no further failure. */
   readonly seesNoReserve: boolean;
 }
 
 export interface RestartFacts {
-  /** The pods that stay, also missing ones. `restarts`: it differs from the new template. */
+  /** The pods that stay, including missing ones. `restarts`: the pod differs from the new template. */
   readonly pods: readonly (PodHealth & { readonly restarts: boolean })[];
-  /** Undefined if the cluster has not told them, for example for lack of a password. */
+  /** Undefined if the cluster has not listed its members, for example for lack of a password. */
   readonly members: readonly ReleaseMember[] | undefined;
   readonly shrink: ShrinkVerdict;
 }
@@ -110,7 +115,8 @@ export interface RestartFacts {
  * not look at the others. One or two voters never survive a restart, so they only need to be healthy.
  */
 export function restartRisks({ pods, members, shrink }: RestartFacts): string[] {
-  // So a repair of a cluster that is down passes, and so does the rollback of a pod that does not start.
+  // Restarting only unready pods is safe. This allows the repair of a cluster that is down, and the rollback of a pod
+  // that does not start.
   if (pods.every(({ restarts, state }) => !restarts || state === "not-ready")) return [];
   const faultOf = ({ name, state }: PodHealth): string[] =>
     state === "ready" ? [] : [`${name} ${state === "unknown" ? "did not answer" : "is not ready"}`];

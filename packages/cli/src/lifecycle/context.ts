@@ -28,11 +28,14 @@ export const accessOptions: readonly Option[] = [
   },
 ];
 
-/** A flag that is not given comes from the variable or the file that a member reads, so its settings work here too. */
+/**
+ * Builds the context of a command. A missing flag is read from a member's environment variable or configuration file,
+ * so the settings of a member work here too.
+ */
 export async function contextOf(io: Io, options: Options): Promise<LifecycleContext> {
   let inFile: ReadonlyMap<string, string> = new Map();
   const inVariable = (name: string): string => cleanSetting(io.variables[variableOf(name)] ?? "");
-  // The shell may have the variables of another cluster than the file that was just typed.
+  // An explicit --config-file takes precedence, because the shell's variables may be for another cluster.
   const variable = (name: string): string =>
     options.given("config-file")
       ? (inFile.get(name) ?? inVariable(name))
@@ -41,7 +44,7 @@ export async function contextOf(io: Io, options: Options): Promise<LifecycleCont
   const flag = (name: string): boolean =>
     options.given(name) ? options.bool(name) : /^(1|t|true)$/i.test(variable(name));
   try {
-    // Next to other peers, the variable may name the file of another cluster.
+    // If the peers are set, ignore a file that only a variable names. It may belong to another cluster.
     if (options.given("config-file") || (text("config-file") !== "" && text("peers") === ""))
       inFile = await settingsInFile(text("config-file"), accessOptions);
     const ports = await openToolPorts({

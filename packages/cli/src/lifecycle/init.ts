@@ -76,7 +76,7 @@ function resultText(result: InitResult, backup: OpenedBackup | undefined): strin
   return `${title}\n\n${table}${notes.length === 0 ? "" : "\n"}${notes.join("")}`;
 }
 
-/** @param path of a snapshot file, or empty. */
+/** @param path the path of a snapshot file, or empty. */
 async function bootstrap(c: InitContext, path: string): Promise<InitResult> {
   const opened = await openBackup(c, path);
   const progress = new ProgressBar(c.io, "Sending the backup:");

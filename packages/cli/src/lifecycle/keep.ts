@@ -35,7 +35,7 @@ function rowsOf(choice: Choice): string[][] {
   ];
 }
 
-/** Members with the same writes share a line. */
+/** Describes the divergent writes that will be dropped. Members with the same writes share a line. */
 function droppedLines(leaving: readonly LeavingMember[]): string[] {
   const textOf = ({ divergentWrites }: LeavingMember): string =>
     divergentWrites === undefined

@@ -116,7 +116,7 @@ export function statusText(
       "Ask a voter, or raise --command-timeout. If the voters stay silent, `quoratectl doctor` prints the steps.";
     return [title, table, `The quorum is unknown (${escapeControls(quorumDoubt)}).`, `${next}\n`].join("\n");
   }
-  // "Nothing to do" would read as a verdict on the cluster.
+  // Hide an idle policy while the cluster has a problem. Its "Nothing to do" would read as a verdict on the cluster.
   const isIdle = status.policy?.next === "" && status.policy.notes.length === 0;
   const policy =
     isIdle && (choice !== "" || status.writeStall || status.alarms.some(stopsWrites)) ? undefined : status.policy;
@@ -129,7 +129,7 @@ export function statusText(
             `Operation ${escapeControls(status.operation)} is running. \`quoratectl member history\` shows it, and \`quoratectl member cancel\` ends it.`,
           ],
         ]),
-    // The steps for missing and fenced members would drop the writes of one branch unseen.
+    // In a split brain, omit the advice for missing and fenced members. It would silently drop one branch's writes.
     ...(choice === "" ? adviceOn({ ...status, members: sorted }, invocation.endpoints) : [[escapeControls(choice)]]),
     ...(missingGuarantees.length === 0
       ? []

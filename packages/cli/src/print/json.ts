@@ -1,6 +1,6 @@
 /** Writes JSON like Go's `encoding/json`: fields in the order of the message, without zero values. */
 
-/** Escapes the same characters as Go: also <, > and &, and two Unicode line separators. */
+/** Escapes the same characters as Go: those of JSON, and in addition <, >, & and two Unicode line separators. */
 export function jsonString(text: string): string {
   return JSON.stringify(text)
     .replace(/[<>&\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`)
@@ -12,7 +12,7 @@ export function jsonString(text: string): string {
 export class JsonObject {
   readonly #fields: string[] = [];
 
-  /** Adds a field, also with the zero value. */
+  /** Adds a field, even if it has the zero value. */
   always(name: string, json: string): this {
     this.#fields.push(`"${name}":${json}`);
     return this;

@@ -1,4 +1,4 @@
-/** What the reports with keys share. */
+/** Shared code of the reports that contain keys: `top` and `usage`. */
 import { goQuoteBytes } from "@quorate/base";
 import { CommandError, Exit } from "../io.ts";
 

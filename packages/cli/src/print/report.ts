@@ -1,4 +1,4 @@
-/** Prints the report of both doctors. */
+/** Prints the report of `quoratectl doctor` and `quorateutl doctor`. */
 import { needsAction, type DoctorReport, reportText } from "@quorate/doctor";
 import { CommandError, Exit, type Io } from "../io.ts";
 

@@ -69,7 +69,7 @@ function alarmLines(status: ClusterStatusResponse, start: string): string[] {
   return lines.length === 0 ? [] : [...new Set(lines), `  This prints the steps: \`${start} doctor\``];
 }
 
-/** The member that has answered may have missed changes of the voters. */
+/** Points to a member with a newer log, because the member that has answered may have missed membership changes. */
 function newerLogLines({ members, header }: ClusterStatusResponse): string[] {
   const byLog = (a: MemberHealth, b: MemberHealth): number => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
   const self = members.find(({ id }) => id === header?.memberId);

@@ -57,7 +57,7 @@ const start: Command<GatewayContext> = {
   run: async (c) => await (await import("./gateway-start.ts")).startGatewayCommand(c),
 };
 
-/** The gateway creates its own client. So `--help` need not load one. */
+/** A placeholder, so that `--help` need not load the client library. The gateway creates its own client. */
 const connectNowhere: Io["connect"] = () => {
   throw new InvariantError("the gateway does not use this function");
 };

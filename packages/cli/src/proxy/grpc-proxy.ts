@@ -94,7 +94,7 @@ const rows: readonly (readonly [name: string, kind: OptionKind, fallback: string
   ],
 ];
 
-/** These values are parts of keys in the cluster. */
+/** The options whose values become parts of keys in the cluster. */
 const prefixes: readonly string[] = ["namespace", "resolver-prefix", "experimental-leasing-prefix"];
 
 const options: readonly Option[] = rows.map(([name, kind, fallback, help]) => {
@@ -120,7 +120,7 @@ const start: Command<ProxyCommandContext> = {
   run: async (c) => await (await import("./grpc-proxy-start.ts")).startGrpcProxyCommand(c),
 };
 
-/** The proxy creates its own client. So `--help` need not load one. */
+/** A placeholder, so that `--help` need not load the client library. The proxy creates its own client. */
 const connectNowhere: Io["connect"] = () => {
   throw new InvariantError("the proxy does not use this function");
 };

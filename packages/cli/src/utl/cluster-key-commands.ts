@@ -1,4 +1,4 @@
-/** The commands under `quorateutl cluster-key`. Their work loads a library, so it has a module of its own. */
+/** The commands under `quorateutl cluster-key`. They load their code only when they run, because it needs a library. */
 import { errorText } from "@quorate/base";
 import { CommandError, Exit } from "../io.ts";
 import { soleArgument, type UtlCommand } from "./context.ts";

@@ -14,7 +14,7 @@ import {
 import { CommandError, Exit } from "../io.ts";
 import type { UtlContext } from "./context.ts";
 
-/** `quoratectl` refuses a flag for credentials together with a variable for them, so the command clears those. */
+/** Returns a `quoratectl` command that clears the variables for credentials, which would conflict with its flags. */
 function ctlCommand({ io }: UtlContext, ...words: readonly string[]): string {
   const set = ["CREDENTIALS", "CACERT", "CERT", "KEY", "CLUSTER_KEY"]
     .map((name) => `ETCDCTL_${name}`)
@@ -56,7 +56,7 @@ function checkOutputFolder(
     c.io.err(`Warning: all users of this machine could read ${file}. Only its owner can read the new one.\n`);
 }
 
-/** This command does not reach the cluster, so it cannot know whether authentication is on. */
+/** Explains the rights of a user. This command is offline, so it cannot know whether authentication is enabled. */
 function rightsLines(c: UtlContext, path: string, user: string): string[] {
   if (user === "root") return ["They have all rights."];
   const lines = (all: readonly string[][]): string[] => all.map((words) => `  ${rootCommand(c, path, words)}`);

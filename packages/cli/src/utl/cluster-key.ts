@@ -38,7 +38,10 @@ function read({ io }: UtlContext, path: string): ClusterKey {
 
 const lockAttemptsMax = 100;
 
-/** Two commands at once would both read the old file, and one change would be lost. A save replaces the file, so its folder has the lock. */
+/**
+ * Runs `change` under a lock. Otherwise two commands could both read the old file, and one change would be lost. The
+ * lock is on the folder, because a save replaces the file.
+ */
 async function whileLocked(
   { disk }: UtlContext,
   path: string,
@@ -120,7 +123,7 @@ const afterwards: Readonly<Record<RotationStep, string>> = {
   drop: "Then the old key opens none of them. A member with files from `issue --member` accepts it until you issue these again and restart that member.",
 };
 
-/** The step must be named, so that a repeated command does not take two. */
+/** Takes one step of a key rotation. The user must name the step, so that a retried command does not take two. */
 async function takeStep(c: UtlContext, path: string): Promise<string> {
   const key = read(c, path);
   const step = c.options.string("step").toLowerCase();

@@ -34,7 +34,7 @@ export function soleArgument(context: UtlContext, message: string): string {
 }
 
 /**
- * @param operation the one that etcdutl names in its message.
+ * @param operation the file operation that etcdutl names in its message.
  * @throws CommandError if the file does not exist, or is a packed database.
  */
 export function requireFile(

@@ -9,7 +9,7 @@ import { CommandError, Exit } from "../io.ts";
 import { reportPrinter } from "../print/report.ts";
 import type { UtlContext } from "./context.ts";
 
-/** People also name the folder `member`, or a part of it. */
+/** Returns the data directory, even if the user has named its folder `member`, or a path inside that folder. */
 function dataDirOf({ disk }: UtlContext, given: string): string {
   const path = resolve(given);
   const above = path.replace(/[/\\]member([/\\](wal|snap|snap[/\\]db))?$/, "");
@@ -28,7 +28,7 @@ function dataDirOf({ disk }: UtlContext, given: string): string {
   throw new CommandError(Exit.badArgs, `${given} is not a directory`, advice);
 }
 
-/** The findings about a data directory would advise to repair a cluster that may be healthy. */
+/** Refuses a folder of quarantined files. Its findings would advise repairing a cluster that may be healthy. */
 function refuseQuarantined({ disk }: UtlContext, path: string, walDir: string): void {
   if (
     !quarantinedIn(disk, dirname(path))

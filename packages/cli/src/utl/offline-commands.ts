@@ -8,7 +8,7 @@ const dataDir: Option = {
   kind: "string",
   fallback: "",
   required: true,
-  // A member may have run with such a path, and these commands must not change another directory.
+  // Keep spaces and quotation marks. A member may have run with them, and a cleaned path would be another directory.
   isExact: true,
   help: "Data directory of a stopped member",
 };

@@ -17,7 +17,7 @@ const portsOf = (disk: Disk): RestorePorts => ({
 });
 
 export interface RestoreObstacle {
-  /** `error`: no restore works. `warning`: it needs a flag, or a further step. */
+  /** `error`: no restore works. `warning`: the restore needs a flag, or a further step. */
   readonly level: "warning" | "error";
   readonly text: string;
 }
@@ -49,7 +49,7 @@ function checksumObstacles(disk: Disk, path: string): RestoreObstacle[] {
           text: `${path} does not match its sha256 checksum, so it is damaged or incomplete, and a restore refuses it`,
         },
       ];
-    // The database of a member never has one.
+    // The database of a member never has a checksum.
     if (/(^|[/\\])snap[/\\]db$/.test(path)) return [];
     return [
       {

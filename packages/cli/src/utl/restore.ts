@@ -235,7 +235,10 @@ function planRaise(c: UtlContext, revision: number, wallMs: number): RevisionBum
   return { bump, warning: byClock === undefined ? revisionWarnings.clock : undefined };
 }
 
-/** Finds the revision on one machine. It must not depend on the time, because the others restore earlier or later. */
+/**
+ * Finds the revision on one machine. It must not depend on the time, because the other machines restore earlier or
+ * later.
+ */
 function memberRaise(c: UtlContext, revision: number, wallMs: number): RevisionBump {
   const planned = plannedToken.exec(c.options.string("initial-cluster-token"))?.[2];
   if (planned === undefined) return { bump: revisionBump(c, revisionGap), warning: revisionWarnings.typed };
@@ -295,10 +298,10 @@ async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports 
   const isPlan = !options.given("name");
   const skipsChecksum = options.bool("skip-hash-check");
   checkSameBackup(c, backupPath, options.string("initial-cluster-token"));
-  // A restore verifies the backup itself.
+  // Only a plan needs this check. A restore verifies the backup itself.
   if (isPlan && !skipsChecksum) verifyBackup(backupPath, ports);
   const content = await inspectBackup(backupPath, ports);
-  // A member with a damaged database sends a snapshot with a correct checksum.
+  // Check the pages too: a member with a damaged database sends a snapshot with a correct checksum.
   if (isPlan) requireIntact(c.disk, backupPath);
   // With the token of printed commands, a plan prints these commands again.
   const isNewPlan = isPlan && !plannedToken.test(options.string("initial-cluster-token"));
