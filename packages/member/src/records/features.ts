@@ -19,7 +19,7 @@ export type Feature =
   | "spares";
 
 interface FeatureRule {
-  /** For the text of a refusal. */
+  /** The name of the feature in the text of a refusal. */
   readonly description: string;
   /**
    * Tells whether a server that announces nothing has the feature. This is etcd, or the release b358a180, which reports
@@ -56,17 +56,23 @@ export const features: Readonly<Record<Feature, FeatureRule>> = {
     isInUse: () => false,
   },
   spares: { description: "spares", isImpliedBy: () => false, isInUse: () => false },
-  // Every server applies these entries, but only one with this feature promotes the new member by itself.
+  // Every server applies these entries, but only one with this feature promotes the new member automatically.
   "pending-voters": { description: "pending voters", isImpliedBy: () => false, isInUse: () => false },
 };
 
 /** The features of this version. */
 export const ownFeatures: readonly string[] = Object.keys(features);
 
-/** The log of the release f625f28 takes records below 10 MiB. A record needs a little more than its request. */
+/**
+ * The largest request that needs no feature. The WAL of release f625f28 accepts only records below 10 MiB, and a record
+ * is slightly larger than its request.
+ */
 const smallRequestBytesMax = 10 * 1024 * 1024 - 1024;
 
-/** `common`: every release applies it. `unused`: Quorate does not propose it. A new kind does not compile without a row. */
+/**
+ * The feature that each kind of request needs. `common`: every release applies the kind. `unused`: Quorate does not
+ * propose it. A new kind does not compile without a row.
+ */
 const featureByKind: Readonly<Record<keyof typeof RequestKind, Feature | "common" | "unused">> = {
   none: "unused",
   v2: "common",
@@ -91,7 +97,7 @@ const featureByKind: Readonly<Record<keyof typeof RequestKind, Feature | "common
   authRoleDelete: "auth",
   authRoleGrantPermission: "auth",
   authRoleRevokePermission: "auth",
-  // A member without the feature has stopped before authentication was enabled.
+  // A login needs no check: a member without the feature `auth` has stopped before authentication was enabled.
   authenticate: "common",
   authStatus: "unused",
   authUserGet: "unused",

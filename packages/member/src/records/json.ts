@@ -59,7 +59,7 @@ export const listOrEmpty = <T>(item: JsonSchema<T>): v.OptionalSchema<JsonSchema
 
 export const strings: JsonSchema<string[]> = v.array(v.string());
 export const count: JsonSchema<number> = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-/** All but `true` is false, also a missing field. */
+/** A boolean field. Any value other than `true` is false, and so is a missing field. */
 export const boolean: JsonSchema<boolean> = v.fallback(v.boolean(), false);
 /** A 64-bit ID is a hexadecimal text. */
 export const id64: JsonSchema<bigint> = v.pipe(v.string(), v.transform(parseHexId), v.bigint());

@@ -1,8 +1,8 @@
-/** Which URLs and names a member can have. All other members, also those of etcd, must be able to read them. */
+/** Which URLs and names a member can have. All other members must be able to read them, even if they run etcd. */
 import { isIpAddress, utf8Encode } from "@quorate/base";
 import { goString, type MemberRecord } from "@quorate/state";
 
-/** Each new URL is compared with those of all members. */
+/** The most peer URLs of one member. The limit bounds the work of comparing each new URL with those of all members. */
 const peerUrlsMax = 100;
 
 /**
@@ -35,14 +35,14 @@ const path = String.raw`/(?:[^\0-\x20\x7f%?#]|%[\da-fA-F]{2})*`;
 const httpUrl = new RegExp(String.raw`^https?://(?:${user})?(?:${ipv6}|${hostName}):\d*$`);
 const unixUrl = new RegExp(String.raw`^unixs?://(?!$)(?:${user})?(?:${ipv6}|${hostName})(?::\d*)?(?:${path})?$`);
 
-/** Tells whether etcd can parse a peer URL. An invalid URL in the log ends etcd, also at each later start. */
+/** Tells whether etcd can parse a peer URL. An invalid URL in the log crashes etcd, and again at each later start. */
 export function isPeerUrl(url: string): boolean {
   const match = httpUrl.exec(url) ?? unixUrl.exec(url);
   const address = match?.groups?.["ipv6"];
   return match !== null && (address === undefined || isIpAddress(address));
 }
 
-/** etcd 3.4 also requires the form `host:port` for unix sockets. Other forms end its process. */
+/** Like `isPeerUrl`, for etcd 3.4, which crashes unless a unix socket has the form `host:port` too. */
 export const isPeerUrlOfEtcd34 = (url: string): boolean => isPeerUrl(url.replace(/^unix/, "http"));
 
 /** Tells whether members can connect to a URL that etcd can parse. */

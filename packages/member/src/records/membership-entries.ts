@@ -17,13 +17,13 @@ import { areAttributesTooLong, arePeerUrlsTooLong, isPeerUrl } from "./member-da
 /** Maximum size of an entry with the data of a member. It is checked before the entry is decoded. */
 export const memberBytesMax: number = 64 * 1024;
 
-/** Raft and the transport do some work for each member at each heartbeat. */
+/** The most members that a snapshot may list. Raft and the transport work for each member at each heartbeat. */
 export const snapshotMembersMax = 1000;
 
 /** With this number of removed members, additions are refused. The receiver of a snapshot accepts 50,000. */
 export const removedMembersMax = 40_000;
 
-/** The version is formatted again, because the text in a message can be long. */
+/** Returns the error text for an unsupported version. It formats the parsed version, as a received text can be long. */
 export const unsupportedText = (version: SemanticVersion): string =>
   `this version does not support cluster version ${clusterVersionText(version)}`;
 
@@ -34,7 +34,7 @@ export function clusterFault({
 }: Pick<V2Cluster, "members" | "clusterVersion">): string | undefined {
   if (members.length > snapshotMembersMax) return "the snapshot has too many members";
   const version = parseVersion(clusterVersion);
-  // After a start, the member would refuse its own data.
+  // Refuse an unknown version now. Otherwise the member would refuse its own data at its next start.
   const isKnown = version === undefined || understands(version);
   return isKnown ? undefined : unsupportedText(version);
 }
@@ -69,8 +69,8 @@ export function toMembershipChange(index: LogIndex, change: ConfChange): Members
 }
 
 /**
- * Returns why a proposed change of members must not get into the log, where it would end each etcd member. Undefined if
- * it may.
+ * Returns why a proposed membership change must not get into the log, where it would crash each etcd member. Undefined
+ * if it may.
  *
  * @throws Error if `data` cannot be decoded.
  */
@@ -82,7 +82,7 @@ export function membershipFault(data: Uint8Array): string | undefined {
   return record.id === nodeId ? recordFault(record, isPromote) : notOneMember;
 }
 
-/** The same for a joint entry. A change that does not fit the members has no effect when it is applied. */
+/** Like `membershipFault`, for a joint entry. A change that does not fit the members has no effect when it is applied. */
 export function jointChangeFault(data: Uint8Array): string | undefined {
   if (data.length > memberBytesMax) return "a change of members is too large";
   const change = toJointChange(decodeConfChangeV2(data));

@@ -1,4 +1,4 @@
-/** Records the changes of members that belong to no operation. Every member derives the same row from their entries. */
+/** Records the membership changes that belong to no operation. Every member derives the same row from their entries. */
 import { type HistoryAction, type LayoutMember, nameOrId, newOperation, newPlan, stateOf } from "@quorate/api";
 import type { LogIndex } from "@quorate/base";
 import type { ChangeMarks, MembershipEffect, StateMachine } from "@quorate/state";
@@ -6,7 +6,7 @@ import { isPendingVoter } from "./pending-voters.ts";
 import { zoneOf } from "./profiles.ts";
 import { rowOfOperation } from "./operation-store.ts";
 
-/** Names and URLs can have 16 KiB, and all rows are written together. */
+/** The longest text in a history row. Names and URLs can have 16 KiB, and all rows are written together. */
 const textMax = 200;
 
 /** Returns the members without knowledge of their health. A member that has ever started counts as healthy. */
@@ -25,7 +25,7 @@ export function recordedMembers(machine: Pick<StateMachine, "membership" | "own"
 export interface RecordedChange {
   readonly effect: MembershipEffect;
   readonly marks: ChangeMarks;
-  /** The members before it. */
+  /** The members before the change. */
   readonly before: readonly LayoutMember[];
 }
 

@@ -1,5 +1,5 @@
 /**
- * Operations, and changes through etcd's API, as rows of the own state. Each kind has a ring of rows:
+ * Operations, and changes through etcd's API, as rows of the extension state. Each kind has a ring of rows:
  *
  * ```
  * operation:<slot>   a `quoratepb.Operation`, hexadecimal
@@ -24,7 +24,7 @@ type Kind = keyof typeof slots;
 /** The position in the array is the slot. */
 type Ring = readonly (Operation | undefined)[];
 
-/** The leader looks for a running operation at each tick. */
+/** Caches the decoded operations, because the leader looks for a running one at each tick. */
 const decoded: WeakMap<OwnState, { readonly changes: number; readonly ring: Ring }> = new WeakMap();
 
 function readRing(own: OwnState, kind: Kind): Ring {

@@ -7,11 +7,11 @@ import { ownFeatures } from "./features.ts";
 import { fromJson, type JsonSchema, maybe, object, toJson } from "./json.ts";
 
 export interface Profile {
-  /** Empty if the member is a zone of its own. */
+  /** The member's zone. If it is empty, the member counts as a zone of its own. */
   readonly zone: string;
   readonly features: readonly string[];
   readonly reserve?: Reserve | undefined;
-  /** See `MemberOptions`. Earlier releases tell neither. */
+  /** See `MemberOptions` for this field and the next. Earlier releases publish neither. */
   readonly requiresCertificates?: boolean | undefined;
   readonly certificateNames?: readonly string[] | undefined;
 }
@@ -34,7 +34,10 @@ export function profileRow(localId: MemberId, options: MemberOptions): OwnRow {
   return { key: memberKey(profileKind, localId), value: toJson(profile) };
 }
 
-/** Returns undefined if the member has last run as etcd or as an earlier release, or has never published. */
+/**
+ * Returns the profile of a member. Undefined if the member has last run as etcd or as an earlier release, or has never
+ * published.
+ */
 export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Profile | undefined {
   const json = own.get(memberKey(profileKind, id));
   return json === undefined ? undefined : fromJson(profileSchema, json);

@@ -20,29 +20,35 @@ type Rows = Pick<OwnState, "get">;
 
 /** The last `quorate recover`. */
 export interface RecoveryRecord {
-  /** Its first entry. */
+  /** The index of the first entry of the recovery. */
   readonly at: LogIndex;
   readonly wallMs: number;
   readonly by: MemberId;
-  /** The command has compared their logs. */
+  /** The members whose logs the command has compared. */
   readonly survivors: readonly MemberId[];
 }
 
-/** `at`: the own timeline has contained the choice since this entry, or a later one. */
+/** A log that an operator has dropped. This timeline records that choice in the entry `at`, or in a later one. */
 export type DropRecord = DroppedLog & { readonly at: LogIndex };
 
 /** The cluster and the revision of the backup from which a timeline was restored. */
 export interface Ancestor {
   readonly clusterId: bigint;
   readonly revision: number;
-  /** A member of that cluster that lacks one of these shares only the revisions before it with the backup. */
+  /**
+   * The recoveries in the backup's timeline. If a member of the original cluster lacks one, that member shares only the
+   * revisions before that recovery with the backup.
+   */
   readonly recoveries: readonly Pick<Span, "mark" | "revision">[];
 }
 
 const recoveryKey = "recovery";
 const dropsKey = "drops";
 const evictedPeersKey = "given-up";
-/** Each handshake has them. A member that only an older one covers waits for a new choice. */
+/**
+ * How many drop records are kept, unless one choice drops more logs. Each handshake carries them all. A member whose
+ * record is no longer kept waits until the operator chooses again.
+ */
 const dropsMax = 6;
 
 export const recoveryRecordSchema: JsonSchema<RecoveryRecord> = object({

@@ -4,13 +4,13 @@ import { cleanSetting, durationMs, quoteExcerpt } from "@quorate/base";
 import type { OwnRow, OwnState } from "@quorate/state";
 
 export interface Settings {
-  /** Odd. */
+  /** The wanted number of voters. It is always odd. */
   readonly voters: number;
-  /** An operator has set `voters`, perhaps to its default. */
+  /** Whether an operator has set `voters`, perhaps to its default. */
   readonly isVotersSet: boolean;
-  /** Infinity pauses swaps. */
+  /** How long a voter may be silent before a spare takes its vote. Infinity pauses such swaps. */
   readonly replaceAfterMs: number;
-  /** Empty if any voter may lead. */
+  /** The zone in which the leader should run. Empty if any voter may lead. */
   readonly leaderZone: string;
 }
 
@@ -90,7 +90,7 @@ function checkedValue(name: Name, value: string, zones: readonly string[]): stri
 /**
  * Returns the settings in the form in which they are stored.
  *
- * @param zones those of the members.
+ * @param zones the zones of the members.
  * @throws KvError that names the allowed values.
  */
 export function checkSettings(given: readonly Setting[], zones: readonly string[]): Setting[] {

@@ -2,7 +2,7 @@
  * The rows that tell the policy which members it may move (ADR 15):
  *
  * ```
- * spare/<id>     it has joined as a spare, or has lost its vote. Other learners were added as learners, and stay so
+ * spare/<id>     the member has joined as a spare, or has lost its vote. Other learners stay learners
  * pinned/<id>    "voter" or "learner": the role that an operator has chosen
  * pinned-term    the term of a leader that an operator has chosen
  * stopping/<id>  the run ID of a process that shuts down gracefully, and the end of the log when it said so
@@ -31,7 +31,10 @@ export const stoppingRow = (id: MemberId, runId: string, index: number): OwnRow 
   value: `${runId} ${index}`,
 });
 
-/** Returns the index at which this process has announced its stop. The next one has another run ID, so the row can stay. */
+/**
+ * Returns the index at which the process `runId` has announced its shutdown. The member's next process has another run
+ * ID, so the row need not be deleted.
+ */
 export function stopIndexOf({ own }: Machine, id: MemberId, runId: string | undefined): number | undefined {
   const [stored, index] = own.get(stoppingKey(id))?.split(" ") ?? [];
   return stored !== undefined && stored === runId ? Number(index) : undefined;
@@ -48,7 +51,10 @@ export function isSpareWith(machine: Machine, id: MemberId, reserve: Reserve | u
   return reserve === "standby" || machine.own.get(memberKey(spareKind, id)) !== undefined;
 }
 
-/** The same by the start mode that the member has published. Until then, the way in which it has joined counts. */
+/**
+ * Like `isSpareWith`, with the start mode that the member has published. Before it has published, a member is a spare
+ * if it has joined as one.
+ */
 export function isSpare(machine: Machine, id: MemberId): boolean {
   const member = machine.membership.get(id);
   if (member?.isLearner !== true) return false;
@@ -60,7 +66,8 @@ export const isStandby = (machine: Machine, id: MemberId): boolean => profileOf(
 /**
  * Returns the rows that keep the policy from undoing an operator's edits.
  *
- * @param votersBefore voters that only bring this number down to the setting `voters` become ordinary spares.
+ * @param votersBefore the number of voters before the edits. If the edits lower it, but not below the setting `voters`,
+ * the demoted members become ordinary spares.
  */
 export function pinsAfter(machine: Machine, edits: readonly MemberEdit[], votersBefore: number): OwnRow[] {
   const votersAfter = machine.membership.confState().voters.length;

@@ -1,13 +1,13 @@
 /** Chooses voters so that they are spread over zones. */
 
 interface Zoned {
-  /** Empty if the member is a zone of its own. */
+  /** The member's zone. If it is empty, the member counts as a zone of its own. */
   readonly zone: string;
 }
 
 export const largestOdd = (count: number): number => Math.max(0, count - 1 + (count % 2));
 
-/** Returns how many of `voters`, apart from `one`, fail together with it. */
+/** Returns how many other voters are in the zone of `one`. */
 export const votersInZoneOf = (one: Zoned, voters: readonly Zoned[]): number =>
   voters.filter((other) => other !== one && one.zone !== "" && other.zone === one.zone).length;
 
