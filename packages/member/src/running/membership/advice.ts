@@ -1,4 +1,4 @@
-/** Parts of the texts that explain a refused change of members. */
+/** Parts of the texts that explain a refused membership change. */
 import { ctlAdvice, type Explained, type KvErrorCode } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
@@ -15,7 +15,7 @@ export interface AdviceEndpoint {
   readonly endpoint?: string | undefined;
 }
 
-/** Clients accept only short errors. */
+/** Limits for the lists and names in an explanation, because clients accept only short errors. */
 const shownMembersMax = 7;
 const shownNameMax = 64;
 const shownUrlsMax = 200;
@@ -28,7 +28,7 @@ export function labels(members: readonly MemberRecord[]): string {
   return members.slice(0, shownMembersMax).map(label).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-/** For the details of a refusal. */
+/** Formats the IDs of members for the details of a refusal. */
 export const idsOf = (members: readonly MemberRecord[]): string =>
   members
     .slice(0, shownMembersMax)

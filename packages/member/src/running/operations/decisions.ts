@@ -78,7 +78,7 @@ export class Decisions {
     return memberCommand({ endpoint: this.#context.options.advertiseClientUrls[0] }, verb);
   }
 
-  /** Needs `mayDecide`. */
+  /** Plans the steps for some edits. Call this only if the driver's `mayDecide` is true. */
   plan(given: readonly MemberEdit[], configuration = ""): KnownPlan {
     const { membership, storage } = this.#context;
     const running = runningOperation(storage.machine.own);
@@ -127,7 +127,7 @@ export class Decisions {
     this.begin({ ...plan, edits }, { ...request, reason: "" });
   }
 
-  /** The same for a plan that the caller has checked. */
+  /** Like `start`, for a plan that the caller has checked. */
   begin(plan: Plan, request: Omit<ApplyRequest, "edits" | "configuration"> & Pick<Operation, "reason">): void {
     const { clock, logger, node } = this.#context;
     const operation: KnownOperation = {
@@ -182,7 +182,7 @@ export class Decisions {
     return stepsFor(layoutOf(this.#context, this.#parts.readiness, edits), edits);
   }
 
-  /** Adds what only the leader knows. */
+  /** Returns the operation with its progress, which only the leader knows. */
   withProgress(operation: Operation): Operation {
     if (!isRunning(operation) || operation.ending !== "") return operation;
     const left = this.#stepsLeft(operation);

@@ -57,9 +57,9 @@ export class OperationDriver {
   readonly #checks: StepChecks;
   readonly #repeats: RepeatFilter;
   #led = { term: 0, sinceMs: 0 };
-  /** `key` names the term and the operation. */
+  /** Why the operation waits, and since when. `key` names the term and the operation. */
   #waiting: { readonly key: string; readonly text: string; readonly sinceMs: number } | undefined;
-  /** The next step follows as soon as the last entry is applied. */
+  /** Whether the driver has just appended an entry. It then takes the next step as soon as that entry is applied. */
   #isAppending = false;
   #nextClaimMs = 0;
   #isStopped = false;
@@ -118,7 +118,10 @@ export class OperationDriver {
     this.#isAppending = node.lastIndex > lastIndex;
   }
 
-  /** A new member can turn out to run etcd, and win an election. It would not continue the operation. */
+  /**
+   * Requests a leadership transfer to this member if the leader cannot continue the operation. This happens if a new
+   * member turns out to run etcd, and wins an election.
+   */
   #claimLeadership(operation: Operation | undefined): void {
     const { clock, identity, lead, localId, membership, node, options } = this.#context;
     this.#isAppending = false;
@@ -138,7 +141,10 @@ export class OperationDriver {
       this.#leadership.beginHandOver(isFit);
   }
 
-  /** Needs no operation, because the rows can be lost while the configuration is not. */
+  /**
+   * Leaves the joint configuration. This works without a stored operation, because the extension state can be lost
+   * while the configuration remains.
+   */
   #leaveJoint(): void {
     const { localId, membership, node } = this.#context;
     if (membership.halfOf(localId) === "outgoing") this.#moveLeader(undefined);
@@ -290,7 +296,10 @@ export class OperationDriver {
     this.#isAppending = true;
   }
 
-  /** This entry follows the last change, so its commit proves that the final configuration is in force. */
+  /**
+   * Stores the final state of an operation. This entry follows the last change, so its commit proves that the final
+   * configuration is in force.
+   */
   #finish(operation: KnownOperation, plan: Plan, state: "succeeded" | OperationEnding): void {
     const { clock, logger, storage } = this.#context;
     invariant(this.#context.membership.joint === undefined, "an operation ends in a joint configuration");

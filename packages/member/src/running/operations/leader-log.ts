@@ -15,10 +15,10 @@ import type { Requests } from "../requests/requests.ts";
 import { rowOfOperation } from "../../records/operation-store.ts";
 
 /**
- * Appends the entries of operations to the log of this leader. They are never forwarded and never repeated.
+ * Appends the entries of operations to the log of this leader. They are never forwarded and never retried.
  *
- * The leader decides only while `isSettled`. Its state then contains all that it or an earlier leader has decided, and an
- * earlier entry that is not in its log can never be committed.
+ * The leader decides only while `isSettled`. Its state then contains all that it or an earlier leader has decided, and
+ * an earlier entry that is not in its log can never be committed.
  */
 export class LeaderLog {
   readonly #context: MemberContext;
@@ -55,7 +55,7 @@ export class LeaderLog {
     this.#onAppended();
   }
 
-  /** Above `--max-learners`, the entry is one that etcd cannot apply. */
+  /** Appends the addition of a learner. Above `--max-learners` (`isExtra`), it is a joint entry that etcd cannot apply. */
   addLearner(member: MemberRecord, isExtra: boolean): void {
     if (isExtra) this.changeJointly({ kind: "learner", member });
     else this.#changeOne(ConfChangeType.addLearnerNode, member.id, changeContext(member));
@@ -86,7 +86,10 @@ export class LeaderLog {
     this.#change({ id: ids.whole(ids.nextSerial()), type, nodeId, context: withMarks(context, { isStep: true }) });
   }
 
-  /** While another change is not applied, Raft appends an empty entry instead. The caller then decides again. */
+  /**
+   * Proposes a change. While another change is not applied, Raft appends an empty entry instead. The caller then
+   * decides again.
+   */
   #change(change: ConfChange | ConfChangeV2): void {
     invariant(this.isSettled, "a step is taken before the last decision is applied");
     this.#context.node.proposeConfChange(change);

@@ -40,7 +40,7 @@ const retryMs = 50;
 
 /**
  * The calls about operations. The leader answers them, and other members forward them over the peer port. Each can be
- * repeated. All reject with a `KvError` that explains itself, or with an `AbortError` if the signal fired.
+ * retried. All reject with a `KvError` that explains itself, or with an `AbortError` if the signal fired.
  */
 export class MemberOperations {
   readonly #context: MemberContext;
@@ -86,7 +86,7 @@ export class MemberOperations {
   async cancel(id: string, signal?: Signal): Promise<Operation> {
     let operation = decodeOperation(await this.#call("cancel", encodeOperationRequest({ id }), signal));
     while (isRunning(operation)) {
-      // A new leader may have lost the entry of the cancellation.
+      // Retry, because a new leader may lack the entry of the cancellation.
       await this.#pause(retryMs, signal);
       operation = decodeOperation(await this.#call("cancel", encodeOperationRequest({ id: operation.id }), signal));
     }
@@ -159,7 +159,7 @@ export class MemberOperations {
     });
   }
 
-  /** Returns undefined if no leader has answered. */
+  /** Makes one attempt to get the leader's answer. Returns undefined if no leader has answered. */
   async #attempt(
     call: OperationCall,
     request: Uint8Array,
@@ -180,7 +180,10 @@ export class MemberOperations {
     return response === undefined ? undefined : fromHex(response);
   }
 
-  /** Returns undefined if this member does not lead, or cannot decide within an election timeout. */
+  /**
+   * Answers a call as the leader. Returns undefined if this member does not lead, or cannot decide within an election
+   * timeout.
+   */
   async #decide(call: OperationCall, request: Uint8Array, signal: Signal | undefined): Promise<Uint8Array | undefined> {
     const { clock, node, options } = this.#context;
     const deadlineMs = clock.nowMs() + options.electionMs;

@@ -9,7 +9,7 @@ import type { Readiness } from "../membership/facts/readiness.ts";
 /** Why an operation cannot take its next step now. */
 export interface StepObstacle {
   readonly text: string;
-  /** It ends by itself, so the time limit of the operation does not count. */
+  /** Whether the obstacle clears without intervention. The time limit of the operation then does not apply. */
   readonly isProgress: boolean;
 }
 
@@ -20,7 +20,7 @@ const learningMs = 3000;
 /** An announced removal. */
 interface Notice {
   readonly key: string;
-  /** Whether all its members have answered, or missed their deadline. */
+  /** Whether all members to be removed have answered, or missed their deadline. */
   isOver: boolean;
 }
 
@@ -29,7 +29,7 @@ export class StepChecks {
   readonly #readiness: Readiness;
   readonly #onAnswers: () => void;
   #isAsking = false;
-  /** The answers count only while `onAnswers` runs. */
+  /** The results of the last probes. They are valid only while `onAnswers` runs. */
   #answers: ReadonlyMap<MemberId, Probe> | undefined;
   #lastObstacle: StepObstacle = asking;
   #told: Notice | undefined;
@@ -83,7 +83,7 @@ export class StepChecks {
       .catch((error: unknown) => this.#context.fail(error));
   }
 
-  /** Tells whether the members that the next entry removes have sent their clients away. Otherwise asks them to. */
+  /** Tells whether the members that the next entry removes have drained their clients. Otherwise asks them to. */
   haveClientsLeft(term: Term, leaving: readonly MemberId[]): boolean {
     const { clock, membership } = this.#context;
     const key = `${term} ${leaving.join()}`;

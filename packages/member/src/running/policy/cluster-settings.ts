@@ -9,7 +9,7 @@ import type { Requests } from "../requests/requests.ts";
 import { checkSettings, listSettings, settingRow, settingsOf } from "../../records/settings.ts";
 import { pinnedTermKey, pinRow } from "../../records/spares.ts";
 
-/** What an operator tells the policy. Any member takes these calls. They reject with a `KvError`. */
+/** The calls with which an operator configures the policy. Any member accepts them. They reject with a `KvError`. */
 export class ClusterSettings {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
@@ -30,7 +30,7 @@ export class ClusterSettings {
     return listSettings(this.#context.storage.machine.own);
   }
 
-  /** Stores all or none, and returns all settings. */
+  /** Stores the given settings atomically, and returns all settings. */
   async set(given: readonly Setting[], caller?: WriteCaller): Promise<Setting[]> {
     await this.#requests.whenLinearizable();
     const { machine } = this.#context.storage;
@@ -42,7 +42,7 @@ export class ClusterSettings {
         "These settings apply to members that run `quorate start`, and this cluster has none. Move the members to that line first.";
       throw new KvError("badSetting", { explanation });
     }
-    // A setting is the operator's newer word on its subject.
+    // A new setting overrides the operator's earlier choices, so it clears the pins of the roles or of the leader.
     const unpinned = ({ name }: Setting): OwnRow[] => {
       if (name === "voters") return ids.map((id) => pinRow(id, ""));
       return name === "leader-zone" ? [{ key: pinnedTermKey, value: "" }] : [];

@@ -41,7 +41,10 @@ import { mayBeReady, mayStop } from "./wait-verdict.ts";
 const steadyElections = 10;
 const doublingsMax = 6;
 const recentMs = 30 * 60_000;
-/** An operator's change waits for a running action, so that must end soon. Writes wait for a leader's one attempt. */
+/**
+ * The time limits of actions, in election timeouts. They are short, because an operator's change waits for a running
+ * action, and writes wait during the single attempt at a leadership transfer.
+ */
 const waitElections = { voters: 3, leader: 1.5 } as const;
 
 export interface PolicyParts extends Pick<DecisionParts, "driver" | "readiness"> {
@@ -54,10 +57,13 @@ export interface PolicyParts extends Pick<DecisionParts, "driver" | "readiness">
 export class Policy {
   readonly #context: MemberContext;
   readonly #parts: PolicyParts;
-  /** Only the leader hears all members, so each term starts with an empty map. */
+  /**
+   * The health of each member, and since when. Only the leader hears all members, so each term starts with an empty
+   * map.
+   */
   #health: ReadonlyMap<MemberId, { readonly isHealthy: boolean; readonly sinceMs: number }> = new Map();
   #term = 0;
-  /** The new members that wait to become ready, with their processes and the times of their first questions. */
+  /** The new members that wait to become ready, with their run IDs and the times of their first requests. */
   readonly #arrivals: Map<MemberId, { readonly runId: string; readonly sinceMs: number }> = new Map();
   /** The start of this member's last action. */
   #actedMs: number = Number.NEGATIVE_INFINITY;
@@ -85,7 +91,7 @@ export class Policy {
     return verdict && { ...action, notes: [...notes] };
   }
 
-  /** Answers a member that starts or stops. With false, it asks again, perhaps another leader. */
+  /** Tells whether a member that starts or stops may go on. After false, that member retries, perhaps at a new leader. */
   async areVotesSettled(id: MemberId, runId: string, phase: RunPhase): Promise<boolean> {
     const { clock, identity, localId, membership, node, options, storage } = this.#context;
     if (node.role !== "leader" || membership.get(id) === undefined || runId !== this.#runIdOf(id)) return false;
@@ -95,20 +101,21 @@ export class Policy {
     const running = runningOperation(storage.machine.own);
     const facts = this.#facts([]);
     const self = facts.members.find((one) => one.id === id);
-    // The time of a message is known only to one tick.
+    // Add a margin, because the arrival time of a message is accurate only to one tick.
     const sinceMs = (this.#arrivals.get(id)?.sinceMs ?? 0) + 2 * options.heartbeatMs;
     const others = facts.members.filter((one) => one.role === "voter" && one.isHealthy && one.id !== localId);
     const areVotersHeard = others.every((one) => identity.peer(one.id).heardMs > sinceMs);
     const mayGoOn =
       self === undefined || (phase === "stopping" ? mayStop(facts, self) : mayBeReady(facts, self, areVotersHeard));
-    // An operator's change can wait for minutes, and perhaps for this member. Another new one could take no vote meanwhile.
+    // An operator's change can take minutes, and may be waiting for this member, so the member goes on. Only a new
+    // member outside the change waits, because it could take no vote meanwhile.
     const isBystander = phase === "new" && running?.plan?.edits.every((edit) => edit.id !== id) === true;
     const areSettled = running === undefined ? mayGoOn : !isByPolicy(running) && !isBystander;
     if (areSettled) this.#arrivals.delete(id);
     return areSettled;
   }
 
-  /** The mark is replicated, because a later leader must not give a vote to this process either. */
+  /** Records that a process shuts down. The row is replicated, so that no later leader gives that process a vote. */
   async #recordStop(id: MemberId, runId: string): Promise<boolean> {
     const { node, storage } = this.#context;
     try {
@@ -194,7 +201,7 @@ export class Policy {
     const isRecent = ({ startedAtMs }: Operation): boolean => Math.abs(clock.wallMs() - startedAtMs) < recentMs;
     const recent = storedOperations(own).filter((operation) => isByPolicy(operation) && isRecent(operation));
     const { next, notes } = decidePolicy(this.#facts(recent));
-    // A member that stops cannot wait for the end of a pause.
+    // Skip the backoff, because a member that shuts down cannot wait.
     if (next?.kind === "hand-over") return { next, notes };
     const failures =
       recent.length - 1 - recent.findLastIndex((operation) => stateOfOperation(operation) === "succeeded");

@@ -19,44 +19,44 @@ import type { Settings } from "../../records/settings.ts";
 import { largestOdd, votersInZoneOf, spread } from "../../records/spreading.ts";
 
 export interface PolicyMember extends LayoutMember {
-  /** Undefined if it does not run `quorate start`. */
+  /** Whether the member is a spare or a standby while it has no vote. Undefined if it does not run `quorate start`. */
   readonly reserve: Reserve | undefined;
-  /** False for a learner that was added as one. */
+  /** Whether the member is a spare or a standby now. False for a member that was added as an ordinary learner. */
   readonly isSpare: boolean;
-  /** An operator has chosen its role. */
+  /** Whether an operator has chosen the member's role. */
   readonly isPinned: boolean;
-  /** It runs etcd or an earlier release. */
+  /** Whether the member runs etcd or an earlier release. */
   readonly isForeign: boolean;
-  /** A vote for it would not weaken the cluster. */
+  /** Whether the member could become a voter without weakening the cluster. */
   readonly isReady: boolean;
-  /** It has a connection to the leader. */
+  /** Whether the member has a connection to the leader. */
   readonly isConnected: boolean;
-  /** It runs for the first time, and waits to become ready. */
+  /** Whether the member runs for the first time, and waits to become ready. */
   readonly isNew: boolean;
-  /** Set if its process shuts down gracefully. It is lower for an earlier stop. */
+  /** The log index at which the member has announced a graceful shutdown, if it has. It orders the shutdowns. */
   readonly stopIndex: number | undefined;
   /** How long `isHealthy` has had its value, as this leader has seen it. */
   readonly forMs: number;
-  /** How long it must be healthy before it replaces a healthy member. */
+  /** How long the member must be healthy before it replaces a healthy member. */
   readonly steadyMs: number;
 }
 
 export interface PolicyFacts {
   readonly members: readonly PolicyMember[];
   readonly leader: MemberId;
-  /** An operator has chosen this leader. */
+  /** Whether an operator has chosen this leader. */
   readonly isLeaderPinned: boolean;
   readonly settings: Settings;
 }
 
 export interface PolicyAction {
   readonly kind: "hand-over" | "replace" | "grow" | "rebalance" | "move-leader";
-  /** They get a vote, or the leadership. */
+  /** The members that get a vote, or the leadership. */
   readonly gaining: readonly PolicyMember[];
   readonly losing: readonly PolicyMember[];
-  /** For the history. It can follow "because". */
+  /** The reason that the history shows. The text fits after the word "because". */
   readonly reason: string;
-  /** The time until it is due, if nothing changes. */
+  /** The time until the action is due, if nothing changes. */
   readonly inMs: number;
 }
 
@@ -66,7 +66,7 @@ export interface PolicyVerdict {
   readonly notes: readonly string[];
 }
 
-/** An action, a note, or nothing to say. */
+/** One rule of the policy. It returns an action, a note, or undefined if it does not apply. */
 type Rule = (cluster: Cluster) => PolicyAction | string | undefined;
 
 interface Cluster extends PolicyFacts {
@@ -75,7 +75,7 @@ interface Cluster extends PolicyFacts {
   readonly candidates: readonly PolicyMember[];
 }
 
-/** A pending voter keeps its claim to a vote while it does not run, for this time. */
+/** How long the policy reserves a vote for a pending voter that does not run. */
 const pendingMs = 60_000;
 
 const list = (members: readonly LayoutMember[]): string => layoutNamesOf(members).join(", ");
@@ -137,8 +137,9 @@ const replace: Rule = ({ voters, candidates, settings: { replaceAfterMs } }) => 
 };
 
 /**
- * New machines often come shortly before old ones go. So the quorum rises above two only with spares that have stayed. A
- * single new voter does not raise the quorum, and a StatefulSet never runs a pod next to its successor.
+ * Returns the delay before the number of voters grows. New machines often come shortly before old ones go. So the
+ * quorum rises above two only with spares that have stayed. A single new voter does not raise the quorum, and a
+ * StatefulSet never runs a pod next to its successor.
  */
 function untilGrowth(count: number, gaining: readonly PolicyMember[], settings: Settings): number {
   if (settings.isVotersSet || count <= 3 || gaining.length === 1) return 0;
@@ -183,11 +184,11 @@ const grow: Rule = ({ members, voters, candidates, settings }) => {
 const rebalance: Rule = ({ voters, candidates, leader, settings }) => {
   if (!Number.isFinite(settings.replaceAfterMs) || !voters.every(stays)) return undefined;
   if (voters.some((one) => isCutFromAny(one, voters))) return undefined;
-  // A standby has its vote from an operator.
+  // A standby is not movable, because only an operator gives it a vote.
   const movable = voters.filter(({ reserve, isPinned }) => reserve === "spare" && !isPinned);
   const gaining: PolicyMember[] = [];
   const losing: PolicyMember[] = [];
-  // One swap may not be enough, as from 4 + 1 to 2 + 2 + 1.
+  // One swap may not be enough, for example to get from 4 + 1 voters per zone to 2 + 2 + 1.
   for (let after = voters; whenHealthy(after).zones <= whenHealthy(voters).zones; ) {
     const before = after;
     const crowding = (one: PolicyMember): number => votersInZoneOf(one, before);
@@ -238,7 +239,7 @@ export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
   const ready = members
     .filter((one) => mayGetVote(one) && one.isReady)
     .sort((a, b) => mayLead(b) - mayLead(a) || b.forMs - a.forMs || (nameOrId(a) < nameOrId(b) ? -1 : 1));
-  // A vote behind a cut link could lower the tolerance.
+  // Skip a spare that is partitioned from a voter or from another candidate. Its vote could lower the tolerance.
   const candidates: PolicyMember[] = [];
   for (const one of ready) if (!isCutFromAny(one, [...voters, ...candidates])) candidates.push(one);
   const cluster = { ...facts, candidates, voters };
@@ -247,7 +248,7 @@ export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
   return { next, notes: results.filter((result) => typeof result === "string") };
 }
 
-/** Returns what an action does, as a sentence without its end. */
+/** Returns what an action does, as a sentence without the full stop. */
 export function actionText({ kind, gaining, losing }: PolicyAction): string {
   const [takes, vote] = gaining.length === 1 ? ["takes", "vote"] : ["take", "votes"];
   if (kind === "move-leader") return `${list(gaining)} takes the leadership`;

@@ -25,7 +25,10 @@ export class VoteWait {
     this.#isStopped = true;
   }
 
-  /** Call this after the member has published its attributes. Never resolves if the member stops before. */
+  /**
+   * Waits until this spare has any vote that is due. Call this after the member has published its attributes. Never
+   * resolves if the member stops before.
+   */
   async beforeReady(): Promise<void> {
     const { localId, membership, options, storage } = this.#context;
     const mayGetVote = isSpare(storage.machine, localId) || membership.halfOf(localId) === "incoming";
@@ -34,7 +37,10 @@ export class VoteWait {
     if (this.#isStopped) await new Promise<never>(() => undefined);
   }
 
-  /** Waits as long as for the open requests of clients, and longer while votes move. A stop in between can take the quorum. */
+  /**
+   * Delays a shutdown until the leader has moved this member's vote. It waits for up to one grace period, and longer
+   * while votes move, because a stop during that change can lose the quorum.
+   */
   async beforeStop(): Promise<void> {
     const { clock, link, localId, membership, options, storage } = this.#context;
     const runs = (id: MemberId): boolean => id === localId || link.activeSince(id) > 0;

@@ -11,24 +11,30 @@ function comingChange(facts: PolicyFacts): PolicyAction | undefined {
 const rests = ({ members }: PolicyFacts): boolean => members.some(({ isForeign }) => isForeign);
 
 /**
- * Scripts stop the next machine when a spare is ready. So by then it has each vote that is due, and can take one.
+ * Tells whether a starting member may report that it is ready. Scripts then stop the next machine. So a spare must
+ * already have any vote that is due, and must be able to take a vote.
  *
- * @param areVotersHeard each healthy voter has answered since the spare first asked. A dead one looks healthy for a moment.
+ * @param areVotersHeard whether each healthy voter has answered since the spare first asked. A dead voter looks healthy
+ * for a moment.
  */
 export function mayBeReady(facts: PolicyFacts, self: PolicyMember, areVotersHeard: boolean): boolean {
   if (rests(facts) || !self.isSpare || self.isPinned) return true;
   if (!self.isHealthy || !self.isReady) return false;
-  // A pending voter holds a growth back for a while, and may never come.
+  // Ignore pending voters. They delay the action `grow` for a while, and may never start.
   const present = facts.members.filter(({ role }) => role !== "pending-voter");
   if (self.isNew) return areVotersHeard && comingChange({ ...facts, members: present }) === undefined;
   return comingChange(facts)?.gaining.some(({ id }) => id === self.id) !== true;
 }
 
-/** A voter also waits for the hand-over of another one, because that change may need its vote. */
+/**
+ * Tells whether a member may shut down now. A voter waits even while another voter's vote moves to a spare, because
+ * that change may need both for its quorum.
+ */
 export function mayStop(facts: PolicyFacts, self: PolicyMember): boolean {
   const { members, settings } = facts;
   if (rests(facts) || self.role !== "voter" || !Number.isFinite(settings.replaceAfterMs)) return true;
-  // Under load, and after an election, running members are not healthy for a moment. The wait of a stop has a limit.
+  // Decide again as if all connected members were healthy. Under load or after an election, they look unhealthy for a
+  // moment. A wrong guess only delays the shutdown up to its time limit.
   const recovered = members.map((one) => (one.isConnected ? { ...one, isHealthy: true, cutFrom: [] } : one));
   if ((comingChange(facts) ?? comingChange({ ...facts, members: recovered })) !== undefined) return false;
   const voters = members.filter(({ role }) => role === "voter");
@@ -37,6 +43,7 @@ export function mayStop(facts: PolicyFacts, self: PolicyMember): boolean {
     .filter(({ stopIndex }) => stopIndex !== undefined)
     .sort((a, b) => (a.stopIndex ?? 0) - (b.stopIndex ?? 0))
     .indexOf(self);
-  // After the earlier ones have gone, a spare of any zone lowers the tolerance no further, and saves the quorum.
+  // Wait if this voter is needed for the quorum after the earlier shutdowns. A spare of any zone then saves the quorum,
+  // and lowers the tolerance no further.
   return earlier <= 0 || healthy.length - earlier > quorumOf(voters.length) || !members.some(mayGetVote);
 }

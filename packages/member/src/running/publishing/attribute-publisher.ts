@@ -10,7 +10,7 @@ const joinPollMs = 20;
 /** Pause between attempts. A proposal can fail at once, for example while a new member still applies old entries. */
 const retryMs = 100;
 
-/** Publishes this member's name, client URLs and own rows to the cluster after each start. */
+/** Publishes this member's name, client URLs and extension rows to the cluster after each start. */
 export class AttributePublisher {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "proposeWithOwn" | "proposeV2">;

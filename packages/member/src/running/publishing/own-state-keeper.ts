@@ -6,8 +6,8 @@ import type { Requests } from "../requests/requests.ts";
 import { profileRow } from "../../records/profiles.ts";
 
 /**
- * Restores the rows of the bucket `quorate`. A member loses them when it runs as etcd, or gets a snapshot from etcd.
- * It then publishes its own rows again, and the other members send theirs.
+ * Restores the extension state, which is the bucket `quorate`. A member loses that state when it runs as etcd, or gets
+ * a snapshot from etcd. It then publishes its rows again, and the other members send theirs.
  */
 export class OwnStateKeeper {
   readonly #context: MemberContext;
@@ -21,7 +21,7 @@ export class OwnStateKeeper {
     this.#profile = profileRow(context.localId, context.options);
   }
 
-  /** Returns what this member says about itself. */
+  /** Returns the extension rows that this member publishes, and asks for a copy of the others if it needs one. */
   ownChange(): OwnChange {
     const { localId, storage } = this.#context;
     const rows = [this.#profile, ...diskRows(localId, storage.identity.record.disk)];

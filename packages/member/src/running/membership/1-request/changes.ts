@@ -116,7 +116,7 @@ export class MembershipChanges {
     await this.#parts.queue.propose({ type: ConfChangeType.removeNode, nodeId: id, check, isInForce }, caller);
   }
 
-  /** Refuses URLs at which no quorum would answer. */
+  /** Changes the peer URLs of a member. With the strict check, it refuses URLs at which no quorum would answer. */
   async update(id: MemberId, urls: readonly string[], caller: ChangeCaller = {}): Promise<void> {
     const { clock, options, requestTimeoutMs } = this.#context;
     const peerUrls = this.#checkUrls(urls);
@@ -153,7 +153,10 @@ export class MembershipChanges {
     return this.#parts.queue.propose({ type, nodeId: id, context, marks, peerUrls, check, isInForce }, caller);
   }
 
-  /** Promotes a learner, or a pending voter before its time. A follower forwards the request to the leader. */
+  /**
+   * Promotes a learner, or a pending voter before its automatic promotion. A follower forwards the request to the
+   * leader.
+   */
   async promote(id: MemberId, caller: ChangeCaller = {}): Promise<void> {
     const here = (): Promise<void> => this.promoteAsLeader(id, caller);
     await this.#counted(() => promoteAtLeader(this.#context, this.#parts, this.#log, id, caller, here));

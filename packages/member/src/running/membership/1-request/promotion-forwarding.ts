@@ -45,7 +45,10 @@ export async function promoteAtLeader(
   }
 }
 
-/** Throws a final refusal. The answer has only etcd's text, so this member explains it with its own knowledge. */
+/**
+ * Tells whether the leader's answer means success, and throws if it is a final refusal. The answer has only etcd's
+ * text, so this member adds the explanation.
+ */
 function isPromoted(context: MemberContext, id: MemberId, answer: PromoteAnswer, wasPending: boolean): boolean {
   if (answer.status === 200) return true;
   const view = viewOf(context);
@@ -58,7 +61,7 @@ function isPromoted(context: MemberContext, id: MemberId, answer: PromoteAnswer,
     throw toChangeError({ ...refusal, code: isBehind ? "learnerNotReady" : "memberNotLearner" });
   }
   const refusal = hasErrorText(answer.body, "notEnoughStarted") ? checkPromote(view, id) : undefined;
-  // Otherwise this member knows of a start that the leader did not know yet.
+  // If the check passes here, a member has started that the leader did not know of yet, so the caller retries.
   if (refusal?.code === "notEnoughStarted") throw toChangeError(refusal);
   return false;
 }

@@ -83,7 +83,7 @@ export class VoterPromoter {
     return this.#context.node.role === "leader";
   }
 
-  /** @returns why the member is still pending, if this member should say so. */
+  /** Tries to promote a pending voter. Returns why it is still pending, if this member should log that. */
   async #attempt(member: MemberRecord): Promise<string | undefined> {
     if (!this.#isLeader) return await this.#askLeader(member);
     const { id } = member;
@@ -102,7 +102,10 @@ export class VoterPromoter {
     return why && { code: "learnerNotReady", explanation: `Member ${hexId(id)} ${why.text}.` };
   }
 
-  /** A leader that runs etcd or an earlier release does not know the mark. It promotes on request, by etcd's rule. */
+  /**
+   * Asks for the promotion if the leader runs etcd or an earlier release. Such a leader does not know pending voters,
+   * and promotes only on request, by etcd's rule.
+   */
   async #askLeader(member: MemberRecord): Promise<string | undefined> {
     const { clock, lead, link, localId, options } = this.#context;
     if (lead === noMember || supports(this.#context, lead, "pending-voters")) {

@@ -33,7 +33,10 @@ export function additionFacts(context: MemberContext, peerUrls: readonly string[
   return { view, options: context.options, isUrlTaken, slot: learnerSlotOf(context), obstacle: checkPending(context) };
 }
 
-/** After the verdict `wait`, catch up with the cluster and ask once more: a learner slot may be about to become free. */
+/**
+ * Decides an addition. After the verdict `wait`, the caller catches up with the cluster and calls once more, because a
+ * learner slot may be about to become free.
+ */
 export function decideAddition(wanted: Addition["role"], facts: AdditionFacts, hasWaited: boolean): Verdict {
   const { view, options, isUrlTaken, slot, obstacle } = facts;
   const add = (role: Addition["role"]): Addition => ({ kind: "add", role, isStrict: options.strictReconfigCheck });

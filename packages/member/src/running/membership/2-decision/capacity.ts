@@ -14,12 +14,12 @@ import { lacks, supports } from "../facts/support.ts";
 import { adviceForMissing, isReachable, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
 
 export interface LearnerSlotFacts {
-  /** Pending voters count too. */
+  /** The number of learners, including pending voters. */
   readonly learners: number;
   readonly learnersMax: number;
-  /** Voters and pending voters that have run. */
+  /** The number of voters and pending voters that have ever started. */
   readonly started: number;
-  /** Those that have not. */
+  /** The number of voters and pending voters that have never started. */
   readonly unstarted: number;
   /** Whether every member can apply an addition above `learnersMax`. */
   readonly allSupportExtra: boolean;
@@ -57,14 +57,17 @@ export function learnerSlotOf(context: MemberContext, leaving: MemberId = noMemb
   });
 }
 
-/** Tells whether no member runs etcd or an earlier release. An initial member that is still starting is not taken for one. */
+/**
+ * Tells whether no member runs etcd or an earlier release. An initial member that is still starting is assumed to know
+ * spares.
+ */
 export function allKnowSpares(context: MemberContext): boolean {
   const isKnown = ({ id, clientUrls }: MemberRecord): boolean =>
     clientUrls.length > 0 || context.identity.peer(id).standing !== "unknown";
   return context.membership.list().every((member) => !isKnown(member) || supports(context, member.id, "spares"));
 }
 
-/** Spares need no learner slot, and leave these slots to others. */
+/** Tells whether a new learner may exceed `--max-learners`. Spares neither need nor occupy a learner slot. */
 function fitsAsExtra(context: MemberContext, marks: ChangeMarks): boolean {
   const { membership, options, storage } = context;
   if (marks.isPending === true) return learnerSlotOf(context) === "extra";
@@ -129,7 +132,7 @@ export function checkKeepsQuorum(view: ReconfigurationView, obstacle: ChangeRefu
 }
 
 /**
- * The ID depends on the current second. The ID of a removed member can never be used again.
+ * Returns the ID for a new member. It depends on the current second, and is never the ID of a removed member.
  *
  * @param leaving members that will be removed before the addition.
  */
@@ -144,7 +147,7 @@ export function newMemberId(
   }
 }
 
-/** Each added member may be removed later, and the cluster keeps its ID for ever. */
+/** Refuses an addition after too many removals. The cluster keeps the ID of each removed member for ever. */
 export function checkRemovedCount(count: number): ChangeRefusal | undefined {
   if (count < removedMembersMax) return undefined;
   return {

@@ -71,7 +71,7 @@ export function noLearnerSlot(view: ReconfigurationView): ChangeRefusal {
   const { learnersMax } = view;
   const learners = view.members.filter(({ isLearner }) => isLearner);
   const ordinary = learners.filter(({ id }) => view.spares?.includes(id) !== true);
-  // Spares take slots only next to members of etcd or of an earlier release.
+  // Spares take slots only while a member runs etcd or an earlier release.
   const holders = ordinary.length >= learnersMax ? ordinary : learners;
   const details = { holders: idsOf(holders), learnersMax: `${learnersMax}` };
   const holder = holders.find(({ id }) => !isReachable(view, id)) ?? holders[0];
@@ -114,7 +114,7 @@ export function learnerBehind(
   };
 }
 
-/** The refusal to promote a learner that the new quorum would need. @param why the end of a sentence about it. */
+/** The refusal to promote a learner that the new quorum would need. @param why the end of a sentence about the learner. */
 export function neededLearner(view: ReconfigurationView, learner: MemberRecord, why: string): ChangeRefusal {
   return {
     code: "learnerNotReady",

@@ -18,7 +18,7 @@ export interface PromotionFacts {
   readonly isLeader: boolean;
   readonly progress: readonly { readonly id: MemberId; readonly match: number; readonly isLearner: boolean }[];
   readonly healthyVoters: number;
-  /** Only a leader can tell. */
+  /** Why the learner is not ready. Undefined if it is ready, or if this member is not the leader. */
   readonly whyNotReady: string | undefined;
 }
 

@@ -18,7 +18,7 @@ import { isPendingVoter } from "../../../records/pending-voters.ts";
 import { ownMachine } from "../../../data-dir/own-machine.ts";
 
 /**
- * The strict checks before a change of members is proposed. They use etcd's formulas and the view of the contacted
+ * The strict checks before a membership change is proposed. They use etcd's formulas and the view of the contacted
  * member. One check differs: a removal needs only a quorum of the voters that would remain.
  */
 
@@ -31,12 +31,12 @@ export interface ReconfigurationView extends AdviceEndpoint {
   readonly pending?: readonly MemberId[];
   /** The learners that are spares or standbys. */
   readonly spares?: readonly MemberId[];
-  /** The members that run, but do not count. */
+  /** The members that run, but take no part in Raft. */
   readonly fenced?: readonly MemberId[];
   /** The members that are connected, but do not answer at their listed URLs. */
   readonly silent?: readonly MemberId[];
   readonly learnersMax: number;
-  /** With infinity, a connection of any age is healthy. */
+  /** The current time. With infinity, a connection of any age counts as healthy. */
   readonly nowMs: number;
   /** Returns the time since which a peer is reachable, or 0 if it is not. */
   activeSince(id: MemberId): number;
@@ -64,7 +64,7 @@ export function viewOf(context: MemberContext, nowMs: number = context.clock.now
   };
 }
 
-/** Returns the end of a sentence about a member that may run behind a fault of the network, with advice. */
+/** Returns the end of a sentence about a member that may be running but partitioned, with advice. */
 export function whyUnreached(view: ReconfigurationView, { id }: MemberRecord): string | undefined {
   const error = view.dialError?.(id);
   return error && `cannot be reached (${error}). ${connectionAdvice(error)}`;
@@ -77,7 +77,7 @@ const started = (members: readonly MemberRecord[]): MemberRecord[] => members.fi
 export const isReachable = (view: ReconfigurationView, id: MemberId): boolean =>
   view.silent?.includes(id) !== true && (id === view.local || view.activeSince(id) > 0);
 
-/** Tells whether a pending voter runs. Tools make their next change as soon as it answers. */
+/** Tells whether a pending voter is reachable. Tools request their next change as soon as the new member answers. */
 export const isPromotionNear = (view: ReconfigurationView): boolean =>
   view.pending?.some((id) => isReachable(view, id)) === true;
 
@@ -159,7 +159,7 @@ export function checkAdd(view: ReconfigurationView, learner: boolean): ChangeRef
   return connected.length >= need ? undefined : unhealthy(view, "Adding a member", now, need);
 }
 
-/** The only check without `strictReconfigCheck`: without a voter, the cluster could never change again. */
+/** Refuses to remove the last voter, even without `strictReconfigCheck`. The cluster could never change again. */
 export function checkLastVoter(view: ReconfigurationView, id: MemberId): ChangeRefusal | undefined {
   const [only, second] = voters(view.members);
   if (only?.id !== id || second !== undefined) return undefined;

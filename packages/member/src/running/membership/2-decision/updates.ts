@@ -31,7 +31,10 @@ function checksumOf(members: readonly MemberRecord[]): number {
   return crc32cUpdate(0, utf8Encode(text));
 }
 
-/** Two updates that are tolerable on their own can together take away the quorum. So the later one is judged again. */
+/**
+ * Refuses a change if the members have changed since its check. Two updates that are each tolerable can together lose
+ * the quorum, so the later one must be checked again.
+ */
 export function checkUnchanged(context: MemberContext, judgedFor: number | undefined): ChangeRefusal | undefined {
   if (judgedFor === undefined || judgedFor === checksumOf(context.membership.list())) return undefined;
   return {
@@ -64,8 +67,8 @@ export async function silentVoters(
 }
 
 /**
- * Tells whether the cluster can spare a voter that does not answer. The only voter needs no peer URL for its quorum, so
- * it can always undo the update.
+ * Tells whether the cluster keeps its quorum without a voter that does not answer. The only voter needs no peer URL for
+ * its quorum, so it can always undo the update.
  */
 export function keepsQuorum({ otherVoters, silent }: { otherVoters: number; silent: number }): boolean {
   return otherVoters === 0 || otherVoters - silent >= quorumOf(otherVoters + 1);
@@ -107,7 +110,7 @@ const silenceText = ({ member, why }: Silent): string =>
 const update = (context: MemberContext, member: MemberRecord): string =>
   memberCommand(viewOf(context), "update", member, `--peer-urls=${member.peerUrls.join(",").slice(0, 1000)}`);
 
-/** Says how another voter gets to answer again. */
+/** Returns advice on how to make a silent voter reachable again. */
 function repairOf(context: MemberContext, { member }: Silent): string {
   const { identity, link, localId, options } = context;
   const start = `First start ${label(member)} so that it listens at ${urlsText(member.peerUrls)}`;
@@ -127,7 +130,7 @@ function takesQuorum(
   const need = quorumOf(voterCount);
   const have = voterCount - 1 - others.length;
   const shown = [target, ...others.slice(0, shownSilentMax)];
-  // With two voters, the cluster cannot spare the member that moves.
+  // With two voters, the cluster has no quorum without the member that moves.
   const repair = others[0] !== undefined && voterCount > 2 ? repairOf(context, others[0]) : "";
   const tls = member.peerUrls.some((url) => /^(https|unixs):/.test(url))
     ? " For TLS, every member needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file before."

@@ -75,7 +75,7 @@ const leaderAnswerMs = 10_000;
 /** Number of applied changes whose IDs are kept. */
 const appliedMax = 1000;
 
-/** An earlier proposal may still be applied, so the outcome is a timeout and not a refusal. */
+/** Converts a refusal to a timeout with an unknown outcome, because an earlier proposal may still be applied. */
 const asUnknown = (refusal: ChangeRefusal): ChangeRefusal => ({
   ...refusal,
   code: "timeout",
@@ -83,7 +83,7 @@ const asUnknown = (refusal: ChangeRefusal): ChangeRefusal => ({
   explanation: `This change may still take effect, but it cannot be repeated now. ${refusal.explanation}`,
 });
 
-/** Proposes one change of members at a time, and waits until it is applied. */
+/** Proposes one membership change at a time, and waits until it is applied. */
 export class ChangeQueue {
   readonly #context: MemberContext;
   /** The first change is proposed, the others wait. Raft allows only one unapplied change. */
@@ -142,7 +142,7 @@ export class ChangeQueue {
     this.proposeNext();
   }
 
-  /** Proposes the first change, and repeats the proposal if it is probably lost. Called at each tick. */
+  /** Proposes the first change, and retries the proposal if it is probably lost. Called at each tick. */
   proposeNext(): void {
     const first = this.#queue[0];
     if (first === undefined) return;
@@ -174,7 +174,7 @@ export class ChangeQueue {
     this.#context.schedule();
   }
 
-  /** Only a removal that could be proposed now sends clients away. It is checked again afterwards. */
+  /** Drains the clients of the member to remove, but only if a leader is known. Then checks the removal again. */
   #announce(removal: PendingChange): void {
     if (removal.notice !== undefined || this.#context.node.lead === noMember) return;
     removal.notice = "sent";
@@ -202,7 +202,7 @@ export class ChangeQueue {
     return first.forwarded !== undefined && clock.nowMs() - first.forwarded.sinceMs > limitMs;
   }
 
-  /** @param copies proposals of the change whose outcome is unknown. */
+  /** @param copies the number of proposals of the change whose outcome is unknown. */
   #refuseFirst(first: PendingChange, refusal: ChangeRefusal, copies: number): void {
     const { lead, storage } = this.#context;
     // A leader that has published a profile drops an update if the members have changed since its check.
@@ -245,7 +245,10 @@ export class ChangeQueue {
     this.proposeNext();
   }
 
-  /** Answers this member's own removal. If the member lags, it learns of that only from the others, and applies nothing. */
+  /**
+   * Completes a request for this member's own removal. A lagging member learns of its removal only from the other
+   * members, and never applies the entry.
+   */
   onRetired(): void {
     const first = this.#queue[0];
     if (first?.change.type === ConfChangeType.removeNode && first.change.nodeId === this.#context.localId)

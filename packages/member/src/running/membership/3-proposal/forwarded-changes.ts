@@ -10,14 +10,14 @@ import { profileOf } from "../../../records/profiles.ts";
 import { checkAdd, checkPromote, checkRemove, viewOf } from "../2-decision/reconfiguration.ts";
 import { checkUnchanged } from "../2-decision/updates.ts";
 
-/** Checks the changes of members that other members have proposed to this leader. */
+/** Checks the membership changes that other members have proposed to this leader. */
 export class ForwardedChanges {
   readonly #context: MemberContext;
   readonly #parts: ChangeParts;
   readonly #log: LogLimit;
   /** For each sender, its last refused change. */
   readonly #refused: Map<MemberId, { readonly id: bigint; isReporting: boolean }> = new Map();
-  /** For each sender, the last removal for which this member has handed over. */
+  /** For each sender, the last removal for which this member has begun a leadership transfer. */
   readonly #handedOver: Map<MemberId, bigint> = new Map();
 
   constructor(context: MemberContext, parts: ChangeParts) {
@@ -32,14 +32,14 @@ export class ForwardedChanges {
    * Its sender has checked the change, but may not know the last one yet. Two changes that are safe on their own can
    * together take away the quorum.
    *
-   * A sender also repeats a proposal if it does not learn its outcome in time. If both arrive, the late one could undo a
+   * A sender retries a proposal if it does not learn its outcome in time. If both arrive, the late one could undo a
    * newer change of URLs.
    */
   allows({ type, data }: Entry, sender: MemberId): boolean {
     if (type !== EntryType.confChange) return true;
     const change = parseConfChange(data);
     if (this.#parts.queue.hasApplied(change.id)) return false;
-    // The sender may have told its client already.
+    // Keep refusing a retry, because the sender may have reported the refusal to its client.
     if (this.#refused.get(sender)?.id === change.id) return false;
     const refusal = this.#check(change);
     if (refusal === undefined) {
@@ -53,7 +53,7 @@ export class ForwardedChanges {
     return false;
   }
 
-  /** Only the leader writes joint entries. So it converts the addition of a learner that has no free slot. */
+  /** Appends the addition of a learner without a free slot as a joint entry, which only the leader may write. */
   #maybeAppendAsExtra(change: ConfChange): boolean {
     const extra = asExtraLearner(this.#context, change);
     if (extra === undefined) return false;
@@ -63,9 +63,11 @@ export class ForwardedChanges {
   }
 
   /**
-   * A member of etcd does not move the leader before it proposes its removal. The proposal waits for the next leader.
+   * Begins a leadership transfer if the change removes this leader, because a sender that runs etcd does not ask for
+   * one. The proposal waits for the next leader.
    *
-   * Each removal gets one hand-over. Otherwise two members that are both to be removed could hand over for ever.
+   * Each removal gets one transfer. Otherwise two members that are both to be removed could pass the leadership back
+   * and forth for ever.
    */
   #handOverBefore({ id, type, nodeId }: ConfChange, sender: MemberId): void {
     if (type !== ConfChangeType.removeNode || nodeId !== this.#context.localId) return;
@@ -78,7 +80,7 @@ export class ForwardedChanges {
     const outdated = checkUnchanged(this.#context, member?.marks?.judgedFor);
     if (type === ConfChangeType.updateNode || outdated !== undefined) return outdated;
     if (!this.#context.options.strictReconfigCheck) return undefined;
-    // The sender has checked for how long the members are connected.
+    // Ignore the age of the connections, because the sender has checked it.
     const view = viewOf(this.#context, Number.POSITIVE_INFINITY);
     if (type === ConfChangeType.removeNode) return checkRemove(view, nodeId);
     return member?.isPromote === true
@@ -86,7 +88,7 @@ export class ForwardedChanges {
       : checkAdd(view, type === ConfChangeType.addLearnerNode);
   }
 
-  /** etcd and earlier releases cannot read the report. They propose their change again. */
+  /** Reports a refusal to the sender. etcd and earlier releases cannot read a report, and retry their proposal. */
   #report(sender: MemberId, id: bigint, refusal: ChangeRefusal): void {
     const { membership, storage } = this.#context;
     for (const other of this.#refused.keys()) if (membership.get(other) === undefined) this.#refused.delete(other);

@@ -11,8 +11,8 @@ const featureOf = ({ data }: Entry): Feature =>
   marksIn(decodeConfChangeV2(data).context).isPending === true ? "extra-voters" : "operations";
 
 /**
- * Keeps joint entries and joint snapshots from members that have not proved that they can apply them (ADR 13). etcd would
- * end at once, and again at each start.
+ * Keeps joint entries and joint snapshots from members that have not proved that they can apply them (ADR 13). etcd
+ * would crash at once, and again at each start.
  */
 export class JointGuard {
   readonly #context: MemberContext;

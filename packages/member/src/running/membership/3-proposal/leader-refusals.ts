@@ -1,5 +1,5 @@
 /**
- * Raft has no answer to a proposal. So a leader reports a refused change of members in a row of the own state, one row for
+ * Raft has no answer to a proposal. So a leader reports a refused membership change in a row of the extension state, one row for
  * each sender. The row follows all copies of the change that this leader has appended.
  */
 import { errorTable } from "@quorate/api";

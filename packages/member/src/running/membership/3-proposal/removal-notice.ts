@@ -6,11 +6,11 @@ import type { MemberContext } from "../../context.ts";
 export const drainLimitMs = ({ electionMs }: Pick<MemberOptions, "electionMs">): number => Math.min(electionMs, 1000);
 
 /**
- * Asks a member to send its clients to the others, directly before its removal is proposed. Afterwards, its open calls
- * would get no answer.
+ * Asks a member to drain its clients, directly before its removal is proposed. After the removal, its open calls would
+ * get no answer.
  *
- * Resolves when these calls have ended, or after `drainLimitMs`. The removal does not depend on the answer, because
- * the member may be dead or silent, or run etcd.
+ * Resolves when these calls have ended, or after `drainLimitMs`. The removal does not depend on the answer, because the
+ * member may be dead or silent, or run etcd.
  */
 export async function announceRemoval(context: MemberContext, id: MemberId): Promise<void> {
   const { clusterId, link, localId, machines, membership, options } = context;

@@ -9,10 +9,10 @@ import { isSpare, pinRow } from "../../../records/spares.ts";
 import type { ChangeQueue } from "../3-proposal/change-queue.ts";
 import { parseConfChange, toMembershipChange } from "../../../records/membership-entries.ts";
 
-/** Applies committed changes of members to Raft and to the state together. */
+/** Applies committed membership changes to Raft and to the state together. */
 export class ChangeApplier {
   readonly #context: MemberContext;
-  /** Clients can cause any number of refused changes of members. */
+  /** Limits the log lines about rejected changes, because clients can cause any number of them. */
   readonly #rejections: LogLimit;
   readonly #queue: Pick<ChangeQueue, "onApplied">;
 
@@ -82,7 +82,7 @@ export class ChangeApplier {
     return effects;
   }
 
-  /** Advances the state without the change of members in `entry`. */
+  /** Advances the state without the membership change in `entry`. */
   #reject(machine: StateMachine, entry: Entry, fields: LogFields): void {
     this.#rejections.log("warn", "rejected a membership change", { index: entry.index, ...fields });
     machine.applyMembership(entry.index, entry.term, undefined, this.#context.node.applyConfChange("none"));

@@ -51,7 +51,7 @@ export class PeerUpdater {
     }
   }
 
-  /** Calls a member at `urls` until its next update. Undefined: at its stored URLs. */
+  /** Makes the transport call a member at `urls` until its next update. Undefined restores the stored URLs. */
   redirect(id: MemberId, urls: readonly string[] | undefined): void {
     const member = this.#context.membership.get(id);
     if (urls === undefined) this.#redirects.delete(id);
@@ -74,7 +74,7 @@ export class PeerUpdater {
     this.#addPeers();
   }
 
-  /** Called when a change of members is applied. */
+  /** Called when a membership change is applied. */
   onChange(effect: MembershipEffect): void {
     const { localId, clusterId } = this.#context;
     const own = { "cluster-id": hexId(clusterId), "local-member-id": hexId(localId) };

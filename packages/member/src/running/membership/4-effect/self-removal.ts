@@ -8,7 +8,7 @@ const graceMs = 1000;
 const quorumOnlyMs = 2000;
 /** After this time the member stops, even if the others may not know about the removal. */
 const stayMs = 60_000;
-/** The same limit for a member that was restarted after its removal, in election timeouts. */
+/** Replaces `stayMs` for a member that was restarted after its removal, in election timeouts. */
 const restartedElections = 5;
 const checkIntervalMs = 250;
 /** Reports of a removal are checked at most this often. Members repeat them all the time. */
@@ -158,7 +158,7 @@ export class SelfRemoval {
     return elapsedMs >= quorumOnlyMs && this.#voters.length - uninformed >= quorum;
   }
 
-  /** Requests the member list of a voter. The next check repeats this until the list does not contain this member. */
+  /** Requests the member list of a voter. The next check retries until the list does not contain this member. */
   #request({ id, peerUrls }: RemainingVoter): void {
     if (this.#requested.has(id)) return;
     this.#requested.add(id);

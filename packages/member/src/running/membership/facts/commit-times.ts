@@ -1,6 +1,6 @@
 import type { LogIndex } from "@quorate/base";
 
-/** Thinning leaves about 600 samples of a year. */
+/** The number of samples that triggers thinning. About 600 samples remain for one year of commits. */
 const samplesMax = 1024;
 /** Samples are merged if their ages differ by less than this share. */
 const precision = 1 / 32;
@@ -15,7 +15,7 @@ export class CommitTimes {
     if (this.#samples.push({ atMs, index }) > samplesMax) this.#thinOut(atMs);
   }
 
-  /** The first sample stays as it is, because it stands for all earlier time. */
+  /** Merges samples of similar age. The first sample stays unchanged, because it stands for all earlier time. */
   #thinOut(nowMs: number): void {
     const kept = this.#samples.slice(0, 2);
     for (const sample of this.#samples.slice(2)) {

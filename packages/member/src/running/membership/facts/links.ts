@@ -4,14 +4,14 @@ import type { MemberContext } from "../../context.ts";
 
 /** Members get this time to connect to each other after one of them has started. */
 const connectMs = 1000;
-/** A member reports every four seconds at least. */
+/** How long a report of missing links is valid. A member sends one at least every four seconds. */
 const reportLastsMs = 10_000;
 
 export interface LinkEnd {
   readonly id: MemberId;
-  /** The start of its connection to the judging member, or 0 without one. */
+  /** When the member at this end connected to the local member. 0 without a connection. */
   readonly sinceMs: number;
-  /** The members to which it had no connection. Undefined for etcd and earlier releases. */
+  /** The last report of the peers to which this end had no connection. Undefined for etcd and earlier releases. */
   readonly report: { readonly missing: readonly MemberId[]; readonly atMs: number } | undefined;
 }
 
@@ -33,7 +33,7 @@ export class Links {
     this.#context = context;
   }
 
-  /** The report of this member. */
+  /** The peers to which this member has no connection. */
   get missing(): MemberId[] {
     const { link, localId, membership } = this.#context;
     return membership.list().flatMap(({ id }) => (id === localId || link.activeSince(id) > 0 ? [] : id));
@@ -46,7 +46,7 @@ export class Links {
     for (const id of this.#reports.keys()) if (membership.get(id) === undefined) this.#reports.delete(id);
   }
 
-  /** Returns the running members that have no connection to this other one. */
+  /** Returns the running members that have no connection to the member `id`. */
   cutFrom(id: MemberId): MemberId[] {
     const { clock, membership } = this.#context;
     if (this.#reports.size === 0) return [];

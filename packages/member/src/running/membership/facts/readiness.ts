@@ -1,4 +1,4 @@
-/** When a member is *ready*: a vote for it would not weaken the cluster. */
+/** Decides whether a member is *ready*, which means that making it a voter would not weaken the cluster. */
 import { type Transfer, transferTrouble } from "@quorate/api";
 import type { LogIndex, MemberId } from "@quorate/base";
 import type { MemberContext } from "../../context.ts";
@@ -11,36 +11,39 @@ export const healthyAfterMs = 5000;
 
 /** What the leader knows about a member. */
 export interface ReadyEvidence {
-  /** It has published its name. */
+  /** Whether the member has published its name. */
   readonly isStarted: boolean;
   /** Age of the connection. Undefined if there is none. */
   readonly connectedMs: number | undefined;
-  /** Why it cannot be dialled, unless its port is just closed. */
+  /** Why the member cannot be dialled, unless its port is just closed. */
   readonly dialError?: string | undefined;
-  /** How often it has connected again. */
+  /** How often the member has reconnected. */
   readonly reconnections: number;
   /** `foreign`: etcd or an earlier release, whose disk has no identity. */
   readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
-  /** Committed entries that it has not stored, or not applied. */
+  /** The number of committed entries that the member has not stored, or not applied. */
   readonly lagEntries: number;
-  /** Time since the first of these entries was committed. */
+  /** Time since the first of the lagging entries was committed. */
   readonly lagMs: number;
   readonly transfer?: Transfer | undefined;
 }
 
 type Timing = Pick<MemberOptions, "heartbeatMs" | "electionMs">;
 
-/** With a larger gap, a member refuses the writes of its clients. */
+/** The largest lag of a ready member. With a larger lag, a member refuses the writes of its clients. */
 const lagEntriesMax = 5000;
 const lagMsMax = ({ electionMs }: Timing): number => Math.max(1000, electionMs);
 
-/** A first connection counts soon, so that a join is fast. A member that keeps crashing must last longer each time. */
+/**
+ * Returns how long a connection must last to be stable. The time is short at first, so that a join is fast. It grows
+ * with each reconnection, because the member may keep crashing.
+ */
 const stableMs = (reconnections: number, { heartbeatMs }: Timing): number =>
   Math.min(healthyAfterMs, 2 * heartbeatMs * 4 ** reconnections);
 
 /** Why a member is not ready. */
 export interface NotReady {
-  /** Only `catching-up` ends by itself, however long it takes. */
+  /** Only `catching-up` ends without intervention, however long it takes. */
   readonly kind: "unstarted" | "catching-up" | "other";
   /** The end of a sentence about the member. */
   readonly text: string;

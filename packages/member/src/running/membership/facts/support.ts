@@ -16,7 +16,10 @@ export function supports(context: MemberContext, id: MemberId, feature: Feature)
   return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
 }
 
-/** Tells whether a member lacks a feature. One that has never run proves its features before it receives a joint entry. */
+/**
+ * Tells whether a member lacks a feature. False for a member that has never run, because it must prove its features
+ * before it receives a joint entry.
+ */
 export function lacks(context: MemberContext, { id, name }: { id: MemberId; name: string }, feature: Feature): boolean {
   const provesLater = name === "" && context.identity.peer(id).standing === "unknown";
   return !provesLater && !supports(context, id, feature);
