@@ -1,6 +1,20 @@
 /**
- * Tells the own cluster from its neighbours. A survey also follows callers and stored URLs, and addresses pass from machine
- * to machine. So a cluster counts only if it has one of the own seed peers as a member, or expects the machine.
+ * Distinguishes the cluster of a machine from *neighbours*: other clusters that its survey happens to reach.
+ *
+ * A survey also follows callers and stored URLs, and addresses pass from machine to machine. Suppose that the empty
+ * machine m3 waits with m1, m2 and m3 in `--peers`. Its address once belonged to a member of another cluster, whose
+ * leader still calls there. If m3 joined any cluster that calls, it would change the membership of that neighbour, and
+ * serve the wrong data.
+ *
+ * So a cluster counts only in these cases:
+ *
+ * - One of the machine's seed peers is its member.
+ * - It expects the machine: it lists the machine's URL, with the same name or without a name.
+ * - All its seed peers are seed peers of the machine too, and it lists a member at one of them.
+ * - `quorate init` has reserved the machine for it.
+ *
+ * The price is that a machine with outdated `--peers` may wait next to its own cluster, until an operator corrects the
+ * flag.
  */
 import { clusterOf, type Reservation } from "../asking/init-plan.ts";
 import { type At, ofKind } from "../asking/reports.ts";

@@ -1,4 +1,18 @@
-/** The rows of `decideStart` for `quorate start`. None of them bootstraps a cluster that `quorate init` has not decided. */
+/**
+ * Decides what `quorate start` does while its directory runs no member. This is a part of `decideStart`.
+ *
+ * An empty directory does not show whether a cluster exists. Suppose that m3 starts empty, and m1 and m2 do not answer.
+ * All three may be new. Or m3 was wiped, and m1 and m2 hold the data. If m3 bootstrapped a cluster, clients could write
+ * to a second, empty store. Even three empty machines prove nothing, because their volumes may be mounted late.
+ *
+ * So a machine bootstraps only a cluster that `quorate init` has decided. Otherwise it asks to join, and only if it
+ * finds exactly one cluster, and that cluster has a leader. If m1 and m2 both lead, they may be two branches of a
+ * recovery, so m3 waits. It also waits if an operator has removed its member, or if that member has writes which the
+ * cluster lacks.
+ *
+ * The price is that a new cluster needs one more command, and that some waits end only when an operator acts. Each wait
+ * has a `Need`, which `waiting-text.ts` explains.
+ */
 import { isLoopbackUrl, type MemberId } from "@quorate/base";
 import type { Handshake } from "../asking/handshake.ts";
 import { clusterOf, type Reservation } from "../asking/init-plan.ts";

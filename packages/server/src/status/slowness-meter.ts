@@ -1,8 +1,16 @@
 /**
  * Finds out whether the CPU, a disk or the network makes this member slow.
  *
- * Linux counts the wait for a core. Pauses of the process, and that wait on other systems, show as a late timer that
- * neither work nor the disk explains.
+ * A long duration does not show its cause. Suppose that m1 has a healthy disk, but the kernel pauses its process for
+ * 1.8 s of every 2 s. An fsync of 8 ms then seems to take 1.8 s, and so may a round trip to m2 or m3. A simple
+ * threshold would blame the disk, and the operator would replace the wrong part.
+ *
+ * So the meter checks the CPU first. Linux counts the wait for a core. Pauses, and that wait on other systems, show as
+ * a late timer that neither work nor the disk explains. A slow fsync or round trip counts only if CPU shortage, late
+ * timers and the write load do not explain it. The network is blamed only if the links to both m2 and m3 have become
+ * slower.
+ *
+ * The price is that a verdict needs several slow samples, and that a CPU shortage can hide a slow disk.
  */
 import { type KnownSlowness, type SlowCause, slowCauses } from "@quorate/api";
 import { durationText, type MemberId, RepeatFilter, type Timer } from "@quorate/base";

@@ -1,3 +1,17 @@
+/**
+ * Tells a leader with a slow disk whether the other voters could elect a leader without that disk.
+ *
+ * A leader whose fsync is overdue should transfer its leadership. But a vote needs an fsync too. Suppose that the
+ * election timeout is 1 s, and an fsync takes 2.2 s on the leader m1 and 1.2 s on m3. Only m2 is fast. Writes are slow,
+ * but they commit. After a transfer, m2 would need the vote of m1 or m3. Elections could time out before that vote
+ * arrives, and the cluster would have no leader.
+ *
+ * So m1 transfers only if its disk is *bypassed*: the newest committed entry is not on that disk yet, and its commit
+ * took at most half an election timeout. This shows that a fast quorum exists without m1. After five election timeouts
+ * in one fsync, the limit rises to one and a half timeouts.
+ *
+ * The price is that m1 stays the leader in this case, and writes stay slow.
+ */
 import type { DiskWait, LogIndex } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { MemberOptions } from "../../options.ts";
@@ -26,7 +40,6 @@ class LateCommits {
   }
 }
 
-/** Finds out whether the other voters could elect a leader without the disk of this one. */
 export class DiskBypass {
   /** A vote needs an fsync too. Within half an election timeout, the first election succeeds. */
   readonly #late: LateCommits;

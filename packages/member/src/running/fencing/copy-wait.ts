@@ -1,3 +1,18 @@
+/**
+ * Finds the vote floor for a data directory that may be an older copy.
+ *
+ * A copy may have forgotten votes and acknowledgements. Suppose that m1 and m2 commit a write while m3 is down. Then m1
+ * stops, and m2 starts from an earlier image, with `--restored`. m3 returns and reports its log, which lacks the write
+ * too. If this one report ended the wait, m2 and m3 would elect a leader without the write.
+ *
+ * So the copy takes no part in Raft until it knows a floor that covers all its forgotten promises. There are two ways:
+ *
+ * - A leader answers a read index request of the copy. The copy answers no heartbeats, so a quorum without it has
+ *   confirmed that leader. Leaders that run etcd can do this too.
+ * - Enough voters have reported their terms and logs since the copy started. Of three voters, both others must report.
+ *
+ * The price is availability: m2 and m3 wait for m1, even if the copy was in fact complete.
+ */
 import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import type { Floor } from "../../data-dir/identity-file.ts";
@@ -5,14 +20,6 @@ import { type Handshake, isEmpty } from "../../asking/handshake.ts";
 import { endsBefore } from "../handshake/divergence.ts";
 import { higherFloor, noFloor } from "./vote-floor.ts";
 
-/**
- * The wait of a directory that may be an older copy. It may have forgotten votes and acknowledgements, so it takes no part
- * in Raft until it knows a floor that covers them all. There are two ways:
- *
- * - A leader answers a read index that this member has requested. A quorum without this member has then confirmed the
- *   leader, because this member answers no heartbeats. Leaders of etcd can do this too.
- * - Enough voters have reported their terms and logs since the start.
- */
 export class CopyWait {
   readonly #localId: MemberId;
   readonly #readContext: Uint8Array;

@@ -1,4 +1,17 @@
-/** The conditions of part D of the table in `split-brain/decide.ts`: this member's disk is lost, or an older copy. */
+/**
+ * Detects that this member runs on a wiped disk or an outdated copy. These are the conditions of part D of the table in
+ * `split-brain/decide.ts`.
+ *
+ * Raft assumes that a voter never forgets an entry that it has acknowledged. Suppose that m1 and m2 commit a write
+ * while m3 is down. Then both lose power, and m2 restarts with an empty disk and its old ID. If m2 voted for m3, m3
+ * would become the leader without the write.
+ *
+ * So each member remembers the disk identities of its peers. If m3 knows another disk for m2, m2 is fenced: it takes no
+ * part in Raft. With `--rejoin`, m2 returns under a new ID once the cluster has a leader. An outdated copy exits if its
+ * member has moved to another address, or was the only voter and has been removed since.
+ *
+ * The price is availability: m2 and m3 are a majority, but the cluster waits for m1.
+ */
 import { noMember } from "@quorate/base";
 import { isAlone, isBlank, isEmpty } from "../../asking/handshake.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";

@@ -1,3 +1,18 @@
+/**
+ * Records in the identity file that this member has lost its data, so that a restart does not end the fence.
+ *
+ * A wiped member cannot see the loss in its own files. It learns of the loss from a *witness*, a peer that knew its old
+ * disk. Suppose that m1 and m3 are down, and m2 starts with an empty directory. m3 returns, tells m2 of the old disk,
+ * and stops again. An operator now restarts m2 with `--force-new-cluster`. Without a record, m2 would continue as an
+ * empty cluster, and would stop the members that hold the data.
+ *
+ * So m2 stores the fence and the URLs of its witnesses. Each later start is fenced and asks the witnesses first, and a
+ * forced start of the empty directory is refused. This module deletes nothing. With `--rejoin`, it marks a directory
+ * without client writes, which the next start discards.
+ *
+ * The price is that m2 stays fenced even if the old data is gone for good. `adoption.ts` has the exception for a member
+ * that has never published.
+ */
 import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { type Loss, publishedDisk } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
@@ -7,7 +22,6 @@ import type { OwnFence } from "./own-fence.ts";
 
 const witnessesMax = 8;
 
-/** Stores what this member learns about the loss of its disk, before the member acts on it. It deletes nothing. */
 export class LostDisk {
   readonly #context: CoreContext;
   readonly #handshakes: Handshakes;

@@ -1,3 +1,18 @@
+/**
+ * Keeps this member from voting and acknowledging while its disk may have lost votes or entries.
+ *
+ * Suppose that the leader m1 and m2 commit a write while m3 is down. Then the disk of m2 is rolled back to an earlier
+ * image. m2 and m3 are now a majority without the write, and could elect a leader that overwrites it. But when m2
+ * starts, m1 reports that m2 has acknowledged an entry after the end of its log.
+ *
+ * So m2 fences itself. It does the same if its files were copied, if a later copy of them has run, or with
+ * `--restored`. It waits until it knows a *floor*: a term and a log position that cover all that it may have forgotten
+ * (`copy-wait.ts`). It stores the floor before the fence ends, because it may restart before it has the write again.
+ * From then on, it gives no vote below the floor (`vote-floor.ts`).
+ *
+ * The price is availability: m1 and m2 both run, but have no quorum until m3 returns. `--trust-copy` skips the wait,
+ * and accepts the loss of writes.
+ */
 import { fenceText } from "@quorate/api";
 import { hexId, invariant, type MemberId, noMember, type Random, type Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
@@ -43,7 +58,6 @@ type FenceState =
   | { readonly kind: "lifting" }
   | { readonly kind: "lost" };
 
-/** Keeps this member from voting and acknowledging while its own disk is in doubt. */
 export class OwnFence {
   /** Number of times that this process was fenced. */
   count = 0;

@@ -1,3 +1,18 @@
+/**
+ * Notices that an empty member with `--rejoin` has started under an outdated ID.
+ *
+ * If no peer answers at its start, an empty member derives its ID from the flags. But after a replacement or a
+ * `member add`, the cluster has another ID at that address. Suppose that m2 was replaced once, and is wiped again while
+ * m1 and m3 are down. m2 starts under its first ID. When m1 and m3 return, they report that this ID was removed. m2
+ * would then exit for good, although the cluster still lists its successor.
+ *
+ * So while its directory is empty, m2 keeps asking the members in `--initial-cluster` which member has its name or
+ * address. If a peer with a leader names another member ID or cluster ID, m2 restarts, discards the empty directory,
+ * and rejoins.
+ *
+ * The price is a request to each peer twice a second. And a member that really was removed exits later, because it
+ * first waits for these answers.
+ */
 import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { memberIdFor } from "../../records/ids.ts";
 import type { CoreContext } from "../core-context.ts";
@@ -5,10 +20,6 @@ import type { Handshakes } from "../handshake/handshakes.ts";
 
 const pauseMs = 500;
 
-/**
- * With `--rejoin`, an empty directory keeps asking who it is until it has a leader. If nobody answered at its start, it has
- * taken its ID from the flags. But after a replacement or a `member add`, the cluster has another ID at its address.
- */
 export class RejoinWatch {
   readonly #context: CoreContext;
   readonly #handshakes: Handshakes;

@@ -1,3 +1,19 @@
+/**
+ * Keeps a restarted member from giving a vote that contradicts what its peers report.
+ *
+ * A disk can be rolled back without a trace. Suppose that m1 and m2 commit a write while m3 is down. Then the disk of
+ * m2 is rolled back, and all three restart, with m1 partitioned from m3. m1 has forgotten the acknowledgement of m2, so
+ * nothing fences m2. By Raft's rules, m2 may elect m3, and the write would be lost.
+ *
+ * So the first report of each peer raises a *floor*. m2 votes only in a later term, and only for a log that is as up to
+ * date as the reported ones. Here m1 wins.
+ *
+ * Reported terms and committed entries never expire, because they block no legitimate candidate. The end of a voter's
+ * log counts only for a limited time, in which that voter can win. Otherwise its failure would block all other
+ * candidates.
+ *
+ * The price is that an election may wait for this time. The floor cannot protect a write that no reachable member has.
+ */
 import type { MemberId, Term } from "@quorate/base";
 import type { Floor, EntryPosition } from "../../data-dir/identity-file.ts";
 import type { Handshake } from "../../asking/handshake.ts";
@@ -14,13 +30,6 @@ export const floorTermMax: Term = 2 ** 52;
 
 export const noFloor: Floor = { term: 0, log: { term: 0, index: 0 } };
 
-/**
- * The votes that a member does not give after its start. Its disk may have been rolled back without a trace, so it gives
- * no vote that contradicts what the other members report.
- *
- * Their terms and committed entries count for ever: that never keeps a legitimate candidate from winning. The end of a
- * voter's log counts only for a while, in which this voter can win itself. Otherwise its death would block the others.
- */
 export class VoteFloor {
   #lasting: Floor;
   readonly #logs: Map<MemberId, { readonly log: EntryPosition; readonly untilMs: number }> = new Map();

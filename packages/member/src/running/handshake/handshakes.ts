@@ -1,3 +1,18 @@
+/**
+ * Exchanges handshakes with the other members, and keeps the newest one of each.
+ *
+ * A Raft message has the ID of its sender, but says nothing about the sender's disk. A check at the start is not
+ * enough. Suppose that m2 is wiped, and restarts with its old flags while it is partitioned from m1 and m3. No peer can
+ * refuse that start. After the partition, m1 and m3 would count the votes of a member that has forgotten its log.
+ *
+ * So each process first sends a *handshake*, which describes its disk and its log. Its messages count only if the
+ * handshake shows no conflict, and the receiver has stored the disk identity durably (`gate.ts`). Here m1 and m3 know
+ * another disk for m2, so they drop its messages and send it no entries.
+ *
+ * The price is a round trip for each new process, and an fsync for each new disk. Missing, silent and fenced peers are
+ * asked again; a healthy cluster exchanges nothing. Members of etcd have no handshakes, so their messages pass
+ * unchecked.
+ */
 import { hexId, type MemberId, noMember, retryPauseMs } from "@quorate/base";
 import type { Handshake } from "../../asking/handshake.ts";
 import type { Heard, How } from "../../asking/machines.ts";
@@ -30,7 +45,6 @@ export interface HandshakeListener {
   onProgress(): void;
 }
 
-/** Exchanges handshakes with the other members. It does so when something is unknown, and is idle in a healthy cluster. */
 export class Handshakes {
   readonly #context: CoreContext;
   readonly #link: PeerLink;

@@ -1,4 +1,17 @@
-/** How this member relates to one with which it exchanges no Raft messages. Fencing and split brain both build on this. */
+/**
+ * Tells how this member relates to a *conflicting peer*: a peer with which it exchanges no Raft messages, because of
+ * another disk or timeline. The rules for fencing and for split brain both use these conditions.
+ *
+ * A conflict alone does not show which member is wrong. Suppose that m2 is wiped, and starts with only itself in
+ * `--initial-cluster`. It elects itself, and serves an empty store at its old address. Then m1 and m3 call it, and m2
+ * must stop. But a healthy single member gets similar calls from a cluster with a mistyped URL, and must keep serving.
+ *
+ * So a shared address is never enough. A peer *claims* this member only if it lists a member that has run with this ID,
+ * or with both this name and this URL. Two timelines are versions of one cluster only if they share the cluster ID or a
+ * member ID. Here m1 and m3 claim m2.
+ *
+ * The price is that a wiped machine with a new name and a new ID counts as a separate cluster, and keeps serving.
+ */
 import { type Handshake, isBlank, isEmpty, type Knowledge } from "../../asking/handshake.ts";
 import type { Conflict } from "./conflict.ts";
 import type { EmptyFields, Only } from "./fields.ts";

@@ -1,6 +1,17 @@
 /**
- * The cluster's part of `--rejoin` and `quorate start`: adds a machine as a member, and replaces a member whose disk is
- * lost. `lifecycle/first-start.ts` calls it.
+ * Adds a machine as a member, and replaces a member whose disk is lost. This is the cluster's part of `--rejoin` and
+ * `quorate start`; `lifecycle/first-start.ts` sends the request.
+ *
+ * Suppose that m3 is wiped, and asks m1 and m2 to join again. It must not keep its ID, because it has forgotten its
+ * votes and acknowledgements. But a request with the name m3 does not prove a loss. It may come from a second, empty
+ * machine while the real m3 reboots. A replacement would then remove an intact voter.
+ *
+ * So the deciding member first confirms its quorum, and checks that the old m3 does not run. With `quorate start`, an
+ * empty joiner at another address also waits until m3 has been silent for `replace-after`. The member then records the
+ * role of m3 in the log, removes m3, and adds the joiner with a new ID in that role. The record lets a retry finish an
+ * interrupted replacement.
+ *
+ * The price is that a replacement needs a quorum without m3, and that a member handles one joiner at a time.
  */
 import { memberText, shellWord } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";

@@ -1,4 +1,18 @@
-/** The conditions of part A of the table in `decide.ts`: two timelines meet, and `quorate recover` has made neither. */
+/**
+ * Tells which member exits when two timelines meet, and `quorate recover` has made neither. These are the conditions of
+ * part A of the table in `decide.ts`.
+ *
+ * Suppose that m1 and m2 commit a write while m3 is partitioned. Then m1 is partitioned instead, and the disk of m2 is
+ * rolled back without a trace. m2 and m3 elect a leader, and commit another write. When m1 returns, the logs have
+ * different committed entries at one index. Raft cannot merge them.
+ *
+ * So one branch must stop. Here m1 is `outnumbered`: it has no leader, and most of its voters are on another timeline.
+ * It exits, keeps its files, and names the keys that only it has. If both branches could take writes, both compute the
+ * same rank, and the lower one exits. A member with writes does not yield to a claim without a quorum or a higher rank.
+ * Otherwise one forgotten machine could stop a rebuilt cluster.
+ *
+ * The price is that the serving branch lacks an acknowledged write. An operator must salvage it from the files of m1.
+ */
 import { type MemberId, noMember } from "@quorate/base";
 import { isAlone, isEmpty } from "../../asking/handshake.ts";
 import type { Conflict } from "../handshake/conflict.ts";

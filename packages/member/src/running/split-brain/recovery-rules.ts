@@ -1,6 +1,19 @@
 /**
- * The conditions of part R of the table in `decide.ts`: an operator has recovered or restored a branch. Each condition
- * tells whether `one` loses against `other`. `at` is the first entry that their logs may not share.
+ * Tells which branch loses after an operator has recovered or restored one. These are the conditions of part R of the
+ * table in `decide.ts`.
+ *
+ * A recovery assumes that the silent members are lost, but they may only be partitioned. Suppose that an operator
+ * recovers a partitioned standby as a drill, while m1, m2 and m3 commit a write. If the recovered branch always won,
+ * the drill would stop production when the partition ends.
+ *
+ * So the writes decide. If no client has written to the standby, the standby stops (`unwritten`). If a client has, m1,
+ * m2 and m3 stop, and keep their files (`written`). Old members join the new branch automatically only if it has all
+ * their writes (`contained`), or an operator has agreed to drop them (`dropped`).
+ *
+ * The price is that a stopped branch serves no clients until an operator chooses with `quorate recover --keep`.
+ *
+ * Each condition tells whether `one` loses against `other`. `at` is the fork point: the first entry that their logs may
+ * not share.
  */
 import { type LogIndex, noMember } from "@quorate/base";
 import { isByOperator } from "@quorate/state";
