@@ -25,7 +25,7 @@ const patienceElections = 5;
 class LateCommits {
   index: LogIndex = 0;
   readonly #ticks: number;
-  /** The end of the log at each of these ticks. */
+  /** The last index of the log at each of the recent ticks, oldest first. */
   readonly #ends: LogIndex[] = [];
 
   constructor(ticks: number) {
@@ -41,9 +41,9 @@ class LateCommits {
 }
 
 export class DiskBypass {
-  /** A vote needs an fsync too. Within half an election timeout, the first election succeeds. */
+  /** Commits that took over half an election timeout. With faster disks, the first election succeeds. */
   readonly #late: LateCommits;
-  /** A candidate waits for one to two election timeouts. After one and a half, most elections fail. */
+  /** Commits that took over 1.5 election timeouts. A candidate waits one to two, so most elections would fail. */
   readonly #veryLate: LateCommits;
   #commit: LogIndex = 0;
 

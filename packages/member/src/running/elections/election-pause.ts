@@ -5,9 +5,9 @@ import type { MemberContext } from "../context.ts";
 /** What a member without a leader knows about the election. */
 interface ElectionFacts {
   readonly lostMs: number;
-  /** When it last heard that leader. Undefined if it has led itself. */
+  /** When this member last heard the lost leader. Undefined if it was that leader. */
   readonly heardMs: number | undefined;
-  /** A term has begun that needs a quorum of pre-votes, or a leader that hands over. */
+  /** Whether a new term has begun after a quorum of pre-votes, or by a leadership transfer. */
   readonly hasNewTerm: boolean;
 }
 
@@ -24,7 +24,10 @@ export function electionDueMs(
   return heardMs + 2 * (electionMs + heartbeatMs);
 }
 
-/** Tells an election from a lost quorum. Calls that require a leader wait for the first, and fail with the second. */
+/**
+ * Distinguishes an election from a lost quorum. Calls that require a leader wait for an election, but fail without a
+ * quorum.
+ */
 export class ElectionPause {
   readonly #context: MemberContext;
   readonly #listeners: (() => void)[] = [];

@@ -12,7 +12,7 @@ export class LeaderMonitor {
   /** Time of the last election of a leader, or 0 if there was none. */
   electedAtMs = 0;
   readonly #context: MemberContext;
-  /** Forged messages can change the leader again and again. */
+  /** Limits the log lines about leader changes, because forged messages can cause any number of them. */
   readonly #changeLog: LogLimit;
   readonly #heartbeatLog: LogLimit;
   #loggedLead: MemberId = noMember;

@@ -7,7 +7,10 @@ import { chooseHeir, type HandOverCause, type PossibleHeir } from "./heir.ts";
 /** A stopping leader waits up to this number of election timeouts for a new leader. */
 const handOverElections = 1.5;
 const handOverCheckMs = 10;
-/** Members of etcd that have not heard of the new leader yet send proposals to the old one, which passes them on. */
+/**
+ * How long a stopping leader stays after the transfer, to forward proposals. Members of etcd send them to the old
+ * leader until they hear of the new one.
+ */
 const lateProposalsMs = 100;
 
 interface LeadWaiter {
@@ -16,8 +19,8 @@ interface LeadWaiter {
 }
 
 /**
- * Hands the leadership over to another voter, the *heir*: on request, before the leader leaves, and if its fsync is overdue.
- * Raft and the lines of the log call a hand-over a leadership transfer, as etcd does.
+ * Transfers the leadership to another voter, the *transferee*: on request, before the leader leaves, and if its fsync
+ * is overdue.
  */
 export class Leadership {
   readonly #context: MemberContext;
@@ -118,7 +121,7 @@ export class Leadership {
       }));
   }
 
-  /** Starts an attempt, and returns its heir. Writes wait during an attempt, so a failed one is followed by a pause. */
+  /** Starts a transfer if possible, and returns the transferee. Writes wait meanwhile, so a pause follows a failure. */
   #maybeBegin(cause: HandOverCause, others: readonly PossibleHeir[]): MemberId | undefined {
     const { clock, node, options } = this.#context;
     if (clock.nowMs() < this.#attempt.nextMs || node.isTransferring) return undefined;
@@ -200,7 +203,8 @@ export class Leadership {
   }
 
   /**
-   * Called at each tick. A leader whose fsync is overdue hands over, because it can apply nothing and end no lease meanwhile.
+   * Called at each tick. A leader whose fsync is overdue starts a transfer, because it can apply nothing and expire no
+   * lease meanwhile.
    *
    * @param syncStartedMs the start of the running fsync of the WAL.
    */
@@ -220,14 +224,14 @@ export class Leadership {
     });
   }
 
-  /** Fails all current and later hand-overs. */
+  /** Fails all current and later leadership transfers. */
   stop(error: Error): void {
     this.#stopped = error;
     for (const waiter of [...this.#waiters]) waiter.onStop?.(error);
     this.#waiters.clear();
   }
 
-  /** Hands over to a voter that is current. Never rejects. */
+  /** Transfers the leadership to a voter that is up to date. Never rejects. */
   async handOverBeforeStop(deadlineMs?: number): Promise<void> {
     const { localId, logger, link, clock, node } = this.#context;
     const facts = { "local-member-id": hexId(localId), "current-leader-member-id": hexId(this.#context.lead) };
@@ -253,7 +257,7 @@ export class Leadership {
     const startedMs = clock.nowMs();
     node.transferLeader(heir);
     this.#context.schedule();
-    // If all members are stopped together, the heir may stop before it receives the request.
+    // If all members are stopped together, the transferee may stop before it receives the request.
     await this.#until(handOverElections, () => this.#context.lead === heir || link.activeSince(heir) === 0, deadlineMs);
     if (this.#context.lead === heir) {
       logger.log("info", "leadership transfer finished", {

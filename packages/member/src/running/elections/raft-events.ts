@@ -1,4 +1,4 @@
-/** Words the events of the Raft core for an operator. */
+/** Turns the events of the Raft core into log lines for an operator. */
 import { type Clock, hexId, type LogFields, type Logger, type LogLevel, LogLimit, type MemberId } from "@quorate/base";
 import { confStateText, messageTypeName, type RaftEvent } from "@quorate/raft";
 
@@ -8,7 +8,7 @@ const campaignCauses = {
   transfer: "the leader hands over to it",
 } as const;
 
-/** A learner or a fenced member meets its obstacle at each timeout, and fencing has its own lines. */
+/** Why a member starts no election, with the log level. The first two recur at each timeout, so they use `debug`. */
 const obstacles = {
   notVoter: ["debug", "it is not a voter"],
   fenced: ["debug", "it is fenced"],

@@ -1,6 +1,7 @@
 /**
- * A member that never published may start again with an empty directory. Tools retry failed joins that way. It may have
- * voted with its first disk, so it needs a floor like a copy: from a member with a quorum, or from the other voters.
+ * Ends the fence of a member that has never published, and starts again with an empty directory. Tools retry failed
+ * joins that way. The member may have voted with its first disk, so it needs a vote floor, as a copy does. The floor
+ * comes from a member with a quorum, or from the other voters.
  */
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import { type Handshake, isEmpty } from "../../asking/handshake.ts";
@@ -13,13 +14,16 @@ import type { OwnFence } from "./own-fence.ts";
 import { floorTermMax } from "./vote-floor.ts";
 import type { PeerState } from "../handshake/peer-state.ts";
 
-/** Answers the request of a new disk. Call this after a linearizable read. Undefined if the member has published. */
+/**
+ * Returns the vote floor for the new disk of member `id`, or undefined if that member is unknown or has published. Call
+ * this after a linearizable read.
+ */
 export function confirmNewDisk({ membership, node, storage }: CoreContext, id: MemberId): Floor | undefined {
   if (membership.get(id) === undefined || hasPublished(storage.machine, id)) return undefined;
   return { term: node.term, log: { term: node.termAt(node.commit) ?? 0, index: node.commit } };
 }
 
-/** Asks for the confirmation while this member is fenced with an empty directory. */
+/** Asks the peers to accept this member's new disk, while the member is fenced with an empty directory. */
 export class Adoption {
   readonly #context: CoreContext;
   readonly #handshakes: Handshakes;
@@ -48,7 +52,7 @@ export class Adoption {
       this.#ask(helper, own).catch((error: unknown) => this.#context.fail(error));
       return;
     }
-    // Without a leader, all other voters together can say the same.
+    // Without a leader, the reports of the other voters can confirm that this member has never published.
     const reports = new CopyWait(own.id, 0n);
     for (const { handshake } of peers)
       if (handshake?.about?.runId === own.runId && !handshake.about.isPublished) reports.onReport(handshake);

@@ -16,7 +16,10 @@ export const labelsOf = ({ membership }: CoreContext, ids: readonly MemberId[]):
 export const ownRecover = ({ options: { advertisePeerUrls, accessFlags = [] } }: CoreContext): string | undefined =>
   recoverCommand({ peerUrls: advertisePeerUrls, accessFlags });
 
-/** `--rejoin` discards a directory without writes by itself. */
+/**
+ * Returns the steps that bring a machine back into its cluster. `--rejoin` discards an unwritten directory
+ * automatically.
+ */
 export const wayBack = ({ seedPeers }: MemberOptions, holdsNothing: boolean): OperatorAction[] =>
   holdsNothing && seedPeers === undefined ? ["rejoin"] : ["move-away", "rejoin"];
 

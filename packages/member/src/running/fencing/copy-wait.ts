@@ -25,7 +25,7 @@ export class CopyWait {
   readonly #readContext: Uint8Array;
   readonly #reports: Map<MemberId, Handshake> = new Map();
 
-  /** @param nonce tells the answer to this wait from earlier ones. */
+  /** @param nonce distinguishes the read index response for this wait from those for earlier waits. */
   constructor(localId: MemberId, nonce: bigint) {
     this.#localId = localId;
     // etcd expects eight bytes.

@@ -18,7 +18,11 @@ import { supersedes } from "../../data-dir/identity-file.ts";
 import type { EmptyFields, Only } from "../handshake/fields.ts";
 import { areOneCluster, isBootstrapBlockedBy, isClaimedBy, type Rival } from "../handshake/rival.ts";
 
-/** `moved`. @param storedUrls the peer URLs that the own directory records for this member. */
+/**
+ * Rule `moved`: a peer knows a later copy of this disk at other URLs.
+ *
+ * @param storedUrls the peer URLs that this directory records for its member.
+ */
 export function hasMoved(
   own: Only<"disk" | "peerUrls">,
   { about }: Only<"about">,
@@ -28,11 +32,14 @@ export function hasMoved(
   return !about.peerUrls.some((url) => own.peerUrls.includes(url) || storedUrls.includes(url));
 }
 
-/** `replaced`. A member that is not the only voter learns of its removal from the voters that it knows. */
+/**
+ * Rule `replaced`: this directory lists its member as the only voter, but a peer knows of its removal. Any other member
+ * learns of its removal from the voters that it knows.
+ */
 export const wasReplaced = (own: Only<"id" | "voters">, { about }: Only<"about">): boolean =>
   isAlone(own) && about?.standing === "removed";
 
-/** `rejoin` */
+/** Rule `rejoin`: the peer has a leader, and its cluster knew this member with other data. */
 export function canRejoinAt(
   own: Only<"id" | "voters" | EmptyFields>,
   rival: Rival<Only<"about" | "lead" | "hasWrites">>,
@@ -44,7 +51,9 @@ export function canRejoinAt(
   return handshake.lead !== noMember && (isLost || isEmptyFork || isClaimedBy(own, rival));
 }
 
-/** The fence `lost-disk`. */
+/**
+ * Fence `lost-disk`: the cluster knew another disk for this member, or this empty member would start a second cluster.
+ */
 export function isDiskLost(
   own: Only<"id" | "voters" | EmptyFields>,
   rival: Rival<Only<"about" | "voters" | EmptyFields>>,

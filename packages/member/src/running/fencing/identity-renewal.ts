@@ -1,19 +1,19 @@
 import type { LogIndex } from "@quorate/base";
 import type { CoreContext } from "../core-context.ts";
 
-/** While a voter is missing, an entry may be on a bare quorum. Otherwise the other members have it too. */
+/** The time between renewals. It is short while a voter is missing, because only a bare quorum may then have an entry. */
 const intervalMs = { withoutVoter: 1000, withAll: 60_000 } as const;
 
 /**
  * Replaces the identity file while the log grows. A copy that is written into the original files changes no file identity. It
- * is noticed only if the identity file was replaced after the copy was made. A graceful shutdown does that too;
- * this covers a kill.
+ * is noticed only if the identity file was replaced after the copy was made. A graceful shutdown replaces it too;
+ * this class covers a process that is killed.
  */
 export class IdentityRenewal {
   readonly #context: CoreContext;
   #index: LogIndex;
   #renewedMs: number;
-  /** At its start, a member has no connections yet. */
+  /** The number of disconnected voters at the last review. It starts at infinity, so that a start counts as no loss. */
   #missing: number = Number.POSITIVE_INFINITY;
 
   constructor(context: CoreContext) {

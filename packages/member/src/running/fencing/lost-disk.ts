@@ -60,12 +60,16 @@ export class LostDisk {
     this.#store(peerUrls, {});
   }
 
-  /** @param peerUrls of the witness. Empty if the log has shown the loss. */
+  /** Stores the fence. @param peerUrls the URLs of the witness. Empty if the log has shown the loss. */
   fence(peerUrls: readonly string[]): void {
     this.#store(peerUrls, { isFenced: true });
   }
 
-  /** Ends this start, so that the next one replaces this member. @param peerUrls of a member of a cluster with a quorum. */
+  /**
+   * Stops this member, so that the next start discards its directory and joins under a new ID.
+   *
+   * @param peerUrls the URLs of a member whose cluster has a quorum.
+   */
   rejoin(peerUrls: readonly string[]): void {
     if (!this.#handshakes.isRunning || !this.mayRejoin) return;
     this.#store(peerUrls, { isDiscarded: true });
@@ -79,7 +83,7 @@ export class LostDisk {
     const { localId, storage } = this.#context;
     const { disk } = storage.identity.record;
     const published = publishedDisk(storage.machine, localId);
-    // Members that did not know the old disk have sent the log with its publication.
+    // The log can show the loss too: peers that never met the old disk may send the entry that has published it.
     const isReplaced =
       published !== undefined && published.name !== disk.name && published.generation >= disk.generation;
     if (isReplaced && !this.isFenced) this.fence([]);

@@ -43,7 +43,10 @@ const foreignElections = 3;
 /** A copy first warns after one election timeout, and then at this interval. */
 const warnMs = 10_000;
 
-/** The only voter listens for callers for this number of election timeouts. A call to a machine that was off takes one. */
+/**
+ * The copy of an only voter waits this many election timeouts for calls from members that it does not know. A call that
+ * began while this machine was off takes one timeout to fail.
+ */
 const listenElections = 2;
 
 /**
@@ -152,14 +155,14 @@ export class OwnFence {
     });
   }
 
-  /** Fences a directory that another member has shown to be old. @param informed needs no new handshake. */
+  /** Fences this directory as an older copy, and tells the peers. @param informed a peer that needs no new handshake. */
   #onOutdated(why: string, informed?: MemberId): void {
     this.#context.storage.identity.save({ copy: why }).catch((error: unknown) => this.#context.fail(error));
     this.#beginWait(why);
     for (const id of this.#handshakes.urls.keys()) if (id !== informed) this.#handshakes.want(id);
   }
 
-  /** Takes the disk that another member or the log knows for this member. */
+  /** Fences this member if a later copy of its disk has run. @param known its disk according to a peer or the log. */
   onKnownDisk(known: Incarnation | undefined): void {
     if (this.isUp || !supersedes(known, this.#record.disk)) return;
     if (this.#context.options.trustCopy === true) this.#succeed(noFloor, "--trust-copy");
@@ -213,7 +216,7 @@ export class OwnFence {
     ];
     const floor = copy.reportedFloor(own);
     if (awaited.length === 0 && floor !== undefined) {
-      // Members that have joined since the copy was made are not in its list. They call it.
+      // The copy does not list members that have joined since it was made, so it waits for their calls.
       const isListening = isAlone(own) && clock.nowMs() - this.#startedMs < listenElections * options.electionMs;
       if (!isListening) this.#succeed(floor, "the other voters have reported their logs");
       return;
@@ -252,7 +255,10 @@ export class OwnFence {
     );
   }
 
-  /** The learners and the callers of the only voter may have become voters after the copy was made. */
+  /**
+   * Returns the learners and later members whose reports the copy of an only voter still needs. They may have become
+   * voters after the copy was made.
+   */
   #awaitedByOnlyVoter(own: Handshake, copy: CopyWait): MemberId[] {
     const { localId, membership, storage } = this.#context;
     if (!isAlone(own)) return [];
@@ -272,7 +278,10 @@ export class OwnFence {
     return peers.filter(({ id, hasStartedEmpty }) => hasStartedEmpty || isTaken(id)).map(({ id }) => id);
   }
 
-  /** Members of etcd cannot report. If they need this copy for a quorum, it votes as one of them would. */
+  /**
+   * Returns the connected members of etcd for which the copy no longer waits. They cannot report. If they need the copy
+   * for a quorum, it votes without their reports, as a member of etcd would.
+   */
   #excused(): Set<MemberId> {
     const { clock, options } = this.#context;
     const hasWaited = clock.nowMs() - this.#startedMs >= foreignElections * options.electionMs;

@@ -19,7 +19,7 @@ import type { Floor, EntryPosition } from "../../data-dir/identity-file.ts";
 import type { Handshake } from "../../asking/handshake.ts";
 import { endsBefore } from "../handshake/divergence.ts";
 
-/** Returns the floor that satisfies both. */
+/** Returns a floor with the higher term and the later log position of `a` and `b`. */
 export const higherFloor = (a: Floor, b: Floor): Floor => ({
   term: Math.max(a.term, b.term),
   log: endsBefore(a.log, b.log) ? b.log : a.log,
@@ -46,7 +46,7 @@ export class VoteFloor {
     this.#lasting = higherFloor(this.#lasting, floor);
   }
 
-  /** Takes the first handshake of a member. @param untilMs how long the end of its log counts. */
+  /** Raises the floor by the first report of a peer. @param untilMs until when the end of the peer's log counts. */
   onReport(handshake: Handshake, untilMs: number): void {
     this.raise({ term: handshake.term, log: { term: handshake.commitTerm, index: handshake.commit } });
     if (handshake.voters.includes(handshake.id)) this.#logs.set(handshake.id, { log: handshake.reach, untilMs });

@@ -23,11 +23,11 @@ export const listsMember = ({ branch }: Only<"members">, { id }: Only<"id">): bo
 export const isRecovered = ({ bootstrapIndex }: Only<"bootstrapIndex">, at: LogIndex): boolean =>
   bootstrapIndex > 1 && bootstrapIndex >= at;
 
-/** Returns the first entry that one log has and the other one may lack. */
+/** Returns the fork point: the first entry that one log has and the other one may lack. */
 export const partingOf = (a: Only<"clusterId" | "spans">, b: Only<"clusterId" | "spans">): LogIndex =>
   a.clusterId === b.clusterId ? partingIndex(a, b) : 1;
 
-/** Tells whether `one` has taken a write of a client since it has parted from `other`. */
+/** Tells whether `one` has a client write at or after its fork point with `other`. */
 export const hasDivergentWrites = (
   one: Only<"clusterId" | "spans" | "writtenAt">,
   other: Only<"clusterId" | "spans">,
@@ -51,12 +51,12 @@ function leavesBehind(recovered: Log, other: Log, at: LogIndex): boolean {
   return !wasCompared && other.branch.writtenAt >= at && differAt(recovered, other, at);
 }
 
-/** Returns where a recovery has parted two members with one cluster ID. Undefined if none has. */
+/** Returns the fork point that a recovery has caused between two members with one cluster ID, or undefined. */
 export function partedByRecovery(a: Log, b: Log): LogIndex | undefined {
   if (a.clusterId !== b.clusterId || isBlank(a) || isBlank(b) || Math.max(a.bootstrapIndex, b.bootstrapIndex) <= 1)
     return undefined;
   const at = partingIndex(a, b);
-  // Between members with etcd's flags, `--force-new-cluster` keeps its meaning.
+  // Between members with etcd's flags, `--force-new-cluster` does not count as a recovery.
   const counts = (one: Log): boolean =>
     isRecovered(one, at) && (runsStart(a) || runsStart(b) || (one.branch.recovery?.at ?? 0) >= at);
   if (relationOf(a, b).kind === "forked")

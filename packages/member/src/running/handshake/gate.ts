@@ -16,7 +16,7 @@ export interface HeldMessage {
   drop(): void;
 }
 
-/** Raft repeats lost messages. They are held only so that a first contact delays no election. */
+/** Limits for held messages. Raft retries lost messages, so the gate holds them only to avoid a delayed election. */
 const heldMax = { count: 1024, bytes: 16 * 1024 * 1024 } as const;
 
 export const isFromLeader = ({ type }: Message): boolean =>
@@ -72,7 +72,7 @@ export class Gate {
       if (message.type === MessageType.vote && handshakeTerm < term) this.#onCandidate(message, peer);
       return "pass";
     }
-    // Raft only tells the sender of the newer term.
+    // A message of an old term is harmless: Raft only answers it with the newer term.
     if (term < node.term) return "pass";
     if (handshakeTerm > term) return "drop";
     if (handshakeTerm < term) {
@@ -90,7 +90,10 @@ export class Gate {
     return "pass";
   }
 
-  /** A handshake of the candidate's present log is enough. Otherwise a new one arrives while the vote is being fsynced. */
+  /**
+   * Prepares the handshake that this member needs if the candidate wins. The known one is enough if it describes the
+   * candidate's present log. Otherwise a new one arrives while the vote is being fsynced.
+   */
   #onCandidate({ term, index, logTerm }: Message, peer: PeerState): void {
     const { handshake } = peer;
     if (handshake?.lastIndex === index && handshake.lastTerm === logTerm)
@@ -98,13 +101,13 @@ export class Gate {
     else this.#handshakes.want(peer.id);
   }
 
-  /** Tells whether the term had another leader. Their logs do not differ yet, but they will. */
+  /** Tells whether a member other than `peer` may have led this term. The logs of two such leaders will diverge. */
   #hasOtherLeader(peer: PeerState, term: Term): boolean {
     const { node } = this.#context;
     const followedOther = this.#followed.term === term && this.#followed.id !== peer.id;
     const hasMore = node.termAt(node.lastIndex) === term && node.lastIndex > (peer.handshake?.lastIndex ?? 0);
     if (!followedOther && !hasMore) return false;
-    // Its handshake may only be old.
+    // The peer's handshake may just be outdated, so request a new one.
     this.#handshakes.want(peer.id);
     if (followedOther) this.#log.log("warn", "ignored a second leader of one term", { term, from: hexId(peer.id) });
     return true;

@@ -31,7 +31,10 @@ export type Greeting =
 /** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
 const repeatHeartbeats = 2;
 const quietHeartbeats = 3;
-/** Without this limit, a held message of an ended process would cause a new request after each answer. */
+/**
+ * The maximum of handshake requests to one peer in a tick. Without it, a held message of an ended process would cause a
+ * new request after each answer.
+ */
 const asksPerTickMax = 4;
 /** A process that is not in the list of members is forgotten after this time without a message. */
 const strangerMs = 60_000;
@@ -117,7 +120,7 @@ export class Handshakes {
     if (nowMs - peer.askedMs < pauseMs) return false;
     if (!this.urls.has(peer.id)) return peer.isFenced;
     if (sinceMs === 0 || peer.answeredMs < sinceMs || peer.isFenced) return true;
-    // It may hold the messages of this member, because it lacks its handshake and cannot call it.
+    // A quiet peer may be holding this member's messages, because it lacks the handshake and cannot call to get it.
     const isQuiet = nowMs - peer.heardMs >= quietHeartbeats * options.heartbeatMs;
     return !peer.isForeign && isQuiet && (lead === noMember || lead === localId);
   }
@@ -142,7 +145,7 @@ export class Handshakes {
       .catch((error: unknown) => this.#context.fail(error));
   }
 
-  /** Exchanges handshakes with a member. The result has the handshake of another one if that is at its URLs now. */
+  /** Exchanges handshakes with member `id`. If another member now runs at its URLs, returns that member's handshake. */
   async ask(id: MemberId, how?: How): Promise<Greeting> {
     const peer = this.#get(id);
     const askedMs = this.#context.clock.nowMs();
@@ -189,13 +192,17 @@ export class Handshakes {
     return { kind: "handshake", handshake };
   }
 
-  /** Takes the handshake of a caller, and returns the own one. */
+  /** Takes the handshake of a caller, and returns that of this member. */
   answer(handshake: Handshake): Handshake {
     this.#take(handshake, undefined);
     return this.#own.for(this.find(handshake.id) ?? new PeerState(handshake.id));
   }
 
-  /** Judges the newest handshake of a member again. @param leads it has sent a message of a leader in the handshake's term. */
+  /**
+   * Recomputes the conflict with a peer from its newest handshake.
+   *
+   * @param leads whether the peer has sent a leader's message in the term of that handshake.
+   */
   judge(peer: PeerState, leads = false): void {
     const { handshake } = peer;
     if (handshake !== undefined)
@@ -213,13 +220,13 @@ export class Handshakes {
       this.#noteAcknowledgements();
       // The new process may have an older log than the last one acknowledged.
       node.forgetProgress(handshake.id);
-      // It serves clients only after it has heard its leader.
+      // The new process serves clients only after it has heard its leader.
       node.hurryHeartbeat();
       this.#context.schedule();
       this.#byRunId.delete(peer.runId);
       peer.endProcess(nowMs);
       this.#byRunId.set(handshake.runId, peer);
-      // A call from the time when its machine was off ends only by its timeout. The next one must not wait for that.
+      // A request from when the peer's machine was off ends only by its timeout. The next one must not wait for that.
       if (askedMs === undefined) peer.asking = "no";
     }
     const newest =
@@ -242,7 +249,7 @@ export class Handshakes {
     this.#listener.onProgress();
   }
 
-  /** Makes the disk of a member durable here. Only then its messages count. */
+  /** Stores the disk identity of a peer durably. The peer's messages count only after that. */
   #store(peer: PeerState, handshake: Handshake): void {
     const { storage, membership } = this.#context;
     const stored = storage.identity.record.peers[hexId(handshake.id)];

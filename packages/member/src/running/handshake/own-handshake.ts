@@ -46,7 +46,7 @@ export function laterMembers({ membership, storage }: CoreContext): MemberId[] {
   return met.filter((id) => membership.get(id) === undefined && !membership.isRemoved(id));
 }
 
-/** Returns the stored disks with one more. Those of removed members are dropped. */
+/** Returns the stored disks of the peers, plus the disk in this handshake, without those of removed members. */
 export function peersWith(context: CoreContext, { id, disk }: Handshake): Record<string, Incarnation> {
   const kept = Object.entries(context.storage.identity.record.peers).filter(
     ([hex]) => !context.membership.isRemoved(parseHexId(hex) as MemberId),
@@ -132,7 +132,7 @@ export class OwnHandshake {
     };
   }
 
-  /** Call this with the handshake of another member, before the own handshake is compared with it. */
+  /** Call this with the handshake of another member, before this member's handshake is compared with it. */
   onMet({ clusterId, id, branch: { recovery } }: Handshake): void {
     const { membership, storage } = this.#context;
     if (recovery === undefined || clusterId !== this.#context.clusterId) return;
@@ -172,7 +172,7 @@ export class OwnHandshake {
 
   #claimOn({ id, handshake }: HandshakeReceiver): Knowledge["claim"] {
     const { membership, storage } = this.#context;
-    // A URL alone may be a typo, and many clusters use the same names.
+    // Name and URL must both match: a URL alone may be a typo, and many clusters use the same names.
     const member =
       membership.get(id) ??
       membership

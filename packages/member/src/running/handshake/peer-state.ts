@@ -12,7 +12,7 @@ export class PeerState {
   /** The newest handshake of its current process. */
   handshake: Handshake | undefined;
   conflict: Conflict | undefined;
-  /** It runs etcd or an earlier release, which have no handshakes. */
+  /** Whether the peer runs etcd or an earlier release, which have no handshakes. */
   isForeign = false;
   /** Its last start was refused, because its data directory is empty. */
   hasStartedEmpty = false;
@@ -20,15 +20,15 @@ export class PeerState {
   isStored = false;
   /** Whether the last exchange of handshakes has succeeded. */
   isReachable = false;
-  /** Whether it has answered or failed to since this member's start. */
+  /** Whether the peer has reported, or a request to it has ended, since this member's start. */
   wasTried = false;
   /** Whether it has sent a handshake that it wrote after this member's start. */
   hasReported = false;
-  /** The last term in which its log was found fit to follow. */
+  /** The last term in which the gate has accepted the peer as the leader. */
   followedTerm: Term = 0;
   /** See `Knowledge`. */
   acknowledged: LogIndex = 0;
-  /** Set for each message. The next tick converts it to `heardMs`, which is cheaper than the clock. */
+  /** Whether a message has arrived since the last tick. The tick sets `heardMs`, so that no message reads the clock. */
   wasHeard = false;
   heardMs = 0;
   /** Since when its port has refused each request for a handshake. */
@@ -38,7 +38,7 @@ export class PeerState {
   asking: "no" | "yes" | "again" = "no";
   /** How often its handshake was wanted since the last tick, while no request was running. */
   wants = 0;
-  /** When its processes were met, oldest first. */
+  /** When this member first met each process of the peer, oldest first. */
   readonly startsMs: number[] = [];
   readonly #earlierRunIds: string[] = [];
 
@@ -50,7 +50,7 @@ export class PeerState {
     return this.handshake?.runId ?? "";
   }
 
-  /** Tells whether Raft must not count it now. */
+  /** Tells whether Raft must not count the peer now. */
   get isFenced(): boolean {
     return this.hasStartedEmpty || this.conflict !== undefined || this.handshake?.fence !== undefined;
   }
@@ -58,7 +58,7 @@ export class PeerState {
   /**
    * Tells whether a handshake is from its current or a later process. Handshakes can overtake each other.
    *
-   * @param askedMs when this member requested the handshake. Undefined if the other member has sent it by itself.
+   * @param askedMs when this member requested the handshake. Undefined if the other member has sent it unasked.
    */
   isCurrent({ runId }: Handshake, askedMs: number | undefined): boolean {
     if (runId === this.runId) return true;
@@ -66,7 +66,7 @@ export class PeerState {
     return this.handshake === undefined || askedMs >= (this.startsMs.at(-1) ?? 0);
   }
 
-  /** Tells whether a handshake is from the machine that this member has left, while it runs on the new one. */
+  /** Tells whether a handshake is from a machine that the peer has left, while the peer runs on its new one. */
   isFormerMachine({ disk, peerUrls }: Handshake): boolean {
     return (
       this.isReachable && supersedes(this.handshake?.disk, disk) && peerUrls.join() !== this.handshake?.peerUrls.join()

@@ -16,13 +16,13 @@ import { type Handshake, isBlank, isEmpty, type Knowledge } from "../../asking/h
 import type { Conflict } from "./conflict.ts";
 import type { EmptyFields, Only } from "./fields.ts";
 
-/** A member with which this one is in conflict. `Part` has the fields of its handshake that a rule reads. */
+/** A conflicting peer. `Part` has the fields of its handshake that a rule reads. */
 export interface Rival<Part = Handshake> {
   readonly handshake: Part;
   readonly conflict: Conflict;
-  /** What this member knows about it. */
+  /** What this member knows about the peer. */
   readonly known: Pick<Knowledge, "standing" | "claim">;
-  /** This directory has stopped serving for it before. */
+  /** Whether the peer has fenced or stopped this directory before. */
   readonly hasWon: boolean;
 }
 
@@ -32,12 +32,13 @@ export const areOneCluster = (own: Only<"voters">, { handshake, conflict }: Riva
   handshake.about?.standing === "member" ||
   handshake.voters.some((id) => own.voters.includes(id));
 
-/** Tells whether a rival that this member's timeline never contained counts this member as one of its own that has run. */
+/** Tells whether a conflicting peer claims this member, although this member's timeline has never contained the peer. */
 export function isClaimedBy(
   own: Only<"id" | "voters" | EmptyFields>,
   { handshake, conflict, known, hasWon }: Rival<Only<"about" | "hasWrites">>,
 ): boolean {
-  // The rival may be an older copy by now, which has forgotten its claim. A blank log is of a member that is joining.
+  // An earlier claim still counts, because the peer may since have been rolled back and forgotten it. A member with a
+  // blank log is exempt, because it is joining.
   const hasClaimed = hasWon && handshake.hasWrites && !own.hasWrites && !isBlank(own);
   // A member that is joining has its ID from a quorum. An older cluster that had its name and URL does not matter.
   const isMeant =

@@ -35,12 +35,12 @@ export interface PeerFacts {
   /** `foreign`: etcd or an earlier release. `fenced`: another disk or timeline, or a copy that is not safe yet. */
   readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
   readonly reason: string | undefined;
-  /** Whether it has another disk or timeline. Unlike the wait of a copy, this does not end by itself. */
+  /** Whether it has another disk or timeline. Unlike the wait of a copy, this does not end automatically. */
   readonly hasConflict: boolean;
   readonly handshake: Handshake | undefined;
   /** The last message or handshake, by `Clock.nowMs`. 0 if there was none. */
   readonly heardMs: number;
-  /** When its last processes were met, oldest first. */
+  /** When this member first met each recent process of the peer, oldest first. */
   readonly startsMs: readonly number[];
 }
 
@@ -167,7 +167,7 @@ export class Identity {
     return this.#fence.allowsVote(term, { term: lastTerm, index: lastIndex });
   }
 
-  /** A member takes part in Raft only if its next start could too. */
+  /** Asserts that the identity record has no fence. A member may take part in Raft only if its next start could too. */
   #assertUnfenced(): void {
     const { copy, isStopped, loss } = this.#context.storage.identity.record;
     invariant(loss?.isFenced !== true, "a member whose disk is lost takes part in Raft");
@@ -234,23 +234,23 @@ export class Identity {
     if (greeting.kind !== "handshake") return greeting.kind === "foreign";
     const own = this.#own.for();
     const { handshake } = greeting;
-    // An older copy lacks this member in its list too.
+    // The peer must know of the removal. A missing member proves nothing, because the peer may be an older copy.
     if (this.branches.meet(handshake) || handshake.about?.standing !== "removed") return false;
     return !(runsStart(own) && haveDiverged(own, handshake) && hasDivergentWrites(own, handshake));
   }
 
-  /** Returns the own handshake, also after the stop. */
+  /** Returns this member's handshake, also after the stop. */
   lastHandshake(): Handshake {
     return this.#own.for();
   }
 
-  /** Returns the own handshake. Undefined if this member has stopped before. */
+  /** Returns this member's handshake. Undefined if this member has stopped before. */
   async handshake(): Promise<Handshake | undefined> {
     await this.#applied;
     return this.#phase === "stopped" ? undefined : this.#own.for();
   }
 
-  /** Takes the handshake of a caller, and returns the own one. Undefined if this member has stopped before. */
+  /** Takes the handshake of a caller, and returns that of this member. Undefined if this member has stopped before. */
   async answer(handshake: Handshake): Promise<Handshake | undefined> {
     await this.#applied;
     return this.#phase === "stopped" ? undefined : this.#handshakes.answer(handshake);
@@ -291,7 +291,7 @@ export class Identity {
     this.#onProgress();
   }
 
-  /** A cluster that has stopped this member before does so again before it serves. */
+  /** Greets a peer that has stopped this member before, so that the peer can stop it again before it serves. */
   #askWitness(urls: readonly string[]): void {
     this.#witnessesLeft += 1;
     this.#handshakes
@@ -377,7 +377,7 @@ export class Identity {
     const { lead, localId } = this.#context;
     this.#fence.onGone(id);
     if (this.#phase === "running") this.#renewal.review();
-    // The voters with lower IDs campaign first. Their handshakes arrive before that.
+    // The voters with lower IDs campaign first. Fetch their handshakes now, so that the election does not wait.
     if (id === lead)
       for (const other of this.#handshakes.urls.keys())
         if (other !== id && other < localId) this.#handshakes.want(other);

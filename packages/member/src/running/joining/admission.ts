@@ -1,6 +1,6 @@
 /**
  * Decides who may join, and who may give the orders of `quorate recover`. Both use the peer port, which asks for no user.
- * The terms come from the members, and the flags of the caller grant nothing.
+ * The members set the conditions, and the flags of the caller grant nothing.
  * `docs/reference/security.md` has the table.
  */
 import { ctlAdvice } from "@quorate/api";
@@ -16,7 +16,7 @@ type Published = Pick<MemberRecord, "name" | "peerUrls" | "clientUrls"> & { read
 
 export interface Terms {
   readonly hasUsers: boolean;
-  /** Those that have started. */
+  /** The members that have published. */
   readonly members: readonly Published[];
   userOf(name: string): "root" | "limited" | "unknown";
 }
@@ -65,12 +65,18 @@ export function whyNoMember(terms: Terms, caller: PeerCaller): string | undefine
 
 const isLocalUrl = (url: string): boolean => /^(unixs?:|https?:\/\/(127\.|localhost:|\[::1\]))/.test(url);
 
-/** With TLS, a member that does not tell may require certificates. */
+/**
+ * Tells whether a member protects its client port: by certificates, or by offering only that port on a local address. A
+ * member with TLS that has not published its setting is assumed to require certificates.
+ */
 const guardsClientPort = ({ clientUrls, peerUrls, profile }: Published): boolean =>
   (profile?.requiresCertificates ?? clientUrls.some((url) => /^(https|unixs):/.test(url))) ||
   (clientUrls.every(isLocalUrl) && !peerUrls.every(isLocalUrl));
 
-/** One member is enough, so that a machine which was let in cannot open the cluster for others. */
+/**
+ * Tells whether the cluster admits only known or announced machines. One protected member with etcd's flags is enough,
+ * so that an admitted machine cannot open the cluster for others.
+ */
 const isGuarded = ({ hasUsers, members }: Terms): boolean =>
   members.some((member) => member.profile?.reserve === undefined && (hasUsers || guardsClientPort(member)));
 

@@ -2,7 +2,7 @@ import type { Clock } from "@quorate/base";
 import type { Applicant, ApplicantStatus } from "../../asking/rejoin-messages.ts";
 import { callersMax } from "../../asking/reports.ts";
 
-/** A machine that a supervisor starts again asks far more often. */
+/** How long a blocked machine stays listed. A machine that a supervisor restarts asks again much sooner. */
 const rememberedMs = 3_600_000;
 const textMax = 1000;
 

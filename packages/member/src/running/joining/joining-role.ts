@@ -1,4 +1,4 @@
-/** Decides the role of a machine that has asked to join by itself. */
+/** Decides the role of a joiner: voter, learner or spare. */
 
 /** The role of a member whose disk is lost. `demoted` is a spare by an operator's choice. */
 export type FormerRole = "voter" | "learner" | "spare" | "demoted";

@@ -52,7 +52,10 @@ export class Replacement {
   /** The names of the machines that were added here, until they publish them. */
   readonly #added: Map<string, { readonly id: MemberId; readonly atMs: number }> = new Map();
   #isBusy = false;
-  /** Only a leader hears all members. Infinity while this member does not lead. */
+  /**
+   * Since when this member leads, or infinity. A peer's silence counts from then, because only a leader hears all
+   * members.
+   */
   #leadsSinceMs: number = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -67,7 +70,7 @@ export class Replacement {
     this.#leadership = leadership;
   }
 
-  /** Returns the member at the URLs of the applicant, or else the only one that has run under its name. */
+  /** Returns the member at the URLs of the joiner, or else the only one that has run under its name. */
   #memberOf({ name, peerUrls, start }: Applicant): MemberRecord | undefined {
     const { membership, storage } = this.#context;
     const members = membership.list();
@@ -104,7 +107,7 @@ export class Replacement {
     return { state, clusterId, id: member?.id ?? noMember, hasLeader: lead !== noMember, isLeader: lead === localId };
   }
 
-  /** @throws KvError if the cluster has no quorum, or refuses a step. The applicant then asks again. */
+  /** @throws KvError if the cluster has no quorum, or refuses a step. The joiner then asks again. */
   async decide(applicant: Applicant, caller: PeerCaller): Promise<JoinDecision> {
     if (this.#isBusy) return { kind: "wait", reason: "another member is being replaced" };
     this.#isBusy = true;
@@ -147,7 +150,10 @@ export class Replacement {
     return `${why}. ${announcementAdvice(viewOf(this.#context), applicant, old)}`;
   }
 
-  /** As a further member, the machine would leave the announced member unstarted, and so fail the operation. */
+  /**
+   * Returns why a joiner must wait if it was announced at other URLs. If it joined as an additional member, the
+   * announced member would never start, and the operation would fail.
+   */
   #whyOtherUrls(applicant: Applicant): string | undefined {
     const { membership, storage } = this.#context;
     const edits = runningOperation(storage.machine.own)?.plan?.edits ?? [];
@@ -156,7 +162,10 @@ export class Replacement {
     return `${applicant.name} was announced at ${urls}, but this machine has the peer URL ${applicant.peerUrls.join()}. Restart it with --initial-advertise-peer-urls ${shellWord(urls)}, or undo the addition, and announce the URL that it has`;
   }
 
-  /** Addresses pass from machine to machine, so with `quorate start` only the name says who a machine is. */
+  /**
+   * Returns why a joiner with `quorate start` must wait: its URL or name is taken, or another joiner goes first.
+   * Addresses pass from machine to machine, so only the name identifies a machine.
+   */
   #whyNotYet({ name, start }: Applicant, old: MemberRecord | undefined): string | undefined {
     const { clock, membership } = this.#context;
     if (old !== undefined && old.name !== "" && old.name !== name) {
@@ -180,7 +189,7 @@ export class Replacement {
     const { hasConflict, heardMs } = identity.peer(id);
     const isItself = greeting.kind === "handshake" && greeting.handshake.id === id;
     if (greeting.kind === "foreign" || (isItself && !hasConflict)) return { kind: "refused", reason: runs };
-    // A proxy without a server closes the connection at once.
+    // An open, silent connection suggests a paused process. A proxy without a server would close it at once.
     const isPaused = greeting.kind === "unknown" && greeting.isOpen && greeting.isLate;
     if (isPaused) return { kind: "wait", reason: `${runs}, but does not answer; stop it` };
     const wasHeard = !hasConflict && heardMs > 0 && clock.nowMs() - heardMs < quietHeartbeats * options.heartbeatMs;
@@ -192,7 +201,9 @@ export class Replacement {
     this.#leadsSinceMs = lead === localId ? Math.min(this.#leadsSinceMs, clock.nowMs()) : Number.POSITIVE_INFINITY;
   }
 
-  /** A machine at another URL shares only the name with the member, which may just be rebooting. */
+  /**
+   * Makes a joiner at another URL wait for `replace-after`. It shares only the name with `old`, which may be rebooting.
+   */
   #whyNotGone({ start, peerUrls }: Applicant, old: MemberRecord): JoinDecision | undefined {
     const { clock, identity, storage } = this.#context;
     if (start === undefined || start.former?.id === old.id || old.peerUrls.some((url) => peerUrls.includes(url)))
@@ -237,7 +248,7 @@ export class Replacement {
     try {
       await this.#changes.remove(old.id);
     } catch (error) {
-      // Otherwise the applicant could return after an operator has removed it.
+      // Withdraw the recorded role. Otherwise the joiner could return after an operator has removed it.
       if (!membership.isRemoved(old.id)) await this.#promise(applicant, "", old);
       throw error;
     }
@@ -248,7 +259,7 @@ export class Replacement {
     return this.#requests.proposeOwn(keys.map((key) => ({ key, value: role })));
   }
 
-  /** Next to members of etcd or of an earlier release, the addition can be immediate. */
+  /** Adds the joiner in its role. Next to members of etcd or of an earlier release, a voter may get its vote at once. */
   async #add(applicant: Applicant): Promise<MemberRecord> {
     const former = this.#promisedRole(applicant);
     const role = decideJoiningRole({

@@ -29,7 +29,7 @@ export class RecoveryOrders {
     this.#onStop = onStop;
   }
 
-  /** See `MemberReport`. It ends when the cluster commits an entry. */
+  /** The member from which a running recovery continues, or 0. The next commit resets it. */
   get recoversFrom(): MemberId {
     return this.#hold?.commit === this.#context.node.commit ? this.#hold.from : noMember;
   }
@@ -63,7 +63,7 @@ export class RecoveryOrders {
     return this.connected.some(isBack) ? "a missing member is back" : undefined;
   }
 
-  /** @param replaces `recoversFrom` as the plan has seen it. */
+  /** Reserves this member for one recovery. @param replaces the value of `recoversFrom` that the plan has seen. */
   hold(seen: Seen, replaces: MemberId): OrderReply {
     const why = this.#whyChanged(seen);
     if (why !== undefined) return overtaken(why);
@@ -73,7 +73,9 @@ export class RecoveryOrders {
     return done;
   }
 
-  /** @param term a member that has passed it has its new leader already. */
+  /**
+   * Keeps this member out of Raft for a while. It refuses if it has passed `term`, because it then has its new leader.
+   */
   pause(runId: string, term: Term): OrderReply {
     const { identity, machines, node } = this.#context;
     if (runId !== identity.runId || node.term > term) return overtaken("it has gone on since the plan was made");
@@ -90,7 +92,7 @@ export class RecoveryOrders {
     return done;
   }
 
-  /** Stores a choice in a branch that serves. */
+  /** Records in the log of this serving branch that an operator has dropped `logs`. */
   async drop(runId: string, logs: readonly DroppedLog[]): Promise<OrderReply> {
     const { identity, node, storage } = this.#context;
     if (runId !== identity.runId) return overtaken("it has restarted since the plan was made");

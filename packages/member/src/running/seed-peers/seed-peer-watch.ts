@@ -24,7 +24,7 @@ export class SeedPeerWatch {
   readonly #repeats: RepeatFilter;
   /** For each member, the last process whose address was checked. */
   readonly #checked: Map<MemberId, string> = new Map();
-  /** The URLs of those that have asked since the last round. `--peers` may not have them. */
+  /** The URLs of the members that have asked this one since the last round. `--peers` may not have them. */
   #callers: readonly string[] = [];
   /** For each seed peer, the peer URLs of the member that has last answered there. */
   #answering: Map<string, readonly string[]> = new Map();
@@ -71,7 +71,7 @@ export class SeedPeerWatch {
     this.#publishSeedPeers();
     const seedPeers = [...new Set([...listed, ...this.#callers])];
     this.#callers = [];
-    // A question in return asks for no further one.
+    // A request to a caller has no `from`. Otherwise the two members would call each other back for ever.
     const questionFor = (url: string) => ({
       confirm: true,
       from: listed.includes(url) ? options.advertisePeerUrls : [],
@@ -110,7 +110,7 @@ export class SeedPeerWatch {
     logger.log("warn", "other machines cannot join this member", { advice: loopbackAdvice(urls.join()) });
   }
 
-  /** The handshake of a member tells where it is now. */
+  /** Passes on the peer URLs of members that have moved, as their handshakes show them. */
   #listMoves(): void {
     const { identity, membership } = this.#context;
     for (const { id, name, peerUrls } of membership.list()) {
@@ -134,7 +134,8 @@ export class SeedPeerWatch {
       left.onConfirmingPeer(handshake);
     }
     if (identity.branches.meet(handshake, seedPeer)) {
-      // A branch that need only join is not watched. But a firewall may keep it from asking here, and it would serve on.
+      // Tell the peer that it must join this branch. `BranchWatch` does not call such a peer, and a firewall may keep
+      // the peer from asking here, so it would keep serving.
       if (branchOutcomeOf(handshake, own) === "joins")
         await askReport(this.#context.machines, url, { against: own, met: [] });
       return;

@@ -7,7 +7,7 @@ export interface SeedPeerFacts {
   readonly own: Handshake;
   readonly hasLeader: boolean;
   readonly seedPeer: Pick<MemberReport, "handshake" | "isConfirmed" | "members">;
-  /** The own timeline has removed the seed peer. */
+  /** This member's timeline has removed the seed peer. */
   readonly hasRemovedIt: boolean;
 }
 
@@ -23,7 +23,10 @@ export type SeedPeerVerdict = "none" | "greet" | "ended" | "twin" | "warn";
 const lists = ({ branch }: Handshake, { peerUrls }: Handshake): boolean =>
   peerUrls.some((url) => branch.seedPeers?.includes(url));
 
-/** Each copy of an only voter can elect itself. None yields to one that is not in its own `--peers`. */
+/**
+ * Tells whether this process must stop for another one that leads under the same ID, as two copies of an only voter
+ * can. A process yields only to one in its own `--peers`.
+ */
 function yieldsTo(own: Handshake, twin: Handshake): boolean {
   if (own.lead !== own.id || twin.lead !== twin.id || !lists(own, twin)) return false;
   const ahead = twin.revision - own.revision;

@@ -22,7 +22,7 @@ import { areOneCluster, isClaimedBy, type Rival } from "../handshake/rival.ts";
 type Fork = Pick<Conflict, "forkedAt">;
 type RankFields = "hasWrites" | "bootstrapIndex" | "spans" | "revision" | "voters";
 
-/** How a rival compares with this member. */
+/** How a conflicting peer compares with this member. */
 export interface Comparison {
   readonly isOneCluster: boolean;
   readonly claimsMember: boolean;
@@ -34,20 +34,23 @@ export interface Comparison {
 const isIntended = ({ bootstrapIndex }: Only<"bootstrapIndex">, { forkedAt = 1 }: Fork): boolean =>
   bootstrapIndex >= forkedAt;
 
-/** A restored backup may be an attempt to repair one member. It counts as a cluster from its first own write on. */
+/**
+ * Tells whether an operator has asked for this timeline, and it counts as a cluster. A restored backup counts only from
+ * its first new write on, because it may be an attempt to repair one member.
+ */
 function isSettled(member: Only<"bootstrapIndex" | "spans" | "revision">, fork: Fork): boolean {
   const restoredRevision = member.spans.find(({ term }) => term > 1)?.revision ?? member.revision;
   return isIntended(member, fork) && (member.bootstrapIndex > 1 || member.revision > restoredRevision);
 }
 
-/** The first difference decides. */
+/** Returns the values by which timelines rank. The first value that differs decides, and the higher one wins. */
 function rankOf(member: Only<RankFields>, fork: Fork): number[] {
   const revision = isIntended(member, fork) && !isSettled(member, fork) ? 1 : member.revision;
   const tieBreak = member.spans.findLast(({ markIndex }) => markIndex > 0)?.mark ?? 0;
   return [Number(member.hasWrites), Number(isSettled(member, fork)), revision, member.voters.length, tieBreak];
 }
 
-/** Tells whether the timeline of `other` ranks above the own one. `other` gets the opposite result. */
+/** Tells whether the timeline of `other` ranks above that of this member. `other` gets the opposite result. */
 export function isOutranked(own: Only<RankFields>, other: Only<RankFields>, fork: Fork): boolean {
   const ours = rankOf(own, fork);
   const theirs = rankOf(other, fork);
@@ -55,13 +58,16 @@ export function isOutranked(own: Only<RankFields>, other: Only<RankFields>, fork
   return (theirs[at] ?? 0) > (ours[at] ?? 0);
 }
 
-/** Up to 0.5.0, a learner never forgets its leader, so only a voter proves a quorum. */
+/**
+ * Tells whether a peer has a leader, and keeps a quorum without the voters in `leaving`. Only a voter proves this,
+ * because up to 0.5.0 a learner never forgets its leader.
+ */
 function hasQuorumWithout(leaving: readonly MemberId[], { id, lead, voters }: Only<"id" | "lead" | "voters">): boolean {
   const staying = voters.filter((voter) => !leaving.includes(voter));
   return lead !== noMember && voters.includes(id) && staying.length * 2 > voters.length;
 }
 
-/** @param removed the voters of rivals that this member's timeline has removed. They stop when they meet it. */
+/** @param removed voters of other branches that this timeline has removed. They stop when they meet this timeline. */
 export const compareRival = (
   own: Only<"id" | EmptyFields | RankFields>,
   rival: Rival<Only<"id" | "lead" | "about" | RankFields>>,
@@ -76,22 +82,25 @@ export const compareRival = (
 type Own = Only<"id" | "voters" | "hasWrites">;
 type Allies = readonly Only<"hasWrites">[];
 
-/** Tells whether this member is too weak to resist a rival that counts it as its own, or as removed. */
+/** Tells whether this member must yield to a conflicting peer that claims it, or has removed it. */
 function isWeaker(own: Own, { isOneCluster, hasQuorum, ranksHigher }: Comparison, allies: Allies): boolean {
   if (!own.hasWrites) return !allies.some(({ hasWrites }) => hasWrites);
   if (isAlone(own)) return hasQuorum || ranksHigher;
   return isOneCluster && hasQuorum && ranksHigher;
 }
 
-/** `forced-out` */
+/** Rule `forced-out`: the peer has removed this member after the fork, and shares its past or is stronger. */
 export const isForcedOutBy = (own: Own, rival: Pick<Rival, "conflict"> & Comparison, allies: Allies): boolean =>
   rival.conflict.isForcedOut && (rival.conflict.hasCommonPast || isWeaker(own, rival, allies));
 
-/** `claimed` */
+/** Rule `claimed`: a stronger peer counts this member as one of its own. */
 export const yieldsToClaim = (own: Own, rival: Comparison, allies: Allies): boolean =>
   rival.claimsMember && isWeaker(own, rival, allies);
 
-/** `outnumbered`. An empty directory is no timeline. A member that never published may yet be accepted with its new disk. */
+/**
+ * For rule `outnumbered`: tells whether a conflicting peer counts as a voter against this member. An empty peer has no
+ * timeline, and does not count. An empty member that has never published may yet be accepted with its new disk.
+ */
 export function isVoterAgainst(
   own: Only<EmptyFields>,
   { handshake, conflict }: Rival<Only<"id" | "about" | EmptyFields>>,
@@ -102,7 +111,7 @@ export function isVoterAgainst(
   return !isEmpty(own) || handshake.about?.isPublished === true || isForked;
 }
 
-/** `outranked` */
+/** Rule `outranked`: both branches could take writes, and the branch of this member ranks lower. */
 export function losesByRank(
   own: Only<"id" | "voters" | EmptyFields>,
   rival: Rival<Only<"id" | "voters" | "about" | "hasWrites">> & Comparison,
@@ -110,17 +119,20 @@ export function losesByRank(
 ): boolean {
   const { handshake, conflict, known, hasWon } = rival;
   if (isEmpty(own) || conflict.forkedAt === undefined) return false;
-  // These rivals stop by `forced-out` and by `claimed`.
+  // In the next two cases the peer stops, by `forced-out` or by `claimed`, so this member stays.
   if (known.standing === "removed" && conflict.hasCommonPast) return false;
   if (isAlone(handshake) && known.claim === "started" && handshake.about?.standing === "unknown") return false;
   const awaitsRival = known.claim === "awaited" && handshake.about?.claim === "none";
   const isAwaited = handshake.about?.claim === "awaited" && isAlone(own);
-  // The only voter needs nobody for a write, so it does not wait until the rival has its quorum.
+  // The only voter needs nobody for a write, so it does not wait until the conflicting peer has its quorum.
   const isUrgent = ((hasLeader || awaitsRival) && rival.hasQuorum) || hasWon || (isAwaited && handshake.hasWrites);
   return (rival.isOneCluster || isAwaited || awaitsRival) && isUrgent && rival.ranksHigher;
 }
 
-/** The fence `stray`, for a member that exits. Such a directory would serve again as soon as the rival is down. */
+/**
+ * Fence `stray`: tells whether a member that exits must also store a fence. Without the fence, its directory would
+ * serve again as soon as the conflicting peer is down.
+ */
 export const isStray = (
   own: Own & Only<"bootstrapIndex">,
   { conflict, isOneCluster }: Pick<Rival, "conflict"> & Comparison,

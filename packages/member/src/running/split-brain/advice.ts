@@ -15,7 +15,7 @@ import type { ConflictExit } from "./facts.ts";
 const rivalNames = (rivals: readonly Rival[]): string =>
   rivals.map(({ handshake }) => nameWithId(handshake.id, handshake.name)).join(", ");
 
-/** The subject of a verb in the singular. */
+/** Names the peers so that a singular verb can follow: "m1", or "Each of m1, m2". */
 const eachRival = (rivals: readonly Rival[]): string => `${rivals.length > 1 ? "Each of " : ""}${rivalNames(rivals)}`;
 
 /** Says which writes of this member the timeline of `other` lacks. */
@@ -130,7 +130,10 @@ export function blockedBootstrapText(context: CoreContext, rival: Rival): string
   );
 }
 
-/** Says which choice waits for an operator. It has no keys, because the status needs no permission for them. */
+/**
+ * Describes the choice that waits for an operator. The text names no keys, because the status needs no permission to
+ * read keys.
+ */
 export function choiceText(context: CoreContext, own: Handshake, diverged: readonly DivergedMember[]): string {
   const keep = (handshake: Handshake, other: Handshake | undefined): string => {
     const word = handshake.name === other?.name ? (handshake.peerUrls[0] ?? "") : handshake.name;

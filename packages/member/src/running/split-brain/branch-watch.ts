@@ -25,11 +25,11 @@ import { decideSplitBrain, branchOutcomeOf, rulingOf } from "./decide.ts";
 
 /** A handshake decides only for this number of election timeouts. */
 const freshElections = 3;
-/** A member that goes on asks less often. The other branch tells it of each change. */
+/** Election timeouts between the requests of a member that keeps serving. The other branch tells it of each change. */
 const calmElections = 5;
 const divergedMax = 16;
 const sightingsMax = 64;
-/** A question passes on this many handshakes. */
+/** A request forwards at most this many handshakes of another branch. */
 export const passedMax = 2;
 const warnMs = 30_000;
 
@@ -37,7 +37,7 @@ interface Sighting {
   readonly handshake: Handshake;
   readonly atMs: number;
   readonly isConfirmed: boolean;
-  /** When this member has last heard it itself. */
+  /** When this member last got a handshake directly from that machine. */
   readonly directMs: number;
 }
 
@@ -50,13 +50,13 @@ export interface Arrival {
 
 export interface BranchListener {
   onStop(reason: SelfStop): void;
-  /** This member may vote again. @param ally set if the member was stopped. */
+  /** This member may vote again. @param ally the branch peer whose handshake has ended a stop, if there was a stop. */
   onResume(ally: Handshake | undefined): void;
 }
 
 const addressOf = ({ peerUrls }: Handshake): string => peerUrls.join();
 
-/** A member that can join this branch needs no choice, and asks by itself. */
+/** Tells whether this member must keep watching `other`. A peer that can join this branch does so automatically. */
 function matters(own: Handshake, other: Handshake): boolean {
   const ruling = rulingOf(own, other);
   if (ruling === undefined)
@@ -69,7 +69,10 @@ export class BranchWatch {
   readonly #context: CoreContext;
   readonly #own: OwnHandshake;
   readonly #listener: BranchListener;
-  /** By their peer URLs. They are stored, so that the choice stays in view while they are off. */
+  /**
+   * The members of other branches, by peer URLs. They are stored, so that the status shows the choice while they are
+   * off.
+   */
   readonly #diverged: Map<string, DivergedMember>;
   readonly #sightings: Map<string, Sighting> = new Map();
   /** For each URL, when it is asked next. Infinity while it is being asked. */
@@ -120,7 +123,7 @@ export class BranchWatch {
     this.#own.onMet(handshake);
     const own = this.#own.for();
     const ruling = rulingOf(own, handshake);
-    // A handshake that was passed on may be of an earlier process, so it proves nothing about the own branch.
+    // A handshake that was passed on may be of an earlier process, so it proves nothing about this member's branch.
     if (ruling === undefined && (this.isIdle || arrival.isPassedOn === true)) return false;
     if (this.#sight(handshake, arrival)) {
       if (matters(own, handshake))
@@ -183,7 +186,7 @@ export class BranchWatch {
     this.#context.storage.identity.save(changes).catch((error: unknown) => this.#context.fail(error));
   }
 
-  /** Asks all again at the next tick. */
+  /** Makes the next tick ask all watched members again. */
   hurry(): void {
     for (const [url, dueMs] of this.#dueMs) if (dueMs !== Number.POSITIVE_INFINITY) this.#dueMs.delete(url);
   }
@@ -265,7 +268,7 @@ export class BranchWatch {
     this.#listener.onResume(ally);
   }
 
-  /** The new start ends the connections of all clients. */
+  /** Stops serving in favour of the branch of `other`. The member restarts, which closes all client connections. */
   stopFor(other: Handshake): void {
     if (this.isStopped) return;
     if (!this.#diverged.has(addressOf(other))) this.#remember({ handshake: other, divergentWrites: undefined });

@@ -30,7 +30,7 @@ export class ConflictHandler {
   readonly #lostDisk: LostDisk;
   readonly #listener: ConflictListener;
   readonly #warned: Map<string, number> = new Map();
-  /** The member tells its allies of a rival, and then exits. */
+  /** Set while this member tells its branch peers of a conflicting peer, before it exits. */
   #isLeaving = false;
 
   constructor(
@@ -53,7 +53,7 @@ export class ConflictHandler {
   /** Call this with each handshake that shows a conflict, or a successor of this directory. */
   review(): void {
     if (this.#isLeaving || !this.#handshakes.isRunning) return;
-    // A member that has stopped serving stays up for the choice.
+    // A member that has stopped serving must not exit, because `quorate recover --keep` needs its answers.
     if (this.#context.storage.identity.record.isStopped === true) return;
     const facts = this.#facts();
     const decision = decideSplitBrain(facts);
@@ -110,12 +110,12 @@ export class ConflictHandler {
     const losesWrites = exit.isFinal && runsStart(own) && hasDivergentWrites(own, handshake);
     invariant(!losesWrites, "a final exit lets quorate start quarantine divergent writes");
     const isContest = exit.rule === "claimed" || exit.rule === "outranked";
-    // The next start asks the rival before it serves.
+    // The next start asks the conflicting peer before it serves.
     if (isContest) this.#lostDisk.addWitness(handshake.peerUrls);
     const message = exitText(this.#context, own, exit);
     const end = (): void => this.#end(message, exit.isFinal);
     if (!isContest || !hasLeader || own.voters.length < 3) return end();
-    // The other members have a quorum without this one, and the rival may not call them.
+    // Tell the branch peers first. They have a quorum without this member, and the conflicting peer may not call them.
     this.#isLeaving = true;
     const request = { clusterId, urls: handshake.peerUrls };
     const told = allies.map(({ id }) =>
@@ -131,9 +131,9 @@ export class ConflictHandler {
   #warnOfRivals({ own, voters, rivals, hasLeader: isLed }: ConflictFacts): void {
     const { localId, options } = this.#context;
     const { isFenced } = this.#lostDisk;
-    // `BranchWatch` warns of the others.
+    // `BranchWatch` warns of the conflicts that a recovery has caused.
     const isAccidental = ({ handshake }: Rival): boolean => !isRecoverySplit(own, handshake);
-    // A rival that has stopped decides nothing, but is still worth a warning.
+    // A conflicting peer that has stopped decides nothing, but is still worth a warning.
     const known = this.#rivals(this.#handshakes.all()).filter(isAccidental);
     const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
     const hasLeader = isLed || rivals.some((one) => isFenced && one.handshake.lead !== noMember && isAccidental(one));

@@ -9,8 +9,8 @@
  *
  * This file has the order of the rules, and nothing else may import their conditions.
  *
- * A *branch* is a timeline with its members. An *ally* is a member of the own branch. A *rival* is a member with which
- * this one exchanges no Raft messages (`handshake/conflict.ts`).
+ * A *branch* is a timeline with its members. A *branch peer* is another member of this member's branch. A *conflicting
+ * peer* is a member with which this one exchanges no Raft messages (`handshake/conflict.ts`).
  *
  * ## Why one branch goes on, and no write is lost
  *
@@ -36,33 +36,33 @@
  * The first row that fits decides. `ConflictFacts` go through D and A. `BranchFacts` go through R for each member that
  * was heard, and then through S.
  *
- * |   | rule          | situation of this member                                                   | result           |
- * | - | ------------- | -------------------------------------------------------------------------- | ---------------- |
- * | D | `moved`       | an ally knows a later copy of its disk at other URLs                       | exit             |
- * | D | `replaced`    | it is the only voter, and an ally knows of its removal                     | final exit       |
- * | D | `rejoin`      | it has `--rejoin` and no writes, and a rival with a leader expects it      | join as new      |
- * | A | `forced-out`  | a rival has removed it after the fork, and shares its past or is stronger  | final exit (1)   |
- * | A | `may-rejoin`  | it has `--rejoin`, and is empty                                            | stay             |
- * | A | `claimed`     | a stronger rival that it never knew counts it as a member that has run     | exit             |
- * | A | `outnumbered` | it has no leader, and most of its voters are rivals with data              | exit             |
- * | A | `outranked`   | both branches could take writes, and its own ranks lower                   | exit             |
- * | R | `dropped`     | an operator has seen its writes, and has kept the other branch             | must join        |
- * | R | `removed`     | it was recovered from a member that an operator had removed                | must stop        |
- * | R | `contained`   | it is old, and the new branch has all its writes and has not stopped       | must join        |
- * | R | `stopped`     | it has stopped, and the other member has not                               | must stop        |
- * | R | `chosen`      | an operator has kept the other branch, but has not seen all its writes     | must stop        |
- * | R | `rank`        | both are new, and it ranks lower: by writes, then by an earlier recovery   | must stop        |
- * | R | `written`     | it is old, and a client has written to the new branch                      | must stop        |
- * | R | `unwritten`   | it is new, and the old branch has a quorum                                 | must stop        |
- * | R | `no-quorum`   | it is old                                                                  | wait             |
- * | R | `apart`       | another cluster shares a machine with it, and only that one has a leader   | wait (2)         |
- * | S | `join`        | it must join, a quorum confirms the other, and it has asked allies (3)     | quarantine, join |
- * | S | `stop`        | it must stop, or it cannot join yet and a write would part the branches    | stop serving     |
- * | S | `abstain`     | it would stop for the second reason, but has no quorum and must ask allies | elect no leader  |
- * | S | `resume`      | it has stopped, but its branch loses against nobody and can serve          | serve again      |
+ * |   | rule          | situation of this member                                                         | result           |
+ * | - | ------------- | -------------------------------------------------------------------------------- | ---------------- |
+ * | D | `moved`       | a branch peer knows a later copy of its disk at other URLs                       | exit             |
+ * | D | `replaced`    | it is the only voter, and a branch peer knows of its removal                     | final exit       |
+ * | D | `rejoin`      | it has `--rejoin`, no writes, and a conflicting peer with a leader expects it    | join as new      |
+ * | A | `forced-out`  | a conflicting peer removed it after the fork, and shares its past or is stronger | final exit (1)   |
+ * | A | `may-rejoin`  | it has `--rejoin`, and is empty                                                  | stay             |
+ * | A | `claimed`     | a stronger, unknown conflicting peer counts it as a member that has run          | exit             |
+ * | A | `outnumbered` | it has no leader, and most of its voters are conflicting peers with data         | exit             |
+ * | A | `outranked`   | both branches could take writes, and its own ranks lower                         | exit             |
+ * | R | `dropped`     | an operator has seen its writes, and has kept the other branch                   | must join        |
+ * | R | `removed`     | it was recovered from a member that an operator had removed                      | must stop        |
+ * | R | `contained`   | it is old, and the new branch has all its writes and has not stopped             | must join        |
+ * | R | `stopped`     | it has stopped, and the other member has not                                     | must stop        |
+ * | R | `chosen`      | an operator has kept the other branch, but has not seen all its writes           | must stop        |
+ * | R | `rank`        | both are new, and it ranks lower: by writes, then by an earlier recovery         | must stop        |
+ * | R | `written`     | it is old, and a client has written to the new branch                            | must stop        |
+ * | R | `unwritten`   | it is new, and the old branch has a quorum                                       | must stop        |
+ * | R | `no-quorum`   | it is old                                                                        | wait             |
+ * | R | `apart`       | another cluster shares a machine with it, and only that one has a leader         | wait (2)         |
+ * | S | `join`        | it must join, a quorum confirms the other, and it has asked branch peers (3)     | quarantine, join |
+ * | S | `stop`        | it must stop, or it cannot join yet and a write would fork the branches          | stop serving     |
+ * | S | `abstain`     | as the second case of `stop`, but it has no quorum and must ask branch peers     | elect no leader  |
+ * | S | `resume`      | it has stopped, but its branch loses against nobody and can serve                | serve again      |
  *
  * If no row fits, the member stays: it serves if it has a quorum, and waits otherwise. A branch is *new* if an operator
- * has recovered or restored it. In S, the ally with the newest log can overrule the result that R has for this member.
+ * has recovered or restored it. In S, the branch peer with the newest log can overrule the result of R for this member.
  *
  * (1) Not final if `quorate start` would then quarantine divergent writes. Skipped while `mayHaveSuccessor`.
  * (2) A decides for this pair too. (3) A member that was `dropped` need not ask.
@@ -218,7 +218,10 @@ function decideBranch(facts: BranchFacts): BranchDecision {
   return first("join") ?? (goesOn(speaker, facts.remembered) ? { kind: "resume", ally: speaker } : { kind: "stay" });
 }
 
-/** A member that lags may lack the writes, the removal or the choice that decides. So the newest log speaks for its branch. */
+/**
+ * Returns the member with the newest log of this branch, which decides for the branch. A member that lags may lack the
+ * deciding writes, removal or choice.
+ */
 function speakerOf({ own, heard }: Pick<BranchFacts, "own" | "heard">): Handshake {
   const allies = heard
     .map(({ handshake }) => handshake)
@@ -242,7 +245,7 @@ function stepAgainst(
   if (outcome === "waits") return { kind: "stay" };
   if (outcome === "stops") return { kind: "stop", other };
   if (isConfirmed && (hasAskedAllies || wasDropped)) return { kind: "join", other };
-  // It cannot join yet. Unless the other branch has no write of its own, a write here would part them for good.
+  // This member cannot join yet. If the other branch has divergent writes, a write here would fork them for good.
   if (!wasDropped && !hasDivergentWrites(other, own)) return { kind: "stay" };
   return hasAskedAllies || showsQuorum(own) ? { kind: "stop", other } : { kind: "abstain" };
 }

@@ -32,7 +32,7 @@ export function keysAfter(
 ): Omit<DivergentWrites, "count"> {
   const keys = new Set<string>();
   const add = (key: Uint8Array): boolean => {
-    // The row of a jump has no key.
+    // The row of a revision jump has no key.
     if (key.length > 0) keys.add(utf8Decode(key.subarray(0, shown.keyBytes)));
     return keys.size <= shown.keys;
   };
@@ -92,7 +92,10 @@ function accessSum({ storage }: CoreContext): number {
   return sum >>> 0;
 }
 
-/** The count is that of the revisions, and of the writes that are only in the log. Leases and users make it at least 1. */
+/**
+ * Returns the writes that `own` has and `other` lacks. It counts revisions, and writes that are not applied yet.
+ * Changes of leases and users have no revision, so within one cluster any divergent write makes the count at least 1.
+ */
 export function divergentWritesOf(context: CoreContext, own: Handshake, other: Handshake): DivergentWrites {
   const access = accessSum(context);
   if (!hasDivergentWrites(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false, access };

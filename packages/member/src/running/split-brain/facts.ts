@@ -8,14 +8,16 @@ export interface ConflictFacts {
   readonly kind: "conflict";
   readonly own: Handshake;
   readonly allies: readonly Handshake[];
-  /** `removedVoters`: those of its voters that this member's timeline has removed. */
+  /** The conflicting peers. `removedVoters` are the voters of a peer that this member's timeline has removed. */
   readonly rivals: readonly (Rival & { readonly removedVoters: readonly MemberId[] })[];
-  /** The peer URLs that the own directory records for this member. */
+  /** The peer URLs that this directory records for this member. */
   readonly storedUrls: readonly string[];
-  /** For a member that has applied nothing yet, these are all members that it calls. */
+  /**
+   * The voters of this member's cluster. Until the member has applied its first entries: itself and all that it calls.
+   */
   readonly voters: readonly MemberId[];
   readonly hasLeader: boolean;
-  /** It has `--rejoin`, and its directory holds no write of a client. */
+  /** Whether this member has `--rejoin`, and its directory holds no write of a client. */
   readonly mayRejoin: boolean;
   /** The removal of its ID may only mean that a successor has its address. See `RejoinWatch`. */
   readonly mayHaveSuccessor: boolean;
@@ -37,7 +39,7 @@ export type ConflictStep =
   | { readonly kind: "rejoin"; readonly rival: Rival }
   | ConflictExit;
 
-/** `fencedBy`: this rival has shown that the directory must take no part in Raft, also after a restart. */
+/** `fencedBy`: this conflicting peer has shown that the directory must take no part in Raft, also after a restart. */
 export type ConflictDecision = ConflictStep & { readonly fencedBy: Rival | undefined };
 
 /** The reports of both branches. `BranchWatch` collects them after this member has met a recovered or restored one. */
@@ -48,7 +50,7 @@ export interface BranchFacts {
   readonly heard: readonly { readonly handshake: Handshake; readonly isConfirmed: boolean }[];
   /** The last handshakes of all members of other branches that still matter, also of those that are off. */
   readonly remembered: readonly Handshake[];
-  /** Whether each ally has answered, or has failed to, since the other branch was met. */
+  /** Whether each branch peer has answered, or has failed to, since the other branch was met. */
   readonly hasAskedAllies: boolean;
 }
 

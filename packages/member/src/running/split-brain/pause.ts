@@ -4,7 +4,7 @@ import { isFromLeader } from "../handshake/gate.ts";
 
 /**
  * Keeps a member out of Raft until a leader of a later term calls it. `quorate recover --keep` pauses a branch while one of
- * its members raises the revision. The pause ends by itself, so an interrupted command leaves no outage.
+ * its members raises the revision. The pause ends automatically, so an interrupted command leaves no outage.
  */
 export class Pause {
   readonly #clock: Clock;
@@ -23,7 +23,7 @@ export class Pause {
     return this.#state !== undefined;
   }
 
-  /** Takes a message that has passed the gate. */
+  /** Tells whether Raft may get a message that has passed the gate. A leader of a later term ends the pause. */
   lets(message: Message): boolean {
     if (this.#state !== undefined && isFromLeader(message) && message.term > this.#state.term) this.#state = undefined;
     return !this.isOn;

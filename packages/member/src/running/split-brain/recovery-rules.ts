@@ -45,7 +45,7 @@ const calls = (
   { peerUrls }: Only<"peerUrls">,
 ): boolean => [...seedPeers, ...members.flatMap((member) => member.peerUrls)].some((url) => peerUrls.includes(url));
 
-/** A later restore begins at a higher revision. 0 for a timeline that began empty. */
+/** Returns the revision at which a restored timeline began, or 0 if it began empty. A later restore begins higher. */
 function restoredRevision({ spans: [first, second], revision }: Only<"spans" | "revision">): number {
   return first?.term === 1 && first.mark !== 0 ? second?.revision || revision : 0;
 }
@@ -83,7 +83,7 @@ export function rolesOf(a: Handshake, b: Handshake, at: LogIndex): readonly [Bra
   return shareMachine(a, b) ? ["neighbour", "neighbour"] : ["unrelated", "unrelated"];
 }
 
-/** Returns the choices against the cluster of `dropped` that an operator has made since the two have parted. */
+/** Returns the choices against the cluster of `dropped` that an operator has made since the fork point. */
 const dropsAgainst = (dropped: Only<"clusterId">, kept: Only<"drops">, at: LogIndex): DropRecord[] =>
   kept.branch.drops.filter((drop) => drop.clusterId === dropped.clusterId && drop.at >= at);
 
@@ -91,14 +91,14 @@ const dropsAgainst = (dropped: Only<"clusterId">, kept: Only<"drops">, at: LogIn
 const hasNewWrites = ({ spans, branch }: Only<"spans" | "writtenAt">, at: LogIndex): boolean =>
   branch.writtenAt > (spans.find((span) => span.from >= at && isByOperator(span))?.to ?? at - 1);
 
-/** `dropped` */
+/** Rule `dropped`: an operator has seen all writes of `one`, and has kept the branch of `other`. */
 export const isDropped = (
   one: Only<"clusterId" | "id" | "bootstrapIndex" | "spans" | "writtenAt">,
   other: Only<"isStopped" | "drops">,
   at: LogIndex,
 ): boolean => !other.branch.isStopped && dropsAgainst(one, other, at).some((drop) => covers(drop, one));
 
-/** `removed` */
+/** Rule `removed`: `one` was recovered from a member that an operator had removed. */
 export function isFromRemovedMember(
   one: Only<"recovery" | "drops">,
   other: Only<"clusterId" | "removedMembers">,
@@ -109,20 +109,22 @@ export function isFromRemovedMember(
   return other.branch.removedMembers.includes(recovery.by) && !isChosenAgainst(other, one, at);
 }
 
-/** `contained` */
+/** Rule `contained`: `other` has all client writes of `one`, and has not stopped. */
 export const isContained = (one: Only<"writtenAt">, other: Only<"isStopped">, at: LogIndex): boolean =>
   one.branch.writtenAt < at && !other.branch.isStopped;
 
-/** `stopped` */
+/** Rule `stopped`: `one` has already stopped serving. */
 export const hasStopped = (one: Only<"isStopped">): boolean => one.branch.isStopped;
 
-/** `chosen` */
+/** Rule `chosen`: an operator has kept the branch of `other`. */
 export const isChosenAgainst = (one: Only<"clusterId">, other: Only<"drops">, at: LogIndex): boolean =>
   dropsAgainst(one, other, at).length > 0;
 
 type Ranked = Only<"runId" | "spans" | "writtenAt" | "recovery">;
 
-/** `rank`. The first difference decides. The last three values only break a tie. */
+/**
+ * Rule `rank`: compares two recovered branches. The first value that differs decides; the last three only break a tie.
+ */
 export function isLowerRecovery(one: Ranked, other: Ranked, at: LogIndex): boolean {
   const values: readonly ((member: Ranked) => number | bigint | string)[] = [
     (member) => Number(hasNewWrites(member, at)),
@@ -136,15 +138,18 @@ export function isLowerRecovery(one: Ranked, other: Ranked, at: LogIndex): boole
   return deciding !== undefined && deciding(one) < deciding(other);
 }
 
-/** `written` */
+/** Rule `written`: a client has written to `other` since its recovery or restore. */
 export const isOtherWritten = (_one: unknown, other: Only<"spans" | "writtenAt">, at: LogIndex): boolean =>
   hasNewWrites(other, at);
 
-/** `unwritten`. A follower may not have noticed yet that its leader has left for the new branch. */
+/**
+ * Rule `unwritten`: the old branch still has a quorum. The recovered member does not count as its leader, because a
+ * follower may not have noticed yet that this leader has left.
+ */
 export const hasOtherQuorum = (
   one: Only<"recovery">,
   other: Only<"id" | "lead" | "voters" | "isQuorumDisconnected">,
 ): boolean => showsQuorum(other) && !other.branch.isQuorumDisconnected && other.lead !== one.branch.recovery?.by;
 
-/** `apart` */
+/** Rule `apart`: of two clusters that share a machine, the one without a leader waits. */
 export const isLeaderless = ({ lead }: Only<"lead">): boolean => lead === noMember;
