@@ -24,7 +24,7 @@ import {
 
 /** The part of a handshake that decides between two branches. */
 export interface Branch {
-  /** No later entry of the log is the write of a client. */
+  /** The index after which the log has no client write. */
   readonly writtenAt: LogIndex;
   readonly members: readonly Pick<RemoteMember, "id" | "name" | "peerUrls">[];
   readonly recovery: RecoveryRecord | undefined;
@@ -34,19 +34,22 @@ export interface Branch {
   readonly drops: readonly DropRecord[];
   /** Of the members of other branches that the sender has met, those that an operator has removed on its branch. */
   readonly removedMembers: readonly MemberId[];
-  /** Its `--peers`, and the peer URLs of those that answer there. Undefined with etcd's flags. */
+  /** The sender's `--peers`, and the peer URLs of the members that answer there. Undefined with etcd's flags. */
   readonly seedPeers: readonly string[] | undefined;
   /** See `left-urls.ts`. */
   readonly leftUrls: readonly string[];
   readonly isStopped: boolean;
-  /** The connections for its quorum have closed. Raft notices that only after an election timeout or two. */
+  /**
+   * Whether the sender has lost the connections to its leader or quorum. Raft notices that an election timeout or two
+   * later.
+   */
   readonly isQuorumDisconnected: boolean;
 }
 
 /** The writes that a member has, and another branch lacks. */
 export interface DivergentWrites {
   readonly count: number;
-  /** The first ones, shortened. */
+  /** The first keys that these writes have changed. Long keys are truncated. */
   readonly keys: readonly string[];
   readonly hasMoreKeys: boolean;
   /** The branches share no log, so only their revisions were compared. */
@@ -55,7 +58,7 @@ export interface DivergentWrites {
   readonly access?: number;
 }
 
-/** The handshake of an earlier release has no branch. Each of its entries may be a write. */
+/** Returns the branch for an earlier release, whose handshake has none. Each of its entries counts as a write. */
 export const unknownBranch = (lastIndex: LogIndex): Branch => ({
   writtenAt: lastIndex,
   members: [],

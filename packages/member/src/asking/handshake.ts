@@ -97,7 +97,7 @@ export const isEmpty = (handshake: Pick<Handshake, "lastTerm" | "hasWrites">): b
 export const isAlone = ({ voters, id }: Pick<Handshake, "id" | "voters">): boolean =>
   voters.length === 1 && voters[0] === id;
 
-/** Up to 0.5.0, a learner never forgets its leader, so only the handshake of a voter shows a quorum. */
+/** Tells whether the sender is a voter with a leader. Learners do not count: up to 0.5.0, they never forget a leader. */
 export const showsQuorum = ({ id, lead, voters }: Pick<Handshake, "id" | "lead" | "voters">): boolean =>
   lead !== noMember && voters.includes(id);
 

@@ -20,12 +20,12 @@ export interface InitialMember {
   readonly name: string;
   readonly zone: string;
   readonly peerUrls: readonly string[];
-  /** Names its process, so that the others can check that they reach it. */
+  /** Identifies the machine's process, so that the other machines can check that they reach it. */
   readonly token: string;
 }
 
 export interface InitPlan {
-  /** Random. All IDs derive from it. */
+  /** A random number, from which the cluster ID and all member IDs derive. */
   readonly id: bigint;
   /** Sorted by name. */
   readonly initialMembers: readonly InitialMember[];

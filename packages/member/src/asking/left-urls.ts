@@ -1,8 +1,9 @@
 /**
- * A directory that starts at another address has moved, or is a clone. Only its `--peers` tell which. So with
- * `quorate start`, it calls no stored URL until its own seed peers lead there. A set of clones finds only itself.
+ * Keeps a clone from calling the cluster of its original. A directory that starts at another address has moved, or is a
+ * clone, and only its `--peers` tell which. So with `quorate start`, it calls no stored URL until its own seed peers
+ * lead there. A set of clones finds only itself.
  *
- * The list is stored, because a clone that has recorded its address no longer looks moved.
+ * The barred URLs are stored, because a clone that has recorded its address no longer looks moved.
  */
 import type { Storage } from "../data-dir/storage.ts";
 import type { Handshake } from "./handshake.ts";
@@ -46,12 +47,12 @@ export class LeftUrls {
     this.onFreed();
   }
 
-  /** Takes the URLs that `--peers` stands for. */
+  /** Allows all stored URLs again if `--peers` names one of the barred ones. */
   onSeedPeers(seedPeers: readonly string[]): void {
     this.#set(overlap(seedPeers, this.urls) ? [] : this.urls.filter((url) => this.#stored().includes(url)));
   }
 
-  /** Takes the handshake of an own seed peer, or of a member that expects this one here. The URLs that it calls are right. */
+  /** Allows the URLs that a peer calls. The peer must be a seed peer, or expect this member at its new address. */
   onConfirmingPeer({ clusterId, branch }: Handshake): void {
     if (clusterId !== this.#storage.clusterId) return;
     // An earlier release lists no members, and calls them all.

@@ -25,7 +25,7 @@ function differ(a: Span, b: Span): boolean {
   return (reaches(a, b) || reaches(b, a)) && (a.markIndex !== b.markIndex || a.mark !== b.mark);
 }
 
-/** A leader has all entries that were committed up to its term. */
+/** Tells whether `leader` must have all committed entries of `other`, because it leads the same or a later term. */
 const mustHold = (leader: LogSummary, other: LogSummary): boolean =>
   leader.lead === leader.id && leader.term >= other.term;
 
@@ -39,7 +39,10 @@ function isFinal(a: LogSummary, b: LogSummary, index: LogIndex): boolean {
 const endsEarly = (leader: LogSummary, other: LogSummary): boolean =>
   mustHold(leader, other) && leader.lastIndex < other.commit && leader.term > other.commitTerm;
 
-/** The result is the same in both directions. It stays right if a handshake is old, because committed entries never change. */
+/**
+ * Tells whether two logs have forked. The result is the same in both directions. It stays right if a handshake is old,
+ * because committed entries never change.
+ */
 export function relationOf(a: LogSummary, b: LogSummary): LogRelation {
   let index = Number.POSITIVE_INFINITY;
   let isRelated = false;
@@ -68,7 +71,7 @@ export function areBootstrappedApart(a: LogSummary, b: LogSummary): boolean {
   return [a, b].every(({ spans }) => spans[0]?.from === 1) && !a.spans.some(isShared);
 }
 
-/** Returns the last revision before the entry at `index`, where two logs part. 0 if neither lineage tells it. */
+/** Returns the last revision before the fork point `index`. 0 if neither lineage tells it. */
 export function lastCommonRevision(a: LogSummary, b: LogSummary, index: LogIndex): number {
   // One of the logs begins a term there. In the other one, a term begins only later, after some writes.
   const revisions = [a, b].map(({ spans, applied, revision }) => {
@@ -81,12 +84,15 @@ export function lastCommonRevision(a: LogSummary, b: LogSummary, index: LogIndex
   return revision === Number.POSITIVE_INFINITY ? 0 : revision;
 }
 
-/** A recovery takes the next term, as the next leader of the old members does. */
+/**
+ * Tells whether two spans may have the same entries. Equal terms are not enough, because a recovery takes the same next
+ * term as the next leader of the old members.
+ */
 const maybeSame = (a: Span, b: Span): boolean =>
   a.term === b.term && !differ(a, b) && isByOperator(a) === isByOperator(b);
 
 /**
- * Returns the first index that is not known to be in both logs. Entries that are not committed count too.
+ * Returns the fork point: the first index that is not known to be in both logs. Entries that are not committed count too.
  *
  * After a recovery, two branches count the same terms. So a term that follows a recovery of only one log needs equal marks.
  * A term has no mark yet just after its election, or while a member installs a snapshot of it.

@@ -28,7 +28,7 @@ type Urls = readonly string[];
 export type Heard<T> = Asked<T> | { readonly kind: "foreign" };
 
 export interface How extends Wait {
-  /** Only a new connection proves that an address works. An order needs one too, so that it arrives only once. */
+  /** Which connection to use. Only a new one proves that an address works, and delivers an order at most once. */
   readonly over?: ConnectionUse;
 }
 
@@ -87,7 +87,7 @@ export class Machines {
     const result = await this.#ask(urls, send, how);
     if (result.kind !== "answer") return result;
     const { status, body } = result.value;
-    // Each release with this path knows handshakes.
+    // 400 means an unknown kind of request, except for handshakes, which each release with this path knows.
     if (status === 404 || (status === 400 && kind !== "handshake")) return { kind: "foreign" };
     if (status !== 200) return brokenOff(`it answers with the status ${status}`, true);
     return parseResponse(kind, body) ?? brokenOff("it is starting, waiting or stopping", true);

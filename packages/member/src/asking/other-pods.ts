@@ -1,8 +1,11 @@
-/** In Kubernetes, an address passes to another pod within seconds, while DNS may still cache it for the earlier one. */
+/**
+ * Detects answers from the wrong pod. In Kubernetes, an address passes to another pod within seconds, while DNS may
+ * still cache it for the earlier one.
+ */
 import { podAt } from "@quorate/api";
 import type { Report } from "./reports.ts";
 
-/** A member of etcd does not say which of its list it is. */
+/** Returns the peer URLs that the sender may have. A member of etcd does not say which of the listed members it is. */
 function possibleUrls(report: Report): readonly string[] {
   if (report.kind === "silent") return [];
   if (report.kind === "foreign") return report.members.flatMap(({ peerUrls }) => peerUrls);

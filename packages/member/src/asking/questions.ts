@@ -47,7 +47,7 @@ import {
 } from "./reports.ts";
 
 export interface SpaceReport {
-  /** It defragments, or is asking the others whether it may. */
+  /** Whether the member defragments, or is asking the others whether it may. */
   readonly isBusy: boolean;
   readonly hasRoom: boolean;
 }
@@ -83,7 +83,7 @@ interface Questions {
   newDisk: [AboutMember, { floor: Floor | undefined }];
   emptyStart: [AboutMember, Nothing];
   rival: [InCluster<{ urls: Urls }>, Nothing];
-  /** A machine that runs no member has no finding. */
+  /** The response is undefined if the asked machine runs no member. */
   find: [Applicant, ApplicantStatus | undefined];
   rejoin: [Applicant, JoinDecision];
   report: [ReportRequest, WaitingReport | MemberReport];

@@ -8,7 +8,7 @@ import { boolean, id64, type JsonSchema, maybe, memberId, object, strings } from
 interface StartApplication {
   readonly token: string;
   readonly former: FormerMember | undefined;
-  /** It joins although an operator has removed its former member. */
+  /** Whether the machine joins even if an operator has removed its former member. */
   readonly rejoinsRemoved?: boolean | undefined;
   /** Why it cannot quarantine its old files. It then stops instead of joining. */
   readonly obstacle?: string | undefined;
@@ -16,16 +16,18 @@ interface StartApplication {
   readonly isLeaving?: boolean;
 }
 
-/** A member without a log that asks who it is. */
+/** A joiner: a machine without a usable log that asks a cluster for its member ID. */
 export interface Applicant {
   readonly name: string;
   readonly peerUrls: readonly string[];
-  /** Set for `quorate start`, which also joins as a further member. It answers with `token` at its URLs. */
+  /**
+   * Set for `quorate start`, which may also join as an additional member. The joiner answers with `token` at its URLs.
+   */
   readonly start?: StartApplication | undefined;
   readonly isStandby?: boolean;
 }
 
-/** What one member knows about an applicant, without asking a quorum. */
+/** What one member knows about a joiner, without asking a quorum. */
 export interface ApplicantStatus {
   /**
    * `lost`: it has run in this cluster. `awaited`: it is a member that never published. `removed`: an operator has
@@ -33,7 +35,7 @@ export interface ApplicantStatus {
    */
   readonly state: "absent" | "awaited" | "lost" | "removed";
   readonly clusterId: bigint;
-  /** The member that the applicant was or will be. 0 if there is none now. */
+  /** The member that the joiner was or will be. 0 if there is none now. */
   readonly id: MemberId;
   readonly hasLeader: boolean;
   readonly isLeader: boolean;
@@ -79,7 +81,7 @@ export const membersSchema: JsonSchema<MemberRecord[]> = v.array(
 export const decisionSchema: JsonSchema<JoinDecision> = v.union([
   object({ kind: v.literal("absent") }),
   object({ kind: v.literal("join"), clusterId: id64, id: memberId, members: membersSchema }),
-  // An unknown kind means that the applicant must wait.
+  // An unknown kind means that the joiner must wait.
   object({
     kind: v.pipe(v.string(), v.notValue("join"), v.fallback(v.picklist(["refused", "wait"]), "wait")),
     reason: v.string(),

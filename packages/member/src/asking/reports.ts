@@ -30,7 +30,7 @@ export type IdleCondition = (typeof conditions)[number];
 
 export interface WaitingReport {
   readonly kind: "waiting";
-  /** Names its process. */
+  /** Identifies the machine's process. */
   readonly token: string;
   readonly name: string;
   readonly zone: string;
@@ -38,7 +38,7 @@ export interface WaitingReport {
   readonly peerUrls: readonly string[];
   /** Its `--peers`, as peer URLs. */
   readonly peers: readonly string[];
-  /** The same, and the members that have called it. */
+  /** The URLs in `peers`, and those of the members that have called the machine. */
   readonly seedPeers: readonly string[];
   readonly condition: IdleCondition;
   readonly reservation: Reservation | undefined;
@@ -68,16 +68,16 @@ export interface MemberReport {
   readonly isPendingVoter: boolean;
   /** The member from which a running `quorate recover` continues, or 0. */
   readonly recoversFrom: MemberId;
-  /** What it knows about the applicant in the question. */
+  /** What it knows about the joiner in the question. */
   readonly finding: ApplicantStatus | undefined;
-  /** Why it takes no orders from the caller. It then names no keys. */
+  /** Why the member accepts no orders from the caller. The report then names no keys. */
   readonly refusal?: string | undefined;
   /** Its writes that the member `against` in the question lacks, if they are of different timelines. */
   readonly divergentWrites: DivergentWrites | undefined;
-  /** Empty in the answer to a member. */
+  /** The members of other branches that the sender remembers. Empty in the answer to a member. */
   readonly divergedMembers: readonly DivergedMember[];
   readonly compactRevision: number;
-  /** Undefined unless the question asks for it, without a cluster key, and for releases up to 0.3.0. */
+  /** What the sender's cluster key trusts, if the request asks. Undefined without a key, and for releases up to 0.3.0. */
   readonly trust?: KeyTrust | undefined;
 }
 
@@ -100,7 +100,7 @@ export interface ReportRequest {
   readonly confirm?: boolean;
   /** Asks what its cluster key trusts. */
   readonly trust?: boolean;
-  /** Asks for the divergent writes. */
+  /** Asks for the receiver's writes that the member with this handshake lacks. */
   readonly against?: Handshake;
   /** Set by the member `against`: the members of another branch that it has just heard. */
   readonly met?: readonly Handshake[];
@@ -179,6 +179,6 @@ export function clustersIn(reports: readonly At[]): SeenCluster[] {
   return [...urls].map(([clusterId, some]) => ({ clusterId, urls: some }));
 }
 
-/** Up to 0.5.0, a learner never forgets its leader, so the connection counts too. */
+/** Tells whether a member leads, or is connected to its leader. Up to 0.5.0, a learner never forgets a dead leader. */
 export const isLed = ({ handshake, connected }: MemberReport): boolean =>
   handshake.lead !== noMember && (handshake.lead === handshake.id || connected.includes(handshake.lead));

@@ -62,7 +62,7 @@ export async function survey(
   };
   add(seedPeers);
   const reports: At[] = [];
-  // The map grows meanwhile.
+  // The loop also visits the requests that are added while it waits.
   for (const report of asked.values()) reports.push(await report);
   return reports.flatMap((one) => {
     const [first, ...again] = reports.filter((other) => processOf(other) === processOf(one));

@@ -1,7 +1,7 @@
 import { type Entry, EntryType } from "@quorate/raft";
 import { mayBeClientWrite, parseRaftRequest, RequestKind, type StateMachine } from "@quorate/state";
 
-/** The requests that members write by themselves. */
+/** The kinds of request that members propose without a client. */
 const ownKinds: ReadonlySet<number> = new Set([
   RequestKind.none,
   RequestKind.v2,
@@ -14,7 +14,7 @@ const ownKinds: ReadonlySet<number> = new Set([
 export const isClientEntry = ({ type, data }: Entry): boolean =>
   type === EntryType.normal && !ownKinds.has(parseRaftRequest(data).kind);
 
-/** @param unapplied the entries of the log that `machine` does not contain. */
+/** Tells whether the state or the log may hold a client write. @param unapplied the entries that `machine` lacks. */
 export function holdsClientWrite({ auth, store, leases }: StateMachine, unapplied: readonly Entry[]): boolean {
   if (store.revision > 1 || leases.size > 0 || auth.revision > 1) return true;
   return unapplied.some(isClientEntry);

@@ -11,9 +11,9 @@
  * | from 10^14 on | microseconds since 1970, as earlier releases did | a safe integer until 2255 |
  */
 
-/** The gap where the clock cannot be used: more revisions than a cluster writes between its last backup and its end. */
+/** The rise of the revision if the clock cannot be used. It exceeds what a cluster writes after its last backup. */
 export const revisionGap = 1_000_000_000;
-/** Leaves 7 * 10^12 revisions below 2^53. */
+/** The highest revision for a restore. It leaves 7 * 10^12 revisions below 2^53. */
 export const restoredRevisionMax = 9e15;
 
 /** The start of 2025. A clock that shows an earlier time was never set. */

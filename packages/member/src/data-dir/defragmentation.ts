@@ -17,7 +17,7 @@ const compactionWaitMs = 1000;
 
 /**
  * Defragments the database on request, one run at a time. Requests during a run share the next run. So a client that
- * repeats its request after a deadline does not queue more work.
+ * retries its request after a deadline does not queue more work.
  */
 export class Defragmentation {
   readonly #storage: DefragmentedStorage;

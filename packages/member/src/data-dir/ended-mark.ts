@@ -26,11 +26,11 @@ export const formerMemberSchema: JsonSchema<FormerMember> = object({ clusterId: 
 
 export interface EndedMark {
   readonly former: FormerMember;
-  /** The peer URLs of the members that it knew. `--peers` may not have them. */
+  /** The peer URLs of the members that the removed member knew. `--peers` may not have them. */
   readonly seedPeers: readonly string[];
   /** The last handshake of its member, as JSON. Earlier releases have not stored it. */
   readonly handshake?: string | undefined;
-  /** Missing in the marks of earlier releases. */
+  /** The name and peer URLs of the removed member. Earlier releases have not stored them. */
   readonly own?: { readonly name: string; readonly peerUrls: readonly string[] } | undefined;
 }
 

@@ -5,9 +5,9 @@
  * <data-dir>/member/identity    one line of JSON (`DiskRecord`), and one with its CRC-32C
  * ```
  *
- * etcd and earlier releases ignore the file. It names the file identities of itself and of the log, which a copy does not
- * have. It is replaced by a rename, also at each start and stop. So a copy that is written into the original files names
- * an earlier file than the present one.
+ * etcd and earlier releases ignore the file. It records the file identities (inode and birth time) of itself and of the
+ * WAL, which differ in a copy. The member replaces the file by a rename, at each start and stop too. So even a copy
+ * that is written into the original files is noticed: its content names an earlier inode.
  */
 import { copyCauses } from "@quorate/api";
 import {
@@ -28,7 +28,7 @@ import { noMemory, readStartMemory, writeStartMemory } from "./start-memory.ts";
 
 /** Names one data directory of a member. */
 export interface Incarnation {
-  /** Random. */
+  /** A random name, which copies of the directory share. */
   readonly name: string;
   /** A directory replaces those of lower generations. Only the cluster raises it, for a member that never published. */
   readonly generation: number;
@@ -68,7 +68,7 @@ export interface Floor {
 
 /** The cluster knows another disk for this member. */
 export interface Loss {
-  /** Peer URLs of members that have said so. */
+  /** The peer URLs of the witnesses: the members that have fenced or stopped this directory. */
   readonly contacts: readonly (readonly string[])[];
   /** Whether the member takes no part in Raft. Otherwise it has met another cluster, and only asks it at its start. */
   readonly isFenced: boolean;
@@ -122,7 +122,7 @@ export function publishedDisk({ own }: Pick<StateMachine, "own">, id: MemberId):
 
 const identityPath = (dataDir: string): string => `${dataDir}/member/identity`;
 
-/** Called before a new log is created. The directory is another disk from then on. */
+/** Removes the identity file before a new log is created. The directory counts as another disk from then on. */
 export async function forgetIdentity({ dataDir }: MemberOptions, { disk }: StoragePorts): Promise<void> {
   if (disk.info(identityPath(dataDir)) === undefined) return;
   removeOwn(disk, identityPath(dataDir));
@@ -272,7 +272,7 @@ function findRecord(
   if (record !== undefined && !isRestored) return { record, isNew: false };
   // Only the log and the database were copied.
   if (published !== undefined) return { record: { disk: published, peers: {}, copy: copyCauses.files }, isNew: true };
-  // With witnesses left, no start has bootstrapped this log: an operator has put it here.
+  // A bootstrap clears the witnesses. If some are left, an operator has put this log here, and it is not fenced.
   const { hasLostData, witnesses } = readStartMemory(options, disk);
   const loss =
     isBlank && hasLostData && witnesses.length === 0 ? { contacts: [], isFenced: true, isDiscarded: false } : undefined;

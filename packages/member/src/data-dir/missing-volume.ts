@@ -1,4 +1,4 @@
-/** With `--wal-dir`, a member has two volumes, and either of them may be mounted late. */
+/** Detects a volume that is not mounted yet. With `--wal-dir`, a member has two, and either may be late. */
 import type { Disk } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
 import type { MemberOptions } from "../options.ts";

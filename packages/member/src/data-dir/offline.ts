@@ -159,7 +159,7 @@ export async function migrateStorage(
   const backend = await openOffline(`${dataDir}/member/snap/db`, false, ports);
   try {
     const applied = new AppliedState(tablesOf(backend).meta);
-    // Unknown for etcd 3.4.
+    // A database of etcd 3.4 has no known storage version.
     const current = parseVersion(applied.knownStorageVersion);
     if (current !== undefined && compareMinor(current, target) === 0) return false;
     try {

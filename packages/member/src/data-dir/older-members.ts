@@ -86,7 +86,7 @@ export function replayMembership(
   return past;
 }
 
-/** Raft refuses this change, so it had no effect when its entry was applied. */
+/** Tells whether a change removes the last voter. Raft refuses that, so the entry had no effect when it was applied. */
 function removesLastVoter(members: ClusterMembership, { type, nodeId }: MembershipChange): boolean {
   if (type !== ConfChangeType.removeNode) return false;
   const { voters } = members.confState();

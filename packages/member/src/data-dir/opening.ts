@@ -45,9 +45,9 @@ export interface StorageParts {
   readonly state: State;
 }
 
-/** Where a start decides, while the files are opened. Each function returns the log with the entries that it has added. */
+/** The hooks that a start runs while the files are opened. Each returns the log with the entries that it has added. */
 export interface OpeningSteps {
-  /** Creates the log for this member. Without it, the directory has a log. */
+  /** The plan for a new log. Undefined if the directory has a log. */
   readonly plan: BootstrapPlan | undefined;
   afterLog(opened: OpenedLog): Promise<OpenedLog>;
   /** The members are known, and the keys are not read yet. @param lastWriteMs when the log was written last. */
@@ -78,7 +78,7 @@ export async function prepareDirectory(options: MemberOptions, ports: StoragePor
       `--data-dir: ${databasePath} exists, but ${walDir} has no log; if the log is on another volume, mount it; otherwise ${damageAdvice(options)}`,
     );
   }
-  // With --wal-dir, such a restore has perhaps created the log already.
+  // With --wal-dir, an unfinished restore may have created the log already.
   if (!hadDatabase && disk.info(`${options.dataDir}/${unfinishedRestore}`) !== undefined) {
     throw new BootError(
       `--data-dir: a restore of a backup to ${options.dataDir} did not finish; ` +
@@ -306,9 +306,10 @@ function adoptStoredConfState(
 type Directories = Pick<MemberOptions, "dataDir"> & Partial<Pick<MemberOptions, "walDir" | "initialCluster">>;
 
 /**
- * A start cannot know whether this directory is the last one with the data. Doctor compares it with the others.
+ * Returns the advice for damaged files. A start cannot know whether this directory is the last one with the data, so
+ * the advice names doctor, which compares it with the others.
  *
- * @param members by default those of the flags, because damaged files may not tell them.
+ * @param members the number of members. The default comes from the flags, because damaged files may not tell it.
  */
 function damageAdvice(options: Directories, members = options.initialCluster?.size ?? 1): string {
   const { dataDir, walDir } = options;

@@ -1,4 +1,4 @@
-/** Connects the state that etcd does not have to its bucket. */
+/** Connects the extension state, which etcd does not have, to its bucket. */
 import type { Backend } from "@quorate/backend";
 import { type ClusterId, crc32cUpdate, emptyBytes, utf8Encode } from "@quorate/base";
 import type { MvccStore } from "@quorate/mvcc";
@@ -12,10 +12,10 @@ interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" |
   readonly earlier?: readonly Span[];
 }
 
-/** Two backups with the same revision have different timelines if these newest rows differ. */
+/** How many of the newest rows `originOf` hashes, to distinguish two backups with the same revision. */
 const comparedRows = 100;
 
-/** The first write creates the bucket. */
+/** Returns the table of the extension state. The first write creates its bucket. */
 export function ownTableOf({ batch }: Backend): OwnTable {
   const name = utf8Encode(ownBucketName);
   return {

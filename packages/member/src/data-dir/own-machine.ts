@@ -1,4 +1,4 @@
-/** Words the actions of an operator for the start mode and the surroundings of this member. */
+/** Describes the steps for an operator, in words that fit the start mode and the environment of this member. */
 import { type OperatorAction, clauseFor, type AdvisedMachine, podAt } from "@quorate/api";
 import type { MemberOptions } from "../options.ts";
 
@@ -11,7 +11,7 @@ export function ownMachine(options: Partial<MemberOptions>): AdvisedMachine {
 export const adviseSelf = (options: Partial<MemberOptions>, ...actions: readonly OperatorAction[]): string =>
   clauseFor(ownMachine(options), ...actions);
 
-/** For another member, which is taken to start and run as this one does. */
+/** Like `adviseSelf`, for another member. It assumes that member has the same start mode and environment. */
 export function adviseOther(options: Partial<MemberOptions>, ...actions: readonly OperatorAction[]): string {
   const { startMode, pod } = ownMachine(options);
   return clauseFor({ name: "NAME", peerUrls: [], startMode, pod: pod && { ...pod, name: "POD" } }, ...actions);

@@ -30,7 +30,7 @@ export interface DatabaseFiles {
   readonly events: () => StorageEvents;
 }
 
-/** A database with more leases, removed members or alarms would exhaust the memory at each start. */
+/** Limits for a received database. One with more rows would exhaust the memory at each start. */
 const rowsMax = { leases: 15_000_000, removedMembers: 1_000_000, alarms: 2_000_000 } as const;
 
 /** Decodes the leases and alarms without keeping them. A forged database can have more than fit into memory. */

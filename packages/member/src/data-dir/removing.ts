@@ -15,7 +15,7 @@ import type { NewCluster } from "./first-log.ts";
 export const unfinishedRestore = "member.restoring";
 
 const mark = ".aside-";
-/** Each one can be as large as the database. */
+/** The maximum of quarantined folders in a data directory. Each can be as large as the database. */
 const quarantinedMax = 2;
 
 /** Returns the paths of the folders that were quarantined in a data directory. Empty if it cannot be read. */

@@ -85,7 +85,9 @@ export interface BackupContent {
   readonly revision: number;
   readonly leases: number;
   readonly alarms: readonly AlarmMember[];
-  /** Members of this version refuse to start with such a backup. */
+  /**
+   * Whether authentication is enabled in the backup. The restored cluster keeps it, with the same users and passwords.
+   */
   readonly usesAuthentication: boolean;
 }
 
@@ -272,7 +274,7 @@ export async function copyDatabase(
 }
 
 /**
- * Reads the database in a backup in chunks, and then verifies the checksum behind it. A chunk is valid until the next
+ * Reads the database in a backup in chunks, and then verifies the checksum after it. A chunk is valid until the next
  * one is read.
  */
 function* readDatabase(

@@ -44,7 +44,7 @@ export function jumpEntry(wallMs: number, more: readonly OwnRow[] = []): Pick<En
   return { type: EntryType.normal, data: withOwnChange(carrier, change) };
 }
 
-/** A copy of the rows for another member has a rank after the value, so it does not match. */
+/** Matches the entry of a jump. It does not match rows that are copied for another member, which have a rank too. */
 const jumpPattern = new RegExp(`^\\{"rows":\\[\\["${jumpKey}","-?\\d+"\\]`);
 
 export const isJumpEntry = ({ type, data }: Entry): boolean =>

@@ -20,7 +20,7 @@ export const startMemoryPath = (dataDir: string): string => `${dataDir}/member/w
 
 export const noMemory: StartMemory = { witnesses: [], hasLostData: false };
 
-/** A start with another token is meant for another cluster, and remembers nothing. */
+/** Reads the witness file. It is ignored after a change of `--initial-cluster-token`, which asks for another cluster. */
 export function readStartMemory({ dataDir, initialClusterToken }: MemberOptions, disk: Disk): StartMemory {
   const stored = readCheckedJson(disk, startMemoryPath(dataDir)) as (StartMemory & { token: string }) | undefined;
   if (stored === undefined || stored.token !== initialClusterToken) return noMemory;

@@ -29,7 +29,7 @@ function* hashDatabase(backend: Backend): Steps<number> {
     let rows = 0;
     let bytes = 0;
     for (const bucket of buckets) {
-      // Members of etcd lack it.
+      // Skip the extension bucket, which members of etcd lack.
       if (utf8Decode(bucket.name) === ownBucketName) continue;
       hash = crc32cUpdate(hash, bucket.name);
       const isMeta = utf8Decode(bucket.name) === "meta";
@@ -96,7 +96,7 @@ export class StorageHashes {
 
   /** Hashes all rows up to `revision`. 0 means the newest revision. Rejects with `KvError`. */
   ofRows(revision: number): Promise<KvHash> {
-    // A text, because clients could choose numbers that make a `Map` slow.
+    // The key is a string, because clients could choose numbers that make a `Map` slow.
     const key = `#${revision}`;
     if (this.#rows.isFull(key, waitingMax)) return Promise.reject(new KvError("tooManyRequests"));
     return this.#rows.ask(key, () => this.#hashRows(revision));

@@ -51,7 +51,7 @@ export class Storage {
   #namedSnapshot: LogIndex;
   /** The revisions of the databases that have arrived with snapshots, by the index of the snapshot. */
   readonly #received: Map<LogIndex, number> = new Map();
-  /** The results of the check of the last of these. A key index is large, so older ones are not kept. */
+  /** The scan of the last received database. A key index is large, so older scans are not kept. */
   #lastScan: { readonly index: LogIndex; readonly scan: Scan | undefined } | undefined;
   /** Pending while a received database replaces the current one. */
   #replacing: Promise<void> | undefined;
@@ -160,7 +160,7 @@ export class Storage {
     return this.#received.get(index);
   }
 
-  /** The same, but undefined if its installation has begun. */
+  /** Like `waitingRevision`, but undefined once the installation of the database has begun. */
   receivedRevision(index: LogIndex): number | undefined {
     return this.#snapshotter.findDb(index) === undefined ? undefined : this.#received.get(index);
   }

@@ -23,7 +23,7 @@ import type { RemoteMember } from "../options.ts";
 /** A machine that looks for its cluster. A command has only seed peers. */
 export interface ClusterSearch {
   readonly peers: readonly string[];
-  /** `quorate init` has named this cluster to it. */
+  /** The cluster for which `quorate init` has reserved the machine. */
   readonly reservation?: Reservation | undefined;
   readonly name?: string;
   readonly peerUrls?: readonly string[];
@@ -42,7 +42,7 @@ function clustersOf(
   const seedPeers = reports.filter((one) => isAtOneOf(one, peers));
   const silent = ofKind(seedPeers, "silent").flatMap(({ url }) => (peerUrls.includes(url) ? [] : url));
   const machines = [{ name, peerUrls }, ...ofKind(seedPeers, "waiting")];
-  // `member add` knows no name.
+  // A member from `member add` has an empty name until it starts.
   const isKnown = (member: RemoteMember): boolean =>
     member.peerUrls.some(
       (url) =>
@@ -60,7 +60,7 @@ function clustersOf(
   return [...[...seedPeers, ...listing].map(clusterIdOf), reservation && clusterOf(reservation).clusterId];
 }
 
-/** Leaves out the members of all clusters to which none of the seekers belongs. */
+/** Returns the reports without the members of clusters to which none of `searches` belongs. */
 export function withoutNeighbours(searches: readonly ClusterSearch[], reports: readonly At[]): At[] {
   const own = new Set([undefined, ...searches.flatMap((search) => clustersOf(search, reports))]);
   return reports.filter((one) => own.has(clusterIdOf(one)));
@@ -69,7 +69,7 @@ export function withoutNeighbours(searches: readonly ClusterSearch[], reports: r
 /** Returns the seed peers of a command, and those of each waiting machine among them. */
 export function allSeedPeers(seedPeers: readonly string[], reports: readonly At[]): string[] {
   const all = new Set(seedPeers);
-  // The set grows meanwhile.
+  // The loop also visits the URLs that it adds.
   for (const url of all)
     for (const machine of ofKind(reports, "waiting"))
       if (isAtOneOf(machine, [url])) for (const peer of machine.peers) all.add(peer);

@@ -20,7 +20,9 @@ import { areAttributesTooLong, arePeerUrlsTooLong } from "../records/member-data
 import type { StartPorts } from "./start-ports.ts";
 
 const minVersion = { major: 3, minor: 0, patch: 0 };
-/** A leader waits some seconds for silent members before it decides the version of a new cluster. */
+/**
+ * How long a joiner waits for the cluster version. A new cluster's leader first waits some seconds for silent members.
+ */
 const versionWaitMs = 15_000;
 const versionRetryMs = 500;
 const urlComparisonText = (urls: readonly string[]): string => urls.join(",");
@@ -109,7 +111,9 @@ async function checkAdvertised(
   );
 }
 
-/** Lets `member status` say why this member does not run, and ends the wait of copies for it. */
+/**
+ * Tells the peers that this member has lost its data. `member status` then shows that, and copies stop waiting for it.
+ */
 export async function tellOfEmptyStart(
   { clusterId, members }: RemoteCluster,
   id: MemberId,
@@ -137,7 +141,7 @@ async function listAt(urls: readonly string[], { machines }: StartPorts, wait?: 
 async function askMember(urls: readonly string[], options: MemberOptions, ports: StartPorts): Promise<FoundCluster> {
   const remote = await listAt(urls, ports, { onceMs: ports.machines.deadlines.lastMs });
   if (remote.members.length === 0) throw new Error("failed to get raft cluster member(s) from the given URLs");
-  // The list of a member's first start is outdated by the time that it loses its data.
+  // A member that has run is found by name and URLs, because its `--initial-cluster` may be outdated by now.
   const former = remote.members.find(
     ({ name, peerUrls, clientUrls }) =>
       name === options.name && clientUrls.length > 0 && peerUrls.join() === options.advertisePeerUrls.join(),
@@ -272,7 +276,10 @@ async function tryJoin(options: MemberOptions, ports: StartPorts): Promise<Boots
   };
 }
 
-/** An operation adds learners above the limit. That does no harm to a member with the limit of the others. */
+/**
+ * Tells whether a peer has the same `--max-learners`. Extra learners are then harmless: an operation may exceed the
+ * limit.
+ */
 async function hasSameLearnersMax(
   options: MemberOptions,
   ports: StartPorts,
@@ -320,7 +327,7 @@ async function matchMembers(options: MemberOptions, ports: StartPorts, remote: R
   return self;
 }
 
-/** @throws BootError if this member cannot run with that version. */
+/** Tells whether one of `others` knows the cluster version. @throws BootError if this member cannot run with it. */
 export async function hasClusterVersion(
   options: MemberOptions,
   ports: StartPorts,

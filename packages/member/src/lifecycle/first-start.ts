@@ -28,7 +28,7 @@ import {
 import { DirectoryChanged, emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
 import { damageText, waitingText } from "./waiting-text.ts";
 
-/** Time for a replacement, which is several changes. */
+/** The time that the leader gets for a replacement, which takes several membership changes. */
 const decideMs = 30_000;
 const retryMs = 250;
 const warnMs = 10_000;
@@ -70,7 +70,7 @@ async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<
   const rejoin = options.rejoin === true ? "on" : "off";
   const memory = readStartMemory(options, ports.disk);
   const listed = [...initialCluster].flatMap(([other, urls]) => (other === name ? [] : [urls]));
-  // A member of another cluster matters only while the list has it.
+  // Earlier witnesses are asked only after a loss of data. Otherwise only the members in `--initial-cluster` matter.
   const all = new Map([...(memory.hasLostData ? memory.witnesses : []), ...listed].map((urls) => [urls.join(), urls]));
   const ask = async (urls: Urls): Promise<SeedPeerAnswer> =>
     needsAnswers({ line, rejoin })
@@ -90,7 +90,7 @@ async function askLeader(applicant: Applicant, { machines }: StartPorts, urls: U
   return { kind: "wait", reason: `${urls.join(",")} has not decided (${why})` };
 }
 
-/** Another machine with the same name proves nothing about the disk of a member. */
+/** Tells the peers of the lost disk if this machine has the member's URL. The same name alone proves no loss. */
 async function tellOfLoss(ports: StartPorts, obstacle: Obstacle, peerUrls: Urls): Promise<void> {
   if (obstacle.kind !== "lost" && obstacle.kind !== "other-token") return;
   const { cluster } = obstacle.peer;
@@ -99,7 +99,7 @@ async function tellOfLoss(ports: StartPorts, obstacle: Obstacle, peerUrls: Urls)
     await tellOfEmptyStart(cluster, obstacle.id, ports);
 }
 
-/** A machine quarantines its files when the leader at `urls` lets it join. */
+/** Asserts that joining through `urls` drops no write unasked, because the machine then quarantines its files. */
 function assertLeavesNoWrite({ leaving, removed, reports }: PeersFacts, urls: Urls): void {
   const asked = ofKind(reports, "member").flatMap(({ url, handshake }) => (urls.includes(url) ? handshake : []));
   const mustJoin = leaving === undefined || asked.some((one) => branchOutcomeOf(leaving, one) === "joins");
@@ -161,7 +161,7 @@ async function act(
       return reason === undefined ? joinPlan(action.cluster, action.id) : { kind: "wait", reason };
     }
     case "await":
-      // The advice would add a member that can never start.
+      // Check the version first. Otherwise the advice could make the operator add a member that can never start.
       if (action.need.kind === "own-member") await machine.checkVersion(action.need.members);
       if (action.need.kind === "quorum" && facts.line === "start" && facts.condition === "damaged")
         return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };

@@ -23,7 +23,7 @@ import type { StartPorts } from "./start-ports.ts";
  * members have joined, the next boot of all machines would remove them again. They could go on as a second cluster.
  */
 const markerIn = (dataDir: string): string => `${dataDir}/member/forced-new-cluster`;
-/** The same for `--jump-revision`, which would compact the history at each start. */
+/** The marker file for `--jump-revision`. Without it, a forgotten flag would compact the history at each start. */
 const jumpMarkerIn = (dataDir: string): string => `${dataDir}/member/jumped-revision`;
 
 async function rememberForcedCluster({ dataDir, jumpRevision }: MemberOptions, { disk }: StartPorts): Promise<void> {
@@ -32,7 +32,7 @@ async function rememberForcedCluster({ dataDir, jumpRevision }: MemberOptions, {
   await disk.syncDirectory(`${dataDir}/member`);
 }
 
-/** Called at a start without `--force-new-cluster`. */
+/** Removes the marker files. Called at a start without `--force-new-cluster`. */
 export async function forgetForcedCluster({ dataDir }: MemberOptions, { disk }: StartPorts): Promise<void> {
   const markers = [jumpMarkerIn(dataDir), markerIn(dataDir)].filter((path) => disk.info(path) !== undefined);
   if (markers.length === 0) return;
@@ -165,7 +165,7 @@ export async function forceNewCluster(
         "the flag on another member, or restore a backup with 'quorateutl snapshot restore'",
     );
   }
-  // The forced cluster would stop the members that hold the data.
+  // Refuse a wiped directory: its forced cluster would stop the members that hold the data.
   if (
     isKnownAsLost(ports.disk, options.dataDir) &&
     (opened.entries.at(-1)?.term ?? snapshot?.metadata.term ?? 0) <= 1
@@ -181,7 +181,7 @@ export async function forceNewCluster(
   const changes =
     options.jumpRevision === true && !hasJumped ? [jumpEntry(ports.clock.wallMs()), ...removals] : removals;
   if (changes.length === 0) {
-    // The process may have ended before it created this file.
+    // An earlier forced start may have ended before it created the marker file.
     await rememberForcedCluster(options, ports);
     ports.logger.log("warn", "--force-new-cluster has no effect: the cluster has only this member; remove the flag");
     return opened;

@@ -29,7 +29,7 @@ export async function storeReservation(options: MemberOptions, disk: Disk, reser
   await writeCheckedJson(disk, `${folderIn(options)}/pledge`, true, () => toJsonValue(reservation));
 }
 
-/** A member never runs next to its reservation. Otherwise it would bootstrap the cluster again after the loss of its files. */
+/** Removes the reservation before the member runs. Otherwise the loss of its files would bootstrap the cluster again. */
 export async function forgetReservation(options: MemberOptions, disk: Disk): Promise<void> {
   if (disk.info(folderIn(options)) === undefined) return;
   removeOwn(disk, folderIn(options));

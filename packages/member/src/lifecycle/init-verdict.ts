@@ -84,7 +84,8 @@ export function decideInit(
   if (name !== undefined) return { kind: "undecided", name };
   const voters = chooseVoters(machines);
   if (voters.length === 0) return { kind: "only-standbys" };
-  // The others keep an old reservation until the machine that could decide it has released it.
+  // Reserve the decider of an earlier init first. The others must keep their reservations until it can no longer
+  // decide.
   const couldDecide = (one: WaitingReport): number => Number(one.reservation?.initialMembers[0]?.name === one.name);
   return { kind: "bootstrap", machines: machines.toSorted((a, b) => couldDecide(b) - couldDecide(a)), voters };
 }

@@ -108,7 +108,7 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "bootstrap" | "exists" 
   }
 }
 
-/** @returns why the attempt must be repeated, or undefined. @throws LifecycleError if the machine refuses. */
+/** @returns why the attempt must be retried, or undefined. @throws LifecycleError if the machine refuses. */
 function obstacleIn(reply: OrderReply, machine: Machine): LifecycleError | undefined {
   if (reply.kind === "done") return undefined;
   const message = `${machinesText([machine])}: ${reply.why}`;
@@ -174,7 +174,7 @@ async function bootstrap(
   if (unsent !== undefined) return unsent;
   await beforeBootstrap?.();
   const obstacle = obstacleIn(await order(tool, decider.url, "bootstrap", { id }), decider);
-  // They would also notice it by themselves.
+  // Failures are ignored here, because the other voters also learn of the decision from their own surveys.
   if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(tool, url, "bootstrap", { id })));
   return obstacle;
 }
@@ -241,7 +241,7 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
     const { reports, verdict } = await look(tool, endMs);
     let obstacle: LifecycleError | undefined;
     if (verdict.kind === "exists") {
-      // Otherwise only the answer to the last attempt was lost.
+      // If the cluster is that of the last attempt, this command has created it, and only the answer was lost.
       if (last === undefined || clusterOf(last.plan).clusterId !== verdict.cluster.clusterId)
         return resultOf(verdict.cluster.clusterId, reports, false);
     } else if (verdict.kind === "bootstrap") {

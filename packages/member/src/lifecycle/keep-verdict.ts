@@ -29,13 +29,16 @@ export type KeepVerdict =
   | { readonly kind: "unknown-member" | "ambiguous" | "no-choice" | "no-data"; readonly members: readonly Survivor[] }
   | { readonly kind: "hidden"; readonly member: RemoteMember };
 
-/** A drop names the end of a lineage. A member that is further behind needs no choice, or waits for another one. */
+/**
+ * How many of its newest spans a dropped log records. A member that is further behind needs no choice, or waits for
+ * another choice.
+ */
 const droppedSpansMax = 16;
 
 const isIntact = ({ fence }: Handshake): boolean => ["none", "stopped"].includes(fenceKindOf(fence));
 const isUsable = ({ fence }: Handshake): boolean => fenceKindOf(fence) !== "other";
 
-/** Of equal logs, that of the leader goes first, because it may still grow. */
+/** Sorts the newest log first. Of equal logs, the leader's goes first, because it may still grow. */
 const bestFirst = ({ handshake: a }: Survivor, { handshake: b }: Survivor): number =>
   byNewestLog(a, b) ||
   Number(b.lead === b.id) - Number(a.lead === a.id) ||
@@ -68,7 +71,7 @@ function droppedLogs(kept: readonly Handshake[], leaving: readonly LeavingMember
     const absent = meetEachQuorum(handshake, final)
       ? unseenOf(handshake, [...kept, ...handshakes]).map(({ id }) => id)
       : [];
-    // Each entry that it has not applied may be one more revision on another member.
+    // Each entry that a member has not applied may be one more revision on another member.
     const revision = Math.max(...handshakes.map((one) => one.revision + one.lastIndex - one.applied));
     logs.push({ clusterId, bootstrapIndex, revision, spans: spans.slice(-droppedSpansMax), absent });
   }

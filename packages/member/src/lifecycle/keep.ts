@@ -8,7 +8,7 @@
  *   4. each member whose writes are all in that log quarantines its files, and joins
  * ```
  *
- * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be repeated.
+ * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be retried.
  */
 import { invariant, sleepOn, type Timer } from "@quorate/base";
 import { byNewestLog, type Handshake } from "../asking/handshake.ts";
@@ -43,7 +43,7 @@ export interface KeepOptions {
 
 export interface KeepResult {
   readonly revision: number;
-  /** As they were when they had stopped. */
+  /** The members of the dropped branch, as they were after they had stopped. */
   readonly leaving: readonly LeavingMember[];
 }
 
@@ -82,7 +82,7 @@ function refusalOfKeep(
   }
 }
 
-/** The first survey finds the kept branch, and the second one asks all others what it lacks. */
+/** Surveys the machines twice: to find the kept branch, and then to ask each member which writes that branch lacks. */
 async function look(
   tool: LifecycleTool,
   member: string,
@@ -133,7 +133,10 @@ const interrupted = (message: string): LifecycleError =>
 const mayWriteApart = (one: At, kept: Handshake): boolean =>
   one.kind === "member" ? !one.handshake.branch.isStopped && haveDiverged(one.handshake, kept) : one.kind !== "waiting";
 
-/** A member serves again while its branch has a quorum, so all must be seen stopped at once. @returns their reports. */
+/**
+ * Stops the members of the other branch, and returns their reports. One round must show all of them stopped, because a
+ * member resumes while its branch has a quorum.
+ */
 async function stopOthers(tool: LifecycleTool, { kept: [{ handshake: kept }], leaving }: KeepPlan): Promise<At[]> {
   const { clock, machines } = tool;
   const stop = async ({ url }: At): Promise<void> => {
@@ -197,11 +200,14 @@ async function store(tool: LifecycleTool, agreed: KeepPlan, others: readonly At[
   );
 }
 
-/** Tells whether a member of the other branch returns by itself. One that an operator has removed stays out. */
+/** Tells whether a member of the other branch returns automatically. One that an operator has removed stays out. */
 export const joinsByItself = ({ handshake }: LeavingMember, { kept }: KeepPlan): boolean =>
   runsStart(handshake) && !kept.some((one) => one.handshake.branch.removedMembers.includes(handshake.id));
 
-/** Another operator may have kept the other branch meanwhile. This member has then stopped, or has joined with a new ID. */
+/**
+ * Waits until the kept member serves, and returns its handshake. It fails if another operator has kept the other branch
+ * meanwhile: the member has then stopped, or has joined with a new ID.
+ */
 async function confirmKept(tool: LifecycleTool, { kept: [{ url, handshake }] }: KeepPlan): Promise<Handshake> {
   const hasLeft = (one: At): boolean =>
     one.kind === "member" && (one.handshake.id !== handshake.id || one.handshake.branch.isStopped);
@@ -219,7 +225,7 @@ export async function keepBranch(ports: ToolPorts, options: KeepOptions): Promis
   const tool = toolOf(ports, options.timeoutMs);
   const shown = await planChoice(tool, member, timeoutMs);
   await options.agree(shown, false);
-  // A plan gets old while a person reads it.
+  // Plan again, because the cluster may have changed while the operator read the plan.
   const agreed = await planChoice(tool, member, 0);
   if (exceeds(agreed, shown)) await options.agree(agreed, true);
   const others = await stopOthers(tool, agreed);

@@ -12,7 +12,7 @@ export interface OutdatedKey {
   readonly kind: "newer-key";
   /** The name of a member with a newer file. */
   readonly member: string;
-  /** One that is missing. Undefined if that member has dropped a generation instead. */
+  /** A revocation that this machine's key lacks. Undefined if that member has dropped a generation instead. */
   readonly revocation: string | undefined;
 }
 
@@ -36,8 +36,8 @@ export function outdatedKeyText({ clusterKey }: MemberOptions, { member, revocat
 }
 
 /**
- * For a member that has its data. It always takes part in Raft, because its vote may be needed at any time. It refuses
- * clients only if a majority of the voters has a newer file, so one stray file cannot stop the service.
+ * Makes a member with data refuse clients while a majority of the voters has a newer key file. So one stray file cannot
+ * stop the service. The member always takes part in Raft, because its vote may be needed at any time.
  */
 export class KeyWait {
   /** Why the member must refuse clients, as of the last look. */
@@ -45,9 +45,9 @@ export class KeyWait {
   readonly #options: MemberOptions;
   readonly #ports: StartPorts;
   readonly #storage: Storage;
-  /** Those of the start, so that a refusal outlasts their removal. */
+  /** The voters at this member's start. The list is fixed, so that their removal does not end a refusal. */
   readonly #voters: readonly MemberId[];
-  /** The last report of a member counts also after it has fallen silent. */
+  /** The last report from each URL. It still counts after that member has stopped answering. */
   readonly #reports: Map<string, At> = new Map();
 
   constructor(options: MemberOptions, ports: MemberPorts, storage: Storage) {

@@ -38,7 +38,7 @@ export interface PeersFacts {
   readonly leaving: Handshake | undefined;
   /** The last handshake of its member, if that was removed. */
   readonly removed: Handshake | undefined;
-  /** How often it has asked. */
+  /** How many surveys the machine has made. */
   readonly rounds: number;
   readonly reservation: Reservation | undefined;
   /** `quorate init` is talking to this machine. */
@@ -47,7 +47,7 @@ export interface PeersFacts {
   readonly quarantineObstacle: string | undefined;
   /** Undefined without a cluster key. */
   readonly trust: KeyTrust | undefined;
-  /** Of the other machines. */
+  /** The reports of the other machines. */
   readonly reports: readonly At[];
 }
 
@@ -71,7 +71,7 @@ export type PeersAction =
   | { readonly kind: "reopen" }
   | { readonly kind: "stop"; readonly why: string };
 
-/** The deadlines reach their maximum within this number of rounds. */
+/** How many rounds a machine waits for a silent branch that it must join. The deadlines reach their maximum by then. */
 const slowRoundsMax = 5;
 
 const awaiting = (need: Need): PeersAction => ({ kind: "await", need });
@@ -147,7 +147,7 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (decider.finding?.state === "removed") return awaiting({ kind: "operator" });
   const { removed } = facts;
   const { handshake } = decider;
-  // It listens at all addresses, but a new member would call it at the advertised one.
+  // The member has answered at a public address, but a joiner would call the loopback URL that it advertises.
   if (!isLoopbackUrl(decider.url) && handshake.peerUrls.every((url) => isUnlistedLoopback(url, facts.peers)))
     return awaiting({ kind: "peer-url", url: handshake.peerUrls.join() });
   // The cluster was recovered or rolled back since the removal.

@@ -20,20 +20,20 @@ export interface RecoveryPlan {
   readonly survivors: readonly Survivor[];
   /** The copies that vote from now on. */
   readonly trusted: readonly Survivor[];
-  /** Writes that only they have are lost. */
+  /** The members that do not survive. Writes that only they have are lost. */
   readonly missing: readonly RemoteMember[];
   /** The processes of all members that have answered. */
   readonly runIds: readonly string[];
-  /** For `--keep`. */
+  /** The logs that `--keep` drops. Empty without that flag. */
   readonly dropped: readonly DroppedLog[];
-  /** They join afterwards, unless an operator has removed them. */
+  /** The machines that run no member. They join afterwards, unless an operator has removed them. */
   readonly waiting: readonly At<WaitingReport>[];
 }
 
 export type RecoverVerdict =
   | RecoveryPlan
   | { readonly kind: "has-quorum"; readonly witness: Survivor }
-  /** Enough voters run. */
+  /** `electing`: enough voters run for a quorum. `no-data`: no answering member can continue the cluster. */
   | { readonly kind: "electing" | "no-data" }
   /** `other-key`: something runs at the URLs of a quorum, and does not share the certificates of this command. */
   | { readonly kind: "foreign" | "other-key"; readonly urls: readonly string[] }
@@ -84,7 +84,10 @@ export function hiddenMember(members: readonly Survivor[], answering: readonly S
   return heard.find(({ id }) => !answering.some(({ handshake }) => handshake.id === id));
 }
 
-/** The survivor may only have missed a rotation of the key. Its branch could then never meet the other one. */
+/**
+ * Returns the URLs of the voters with certificate errors, if they are a quorum. The survivor may only have missed a key
+ * rotation. After a recovery, its branch could then never meet theirs.
+ */
 function quorumWithOtherKey({ handshake, members }: Survivor, reports: readonly At[]): string[] | undefined {
   const refusing = ofKind(reports, "silent").filter(({ why }) => connectionFaultOf(why) === "certificate");
   const urls = members
@@ -107,7 +110,7 @@ function waitingChoice(members: readonly Survivor[]): Survivor[][] | undefined {
 
 export function decideRecovery(reports: readonly At[]): RecoverVerdict {
   const all = ofKind(reports, "member");
-  // These join the other branch as soon as it has a quorum.
+  // Leave out the members that will join another branch as soon as that branch has a quorum.
   const members = all.filter(
     ({ handshake }) => !all.some((other) => branchOutcomeOf(handshake, other.handshake) === "joins"),
   );

@@ -7,7 +7,7 @@
  *   3. the copies that are needed for a quorum restart, and trust their directories
  * ```
  *
- * Raft does the rest. So a command that is interrupted has either changed nothing, or can be repeated.
+ * Raft does the rest. So a command that is interrupted has either changed nothing, or can be retried.
  */
 import { memberText } from "@quorate/api";
 import { compareIds, invariant, sleepOn } from "@quorate/base";
@@ -89,7 +89,11 @@ export function recoveryErrorOf(
   }
 }
 
-/** A command must not stop halfway. @throws LifecycleError unless all these members take its orders. */
+/**
+ * Checks in advance that all `members` accept orders, so that the command does not stop halfway.
+ *
+ * @throws LifecycleError
+ */
 export function checkRights(members: readonly Survivor[]): void {
   const refusing = members.find((one) => one.refusal !== undefined);
   if (refusing === undefined) return;
@@ -153,7 +157,11 @@ export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan, timeo
   return await carryOut(tool, plan, overtaken);
 }
 
-/** Each member checks first that it is still as the plan has seen it. @param errorOf for a member that is not. */
+/**
+ * Sends the orders of a plan, and returns the new revision when all survivors serve.
+ *
+ * @param errorOf makes the error for a member that refuses, for example because it has changed since the plan.
+ */
 export async function carryOut(tool: LifecycleTool, plan: RecoveryPlan, errorOf: typeof overtaken): Promise<number> {
   const checkReply = (reply: OrderReply, { handshake }: Survivor): void => {
     if (reply.kind !== "done") throw errorOf(`${memberText(handshake)}: ${reply.why}`);
@@ -183,7 +191,7 @@ export async function carryOut(tool: LifecycleTool, plan: RecoveryPlan, errorOf:
   const hasRecovered = (report: At): boolean =>
     report.kind === "member" && report.handshake.bootstrapIndex > from.handshake.lastIndex;
   const copies = trusted.filter((one) => one !== from);
-  // They could elect a leader that has not raised the revision.
+  // The copies restart after `from`. Otherwise they could elect a leader that has not raised the revision.
   const [source] = copies.length === 0 ? [] : await whenAll(tool, [from.url], hasRecovered, servingMs);
   if (source !== undefined && hasRecovered(source))
     await Promise.all(copies.map((one) => order(tool, one.url, "recover", seen(one))));

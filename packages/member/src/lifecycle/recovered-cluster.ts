@@ -57,7 +57,7 @@ export async function recoverLog(
     ...[...demoted, ...standbys].map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
     // Without its voters, the cluster also needs the spares that an operator has demoted.
     ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, "")) : []),
-    // A machine with --rejoin joins again.
+    // These rows let the machine of a lost voter join again with --rejoin.
     ...lost.flatMap((one) => (one.isLearner ? [] : { key: replacingKey(one), value: "voter" })),
   ];
   const demotion = [

@@ -24,8 +24,9 @@ export interface SilenceFacts {
 }
 
 /**
- * Tells whether `quorate start` asks an old address again. Silence there is no move. The leader's word is, unless the port
- * is open, as that of a paused process is. Without a leader the member starts, because the others may need its vote.
+ * Tells whether `quorate start` asks the silent old address of its member again. Silence does not prove that the member
+ * has left it. The start goes on if the leader does not hear the member either, unless the port is open, as that of a
+ * paused process is. Without a leader it goes on after `roundsMax` at the latest, because the others may need its vote.
  */
 export function asksAgain({ result, isHeardByLeader, round }: SilenceFacts): boolean {
   if (result.isLate && result.isOpen) return true;

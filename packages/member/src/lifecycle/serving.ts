@@ -6,7 +6,7 @@ import type { LifecycleTool } from "./tool.ts";
 
 const pollMs = 100;
 
-/** A member that has published has a leader that commits. */
+/** Tells whether a member has a leader, is not fenced, and has published, which shows that a leader has committed. */
 export const serves = (report: Report): boolean =>
   report.kind === "member" && isLed(report) && report.handshake.isPublished && report.handshake.fence === undefined;
 

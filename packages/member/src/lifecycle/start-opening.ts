@@ -39,7 +39,7 @@ function leavingDirectory({ handshake, urls }: NonNullable<MemberOptions["leavin
   return { condition: "ended", text: "another branch of its cluster has gone on", leaving, former, seedPeers: urls };
 }
 
-/** For `quorate start`. Returns undefined if an ordinary start must judge the directory. */
+/** Returns why the directory of `quorate start` runs no member. Undefined if an ordinary start must judge it. */
 function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | undefined {
   const { dataDir, restored, trustCopy } = options;
   const { walDir, snapDir } = pathsOf(options);
@@ -51,13 +51,13 @@ function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | unde
   if (unmounted !== undefined) throw new BootError(unmounted);
   const exists = (path: string): boolean => disk.info(path) !== undefined;
   if (exists(walDir) && hasWal(disk, walDir)) return undefined;
-  // An ordinary start refuses these, and says why.
+  // An ordinary start refuses these cases, and says why.
   if (restored === true || trustCopy === true || exists(`${dataDir}/${unfinishedRestore}`)) return undefined;
   if (!exists(snapDir) || disk.list(snapDir).length === 0) return emptyDirectory;
   return { condition: "damaged", text: `${snapDir} has files, but ${walDir} has no log` };
 }
 
-/** Notices another volume, and files of a member that come or go. */
+/** Adds a check that notices a newly mounted volume, and member files that appear or disappear. */
 function watch(options: MemberOptions, { disk, peers }: MemberPorts, idle: IdleDirectory): WatchedDirectory {
   const { walDir, snapDir } = pathsOf(options);
   const namesIn = (path: string): string[] => (disk.info(path) === undefined ? [] : disk.list(path));
@@ -98,13 +98,16 @@ function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): 
       await forgetForcedCluster(options, ports);
       return opened;
     },
-    // The rows of the own state tell which survivors are standbys.
+    // The recovery runs this late because the extension state tells which survivors are standbys.
     afterState: async (opened, machine) =>
       recovery === undefined ? opened : await recoverLog(recovery, ports, opened, machine),
   });
 }
 
-/** With etcd's flags and `quorate join`. `--rejoin` discards a directory that the cluster does not know. */
+/**
+ * Opens the directory for etcd's flags or `quorate join`, or returns why it runs no member. `--rejoin` discards a
+ * directory that the cluster does not know.
+ */
 async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promise<Storage | IdleDirectory> {
   const { disk, logger } = ports;
   if (!(await prepareDirectory(options, ports))) return emptyDirectory;
@@ -125,7 +128,7 @@ async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promis
   return emptyDirectory;
 }
 
-/** With `quorate start`, which also outlasts damage. */
+/** Opens the directory for `quorate start`, or returns why it runs no member. Damaged files do not fail the start. */
 async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promise<Storage | IdleDirectory> {
   const idle = idleDirectory(options, ports.disk);
   if (idle?.condition !== "empty") await forgetReservation(options, ports.disk);
@@ -161,7 +164,7 @@ async function awaitJoinPlan(
   }
 }
 
-/** With the other lines, only the log has a lock, as in etcd. */
+/** Locks the data directory for `quorate start`. The other start modes lock only the WAL, as etcd does. */
 async function lockWithPeers({ dataDir }: MemberOptions, disk: Disk): Promise<FileLock> {
   await makeDurableDirectory(disk, dataDir, dataDir);
   const lock = await disk.lockDirectory(dataDir);
@@ -169,7 +172,12 @@ async function lockWithPeers({ dataDir }: MemberOptions, disk: Disk): Promise<Fi
   return lock;
 }
 
-/** A mount hides the directory that has the lock, so each round takes its own. @throws DirectoryChanged */
+/**
+ * Opens the member, after a wait for its cluster if the directory has none. Each call takes the lock again, because a
+ * new mount hides the locked directory.
+ *
+ * @throws DirectoryChanged
+ */
 async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<Storage> {
   const hasPeers = ports.peers !== undefined;
   const lock = hasPeers ? await lockWithPeers(options, ports.disk) : undefined;

@@ -14,7 +14,9 @@ export interface SeedPeerAnswer {
   readonly cluster: RemoteCluster | undefined;
   /** What it knows about this member. Only `--rejoin` asks, and only Quorate answers. */
   readonly finding: ApplicantStatus | undefined;
-  /** It says that its command line has the token of this one. Its IDs do not show that once all first members are replaced. */
+  /**
+   * Whether the peer has the same `--initial-cluster-token`. IDs do not show that once all first members are replaced.
+   */
   readonly hasSameToken?: boolean;
 }
 
@@ -42,7 +44,10 @@ export type Obstacle =
   | { readonly kind: "not-admitted" };
 
 export type StartAction =
-  /** If the memory says that its data is lost, it takes no part in Raft until all other members have shown that they are empty too. */
+  /**
+   * Creates the first log. With `hasLostData`, the member is fenced until all others have shown that they are empty
+   * too.
+   */
   | { readonly kind: "bootstrap" }
   /** Joins as the member that `member add` has prepared. */
   | { readonly kind: "join-prepared" }
@@ -58,7 +63,7 @@ export interface StartVerdict {
 
 export const hasRun = ({ clientUrls }: RemoteMember): boolean => clientUrls.length > 0;
 
-/** A member that is joining has no list yet. */
+/** Tells whether a seed peer has sent a member list. A member that is still joining sends an empty one. */
 const hasAnswered = ({ cluster }: SeedPeerAnswer): boolean => (cluster?.members.length ?? 0) > 0;
 
 function obstacleAt(peer: SeedPeerAnswer, { initial, peerUrls, memory }: StartFacts): Obstacle | undefined {
@@ -127,7 +132,7 @@ export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin
 
 /** `docs/reference/fencing.md` has these rules as a table. */
 export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
-  // That start mode bootstraps nothing, so it has nothing to remember.
+  // `quorate start` never decides to bootstrap, so it needs no witnesses.
   if (facts.line === "start") return { action: decideWithPeers(facts), memory: noMemory };
   const obstacles = facts.seedPeers.flatMap((peer) => obstacleAt(peer, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.

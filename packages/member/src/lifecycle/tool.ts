@@ -27,7 +27,7 @@ export class LifecycleError extends Error {
   }
 }
 
-/** A command that runs. */
+/** The ports of a running command, and its client for requests to machines. */
 export interface LifecycleTool extends ToolPorts {
   readonly machines: Machines;
 }

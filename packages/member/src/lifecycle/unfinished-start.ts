@@ -41,7 +41,7 @@ async function finishBootstrap(
   return { wal, memberId, clusterId, hardState, entries, snapshot: undefined, remotes: [] };
 }
 
-/** Returns any other log as it is. @throws BootError */
+/** Completes the log of an interrupted first start. Returns any other log unchanged. @throws BootError */
 export async function completeLog(options: MemberOptions, ports: StartPorts, opened: OpenedLog): Promise<OpenedLog> {
   const { memberId, hardState, entries, snapshot } = opened;
   if (snapshot !== undefined) return opened;
@@ -57,7 +57,7 @@ export async function completeLog(options: MemberOptions, ports: StartPorts, ope
   if (isUnfinished && isNew) return await finishBootstrap(options, ports, opened);
   if (entries.length === 0) return { ...opened, remotes: await findRemotes(options, ports, memberId) };
   if (!isUnfinished) return opened;
-  // With only some of the initial members, it could elect itself.
+  // The log may list only some of the initial members, so this member could elect itself.
   throw new BootError(
     `the first start with --data-dir ${options.dataDir} was interrupted; start once more with ` +
       "--initial-cluster-state=new and the same --initial-cluster",

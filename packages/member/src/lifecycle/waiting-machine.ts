@@ -21,7 +21,7 @@ import type { StartPorts } from "./start-ports.ts";
 
 export interface IdleDirectory extends Partial<EndedMark> {
   readonly condition: IdleCondition;
-  /** For the operator. */
+  /** Describes the condition to the operator. */
   readonly text: string;
   /** See `PeersFacts`. */
   readonly leaving?: Handshake;
@@ -55,7 +55,7 @@ function callerUrlsIn(question: ParsedRequest | undefined): readonly string[] {
 
 export class WaitingMachine implements WaitingHost {
   reason = "It is asking its seed peers.";
-  /** Only `quorate start` has them. */
+  /** Handles the orders of `quorate init`. Undefined unless the machine runs `quorate start`. */
   readonly reservations: Reservations | undefined;
   readonly directory: WatchedDirectory;
   readonly #options: MemberOptions;
@@ -206,7 +206,10 @@ export class WaitingMachine implements WaitingHost {
     return reservations.accept(plan, replaces);
   }
 
-  /** Each request but those of `quorate init` gets the report. Its token proves the address. */
+  /**
+   * Obeys an order of `quorate init`, and answers any other request with the report, whose token identifies this
+   * process.
+   */
   async answer(body: string): Promise<string> {
     // For the caller, an answer without a report means that the machine is starting.
     if (this.directory.hasChanged()) return toJson({});

@@ -63,7 +63,7 @@ export function waitingText(options: MemberOptions, need: Need, reports: readonl
   return `${needText(options, need, reports)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
 }
 
-/** `quorate recover` and a backup both leave out the writes that only damaged files hold. */
+/** Warns that damaged files may hold writes which both `quorate recover` and a restore would leave out. */
 export function damageText({ dataDir, walDir }: MemberOptions): string {
   const doctor = shellCommand("quorateutl", "doctor", dataDir, ...(walDir === undefined ? [] : ["--wal-dir", walDir]));
   return `Its files are damaged, but may hold the newest writes. Before you recover or restore, run \`${doctor}\` on this machine, and take its steps.`;
