@@ -145,11 +145,11 @@ function uncheckedIn(c: RuleContext, isHashed: boolean, revocations: readonly st
 
 export interface Examination {
   readonly observation: Observation;
-  /** Lacks the faults that may pass and that are new. */
+  /** The confirmed findings. A fault that may be transient is left out while it is new. */
   readonly report: DoctorReport;
-  /** Also has those. */
+  /** All findings, including the new, possibly transient faults that `report` leaves out. */
   readonly suspected: readonly Finding[];
-  /** Nothing was seen that may pass. */
+  /** Whether nothing transient was seen, so that no further observation is needed. */
   readonly isSettled: boolean;
 }
 

@@ -5,7 +5,10 @@ import type { ServerConfig } from "../flags/index.ts";
 const files = (paths: Readonly<Record<string, string>>): string[] =>
   Object.entries(paths).flatMap(([flag, path]) => (path === "" ? [] : [flag, resolve(path)]));
 
-/** For `quorate recover`. Empty for a socket file, which `--peers` cannot name. */
+/**
+ * Returns the flags with which `quorate recover` reaches this member. Empty for a socket file, which `--peers` cannot
+ * name.
+ */
 export function accessFlagsOf({ initialAdvertisePeerUrls: [url], clusterKey, peerTls }: ServerConfig): string[] {
   if (url?.scheme !== "https") return url?.scheme === "http" ? ["--insecure"] : [];
   const flags = files({
@@ -36,7 +39,9 @@ function tlsFlags(portKind: "peer" | "client", tls: ServerConfig["peerTls"]): st
   ];
 }
 
-/** For `quorate start` on a new machine, so that its ports are as protected as these. Empty with etcd's flags. */
+/**
+ * Returns the flags that protect a new machine with `quorate start` as this one is protected. Empty with etcd's flags.
+ */
 export function startFlagsOf({ peers, clusterKey, isInsecure, peerTls, clientTls }: ServerConfig): string[] {
   if (peers === "" || clusterKey !== "") return files({ "--cluster-key": clusterKey });
   return [...(isInsecure ? ["--insecure"] : tlsFlags("peer", peerTls)), ...tlsFlags("client", clientTls)];

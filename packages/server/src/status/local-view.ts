@@ -59,7 +59,7 @@ export const viewIn = (answer: PeerViewAnswer | undefined): ClusterStatusRespons
 const rowIn = (answer: PeerViewAnswer | undefined, id: MemberId): MemberHealth | undefined =>
   viewIn(answer)?.members.find((row) => row.id === id);
 
-/** A member with an empty directory does not know that the others have ever started. Their answers tell it. */
+/** Fills in a member's name, client URLs and zone from the peers' answers. An empty directory does not know them. */
 function withAttributes(one: RemoteMember, answers: PeerViewAnswers): KnownMember {
   if (one.clientUrls.length > 0) return one;
   const told = [...answers.values()].map((answer) => rowIn(answer, one.id)).find((row) => row?.clientUrls.length);
@@ -151,7 +151,10 @@ export class LocalView {
     this.#uncommitted = { commit: committed, ms: isWaiting ? this.#uncommitted.ms + options.heartbeatMs : 0 };
   }
 
-  /** Only the leader knows who lacks its entries. The commit index of a follower also stands still with its own disk. */
+  /**
+   * Describes a write stall, or returns an empty text. Only the leader knows which voters lack its entries. A follower
+   * relies on the members' states, because its own slow disk can hold its commit index back too.
+   */
   #writeStall(rows: readonly MemberHealth[], progress: readonly ProgressStatus[]): string {
     const { committed, isLeader, options } = this.#member;
     const limitMs = Math.max(stalledAfter.ms, stalledAfter.electionTimeouts * options.electionMs);
@@ -167,7 +170,10 @@ export class LocalView {
     return this.#member.identity.peer(id).heardMs || Number.NEGATIVE_INFINITY;
   }
 
-  /** Meaningful between the leader and the others, which exchange heartbeats. An ended process closes its connections. */
+  /**
+   * Tells whether a peer was heard recently. Use it only between the leader and the others, which exchange heartbeats.
+   * The limit is shorter without a connection, because a process that exits closes its connections.
+   */
   #isHeard(id: MemberId): boolean {
     const { clock, options } = this.#member;
     const limitMs =
@@ -307,7 +313,10 @@ export class LocalView {
     };
   }
 
-  /** Only the leader knows what is committed. Others count from its last answer, unless it runs etcd and gives none. */
+  /**
+   * Returns how long a member has lacked a committed entry. Only the leader knows what is committed. A follower counts
+   * from the leader's last status, unless the leader runs etcd and gives none.
+   */
   #lagMs(id: MemberId, { index, silence }: Findings): number {
     const { clock, commitTimes, identity, isLeader } = this.#member;
     const nowMs = clock.nowMs();

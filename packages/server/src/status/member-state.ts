@@ -12,7 +12,7 @@ export interface Evidence {
   readonly fence: string | undefined;
   /** Why it counts as unreachable. Undefined if it answers. */
   readonly silence: string | undefined;
-  /** Why it applies no entries, as it has told. */
+  /** Why the member applies no entries, according to its own report. */
   readonly stall?: string | undefined;
   /** Why it cannot be dialled, unless its port is just closed. */
   readonly dialError?: string | undefined;

@@ -43,7 +43,7 @@ export class StatusMonitor {
   #checking: Promise<ConnectionCheck[]> | undefined;
   #rounds: Repeated | undefined;
   #idleRounds = 0;
-  /** What this member knew by itself in the last round. */
+  /** The leader, term, commit index and connections in the last round, as one text for comparison. */
   #evidence = "";
 
   constructor(member: Member, parts: MonitorParts) {
@@ -65,7 +65,10 @@ export class StatusMonitor {
     });
   }
 
-  /** A follower notices most changes by itself. Only the leader knows that another member hangs, or is cut off from it. */
+  /**
+   * Tells whether a follower of an idle, healthy cluster may skip this poll. It sees most changes locally. But it still
+   * polls in some rounds, because only the leader knows that another member hangs or is partitioned from it.
+   */
   #maySkipRound(): boolean {
     const { leader, members } = this.#view;
     const { id, term, committed, lastIndex } = this.#member;
@@ -107,7 +110,11 @@ export class StatusMonitor {
     return this.#latest?.commitIndex ?? 0;
   }
 
-  /** The answer to another member. It asks nobody. @param report its `#report`. Earlier releases mostly send no bytes. */
+  /**
+   * Returns this member's view for a peer, without asking other members.
+   *
+   * @param report the result of the peer's `#report`. Earlier releases mostly send no bytes.
+   */
   ownView(report: Uint8Array): Uint8Array {
     const row = reportIn(report);
     if (row !== undefined && this.#view.members.some(({ id }) => id === row.id)) {
@@ -205,7 +212,7 @@ export class StatusMonitor {
 
   /** Takes the view of the leader. Only this member may know that it is fenced, stalled or slow. */
   #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
-    // This member may be the next leader.
+    // Keep the reports of broken links, because this member may be the next leader.
     for (const { id, cutFrom } of ofLeader.members) this.#member.links.onReport(id, cutFrom);
     const { header, members, choice: ownChoice, alarms } = this.#view.status();
     const choice = ownChoice || ofLeader.choice;

@@ -2,23 +2,23 @@
 import type { ClusterStatusResponse, MemberHealth, Slowness } from "@quorate/api";
 import type { LogIndex, MemberId } from "@quorate/base";
 
-/** Only the latest ones show a crash loop. */
+/** How many reconnection times are kept for each peer. The latest ones are enough to show a crash loop. */
 const reconnectionsKept = 8;
 
 /** A stalled member repeats its report at this interval. */
 export const reportMs = 1000;
 
-/** A member that lacks CPU may miss some reports. */
+/** How long a report of slowness counts. It spans several intervals, because a member that lacks CPU may miss some. */
 const slownessKeptMs = 5 * reportMs;
 
 export class PeerRecord {
-  /** When any member last had contact with it. */
+  /** When any member last had contact with the peer. */
   contactMs: number = Number.NEGATIVE_INFINITY;
   /** The end of its log, as last reported. */
   index: LogIndex | undefined = undefined;
   /** Up to this time, it is known to have all committed entries. */
   currentMs: number | undefined = undefined;
-  /** From its last report. */
+  /** Why the peer's cluster key is outdated, according to its last report. Empty if the key is current. */
   outdatedKey = "";
   reconnections = 0;
   readonly reconnectedMs: number[] = [];
@@ -62,7 +62,7 @@ export class PeerRecords {
     return record;
   }
 
-  /** Followers hardly talk to each other. So they keep what the leader reports, for the time without it. */
+  /** Remembers a status for the time without a leader, because followers hardly talk to each other. */
   learn({ members, commitIndex }: ClusterStatusResponse, nowMs: number): void {
     for (const id of this.#records.keys()) if (!members.some((member) => member.id === id)) this.#records.delete(id);
     for (const { id, lastContactMs, lagEntries, lagMs, isLagUnknown, outdatedKey } of members) {

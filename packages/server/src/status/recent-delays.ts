@@ -11,7 +11,7 @@ export interface DelayLimits {
 
 /** A verdict ends this long after its newest evidence. That spans two writes of a client that writes every ten seconds. */
 const freshMs = 20_000;
-/** A delay of half the usual election timeout hurts also between many fast operations. Three of them are no accident. */
+/** Three delays of half the usual election timeout count as slowness, even with many fast operations between them. */
 const spikes = { ms: 500, count: 3 } as const;
 
 type Delay = Readonly<Record<"ms" | "atMs", number>>;

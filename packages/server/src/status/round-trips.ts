@@ -1,16 +1,18 @@
-/** Tells a link that has turned slow from one that is long, by its own past. */
+/** Distinguishes a link that has become slow from one that always was, by comparing it with its earlier round trips. */
 import type { MemberId } from "@quorate/base";
 
-/** About an hour of probes. After that time, a longer round trip is the usual one. */
+/** How many probes are kept for each link: about an hour. After that time, a longer round trip is the usual one. */
 const probesKept = 900;
-/** A smaller rise is the jitter of a healthy network, and delays no heartbeat by a whole interval. */
+/**
+ * The smallest rise that counts. Less is the jitter of a healthy network, and delays no heartbeat by a whole interval.
+ */
 const riseMsMin = 100;
 /** A peer without an answer for this time is down or removed. */
 const freshMs = 15_000;
 
 interface Link {
   readonly all: readonly number[];
-  /** Without the explained parts. */
+  /** The last three round trips, each without the time that this member may have caused. */
   readonly latest: readonly number[];
   readonly usualMs: number;
   readonly atMs: number;

@@ -19,15 +19,23 @@ import type { CpuShortage } from "@quorate/platform";
 import { RecentDelays } from "./recent-delays.ts";
 import { RoundTrips } from "./round-trips.ts";
 
-/** Samples come at random, because a fixed interval could always miss pauses with the same period. */
+/** The longest time between two samples. The time is random, because a fixed one could always miss periodic pauses. */
 const sampleMsMax = 200;
-/** Timers of Windows are up to `ms` late on an idle machine. A later one casts doubt on measurements for `keptMs`. */
+/**
+ * A timer is late from `ms` on, which an idle Windows machine can reach. It then casts doubt on durations for `keptMs`.
+ */
 const late = { ms: 16, keptMs: 2000 } as const;
-/** About six seconds of samples, of which the member has lost one. */
+/**
+ * Limits for pauses and blocking disk calls. The member is slow if they add up to one second, without the longest, in
+ * the last 64 samples. These samples cover about six seconds.
+ */
 const waitLimits = { count: 64, slowMs: late.ms, totalMs: 1000 } as const;
-/** A healthy disk needs up to 10 ms. Together, the slow fsyncs have cost most of an election timeout. */
+/** Limits for fsyncs of the WAL. A healthy disk needs up to 10 ms. The total is most of an election timeout. */
 const walLimits = { count: 32, slowMs: 32, totalMs: 750 } as const;
-/** Commits are rarer and larger, and hold nothing up until they take several of their intervals of 100 ms. */
+/**
+ * Limits for database commits. They are rarer and larger, and delay nothing until they take several intervals of
+ * 100 ms.
+ */
 const databaseLimits = { ...walLimits, count: 12, slowMs: 250 } as const;
 /** How often each operation may have to wait for the event loop. */
 const turns = { wal: 4, database: 10, network: 3 } as const;
@@ -139,7 +147,10 @@ export class SlownessMeter {
     return Math.max(nowMs - atMs <= late.keptMs ? lateMs : 0, overdueMs >= late.ms ? overdueMs : 0);
   }
 
-  /** A duration tells nothing if late timers explain it, or if the threads for the disk may have waited for a core too. */
+  /**
+   * Tells whether a duration is evidence about the disk or the network. A long one is not if late timers explain it, or
+   * if the threads for the disk may have waited for a core.
+   */
   #isTelling(cause: keyof typeof turns, ms: number): boolean {
     const { isAcute, lasting } = this.#parts.cpu;
     return ms < walLimits.slowMs || (!isAcute && lasting === undefined && ms > turns[cause] * this.#lateMs());

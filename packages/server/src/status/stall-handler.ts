@@ -1,4 +1,4 @@
-/** Sends the clients of a member with a hung disk to the other members, if those can serve them. */
+/** Redirects the clients of a member with a hung disk, if the other members can serve them. */
 import { halvesOf, hasQuorum, hungDiskAdvice, type MemberHealth } from "@quorate/api";
 import { type Disk, errorText, type Logger } from "@quorate/base";
 import type { Member } from "@quorate/member";

@@ -2,7 +2,7 @@
 import { type ClusterStatusResponse, layoutWarnings, type MemberHealth, toleranceOf } from "@quorate/api";
 import { hexId, type Logger } from "@quorate/base";
 
-/** Members that start together need this time to meet. */
+/** How long the log ignores voters that are still starting. Members that start together need this time to meet. */
 const startGraceMs = 30_000;
 
 /** A finding that counts when it has lasted for two rounds. An election or a long pause changes it for one round. */
