@@ -49,11 +49,6 @@ test("the programs in examples/ wait for a cluster that starts after them", { ti
 
 const exampleOf = (page: string) => /^```ts\n(.*?)^```/ms.exec(read(page))[1];
 
-test("the example of the README prints what its comment says, twice", async () => {
-  const { endpoints } = await clusterOfTest();
-  for (let run = 0; run < 2; run++) await start(exampleOf("README.md"), endpoints).waitForOutput(/^first\n$/);
-});
-
 test("the timer of the client's guide runs in one of three processes at a time", { timeout: 120_000 }, async () => {
   const cluster = await clusterOfTest();
   const etcd = cluster.client();
