@@ -110,7 +110,7 @@ export class Caller {
     }
   }
 
-  /** Pauses for half of `ms` or more, so that many clients do not repeat their calls together. */
+  /** Pauses for half of `ms` or more, so that many clients do not retry their calls together. */
   backOff(ms: number, signal?: AbortSignal): Promise<void> {
     return this.pause(this.#options.pause === undefined ? ms * (1 - Math.random() / 2) : ms, signal);
   }

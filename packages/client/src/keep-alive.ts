@@ -47,7 +47,7 @@ export async function renew(caller: Caller, id: LeaseId, options: CallerRequest)
 
 export interface KeepAliveOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Time to live of a lease that was just granted. If the first attempt fails, it is repeated during this time. */
+  /** Time to live of a lease that was just granted. If the first attempt fails, it is retried during this time. */
   readonly ttlSeconds?: number | undefined;
   /** When the request for this lease was sent, from `Client.nowMs`. By default now. */
   readonly grantedAtMs?: number | undefined;
@@ -56,7 +56,7 @@ export interface KeepAliveOptions {
    * end by `Client.nowMs`.
    */
   readonly onRenewed?: ((exists: () => boolean, endsAtMs: number) => void) | undefined;
-  /** Called after each failed renewal that is repeated. If the lease ends, the last error tells why. */
+  /** Called after each failed renewal that is retried. If the lease ends, the last error tells why. */
   readonly onFailed?: ((error: KvError | ClientError) => void) | undefined;
 }
 

@@ -4,7 +4,7 @@ import { callFailureOf, lastErrorText } from "@quorate/base";
 import { codeOfMessage } from "./errors.ts";
 import type { Failure } from "./transport.ts";
 
-/** Tells whether a call may be repeated if its outcome is unknown. Reads may, writes may not. */
+/** Tells whether a call may be retried if its outcome is unknown. Reads may, writes may not. */
 export type Repeat = "read" | "write";
 
 /** Tells whether the error says that another member may serve the call. */

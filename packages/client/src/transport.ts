@@ -14,7 +14,7 @@ export interface Failure extends Explained {
   readonly message: string;
   /** The server's explanation from the status details: which member refused, why, and what to do next. */
   readonly explanation: string | undefined;
-  /** True if the server has certainly not received the request, so that repeating it is safe. */
+  /** True if the server has certainly not received the request, so that retrying it is safe. */
   readonly unsent: boolean;
   /** For a deadline: why the last attempt to connect has failed. It becomes part of the message. */
   readonly lastError?: string | undefined;

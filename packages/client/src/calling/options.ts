@@ -68,7 +68,7 @@ export interface CallerRequest extends RequestOptions {
    * this time when members refuse them.
    */
   readonly searchMs?: number | undefined;
-  /** Repeats the call after "no leader" although its metadata requires a leader. No member has proposed it then. */
+  /** Retries the call after "no leader" although its metadata requires a leader. No member has proposed it then. */
   readonly waitsForLeader?: boolean | undefined;
   /** The call concerns the member that receives it. It is sent only to addresses from the user. */
   readonly isForOneMember?: boolean | undefined;

@@ -168,7 +168,7 @@ export class Session {
 
   /**
    * Revokes the lease. This releases all locks and leaderships of the session. If the cluster is not available, the
-   * lease ends by itself. Idempotent.
+   * lease ends automatically. Idempotent.
    */
   async close(options?: RequestOptions): Promise<void> {
     const isLost = this.#ended.signal.aborted;

@@ -31,7 +31,7 @@ export function connect(options: ConnectOptions = {}): Etcd {
 }
 
 /**
- * Reads are repeated until their deadline. A write is repeated only if no member can have proposed it, and its error has
+ * Reads are retried until their deadline. A write is retried only if no member can have proposed it, and its error has
  * an `outcome`: `not-applied` or `unknown`.
  */
 export class Etcd implements AsyncDisposable {

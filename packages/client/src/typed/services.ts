@@ -51,7 +51,7 @@ export class Services {
   }
 
   /**
-   * Announces an instance until the registration or the client is closed. It returns by itself after its lease or its key
+   * Announces an instance until the registration or the client is closed. It returns automatically after its lease or its key
    * was lost. The call resolves after the first registration.
    */
   async register(service: string, instance: NewInstance, options: RegisterOptions = {}): Promise<Registration> {

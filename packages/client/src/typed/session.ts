@@ -98,7 +98,7 @@ export class LiveSession implements AsyncDisposable {
     await this.#session.orphan();
   }
 
-  /** Revokes the lease, which deletes its keys and releases its locks. Without a quorum, the lease ends by itself. */
+  /** Revokes the lease, which deletes its keys and releases its locks. Without a quorum, the lease ends automatically. */
   close(): Promise<void> {
     if (this.#closed !== undefined) return this.#closed;
     this.#closed = closeSession(this.#calls, this.#session).finally(() => this.#calls.resources.delete(this));
