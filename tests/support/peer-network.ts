@@ -114,6 +114,8 @@ export class PeerNetwork {
       if (bytes[0] === tlsHandshake) link.from = this.#senderOf(incoming);
     });
     incoming.on("data", (bytes) => {
+      // The search for a sender blocks all relays, and members without a quorum open many connections.
+      if (this.#isAllCut) return;
       // Raft's requests name their sender in a header, and those about identities in the body.
       link.from ||= /(?:^x-peerurls: |"peerUrls":\[")([^,"\r]+)/im.exec(bytes.toString("latin1"))?.[1] ?? "";
       if (link.from === "" && process.platform === "linux" && withoutSender.some((start) => bytes.includes(start)))
