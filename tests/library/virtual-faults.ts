@@ -82,7 +82,7 @@ export function faultsOf(members: TestMembers, admin: Etcd, random: SeededRandom
         (call) => {
           const outcome = call.forward();
           cluster.clock.nextTurn(() => {
-            for (const { machine } of cluster.up()) machine.overQuota = (cost) => cost > 0;
+            for (const { stateMachine } of cluster.up()) stateMachine.overQuota = (cost) => cost > 0;
           });
           return outcome;
         },
@@ -91,7 +91,7 @@ export function faultsOf(members: TestMembers, admin: Etcd, random: SeededRandom
       return async () => {
         stop();
         await net.sleep(1);
-        for (const { machine } of cluster.up()) Reflect.deleteProperty(machine, "overQuota");
+        for (const { stateMachine } of cluster.up()) Reflect.deleteProperty(stateMachine, "overQuota");
         await insist(async () => {
           for (const alarm of (await client.alarm({})).alarms)
             await client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE });

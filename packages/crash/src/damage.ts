@@ -110,7 +110,7 @@ async function compare(
     const same = meant !== undefined && meant.type === entry.type && equalBytes(meant.data, entry.data);
     if (!same) return { verdict: "wrong", about: `entry ${entry.index} of term ${entry.term} is not what was written` };
   }
-  const index = storage.machine.appliedState.index;
+  const index = storage.stateMachine.appliedState.index;
   const expected = reference.stateAt(index);
   if (expected === undefined) return { verdict: "silent", about: `the database says that it is at entry ${index}` };
   let found: StateFacts;

@@ -29,13 +29,13 @@ async function goOnAlone(disk: RecordingDisk, options: MemberOptions): Promise<{
   member.start();
   await clock.runUntil(() => member.isLeader, "the member leads", 20_000);
   await clock.runUntil(() => member.applied >= member.committed, "the log is applied", 20_000);
-  const { machine } = member;
-  const members = machine.membership.list();
+  const { stateMachine } = member;
+  const members = stateMachine.membership.list();
   expect(members.map(({ id, isLearner }) => [id, isLearner])).toEqual([[storage.memberId, false]]);
-  const keys = machine.store.countOf(new Uint8Array([0]), new Uint8Array([0]));
+  const keys = stateMachine.store.countOf(new Uint8Array([0]), new Uint8Array([0]));
   if (options.jumpRevision === true) {
-    expect(machine.store.compactRevision).toBeGreaterThan(1e9);
-    expect(machine.store.revision).toBe(machine.store.compactRevision);
+    expect(stateMachine.store.compactRevision).toBeGreaterThan(1e9);
+    expect(stateMachine.store.revision).toBe(stateMachine.store.compactRevision);
     // A member that joins must get the raised revision with a snapshot, so the log must begin after the jump.
     expect(storage.initial.entries.filter(({ data }) => Buffer.from(data).includes("revision-jump"))).toEqual([]);
   }

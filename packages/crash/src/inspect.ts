@@ -63,7 +63,7 @@ export async function inspect(
     refused: undefined,
     log,
     hardState: initial.hardState,
-    applied: storage.machine.appliedState.index,
+    applied: storage.stateMachine.appliedState.index,
     snapshotIndex: initial.snapshotIndex,
   };
   let fault: string | undefined;
@@ -93,7 +93,7 @@ function expectIntactDatabase(disk: RecordingDisk, when: string): void {
 /** Checks that the log is a prefix of a leader's log, and that its indexes are in order. */
 function checkLog(storage: Storage, reference: Reference, log: LogEnd): void {
   const { entries, snapshotIndex, hardState } = storage.initial;
-  const applied = storage.machine.appliedState.index;
+  const applied = storage.stateMachine.appliedState.index;
   const text = (): string =>
     `snapshot ${snapshotIndex}, database ${applied}, commit ${hardState.commit}, end ${log.index}`;
   expect(snapshotIndex <= applied, () => `the database is behind the snapshot: ${text()}`);
@@ -112,7 +112,7 @@ function checkLog(storage: Storage, reference: Reference, log: LogEnd): void {
 
 /** Checks that the state belongs to the applied index of the database. */
 async function checkState(storage: Storage, reference: Reference, clock: VirtualClock): Promise<void> {
-  const index = storage.machine.appliedState.index;
+  const index = storage.stateMachine.appliedState.index;
   const expected = reference.stateAt(index);
   if (expected === undefined) throw new Fault(`the database is at entry ${index}, which was never committed by itself`);
   const difference = stateDifference(await stateFacts(storage, clock), expected);
@@ -160,7 +160,7 @@ async function replay(harness: MemberHarness, storage: Storage): Promise<void> {
   };
   await clock.runUntil(() => member.applied >= member.committed, "the log is replayed", 2000);
   await compare("after the replay");
-  if (!member.machine.membership.isRemoved(self)) {
+  if (!member.stateMachine.membership.isRemoved(self)) {
     await harness.replicate();
     expect(harness.stopped === undefined, () => `it stopped: ${String(harness.stopped?.kind)}`);
     await compare("when it had everything");

@@ -120,14 +120,14 @@ export class Reference {
   /** Checks that no removed member returns. */
   #checkMembers(command: LogCommand | undefined): void {
     if (command?.kind === "remove") this.#removed.add(command.member);
-    for (const { id } of this.#member.machine.membership.list()) {
+    for (const { id } of this.#member.stateMachine.membership.list()) {
       invariant(!this.#removed.has(id), "a removed member is back", () => ({ id }));
     }
   }
 
   /** Whether the log has removed the recorded member. Its own log ends there. */
   get isRemoved(): boolean {
-    return this.#member.machine.membership.isRemoved(self);
+    return this.#member.stateMachine.membership.isRemoved(self);
   }
 
   get committed(): LogIndex {
@@ -148,12 +148,15 @@ export class Reference {
   async snapshot(): Promise<SentSnapshot> {
     const { storage } = this.#member;
     await this.#clock.finish(storage.backend.commit());
-    const { machine } = storage;
-    const { index, term } = machine.appliedState;
-    const confState = machine.appliedState.confState ?? machine.membership.confState();
+    const { stateMachine } = storage;
+    const { index, term } = stateMachine.appliedState;
+    const confState = stateMachine.appliedState.confState ?? stateMachine.membership.confState();
     const opened = storage.backend.snapshot();
     const database = [...opened.chunks(16 * 1024)].map((chunk) => chunk.slice());
     opened.close();
-    return { snapshot: { data: encodeV2Store(machine.membership), metadata: { index, term, confState } }, database };
+    return {
+      snapshot: { data: encodeV2Store(stateMachine.membership), metadata: { index, term, confState } },
+      database,
+    };
   }
 }

@@ -74,12 +74,12 @@ async function start(disk: RestorePorts["disk"], walDir?: string): Promise<strin
   const clock = new VirtualClock();
   try {
     const storage = await clock.finish(openMember({ ...started, walDir }, portsOf({}, clock, disk)));
-    const { clusterId, memberId, machine } = storage;
-    const members = machine.membership.list().map(({ name }) => name);
+    const { clusterId, memberId, stateMachine } = storage;
+    const members = stateMachine.membership.list().map(({ name }) => name);
     await clock.finish(storage.close());
     const [problem] = checkDatabase(disk, "/new/a.etcd/member/snap/db");
     if (problem !== undefined) return problem.message;
-    return `${hexId(memberId)} of ${hexId(clusterId)} with ${members.sort().join()} at ${machine.store.revision}`;
+    return `${hexId(memberId)} of ${hexId(clusterId)} with ${members.sort().join()} at ${stateMachine.store.revision}`;
   } catch (error) {
     return String(error);
   }

@@ -110,7 +110,7 @@ async function restart(recording: RecordedRun, firstCrash: string): Promise<Reco
   const from = disk.journal.length;
   const harness = new MemberHarness(disk, clock, reference, setting, guaranteeLog.at(at));
   await harness.boot();
-  if (!harness.member.machine.membership.isRemoved(self)) {
+  if (!harness.member.stateMachine.membership.isRemoved(self)) {
     // The vote writes a short record, which must not leave parts of an earlier record after it.
     if (reference.leaderLogs.term === lastTerm) await harness.askVote(lastTerm);
     await harness.replicate();

@@ -34,8 +34,8 @@ export async function stateFacts(storage: Storage, clock: VirtualClock): Promise
   };
 }
 
-function membersOf({ machine }: Storage): string {
-  const { membership } = machine;
+function membersOf({ stateMachine }: Storage): string {
+  const { membership } = stateMachine;
   const list = membership.list().map(encodeMemberJson);
   const configuration = confStateText(membership.confState());
   return `${list.join()} without ${membership.removed().map(hexId).join()}, ${configuration}`;
@@ -54,8 +54,8 @@ export function checksumOf(rows: Iterable<Uint8Array>): number {
 }
 
 /** Returns −1 when the revision cannot be read. */
-function pastOf({ machine }: Storage): number {
-  const { store } = machine;
+function pastOf({ stateMachine }: Storage): number {
+  const { store } = stateMachine;
   const found = store.range({ ...everything, revision: oldestRevision(store.compactRevision) });
   return found.kind === "ok" ? checksumOf(found.rows) : -1;
 }

@@ -8,9 +8,9 @@ import { EventQueue } from "./event-queue.ts";
 
 test("an observer of an election that does not read keeps few large values in memory, and gets all of them later", async () => {
   const served = await ServedMember.start();
-  const { watches, machine } = served.member;
+  const { watches, stateMachine } = served.member;
   const key = utf8Encode("election/leader");
-  const { revision } = machine.store;
+  const { revision } = stateMachine.store;
   const queue = new EventQueue(watches, [{ key }], revision, new AbortController().signal);
   let queuedBytes = 0;
   const deliver = queue.deliver.bind(queue);
@@ -34,11 +34,11 @@ test("an observer of an election that does not read keeps few large values in me
 
 test("a queue that gets too many events at a time tells its caller to read the keys again", async () => {
   const served = await ServedMember.start();
-  const { watches, machine } = served.member;
+  const { watches, stateMachine } = served.member;
   const queue = new EventQueue(
     watches,
     [{ key: utf8Encode("a") }],
-    machine.store.revision,
+    stateMachine.store.revision,
     new AbortController().signal,
   );
   const watcher = {} as HubWatcher;

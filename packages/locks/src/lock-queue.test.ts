@@ -86,7 +86,7 @@ describe("a lock", () => {
     await served.clock.advance(100);
     second.cancel();
     await served.clock.advance(100);
-    expect(served.member.machine.store.state(utf8Encode("name/2"))).toBeUndefined();
+    expect(served.member.stateMachine.store.state(utf8Encode("name/2"))).toBeUndefined();
     expect(served.member.watches.channelCount).toBe(0);
   });
 
@@ -96,7 +96,7 @@ describe("a lock", () => {
     served.member.listen({ onRequest: (_request, _outcome, _author, revision) => revision > 0 && call.cancel() });
     await served.clock.advance(200);
     expect(keyOf(await served.answerTo(lock(served, 1n)))).toBe("name/1");
-    expect(served.member.machine.leases.size).toBe(4);
+    expect(served.member.stateMachine.leases.size).toBe(4);
   });
 
   test("a client keeps a lock that its second call won when its first call is given up late", async () => {
@@ -111,7 +111,7 @@ describe("a lock", () => {
     await served.answerTo(unlocked);
     expect(keyOf(await served.answerTo(second))).toBe("name/2");
     await served.clock.advance(200);
-    expect(served.member.machine.store.state(utf8Encode("name/2"))).toBeDefined();
+    expect(served.member.stateMachine.store.state(utf8Encode("name/2"))).toBeDefined();
   });
 
   test("a waiting lock call deletes its key when its member stops, because no client would release the lock", async () => {
@@ -121,8 +121,8 @@ describe("a lock", () => {
     await served.clock.advance(100);
     served.streams.close();
     await expect(served.answerTo(second)).rejects.toThrow("etcdserver: server stopped");
-    expect(served.member.machine.store.state(utf8Encode("name/2"))).toBeUndefined();
-    expect(served.member.machine.store.state(utf8Encode("name/1"))).toBeDefined();
+    expect(served.member.stateMachine.store.state(utf8Encode("name/2"))).toBeUndefined();
+    expect(served.member.stateMachine.store.state(utf8Encode("name/1"))).toBeDefined();
   });
 
   test("lock needs an existing lease, and unlock needs a key", async () => {
@@ -216,7 +216,7 @@ describe("an election", () => {
     const leader = leaderIn(await served.answerTo(campaign(served, 1n, "a")));
     const anonymous = { ...leader, lease: 0n as LeaseId };
     await served.call(ElectionMethods.proclaim, encodeProclaimRequest({ leader: anonymous, value: name }));
-    expect(served.member.machine.leases.leaseOfKey(leader.key)).toBe(1n);
+    expect(served.member.stateMachine.leases.leaseOfKey(leader.key)).toBe(1n);
   });
 
   test("a refused election request names the missing field", async () => {
@@ -231,7 +231,7 @@ describe("an election", () => {
 
 test("clients that wait for the same lock share the passes over its queue", async () => {
   const served = await ServedMember.start();
-  const { store } = served.member.machine;
+  const { store } = served.member.stateMachine;
   const passes = [vi.spyOn(store, "stateWalk"), vi.spyOn(store, "rangeCursor")];
   const request = encodeLockRequest({ name });
   const calls = Array.from({ length: 300 }, () => served.begin(LockMethods.lock, request));
@@ -260,7 +260,7 @@ test("clients that observe an election share the reading of its candidates", asy
     served.call(KVMethods.put, encodePutRequest({ key: utf8Encode(`name/${candidate}`) }));
   await put(1);
   await put(2);
-  const readings = vi.spyOn(served.member.machine.store, "rangeCursor");
+  const readings = vi.spyOn(served.member.stateMachine.store, "rangeCursor");
   for (const observer of observers) {
     observer.send(encodeLeaderRequest({ name }));
     observer.halfClose();
@@ -295,7 +295,7 @@ test("reading the queue takes several turns if very many clients wait in it", as
   for (let i = 0; i < count; i++) {
     served.begin(KVMethods.put, encodePutRequest({ key: utf8Encode(`name/${i}`) }));
   }
-  await clock.until(() => served.member.machine.store.revision === count + 1);
+  await clock.until(() => served.member.stateMachine.store.revision === count + 1);
   // Each reading of the clock takes three milliseconds, so that turns reach their time limit.
   const nowMs = clock.nowMs.bind(clock);
   let readings = 0;
@@ -304,7 +304,7 @@ test("reading the queue takes several turns if very many clients wait in it", as
   const nextTurn = clock.nextTurn.bind(clock);
   clock.nextTurn = (run) =>
     nextTurn(() => {
-      if (served.member.machine.store.openReads > 0) unfinishedTurns += 1;
+      if (served.member.stateMachine.store.openReads > 0) unfinishedTurns += 1;
       run();
     });
   const request = encodeLeaderRequest({ name });
@@ -322,7 +322,7 @@ async function openLockQueue() {
   const lockQueue = new LockQueue(served.member, { quota, streams: { onClose } });
   const enter = (lease: bigint, value = "") =>
     served.clock.finish(lockQueue.enter(anonymous, name, toLeaseId(lease), utf8Encode(value)));
-  const exists = (key: Uint8Array): boolean => served.member.machine.store.state(key) !== undefined;
+  const exists = (key: Uint8Array): boolean => served.member.stateMachine.store.state(key) !== undefined;
   return { served, lockQueue, quota, listeners, enter, exists };
 }
 
@@ -382,7 +382,7 @@ test("a waiting client wakes only for the deletion of the key before its own, an
   const { signal } = new AbortController();
   const won = lockQueue.whenFirst(name, second, signal);
   await served.clock.advance(10);
-  const readings = vi.spyOn(served.member.machine.store, "stateWalk");
+  const readings = vi.spyOn(served.member.stateMachine.store, "stateWalk");
   await served.call(KVMethods.put, encodePutRequest({ key: first.key }));
   await served.clock.advance(10);
   expect([readings.mock.calls.length, listeners.size]).toEqual([0, 1]);
@@ -439,6 +439,6 @@ test("the oldest key of a name is found by its create revision, among the keys o
   for (const key of ["name/b", "name/a", "name/c", "name/b"])
     await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode(key) }));
   expect(await oldest()).toMatchObject({ row: { key: utf8Encode("name/b") }, revision: 8 });
-  vi.spyOn(served.member.machine.store, "refusal").mockReturnValueOnce({ kind: "compacted" } as never);
+  vi.spyOn(served.member.stateMachine.store, "refusal").mockReturnValueOnce({ kind: "compacted" } as never);
   await expect(oldest()).rejects.toThrow("required revision has been compacted");
 });

@@ -125,7 +125,7 @@ export class LockQueue {
   *#readOldest(prefix: Uint8Array): Steps<() => OldestKey> {
     const order = { sortOrder: SortOrder.ascend, sortTarget: SortTarget.create };
     const requestRange = { ...newRangeRequest(), key: prefix, rangeEnd: queueRangeEnd(prefix), limit: 1, ...order };
-    const { kv } = this.#member.machine;
+    const { kv } = this.#member.stateMachine;
     const outcome = yield* kv.readOnlyTxn({ compare: [], success: [op({ requestRange })], failure: [] });
     if (outcome.kind === "refused") throw new KvError(outcome.code);
     if (outcome.kind !== "txn") throw new Error(`a range came to an outcome of kind ${outcome.kind}`);
@@ -231,7 +231,7 @@ export class LockQueue {
    */
   async #tryToLeave(name: Uint8Array, entry: QueueEntry): Promise<boolean> {
     // The token of the client may have ended while it waited.
-    const root = { ...this.#member.machine.auth.root, caller: patientCaller };
+    const root = { ...this.#member.stateMachine.auth.root, caller: patientCaller };
     const success = [op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: entry.key } })];
     if (entry.isAnonymous) return (await this.txn(root, { compare: [], success, failure: [] })).response.succeeded;
     const { older } = await this.#positions.ask(this.prefixOf(name), entry.revision);
@@ -266,6 +266,6 @@ export class LockQueue {
 
   watch(specs: ConstructorParameters<typeof EventQueue>[1], signal: AbortSignal): EventQueue {
     const member = this.#member;
-    return new EventQueue(member.watches, specs, member.machine.store.revision, signal);
+    return new EventQueue(member.watches, specs, member.stateMachine.store.revision, signal);
   }
 }

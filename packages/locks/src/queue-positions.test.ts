@@ -14,7 +14,7 @@ test("each key of a queue has the newest of all older keys before it, after rand
     else served.begin(KVMethods.deleteRange, encodeDeleteRangeRequest({ key }));
   }
   await served.clock.advance(1000);
-  const { store } = served.member.machine;
+  const { store } = served.member.stateMachine;
   const range = store.range({ key: utf8Encode("q/"), rangeEnd: utf8Encode("q0") });
   const queue = (range.kind === "ok" ? range.rows : []).map(decodeKeyValue);
   queue.sort((a, b) => a.createRevision - b.createRevision);
@@ -42,7 +42,7 @@ test("the range of a queue ends after its slash, and the prefix stays as it is",
 
 test("a long queue is read in steps at one revision, although keys change between the steps", async () => {
   const served = await ServedMember.start();
-  const { store, kv } = served.member.machine;
+  const { store, kv } = served.member.stateMachine;
   const put = (key: string) => kv.put({ ...newPutRequest(), key: utf8Encode(key) });
   for (let i = 1000; i < 3500; i++) put(`q/${i}`);
   const { revision } = store;

@@ -32,7 +32,7 @@ export type QueuePositions = SharedReadings<number, QueuePosition>;
 
 export function newQueuePositions(member: Member): QueuePositions {
   return new SharedReadings(member, function* (prefix, createRevisions) {
-    const positions = yield* positionsOf(member.machine.store, prefix, createRevisions);
+    const positions = yield* positionsOf(member.stateMachine.store, prefix, createRevisions);
     return (createRevision) => positions.get(createRevision) as QueuePosition;
   });
 }

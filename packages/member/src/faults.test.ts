@@ -49,10 +49,10 @@ async function run(seed: number): Promise<void> {
     const known = [...acknowledged];
     member.linearizable({
       ready: () => {
-        const { revision } = member.machine.store;
+        const { revision } = member.stateMachine.store;
         if (revision < atLeast) stale.push(`${revision} after ${atLeast}`);
         for (const number of known.slice(-5)) {
-          const found = member.machine.store.range({ key: utf8Encode(`n${number}`) });
+          const found = member.stateMachine.store.range({ key: utf8Encode(`n${number}`) });
           const row = found.kind === "ok" ? found.rows[0] : undefined;
           if (row === undefined || utf8Decode(valueOf(row)) !== "v") stale.push(`n${number} is missing`);
         }
@@ -92,7 +92,7 @@ async function run(seed: number): Promise<void> {
   expect(stale, `seed ${seed}`).toEqual([]);
   for (const member of cluster.up()) {
     for (const number of acknowledged) {
-      const found = member.machine.store.range({ key: utf8Encode(`n${number}`) });
+      const found = member.stateMachine.store.range({ key: utf8Encode(`n${number}`) });
       expect(found.kind === "ok" && found.count, `seed ${seed}: n${number}`).toBe(1);
     }
   }

@@ -145,7 +145,7 @@ test("directories of a first start that was killed are fsynced before the next s
     await cluster.settle(cluster.put(again, "a", "1"));
     cluster.kill("m1");
     const last = await cluster.boot("m1");
-    await cluster.clock.until(() => last.machine.store.revision === 2);
+    await cluster.clock.until(() => last.stateMachine.store.revision === 2);
   }
 });
 
@@ -181,7 +181,7 @@ test("a member can join after a power cut at any step of an earlier join", async
         throw new Error(`after a power cut at step ${at}, survives ${survives}: ${String(error)}`);
       });
       await cluster.clock.until(() => again.applied === leader.applied && again.publisher.isPublished);
-      const found = again.machine.store.range({ key: utf8Encode("a") });
+      const found = again.stateMachine.store.range({ key: utf8Encode("a") });
       expect(found.kind === "ok" && found.count).toBe(1);
     }
   }

@@ -79,7 +79,7 @@ class DamagedDirectory {
   /** Checks that the member starts and has lost nothing. */
   async expectComplete(): Promise<void> {
     const member = await this.boot.lead();
-    expect(member.machine.store.revision).toBe(finalRevision);
+    expect(member.stateMachine.store.revision).toBe(finalRevision);
     await this.boot.close();
   }
 

@@ -27,13 +27,13 @@ const versions: readonly GoldenVersion[] = ["etcd-3.4", "etcd-3.5", "etcd-3.6", 
 /** Compares the storage with the responses of the real server. */
 async function expectAnswers(storage: Storage, golden: GoldenAnswers): Promise<void> {
   const [hash] = golden.hashkv;
-  expect(storage.machine.store.revision).toBe(golden.status[0]?.Status.header.revision);
+  expect(storage.stateMachine.store.revision).toBe(golden.status[0]?.Status.header.revision);
   const ours = await storage.hashKv(0);
   expect([ours.hash, ours.compactRevision]).toEqual([hash?.HashKV.hash, hash?.HashKV.compact_revision]);
   if (golden.get !== undefined) expect(keysAt(storage, 0)).toEqual(golden.get.kvs ?? []);
   if (golden.lease_list !== undefined) {
     const ids = (golden.lease_list.leases ?? []).map(({ id }) => id);
-    expect(storage.machine.leases.list().map(({ id }) => String(id))).toEqual(ids.sort());
+    expect(storage.stateMachine.leases.list().map(({ id }) => String(id))).toEqual(ids.sort());
   }
   if (golden.member_list !== undefined) expect(goldenMembers(storage)).toEqual(golden.member_list.members);
 }
@@ -70,10 +70,10 @@ describe.each(versions)("data directories of %s", (version) => {
     const golden = await boot("single");
     const member = await golden.lead();
     const { storage } = member;
-    const { machine } = storage;
+    const { stateMachine } = storage;
     // The data of etcd 3.7 keeps its version. Older data gets the version of this member.
     expect(member.version).toBe(version === "etcd-3.7" ? "3.7.0" : "3.6.14");
-    expect(machine.store.revision).toBe(manifest.final_revision);
+    expect(stateMachine.store.revision).toBe(manifest.final_revision);
     const last = manifest.stages.at(-1);
     for (const { rev, response } of last?.get ?? []) {
       if (response.error === undefined) expect(keysAt(storage, rev), `at ${rev}`).toEqual(response.kvs ?? []);
@@ -86,10 +86,10 @@ describe.each(versions)("data directories of %s", (version) => {
       const ours = await storage.hashKv(rev);
       expect([ours.hash, ours.compactRevision], `at ${rev}`).toEqual([hash, lastCompaction]);
     }
-    const leases = machine.leases.list().map(({ id, ttlSeconds }) => ({
+    const leases = stateMachine.leases.list().map(({ id, ttlSeconds }) => ({
       id: hexId(id),
       ttl: ttlSeconds,
-      keys: machine.leases.keysOf(id).map((key) => Buffer.from(key).toString("base64")),
+      keys: stateMachine.leases.keysOf(id).map((key) => Buffer.from(key).toString("base64")),
     }));
     const expected = Object.entries(manifest.leases).map(([id, lease]) => ({
       id,
@@ -100,7 +100,7 @@ describe.each(versions)("data directories of %s", (version) => {
     expect(leases.length).toBeGreaterThan(0);
     expect(goldenMembers(storage)).toEqual(manifest.member_list.members);
     const reached = version === "etcd-3.7" ? "3.7.0" : "3.6.0";
-    await waitFor("the cluster version", () => machine.membership.clusterVersion === reached, { intervalMs: 5 });
+    await waitFor("the cluster version", () => stateMachine.membership.clusterVersion === reached, { intervalMs: 5 });
     await golden.close();
   });
 
@@ -146,18 +146,18 @@ describe.each(versions)("data directories of %s", (version) => {
     await storage.whenCompacted();
     type Manifest = { after_start_restore_bump_1000000: GoldenAnswers };
     await expectAnswers(storage, goldenManifest<Manifest>(version, "restore").after_start_restore_bump_1000000);
-    expect(decimal(storage.machine.appliedState.confState?.voters ?? [])).toEqual(["15582762247457471935"]);
+    expect(decimal(storage.stateMachine.appliedState.confState?.voters ?? [])).toEqual(["15582762247457471935"]);
     await golden.close();
   });
 
   testWith("restore3")("restore3: one of three restored members knows the others and waits for them", async () => {
     const golden = await boot("restore3");
     const member = await golden.start();
-    const { machine } = member.storage;
+    const { stateMachine } = member.storage;
     const members = ["6514731981076465544", "15582762247457471935", "16253352542263237607"];
     expect(goldenMembers(member.storage).map(({ ID }) => ID)).toEqual(members);
     expect(decimal(member.raftStatus().config.voters)).toEqual(members);
-    expect(machine.store.revision).toBe(382);
+    expect(stateMachine.store.revision).toBe(382);
     expect(member.isLeader).toBe(false);
     await golden.close();
   });
@@ -172,7 +172,7 @@ describe.each(versions)("data directories of %s", (version) => {
       const { storage } = member;
       expect(goldenMembers(storage)).toEqual(manifest.member_list.members);
       expect(decimal(member.raftStatus().config.voters)).toEqual(manifest.expected_conf_state.voters);
-      expect(storage.machine.membership.removed()).toHaveLength(1);
+      expect(storage.stateMachine.membership.removed()).toHaveLength(1);
       if (name === "m1") {
         await waitFor("the removed member to stop", () => golden.stopped?.kind === "removed", { intervalMs: 20 });
       } else {

@@ -21,7 +21,7 @@ async function raiseNumbers(cluster: MemoryCluster, member: Member, count: numbe
   const { disk } = cluster.node("m1");
   cluster.node("m1").member = undefined;
   await cluster.settle(member.stop());
-  const { membership } = member.machine;
+  const { membership } = member.stateMachine;
   const metadata = { index: count, term: count, confState: membership.confState() };
   disk.removeTree(walDir);
   const wal = await Wal.create(disk, walDir, encodeMetadata({ nodeId: member.id, clusterId: member.clusterId }));

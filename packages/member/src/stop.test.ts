@@ -60,7 +60,7 @@ describe("disk errors", () => {
     await cluster.clock.until(() => again.isLeader);
     await cluster.clock.advance(500);
     for (const key of acknowledged) {
-      const found = again.machine.store.range({ key: utf8Encode(key) });
+      const found = again.stateMachine.store.range({ key: utf8Encode(key) });
       expect(found.kind === "ok" && found.count, key).toBe(1);
     }
   });
@@ -97,8 +97,8 @@ test("an exception in the middle of an entry stops the member, and no part of th
   const { cluster, watched, member } = await oneMember();
   await cluster.settle(cluster.put(member, "a", "1"));
   await cluster.clock.advance(500);
-  const { machine } = member;
-  const { store } = machine;
+  const { stateMachine } = member;
+  const { store } = stateMachine;
   const begin = store.begin.bind(store);
   store.begin = () => {
     const txn = begin();
@@ -117,6 +117,6 @@ test("an exception in the middle of an entry stops the member, and no part of th
   const again = await cluster.boot("m1", "new", ["m1"]);
   await cluster.clock.until(() => again.isLeader);
   await cluster.clock.advance(500);
-  const found = again.machine.store.range({ key: utf8Encode("b") });
+  const found = again.stateMachine.store.range({ key: utf8Encode("b") });
   expect(found.kind === "ok" && found.revision).toBe(3);
 });

@@ -87,7 +87,7 @@ export class Healing {
     for (const { member } of nodes)
       if (member !== undefined && member.applied >= (mostAdvanced?.applied ?? 0)) mostAdvanced = member;
     return nodes.filter(
-      ({ member }) => member !== undefined && mostAdvanced?.machine.membership.get(member.id) !== undefined,
+      ({ member }) => member !== undefined && mostAdvanced?.stateMachine.membership.get(member.id) !== undefined,
     );
   }
 
@@ -134,7 +134,7 @@ export class Healing {
     const { scheduler } = this.#world;
     const nodes = this.#currentMembers();
     const leader = this.#world.leader()?.member;
-    const members = leader?.machine.membership.list() ?? [];
+    const members = leader?.stateMachine.membership.list() ?? [];
     const missing = members.filter(({ id }) => !nodes.some(({ member }) => member?.id === id));
     const behind = nodes.filter(({ member }) => member?.applied !== leader?.applied || member?.lead === 0n);
     if (leader !== undefined && missing.length === 0 && behind.length === 0 && this.#unfinished().length === 0) {
@@ -157,18 +157,18 @@ export class Healing {
     const [first] = members;
     if (first === undefined) return;
     const describe = (member: Member): string => {
-      const { machine } = member;
-      const list = machine.membership
+      const { stateMachine } = member;
+      const list = stateMachine.membership
         .list()
         .map(({ id, name, peerUrls, isLearner }) => `${hexId(id)} ${name} ${peerUrls.join()} ${isLearner}`);
       return [
         ...list,
-        `removed ${machine.membership.removed().map(hexId).join()}`,
+        `removed ${stateMachine.membership.removed().map(hexId).join()}`,
         describeConfState(member.raftStatus().config),
       ].join("; ");
     };
     const hash = (member: Member): string => {
-      const job = member.machine.store.hashByRev(0);
+      const job = member.stateMachine.store.hashByRev(0);
       if ("kind" in job) return job.kind;
       const result = job.step(Number.POSITIVE_INFINITY);
       return `${result?.revision} ${result?.compactRevision} ${result?.hash}`;

@@ -81,7 +81,7 @@ test("a commit counts as soon as a leader sends it", async () => {
 test("a disk error in a client's read fails only that call", async () => {
   const client = { name: "c1", onGivenUp: vi.fn(), later: vi.fn() };
   const failure = await failureOf(1, (cluster) => {
-    cluster.member("m1").machine.kv.range = () => {
+    cluster.member("m1").stateMachine.kv.range = () => {
       throw new DiskError("read", "/data/member/snap/db", "EIO");
     };
     cluster.clients.begin(client, cluster.node("m1"), { kind: "range", key: "k", serializable: true });

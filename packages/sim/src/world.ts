@@ -141,7 +141,7 @@ export class World implements NodeWorld, NodeWatcher {
   /** Returns the initial cluster for a new node. Like the output of `member add`, it has all members of `member`. */
   clusterAsSeenBy(member: Member): Map<string, readonly string[]> {
     const cluster = new Map<string, readonly string[]>();
-    const records = member.machine.membership.list();
+    const records = member.stateMachine.membership.list();
     for (const { id, peerUrls } of records) {
       const node = this.nodes[this.network.hostAt(peerUrls)?.number ?? -1];
       // The mistyped URL of another member can lead to this machine too.

@@ -15,7 +15,7 @@ import { type MemberId, runAtOnce, silentLogger, toLeaseId, toMemberId, utf8Enco
 import { MvccStore } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import { expect, test } from "vitest";
-import { StateMachine } from "./machine.ts";
+import { StateMachine } from "./state-machine.ts";
 import type { ApplyResult } from "./apply-result.ts";
 import type { Tables } from "./ports.ts";
 import { RequestKind } from "./request.ts";
@@ -28,7 +28,7 @@ const quotaBytes = 10_000;
 /** The state machine of a member. The test sets the size of its database. */
 class TestState {
   readonly tables: Tables;
-  readonly machine: StateMachine;
+  readonly stateMachine: StateMachine;
   databaseBytes = 0;
   /** Number of calls of `onQuotaExceeded`. */
   exceeded = 0;
@@ -38,7 +38,7 @@ class TestState {
     this.tables = tables;
     const store = new MvccStore(new MemoryRows(), new MemoryMeta(), { logger: silentLogger });
     while (!store.restore().step(10));
-    this.machine = new StateMachine(tables, store, {
+    this.stateMachine = new StateMachine(tables, store, {
       learnersMax: 1,
       leaseTtlSecondsMin: 2,
       quotaBytes,
@@ -47,13 +47,13 @@ class TestState {
         this.exceeded += 1;
       },
     });
-    runAtOnce(this.machine.load());
+    runAtOnce(this.stateMachine.load());
   }
 
   apply(kind: number, body: Uint8Array): ApplyResult {
     this.#index += 1;
     const request = { origin: 0, serial: 0, kind, body, username: "", authRevision: 0 };
-    return this.machine.apply(this.#index, 1, request, true);
+    return this.stateMachine.apply(this.#index, 1, request, true);
   }
 
   alarm(action: number, memberId: MemberId, alarm: number): readonly AlarmMember[] {

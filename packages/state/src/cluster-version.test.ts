@@ -10,7 +10,7 @@ import { silentLogger, utf8Encode } from "@quorate/base";
 import { MvccStore } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import { describe, expect, test } from "vitest";
-import { StateMachine } from "./machine.ts";
+import { StateMachine } from "./state-machine.ts";
 import { RequestKind } from "./request.ts";
 import { memoryTables } from "./testing/memory-tables.ts";
 import { parseVersion, reportedVersion, understands } from "./version.ts";
@@ -34,14 +34,14 @@ describe("reported version", () => {
 });
 
 describe("transactions with a put and a range at a future revision", () => {
-  function machineAt(clusterVersion: string): StateMachine {
+  function stateMachineAt(clusterVersion: string): StateMachine {
     const store = new MvccStore(new MemoryRows(), new MemoryMeta(), { logger: silentLogger });
     const options = { learnersMax: 1, leaseTtlSecondsMin: 2, quotaBytes: 0, databaseSize: () => 0 };
-    const machine = new StateMachine(memoryTables(), store, options);
+    const stateMachine = new StateMachine(memoryTables(), store, options);
     store.restore().step(1);
     const body = membershippb.encodeClusterVersionSetRequest({ ver: clusterVersion });
-    machine.apply(1, 1, { ...anonymous, kind: RequestKind.clusterVersionSet, body }, false);
-    return machine;
+    stateMachine.apply(1, 1, { ...anonymous, kind: RequestKind.clusterVersionSet, body }, false);
+    return stateMachine;
   }
   const anonymous = { origin: 0, serial: 0, username: "", authRevision: 0 };
   const key = utf8Encode("k");
@@ -54,18 +54,18 @@ describe("transactions with a put and a range at a future revision", () => {
   test.each([true, false])(
     "below version 3.7, a transaction with a range at a future revision writes on all members (response needed: %s)",
     (needsResponse) => {
-      const machine = machineAt("3.6.0");
-      expect(machine.apply(2, 1, txn, needsResponse).kind).toBe(needsResponse ? "refused" : "txn");
-      expect(machine.store.revision).toBe(2);
+      const stateMachine = stateMachineAt("3.6.0");
+      expect(stateMachine.apply(2, 1, txn, needsResponse).kind).toBe(needsResponse ? "refused" : "txn");
+      expect(stateMachine.store.revision).toBe(2);
     },
   );
 
   test.each([true, false])(
     "from version 3.7 on, a transaction with a range at a future revision changes nothing (response needed: %s)",
     (needsResponse) => {
-      const machine = machineAt("3.7.0");
-      expect(machine.apply(2, 1, txn, needsResponse)).toMatchObject({ kind: "refused", code: "futureRev" });
-      expect(machine.store.revision).toBe(1);
+      const stateMachine = stateMachineAt("3.7.0");
+      expect(stateMachine.apply(2, 1, txn, needsResponse)).toMatchObject({ kind: "refused", code: "futureRev" });
+      expect(stateMachine.store.revision).toBe(1);
     },
   );
 });

@@ -7,7 +7,7 @@ export * from "./kv-checks.ts";
 export * from "./leases.ts";
 export type { LongChange } from "./long-change.ts";
 export * from "./lineage.ts";
-export * from "./machine.ts";
+export * from "./state-machine.ts";
 export * from "./member-record.ts";
 export * from "./membership.ts";
 export * from "./apply-result.ts";

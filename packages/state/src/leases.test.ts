@@ -20,7 +20,7 @@ import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { leaseTtlSecondsMax } from "./leases.ts";
-import { StateMachine } from "./machine.ts";
+import { StateMachine } from "./state-machine.ts";
 import type { ApplyResult } from "./apply-result.ts";
 import type { Tables } from "./ports.ts";
 import { RequestKind } from "./request.ts";
@@ -34,41 +34,41 @@ class TestState {
   readonly tables: Tables = memoryTables();
   readonly rows = new MemoryRows();
   readonly meta = new MemoryMeta();
-  machine: StateMachine;
+  stateMachine: StateMachine;
   databaseBytes = 0;
   readonly #persistCheckpoints: boolean;
   #index = 0;
 
   constructor(persistCheckpoints = false) {
     this.#persistCheckpoints = persistCheckpoints;
-    this.machine = this.#start();
+    this.stateMachine = this.#start();
   }
 
   #start(): StateMachine {
     const store = new MvccStore(this.rows, this.meta, { logger: silentLogger });
-    const machine = new StateMachine(this.tables, store, {
+    const stateMachine = new StateMachine(this.tables, store, {
       learnersMax: 1,
       leaseTtlSecondsMin: 2,
       persistCheckpoints: this.#persistCheckpoints,
       quotaBytes: 1000,
       databaseSize: () => this.databaseBytes,
     });
-    runAtOnce(machine.load());
+    runAtOnce(stateMachine.load());
     const job = store.restore();
     while (!job.step(3));
-    expect(runAtOnce(machine.leases.attachAll(job.leasedKeys()))).toBe(0);
-    return machine;
+    expect(runAtOnce(stateMachine.leases.attachAll(job.leasedKeys()))).toBe(0);
+    return stateMachine;
   }
 
   restart(): void {
-    this.machine.appliedState.write();
-    this.machine = this.#start();
+    this.stateMachine.appliedState.write();
+    this.stateMachine = this.#start();
   }
 
   apply(kind: number, body: Uint8Array): ApplyResult {
     this.#index += 1;
     const request = { origin: 0, serial: 0, kind, body, username: "", authRevision: 0 };
-    return this.machine.apply(this.#index, 1, request, true);
+    return this.stateMachine.apply(this.#index, 1, request, true);
   }
 
   grant(id: bigint, ttl: number): ApplyResult {
@@ -96,11 +96,11 @@ class TestState {
   }
 
   keysOf(id: bigint): string[] {
-    return this.machine.leases.keysOf(toLeaseId(id)).map(text);
+    return this.stateMachine.leases.keysOf(toLeaseId(id)).map(text);
   }
 
   existingKeys(): string[] {
-    const found = this.machine.store.range({ key: bytes("\0"), rangeEnd: bytes("\0") });
+    const found = this.stateMachine.store.range({ key: bytes("\0"), rangeEnd: bytes("\0") });
     if (found.kind !== "ok") throw new Error(found.kind);
     return found.rows.map((row) => text(decodeKeyValue(row).key));
   }
@@ -136,7 +136,7 @@ describe("leases", () => {
     expect(codeOf(state.grant(1n, leaseTtlSecondsMax))).toBe("ok");
     expect(codeOf(state.grant(1n, leaseTtlSecondsMax + 1))).toBe("leaseTtlTooLarge");
     expect(codeOf(state.grant(1n, 5))).toBe("leaseExist");
-    expect(state.machine.leases.get(1n as LeaseId)?.ttlSeconds).toBe(leaseTtlSecondsMax);
+    expect(state.stateMachine.leases.get(1n as LeaseId)?.ttlSeconds).toBe(leaseTtlSecondsMax);
   });
 
   test("a revocation deletes the attached keys in ascending order at one revision, and the lease", () => {
@@ -179,7 +179,7 @@ describe("leases", () => {
     expect(state.keysOf(2n)).toEqual([]);
     state.put("k", 1n);
     state.delete("k");
-    expect([state.keysOf(1n), state.machine.leases.leaseOfKey(bytes("k"))]).toEqual([[], 0n]);
+    expect([state.keysOf(1n), state.stateMachine.leases.leaseOfKey(bytes("k"))]).toEqual([[], 0n]);
   });
 
   test("very long keys stay attached to their lease after a restart", () => {
@@ -196,13 +196,13 @@ describe("leases", () => {
     state.grant(1n, 60);
     state.checkpoint(1n, 30);
     state.checkpoint(99n, 30);
-    expect(state.machine.leases.get(1n as LeaseId)?.remainingTtlSeconds).toBe(30);
+    expect(state.stateMachine.leases.get(1n as LeaseId)?.remainingTtlSeconds).toBe(30);
     state.restart();
-    expect(state.machine.leases.get(1n as LeaseId)?.remainingTtlSeconds).toBe(0);
-    state.machine.membership.setClusterVersion("3.6.0");
+    expect(state.stateMachine.leases.get(1n as LeaseId)?.remainingTtlSeconds).toBe(0);
+    state.stateMachine.membership.setClusterVersion("3.6.0");
     state.checkpoint(1n, 29);
     state.restart();
-    expect(state.machine.leases.list()).toMatchObject([{ id: 1n, ttlSeconds: 60, remainingTtlSeconds: 29 }]);
+    expect(state.stateMachine.leases.list()).toMatchObject([{ id: 1n, ttlSeconds: 60, remainingTtlSeconds: 29 }]);
   });
 
   test("with persistCheckpoints, a checkpoint survives a restart in clusters before 3.6 too, and a renewal removes it", () => {
@@ -211,7 +211,7 @@ describe("leases", () => {
     for (const remaining of [30, 0]) {
       state.checkpoint(1n, remaining);
       state.restart();
-      expect(state.machine.leases.list()).toMatchObject([{ ttlSeconds: 60, remainingTtlSeconds: remaining }]);
+      expect(state.stateMachine.leases.list()).toMatchObject([{ ttlSeconds: 60, remainingTtlSeconds: remaining }]);
     }
     // As in etcd, a field with the value 0 is omitted.
     expect(state.storedLeases()).toEqual(["0000000000000001 0801103c"]);
@@ -221,7 +221,7 @@ describe("leases", () => {
     const state = new TestState();
     state.tables.lease.put(bytes("\0\0\0\0\0\0\0\x01"), leasepb.encodeLease({ id: 1n as LeaseId, ttl: 1 }));
     state.restart();
-    expect(state.machine.leases.get(1n as LeaseId)?.ttlSeconds).toBe(2);
+    expect(state.stateMachine.leases.get(1n as LeaseId)?.ttlSeconds).toBe(2);
   });
 
   test("alarms refuse the same requests about leases as in etcd, and a grant above the quota is still applied", () => {
@@ -229,7 +229,7 @@ describe("leases", () => {
     state.grant(1n, 60);
     state.databaseBytes = 936;
     expect(codeOf(state.grant(2n, 60))).toBe("noSpace");
-    expect(state.machine.leases.has(2n as LeaseId)).toBe(true);
+    expect(state.stateMachine.leases.has(2n as LeaseId)).toBe(true);
     const raise = (alarm: number): void => {
       state.apply(
         RequestKind.alarm,
@@ -339,9 +339,9 @@ test("leases and keys are the same as in a simple model after random requests an
       for (const op of ops) {
         if (op.kind === "restart") state.restart();
         else expect(codeOf(applyTo(state, op))).toBe(model.apply(op));
-        expect(state.machine.kv.revision).toBe(model.revision);
+        expect(state.stateMachine.kv.revision).toBe(model.revision);
         expect(state.existingKeys()).toEqual([...model.keys.keys()].sort());
-        expect(state.machine.leases.list().map(({ id }) => Number(id))).toEqual(
+        expect(state.stateMachine.leases.list().map(({ id }) => Number(id))).toEqual(
           [...model.leases].sort((a, b) => a - b),
         );
         for (const id of [1, 2, 3]) {

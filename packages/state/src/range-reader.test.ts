@@ -12,7 +12,7 @@ import { runAtOnce, silentLogger, utf8Encode } from "@quorate/base";
 import { MvccStore } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import { expect, test } from "vitest";
-import { StateMachine } from "./machine.ts";
+import { StateMachine } from "./state-machine.ts";
 import { RequestKind } from "./request.ts";
 import { memoryTables } from "./testing/memory-tables.ts";
 
@@ -27,7 +27,7 @@ function member(txnResponseBytesMax: number, quotaBytes = 0) {
   const store = new MvccStore(new MemoryRows(), new MemoryMeta(), { logger: silentLogger });
   while (!store.restore().step(10));
   let alarms = 0;
-  const machine = new StateMachine(memoryTables(), store, {
+  const stateMachine = new StateMachine(memoryTables(), store, {
     learnersMax: 1,
     leaseTtlSecondsMin: 2,
     txnResponseBytesMax,
@@ -37,10 +37,10 @@ function member(txnResponseBytesMax: number, quotaBytes = 0) {
   });
   let index = 0;
   const apply = (kind: number, body: Uint8Array) =>
-    machine.apply(++index, 1, { origin: 0, serial: 0, kind, body, username: "", authRevision: 0 }, true);
+    stateMachine.apply(++index, 1, { origin: 0, serial: 0, kind, body, username: "", authRevision: 0 }, true);
   apply(RequestKind.put, encodePutRequest({ key, value: new Uint8Array(1000) }));
   return {
-    kv: machine.kv,
+    kv: stateMachine.kv,
     txn: (...success: RequestOp[]) => apply(RequestKind.txn, encodeTxnRequest({ success })),
     state: () => ({ keys: store.range(all), alarms }),
   };

@@ -94,11 +94,11 @@ class Clients {
 
 /** After the clients have left, the member must still write, unless a client has raised an alarm or added a voter. */
 async function expectServing(served: ServedMember): Promise<void> {
-  const { machine } = served.member;
+  const { stateMachine } = served.member;
   const put = api.encodePutRequest({ key: utf8Encode("last") });
   const failure = await served.call(api.KVMethods.put, put).then(() => undefined, String);
-  const voters = machine.membership.list().filter(({ isLearner }) => !isLearner).length;
-  if (failure !== undefined && machine.alarms.size === 0 && voters === 1) {
+  const voters = stateMachine.membership.list().filter(({ isLearner }) => !isLearner).length;
+  if (failure !== undefined && stateMachine.alarms.size === 0 && voters === 1) {
     throw new Difference(`the member no longer writes: ${failure}`);
   }
 }

@@ -84,7 +84,7 @@ function snapshotFor({ id, term }: Member): Message {
 /** Proposes changes of all kinds. Clients may get errors. */
 async function use(cluster: MemoryCluster): Promise<void> {
   // A snapshot can name other voters, and then there is no leader without them.
-  const hasOthers = (): boolean => running(cluster).machine.membership.list().length !== 1;
+  const hasOthers = (): boolean => running(cluster).stateMachine.membership.list().length !== 1;
   await cluster.clock.until(() => running(cluster).isLeader || hasOthers());
   if (hasOthers()) return;
   const member = running(cluster);
@@ -101,7 +101,7 @@ async function use(cluster: MemoryCluster): Promise<void> {
     RequestKind.deleteRange,
     encodeDeleteRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }),
   );
-  await propose(RequestKind.compaction, encodeCompactionRequest({ revision: member.machine.store.revision }));
+  await propose(RequestKind.compaction, encodeCompactionRequest({ revision: member.stateMachine.store.revision }));
   await cluster.clock.advance(200);
   running(cluster);
 }

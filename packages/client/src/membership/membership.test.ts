@@ -37,7 +37,7 @@ const remove = (member: string): Edit => ({ action: "remove", member });
 
 /** The host of each member. A learner has a question mark. */
 const membersOf = ({ cluster }: TestMembers) =>
-  (cluster.leader()?.machine.membership.list() ?? [])
+  (cluster.leader()?.stateMachine.membership.list() ?? [])
     .map(({ peerUrls, isLearner }) => new URL(peerUrls[0] ?? "").hostname + (isLearner ? "?" : ""))
     .sort()
     .join(" ");

@@ -160,7 +160,7 @@ export class TestMembers {
   /** Starts a member that the cluster has added. */
   async join(name: string): Promise<void> {
     const { cluster } = this;
-    const listed = cluster.leader()?.machine.membership.list() ?? [];
+    const listed = cluster.leader()?.stateMachine.membership.list() ?? [];
     const names = listed.map(({ peerUrls }) => new URL(peerUrls[0] ?? "").hostname);
     cluster.nodes.set(name, new Node(name));
     this.#serve(await this.net.time.handOver(() => cluster.boot(name, "existing", names)));

@@ -67,7 +67,7 @@ function endOf(stop: Exclude<MemberStop, { kind: "rejoin" }>): MemberEnd {
 /** Returns how long the start waits for a member that does not serve yet. */
 function patienceMs({ member, config }: QuorateServer, plan: MemberPlan): number {
   // A new member has not applied its list of members yet.
-  const isAlone = (member.machine.membership.list().length || plan.firstMembers) <= 1;
+  const isAlone = (member.stateMachine.membership.list().length || plan.firstMembers) <= 1;
   return member.isLearner || member.isPendingVoter || isAlone ? member.requestTimeoutMs : config.electionTimeoutMs;
 }
 

@@ -76,7 +76,7 @@ export class HostedMember {
   #guests(): readonly RemoteMember[] {
     const isHosted = (urls: readonly string[]): boolean =>
       this.#cluster.members.some(({ peerUrl }) => urls.includes(peerUrl));
-    return this.core?.machine.membership.list().filter(({ peerUrls }) => !isHosted(peerUrls)) ?? [];
+    return this.core?.stateMachine.membership.list().filter(({ peerUrls }) => !isHosted(peerUrls)) ?? [];
   }
 
   get followsGuest(): boolean {

@@ -17,7 +17,9 @@ export class Quorum {
   #current(): readonly Listed[] | undefined {
     const cores = this.#members.flatMap(({ core }) => core ?? []);
     const [newest] = cores.sort((a, b) => b.applied - a.applied);
-    return newest === undefined || newest.applied < newest.committed ? undefined : newest.machine.membership.list();
+    return newest === undefined || newest.applied < newest.committed
+      ? undefined
+      : newest.stateMachine.membership.list();
   }
 
   /** Undefined for a guest: a member that has joined from outside. */

@@ -66,19 +66,19 @@ export class StoreAdmin {
    */
   async clear(leader: Member): Promise<void> {
     const client = this.#client;
-    const { machine } = leader;
+    const { stateMachine } = leader;
     // A follower may have acknowledged a write that the leader has not applied yet.
     await leader.whenLinearizable();
-    await inBatches(machine.alarms.list(), (alarm) => client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }));
+    await inBatches(stateMachine.alarms.list(), (alarm) => client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }));
     // Leases end first, so that no waiting client can take a lock that becomes free.
-    await inBatches(machine.leases.list(), ({ id }) => this.revoke(id));
+    await inBatches(stateMachine.leases.list(), ({ id }) => this.revoke(id));
     // With authentication, this also shows whether the user of the cluster still works.
-    if (machine.store.keys > 0 || machine.auth.isEnabled) await client.deleteRange(allKeys);
+    if (stateMachine.store.keys > 0 || stateMachine.auth.isEnabled) await client.deleteRange(allKeys);
     // At revision 1, no user or role has ever existed.
-    if (machine.auth.revision === 1) return;
+    if (stateMachine.auth.revision === 1) return;
     const { auth } = client;
     const [{ users }, { roles }] = await Promise.all([auth.userList(), auth.roleList()]);
-    const isExtra = (name: string): boolean => !machine.auth.isEnabled || name !== "root";
+    const isExtra = (name: string): boolean => !stateMachine.auth.isEnabled || name !== "root";
     await inBatches(users.filter(isExtra), (name) => auth.userDelete(name));
     await inBatches(roles.filter(isExtra), (name) => auth.roleDelete(name));
   }

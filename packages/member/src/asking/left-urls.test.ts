@@ -9,9 +9,9 @@ function barred({ url = urlOf(9), hasPeers = true, stored = [], seedPeers = [url
     record: { leftUrls: stored.map(urlOf) },
     save: async (changes) => void Object.assign(identity.record, changes),
   };
-  const machine = { membership: { list: () => members, get: () => members[0] } };
+  const stateMachine = { membership: { list: () => members, get: () => members[0] } };
   const left = new LeftUrls(
-    { clusterId: 7n, identity, machine, options: { advertisePeerUrls: [url] } },
+    { clusterId: 7n, identity, stateMachine, options: { advertisePeerUrls: [url] } },
     hasPeers,
     expect.unreachable,
   );

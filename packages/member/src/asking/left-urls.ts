@@ -23,7 +23,7 @@ export class LeftUrls {
     this.#storage = storage;
     this.#fail = fail;
     const { advertisePeerUrls } = storage.options;
-    const stored = storage.machine.membership.get(storage.memberId)?.peerUrls;
+    const stored = storage.stateMachine.membership.get(storage.memberId)?.peerUrls;
     if (hasPeers && stored !== undefined && !overlap(stored, advertisePeerUrls))
       this.#set(this.#stored().filter((url) => !advertisePeerUrls.includes(url)));
     else if (!hasPeers || overlap(this.urls, advertisePeerUrls)) this.#set([]);
@@ -38,7 +38,7 @@ export class LeftUrls {
   }
 
   #stored(): string[] {
-    return this.#storage.machine.membership.list().flatMap(({ peerUrls }) => peerUrls);
+    return this.#storage.stateMachine.membership.list().flatMap(({ peerUrls }) => peerUrls);
   }
 
   #set(leftUrls: readonly string[]): void {

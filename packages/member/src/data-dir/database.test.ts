@@ -45,14 +45,14 @@ test("a start and the receiver of a database read the file once, in large runs a
     await restore(state, ports);
     return state;
   };
-  const { backend, machine } = await open();
+  const { backend, stateMachine } = await open();
   const value = new Uint8Array(8000);
   const lease = 7n as LeaseId;
-  machine.leases.grant(lease, 60);
+  stateMachine.leases.grant(lease, 60);
   for (let i = 0; i < 2000; i++)
-    machine.kv.put({ ...newPutRequest(), key: utf8Encode(`key${i % 1500}`), value, lease });
-  machine.advance(1, 1);
-  machine.appliedState.write();
+    stateMachine.kv.put({ ...newPutRequest(), key: utf8Encode(`key${i % 1500}`), value, lease });
+  stateMachine.advance(1, 1);
+  stateMachine.appliedState.write();
   await backend.close();
 
   const file = disk.open("/db", "read");
@@ -66,7 +66,7 @@ test("a start and the receiver of a database read the file once, in large runs a
     expect(reads.mock.results.reduce((sum, result) => sum + result.value, 0)).toBeLessThan(1.2 * backend.size());
     expect(reads.mock.calls.length).toBeLessThan(200);
     expect(clock.turnCount - turnsBefore).toBeGreaterThanOrEqual(8);
-    expect([again.machine.store.revision, again.machine.store.keys, again.backend.sizeInUse()]).toEqual([
+    expect([again.stateMachine.store.revision, again.stateMachine.store.keys, again.backend.sizeInUse()]).toEqual([
       2001,
       1500,
       backend.sizeInUse(),
@@ -79,13 +79,13 @@ test("very many leases and alarms in a database do not hold the event loop when 
   const disk = new MemoryDisk();
   const clock = new VirtualClock({ readingMs: () => 1, scheduleTurn: setImmediate });
   const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as StoragePorts;
-  const { backend, machine } = await openState(options, ports, "/db", () => ({}));
+  const { backend, stateMachine } = await openState(options, ports, "/db", () => ({}));
   for (let i = 1; i <= 10_000; i++) {
-    machine.leases.grant(BigInt(i) as LeaseId, 1000);
-    machine.alarms.activate(BigInt(i) as MemberId, 5);
+    stateMachine.leases.grant(BigInt(i) as LeaseId, 1000);
+    stateMachine.alarms.activate(BigInt(i) as MemberId, 5);
   }
-  machine.advance(1, 1);
-  machine.appliedState.write();
+  stateMachine.advance(1, 1);
+  stateMachine.appliedState.write();
   await backend.close();
 
   let turnsBefore = clock.turnCount;
@@ -94,6 +94,6 @@ test("very many leases and alarms in a database do not hold the event loop when 
   turnsBefore = clock.turnCount;
   const again = await openState(options, ports, "/db", () => ({}));
   expect(clock.turnCount - turnsBefore).toBeGreaterThan(5);
-  expect([again.machine.leases.size, again.machine.alarms.list().length]).toEqual([10_000, 10_000]);
+  expect([again.stateMachine.leases.size, again.stateMachine.alarms.list().length]).toEqual([10_000, 10_000]);
   await again.backend.close();
 });

@@ -84,7 +84,7 @@ export function rowsOf(backend: Backend): RowStore {
 
 export interface State {
   readonly backend: Backend;
-  readonly machine: StateMachine;
+  readonly stateMachine: StateMachine;
   readonly compaction: CompactionRunner;
 }
 
@@ -157,9 +157,9 @@ export async function openState(
   try {
     const tables = tablesOf(backend);
     const store = new MvccStore(rowsOf(backend), tables.meta, { logger, builder, hashCompactions: true });
-    const machine = new StateMachine(tables, store, machineOptions);
-    await ports.scheduler.restore.run(machine.load(), budgets.restore);
-    return { backend, machine, compaction: new CompactionRunner(store, clock, options, () => backend.isFull) };
+    const stateMachine = new StateMachine(tables, store, machineOptions);
+    await ports.scheduler.restore.run(stateMachine.load(), budgets.restore);
+    return { backend, stateMachine, compaction: new CompactionRunner(store, clock, options, () => backend.isFull) };
   } catch (error) {
     await backend.close();
     const known = error instanceof UnsupportedEntryError || error instanceof CorruptError || error instanceof DiskError;
@@ -184,13 +184,13 @@ export function newestRevision({ batch }: Backend): number {
 
 /** Makes the store of `openState` ready, and attaches its keys to their leases. */
 export async function restore(
-  { machine }: Pick<State, "machine">,
+  { stateMachine }: Pick<State, "stateMachine">,
   { scheduler, logger }: StoragePorts,
   check: () => void = () => undefined,
 ): Promise<void> {
-  const job = machine.store.restore();
+  const job = stateMachine.store.restore();
   invariant(job.step(1), "the opening of the database has left rows out of the index");
-  const orphans = await scheduler.restore.run(machine.leases.attachAll(job.leasedKeys()), budgets.restore);
+  const orphans = await scheduler.restore.run(stateMachine.leases.attachAll(job.leasedKeys()), budgets.restore);
   check();
   if (orphans > 0) logger.log("warn", "failed to attach keys to leases that do not exist", { keys: orphans });
 }
@@ -212,7 +212,7 @@ export async function restoreOrClose(state: State, ports: StoragePorts, check: (
  * store of the snapshot.
  */
 export async function adoptSnapshot(
-  machine: StateMachine,
+  stateMachine: StateMachine,
   scheduler: Scheduler,
   data: Uint8Array,
   index: LogIndex,
@@ -220,8 +220,8 @@ export async function adoptSnapshot(
   confState: ConfState,
 ): Promise<void> {
   const v2 = await scheduler.peers.run(decodeV2StoreInParts(data));
-  if (v2 !== undefined) machine.membership.replaceUnlessEqual(v2.members, v2.removed, v2.clusterVersion);
-  if (machine.appliedState.index < index) machine.appliedState.advance(index, term);
-  machine.membership.adoptConfState(confState);
-  machine.appliedState.setConfState(confState);
+  if (v2 !== undefined) stateMachine.membership.replaceUnlessEqual(v2.members, v2.removed, v2.clusterVersion);
+  if (stateMachine.appliedState.index < index) stateMachine.appliedState.advance(index, term);
+  stateMachine.membership.adoptConfState(confState);
+  stateMachine.appliedState.setConfState(confState);
 }

@@ -34,7 +34,7 @@ async function startFragmented(): Promise<FragmentedMember> {
 }
 
 async function compact(cluster: MemoryCluster, member: Member): Promise<void> {
-  const body = encodeCompactionRequest({ revision: member.machine.store.revision });
+  const body = encodeCompactionRequest({ revision: member.stateMachine.store.revision });
   await cluster.settle(
     new Promise((resolve, reject) => {
       member.propose(RequestKind.compaction, body, { settle: resolve, fail: reject }, anonymous);
@@ -66,7 +66,7 @@ test("a defragmentation directly after a compaction frees disk space, and writes
   expect([...checkDatabase(cluster.node("m1").disk, "/data/member/snap/db")]).toEqual([]);
   const again = await cluster.boot("m1");
   await cluster.clock.until(() => again.isLeader);
-  const found = again.machine.store.range({ key: new TextEncoder().encode(`meanwhile ${writes - 1}`) });
+  const found = again.stateMachine.store.range({ key: new TextEncoder().encode(`meanwhile ${writes - 1}`) });
   expect(found).toMatchObject({ kind: "ok", count: 1 });
 });
 
@@ -117,12 +117,12 @@ test("a running and a waiting defragmentation fail with `stopped` when the membe
 test("a defragmentation does not wait for a compaction that a long read delays", async () => {
   const { cluster, member } = await startFragmented();
   await cluster.settle(cluster.put(member, "k", "newer"));
-  const cursor = member.machine.store.rangeCursor({ key: new TextEncoder().encode("k") }, true);
+  const cursor = member.stateMachine.store.rangeCursor({ key: new TextEncoder().encode("k") }, true);
   await cluster.settle(cluster.put(member, "k", "newest"));
   await compact(cluster, member);
   const startedMs = cluster.clock.nowMs();
   await cluster.settle(member.storage.defragmentation.run());
-  expect(member.machine.store.compacting).toBe(true);
+  expect(member.stateMachine.store.compacting).toBe(true);
   expect(cluster.clock.nowMs() - startedMs).toBeLessThan(1500);
   if ("close" in cursor) cursor.close();
 });

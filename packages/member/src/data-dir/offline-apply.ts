@@ -7,12 +7,16 @@ import { replayChange } from "./older-members.ts";
 /** The database commits after entries of this size, so that its batch stays small. */
 const batchBytes = 16 * 1024 * 1024;
 
-/** Applies the entries that `machine` lacks, and commits them. Changes of members get no row in `member history`. */
-export async function applyOffline(backend: Backend, machine: StateMachine, entries: readonly Entry[]): Promise<void> {
-  const { appliedState, membership, own } = machine;
+/** Applies the entries that `stateMachine` lacks, and commits them. Changes of members get no row in `member history`. */
+export async function applyOffline(
+  backend: Backend,
+  stateMachine: StateMachine,
+  entries: readonly Entry[],
+): Promise<void> {
+  const { appliedState, membership, own } = stateMachine;
   backend.onBeforeCommit = () => {
     appliedState.write();
-    own.write(machine.stamp);
+    own.write(stateMachine.stamp);
   };
   let bytes = 0;
   for (const entry of entries) {
@@ -20,10 +24,10 @@ export async function applyOffline(backend: Backend, machine: StateMachine, entr
     if (index <= appliedState.index) continue;
     if (type !== EntryType.normal) {
       replayChange(membership, index, entry);
-      machine.applyMembership(index, term, undefined, membership.confState());
-    } else if (data.length === 0) machine.advance(index, term);
-    else machine.apply(index, term, parseRaftRequest(data), false);
-    own.lineage.add(entry, machine.store.revision);
+      stateMachine.applyMembership(index, term, undefined, membership.confState());
+    } else if (data.length === 0) stateMachine.advance(index, term);
+    else stateMachine.apply(index, term, parseRaftRequest(data), false);
+    own.lineage.add(entry, stateMachine.store.revision);
     bytes += data.length;
     if (bytes < batchBytes) continue;
     bytes = 0;

@@ -58,12 +58,12 @@ interface MembershipStart {
  * backup keeps the members of the old cluster.
  */
 export function alignOlderMembers(
-  machine: StateMachine,
+  stateMachine: StateMachine,
   snapshot: Snapshot | undefined,
   entries: readonly Entry[],
   learnersMax: number,
 ): void {
-  const { appliedState, membership } = machine;
+  const { appliedState, membership } = stateMachine;
   if (appliedState.storageVersion !== "" || appliedState.index === 0) return;
   const nobody = { members: [], removed: [], clusterVersion: "" };
   const start = snapshot === undefined ? nobody : decodeV2Store(snapshot.data);

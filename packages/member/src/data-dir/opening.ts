@@ -51,8 +51,8 @@ export interface OpeningSteps {
   readonly plan: BootstrapPlan | undefined;
   afterLog(opened: OpenedLog): Promise<OpenedLog>;
   /** The members are known, and the keys are not read yet. @param lastWriteMs when the log was written last. */
-  afterMembers(opened: OpenedLog, machine: StateMachine, lastWriteMs: number): Promise<OpenedLog>;
-  afterState(opened: OpenedLog, machine: StateMachine): Promise<OpenedLog>;
+  afterMembers(opened: OpenedLog, stateMachine: StateMachine, lastWriteMs: number): Promise<OpenedLog>;
+  afterState(opened: OpenedLog, stateMachine: StateMachine): Promise<OpenedLog>;
 }
 
 export function pathsOf({
@@ -132,31 +132,31 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     await snapshotter.removeTemporary();
     state = await openState(options, ports, databasePath, files.events);
     state = await reconcile(files, opened, state);
-    let { machine } = state;
-    alignOlderMembers(machine, opened.snapshot, opened.entries, options.learnersMax);
-    adoptStoredConfState(opened, machine, logger);
-    checkOwner(options, opened, machine);
-    checkClusterVersion(options, machine);
-    opened = await steps.afterMembers(opened, machine, lastWriteMs);
+    let { stateMachine } = state;
+    alignOlderMembers(stateMachine, opened.snapshot, opened.entries, options.learnersMax);
+    adoptStoredConfState(opened, stateMachine, logger);
+    checkOwner(options, opened, stateMachine);
+    checkClusterVersion(options, stateMachine);
+    opened = await steps.afterMembers(opened, stateMachine, lastWriteMs);
     await restore(state, ports);
-    openOwnState(state, opened.clusterId, initialState(opened, machine).initial);
-    opened = await steps.afterState(opened, machine);
+    openOwnState(state, opened.clusterId, initialState(opened, stateMachine).initial);
+    opened = await steps.afterState(opened, stateMachine);
     const jump = unfinishedJump(opened);
-    if (jump !== undefined && machine.appliedState.index <= jump.index) {
+    if (jump !== undefined && stateMachine.appliedState.index <= jump.index) {
       opened = await finishJump(files, opened, state, jump);
       await state.backend.close();
       state = await openState(options, ports, databasePath, files.events);
-      ({ machine } = state);
-      adoptStoredConfState(opened, machine, logger);
+      ({ stateMachine } = state);
+      adoptStoredConfState(opened, stateMachine, logger);
       await restore(state, ports);
-      openOwnState(state, opened.clusterId, initialState(opened, machine).initial);
+      openOwnState(state, opened.clusterId, initialState(opened, stateMachine).initial);
     }
     await snapshotter.removeNewer(opened.snapshot?.metadata.index ?? 0);
-    const { initial, appliedTerm } = initialState(opened, machine);
+    const { initial, appliedTerm } = initialState(opened, stateMachine);
     const identity = await IdentityFile.open(options, ports, {
       walDir,
       isBlank: (initial.entries.at(-1)?.term ?? initial.snapshotTerm) <= 1,
-      published: publishedDisk(machine, opened.memberId),
+      published: publishedDisk(stateMachine, opened.memberId),
     });
     storage = make({
       identity,
@@ -224,30 +224,30 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
   const { databasePath } = files;
   let state = current;
   const snapshotIndex = opened.snapshot?.metadata.index ?? 0;
-  if (opened.snapshot !== undefined && state.machine.appliedState.index < snapshotIndex) {
+  if (opened.snapshot !== undefined && state.stateMachine.appliedState.index < snapshotIndex) {
     await current.backend.close();
     const received = await openReceivedDatabase(files, opened.snapshot);
     if (received === undefined) {
       throw new MismatchError(
-        `database file (${databasePath} index ${current.machine.appliedState.index}) does not match with snapshot ` +
+        `database file (${databasePath} index ${current.stateMachine.appliedState.index}) does not match with snapshot ` +
           `(index ${snapshotIndex}), and no database was received with the snapshot (--data-dir); ${damageAdvice(files.options)}`,
       );
     }
     state = received;
   }
   const lastIndex = opened.entries.at(-1)?.index ?? snapshotIndex;
-  if (state.machine.appliedState.index > lastIndex) {
+  if (state.stateMachine.appliedState.index > lastIndex) {
     throw new MismatchError(
-      `database file (${databasePath}) has index ${state.machine.appliedState.index}, but the log ends at ${lastIndex}: ` +
-        `acknowledged entries are lost from the log (--data-dir); ${damageAdvice(files.options, state.machine.membership.list().length)}`,
+      `database file (${databasePath}) has index ${state.stateMachine.appliedState.index}, but the log ends at ${lastIndex}: ` +
+        `acknowledged entries are lost from the log (--data-dir); ${damageAdvice(files.options, state.stateMachine.membership.list().length)}`,
     );
   }
   return state;
 }
 
 /** Checks that the data directory belongs to this member. The name or a URL may change, but not both. */
-function checkOwner(options: MemberOptions, opened: OpenedLog, machine: StateMachine): void {
-  const recorded = machine.membership.get(opened.memberId);
+function checkOwner(options: MemberOptions, opened: OpenedLog, stateMachine: StateMachine): void {
+  const recorded = stateMachine.membership.get(opened.memberId);
   if (recorded === undefined || recorded.name === "" || recorded.name === options.name) return;
   if (recorded.peerUrls.some((url) => options.advertisePeerUrls.includes(url))) return;
   throw new BootError(
@@ -258,20 +258,20 @@ function checkOwner(options: MemberOptions, opened: OpenedLog, machine: StateMac
 }
 
 /** Refuses a cluster version above this member's version, because this member could not read all entries. */
-function checkClusterVersion(options: MemberOptions, machine: StateMachine): void {
-  const cluster = parseVersion(machine.membership.clusterVersion);
+function checkClusterVersion(options: MemberOptions, stateMachine: StateMachine): void {
+  const cluster = parseVersion(stateMachine.membership.clusterVersion);
   if (cluster === undefined || understands(cluster)) return;
   throw new BootError(
     `invalid downgrade; server version is lower than determined cluster version: ${options.serverVersion} is lower than ` +
-      `${machine.membership.clusterVersion} of --data-dir ${options.dataDir}`,
+      `${stateMachine.membership.clusterVersion} of --data-dir ${options.dataDir}`,
   );
 }
 
-function initialState(opened: OpenedLog, machine: StateMachine): { initial: InitialState; appliedTerm: Term } {
+function initialState(opened: OpenedLog, stateMachine: StateMachine): { initial: InitialState; appliedTerm: Term } {
   const { snapshot, entries, hardState } = opened;
   const snapshotIndex = snapshot?.metadata.index ?? 0;
   const snapshotTerm = snapshot?.metadata.term ?? 0;
-  const { appliedState, membership } = machine;
+  const { appliedState, membership } = stateMachine;
   const applied = Math.max(snapshotIndex, appliedState.index);
   const fromDatabase = appliedState.index >= snapshotIndex && appliedState.index > 0;
   const empty: ConfState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };

@@ -52,15 +52,15 @@ export function originOf(
  * Reads the bucket. If it is missing or stale, the lineage is rebuilt from the log, as far as the log reaches back.
  */
 export function openOwnState(state: State, clusterId: ClusterId, log: KnownLog): void {
-  const { machine, backend } = state;
-  const { own, appliedState } = machine;
-  if (own.open(ownTableOf(backend), clusterId, machine.stamp)) return;
+  const { stateMachine, backend } = state;
+  const { own, appliedState } = stateMachine;
+  if (own.open(ownTableOf(backend), clusterId, stateMachine.stamp)) return;
   const { snapshotIndex, snapshotTerm, entries, earlier = [] } = log;
   own.lineage = new Lineage(earlier);
   own.lineage.isChanged = true;
   const applied = entries.filter(({ index }) => index <= appliedState.index);
   if (snapshotTerm === 1 && applied.length === 0 && earlier.length === 0)
-    own.lineage.beginRestored(snapshotIndex, originOf(backend, machine.store));
+    own.lineage.beginRestored(snapshotIndex, originOf(backend, stateMachine.store));
   else own.lineage.skipTo(snapshotIndex, snapshotTerm);
   for (const entry of applied) own.lineage.add(entry, 0);
 }

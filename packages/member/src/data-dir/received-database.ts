@@ -152,7 +152,7 @@ export async function openReceivedDatabase(
   const state = await openState(options, ports, databasePath, events, scan);
   try {
     const { index, term, confState } = metadata;
-    await adoptSnapshot(state.machine, ports.scheduler, data, index, term, confState);
+    await adoptSnapshot(state.stateMachine, ports.scheduler, data, index, term, confState);
   } catch (error) {
     await state.backend.close();
     throw error;

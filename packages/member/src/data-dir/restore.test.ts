@@ -64,11 +64,11 @@ test.each([
     }
     const a = await restored.boot("a");
     const b = await restored.boot("b");
-    for (const { id, clusterId, options, machine } of [a, b]) {
+    for (const { id, clusterId, options, stateMachine } of [a, b]) {
       expect([id, clusterId]).toEqual([idOf(options.name), cluster.clusterId]);
-      expect(machine.membership.list()).toEqual(cluster.members);
-      expect([machine.appliedState.index, machine.store.revision]).toEqual([2, revision]);
-      expect(machine.store.compactRevision).toBe(compacted);
+      expect(stateMachine.membership.list()).toEqual(cluster.members);
+      expect([stateMachine.appliedState.index, stateMachine.store.revision]).toEqual([2, revision]);
+      expect(stateMachine.store.compactRevision).toBe(compacted);
     }
     expect(valueAt(b, "k")).toBe("2");
     await restored.clock.until(() => restored.leader() !== undefined);

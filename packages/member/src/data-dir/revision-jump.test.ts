@@ -8,13 +8,13 @@ test("--jump-revision raises the revision once, until there was a start without 
   await cluster.settle(cluster.put(node.running, "k", "v"));
   for (const name of ["m2", "m3"]) cluster.kill(name);
   const raises = async (overrides): Promise<boolean> => {
-    const before = node.running.machine.store.revision;
+    const before = node.running.stateMachine.store.revision;
     await cluster.settle(node.running.stop());
     node.overrides = overrides;
     const member = await cluster.boot("m1");
     await cluster.clock.until(() => member.isLeader);
     expect(valueAt(member, "k")).toBe("v");
-    return member.machine.store.revision > before;
+    return member.stateMachine.store.revision > before;
   };
   const jump = { forceNewCluster: true, jumpRevision: true };
   const raised = [];

@@ -53,7 +53,7 @@ export const isJumpEntry = ({ type, data }: Entry): boolean =>
   jumpPattern.test(utf8Decode(parseRaftRequest(data).own ?? emptyBytes));
 
 /**
- * Raises the revision of a database that has just applied a jump entry, and commits it. `machine` does not see the new
+ * Raises the revision of a database that has just applied a jump entry, and commits it. `stateMachine` does not see the new
  * revision, so the caller must open the database again.
  */
 export async function raiseRevision(backend: Backend, { own, stamp }: StateMachine): Promise<number> {
@@ -80,17 +80,17 @@ export function unfinishedJump({ entries, hardState, memberId }: OpenedLog): Ent
 export async function finishJump(
   { ports, snapshotter }: DatabaseFiles,
   opened: OpenedLog,
-  { backend, machine }: State,
+  { backend, stateMachine }: State,
   { index, term }: Entry,
 ): Promise<OpenedLog> {
   await applyOffline(
     backend,
-    machine,
+    stateMachine,
     opened.entries.filter((entry) => entry.index <= index),
   );
-  const revision = await raiseRevision(backend, machine);
-  const metadata = { index, term, confState: machine.membership.confState() };
-  const snapshot = { data: encodeV2Store(machine.membership), metadata };
+  const revision = await raiseRevision(backend, stateMachine);
+  const metadata = { index, term, confState: stateMachine.membership.confState() };
+  const snapshot = { data: encodeV2Store(stateMachine.membership), metadata };
   await snapshotter.save(snapshot);
   await opened.wal.saveSnapshot(metadata);
   ports.logger.log("warn", "raised the revision; older ones count as compacted", { revision });

@@ -7,7 +7,7 @@ test("requests for hashes of too many different revisions are refused, and a fai
   const clock = new VirtualClock();
   const hashByRev = (hash: number): object =>
     hash === 0 ? { kind: "compacted" } : { step: () => ({ hash }), close: () => undefined };
-  const storage = { machine: { store: { hashByRev } } } as unknown as HashedStorage;
+  const storage = { stateMachine: { store: { hashByRev } } } as unknown as HashedStorage;
   const hashes = new StorageHashes(storage, newScheduler(clock));
   const outcomes = await clock.finish(Promise.allSettled(Array.from({ length: 20 }, (_, i) => hashes.ofRows(i))));
   // The first one runs, and 16 wait.

@@ -65,7 +65,7 @@ function* hashRows(job: HashJob): Steps<KvHash> {
 
 /** The storage whose database is hashed. A received snapshot can replace the database. */
 export interface HashedStorage {
-  readonly machine: { readonly store: MvccStore };
+  readonly stateMachine: { readonly store: MvccStore };
   /** Makes everything durable, and returns the database. Rejects with `KvError` if the member stops. */
   commit(): Promise<Backend>;
 }
@@ -103,7 +103,7 @@ export class StorageHashes {
   }
 
   async #hashRows(revision: number): Promise<KvHash> {
-    const job = this.#storage.machine.store.hashByRev(revision);
+    const job = this.#storage.stateMachine.store.hashByRev(revision);
     if ("kind" in job) throw new KvError(job.kind === "future" ? "futureRev" : "compacted");
     return await this.#lane.run(hashRows(job));
   }

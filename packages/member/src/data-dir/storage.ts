@@ -75,7 +75,7 @@ export class Storage {
     this.#databasePath = parts.databasePath;
     this.#replaced = new ReplacedDatabases(parts.ports.clock, parts.ports.logger);
     this.#state = parts.state;
-    this.changes = new ChangeFeed(parts.state.machine.store);
+    this.changes = new ChangeFeed(parts.state.stateMachine.store);
     this.#connect(parts.state);
     this.defragmentation = new Defragmentation(this, parts.ports);
     this.#hashes = new StorageHashes(this, parts.ports.scheduler);
@@ -95,8 +95,8 @@ export class Storage {
     return this.#state.backend;
   }
 
-  get machine(): StateMachine {
-    return this.#state.machine;
+  get stateMachine(): StateMachine {
+    return this.#state.stateMachine;
   }
 
   /** Connects the callbacks of a state to `events` and `changes`. */
@@ -106,8 +106,8 @@ export class Storage {
     state.backend.isBusy = () => this.events.isInEntry?.() === true;
     state.backend.onBeforeCommit = () => {
       this.events.onBeforeCommit?.();
-      state.machine.appliedState.write();
-      state.machine.own.write(state.machine.stamp);
+      state.stateMachine.appliedState.write();
+      state.stateMachine.own.write(state.stateMachine.stamp);
     };
     state.backend.onCommitted = (ms) => {
       this.#ports.observer?.onBackendCommit?.(ms);
@@ -116,7 +116,7 @@ export class Storage {
     state.backend.onWritable = () => this.events.onCommitted?.();
     state.backend.onFailure = (error) => this.events.onFailure?.(error);
     state.compaction.onFailure = (error) => this.events.onFailure?.(error);
-    const { kv, store } = state.machine;
+    const { kv, store } = state.stateMachine;
     kv.onChanges = (changes, revision) => this.changes.publish(store, changes, revision);
   }
 
@@ -204,15 +204,15 @@ export class Storage {
     this.#state = next;
     // Another snapshot may wait for its installation.
     for (const waiting of this.#received.keys())
-      if (waiting <= next.machine.appliedState.index) this.#received.delete(waiting);
-    const earlier = old.machine.own.lineage.spans;
+      if (waiting <= next.stateMachine.appliedState.index) this.#received.delete(waiting);
+    const earlier = old.stateMachine.own.lineage.spans;
     openOwnState(next, this.clusterId, { snapshotIndex: index, snapshotTerm: term, entries: [], earlier });
     this.#connect(next);
     next.compaction.start();
     old.compaction.stop();
     old.backend.onBeforeCommit = undefined;
-    this.#replaced.add({ backend: old.backend, store: old.machine.store });
-    this.changes.replaceStore(next.machine.store);
+    this.#replaced.add({ backend: old.backend, store: old.stateMachine.store });
+    this.changes.replaceStore(next.stateMachine.store);
     this.#endReplacement();
   }
 
@@ -310,7 +310,7 @@ export class Storage {
   /** Checks the internal counters and caches. For tests and simulation. */
   verify(): void {
     this.backend.verify();
-    this.machine.store.index.arena.verify();
+    this.stateMachine.store.index.arena.verify();
     this.#replaced.verify();
   }
 

@@ -88,7 +88,7 @@ test("a directory without .snap files and its first segment is intact, can be sa
   expect(await hashOf("/new.db")).toEqual(await hashOf(database));
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader);
-  expect(member.machine.store.revision).toBe(41);
+  expect(member.stateMachine.store.revision).toBe(41);
   await cluster.settle(member.stop());
   removeSnapshotFiles(disk);
   disk.remove(database);
@@ -107,5 +107,5 @@ test("a member that has caught up by a snapshot starts without its .snap files",
   removeSnapshotFiles(cluster.node(name).disk);
   const member = await cluster.boot(name);
   await cluster.clock.until(() => member.publisher.isPublished);
-  expect(member.machine.store.revision).toBe(41);
+  expect(member.stateMachine.store.revision).toBe(41);
 });

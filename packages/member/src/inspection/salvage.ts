@@ -47,13 +47,13 @@ async function replay(path: string, entries: readonly Entry[], jumps: boolean, p
       quotaBytes: 0,
       databaseSize: () => 0,
     };
-    const machine = new StateMachine(tables, store, options);
-    runAtOnce(machine.load());
+    const stateMachine = new StateMachine(tables, store, options);
+    runAtOnce(stateMachine.load());
     const job = store.restore();
     while (!job.step(rowsPerStep));
-    runAtOnce(machine.leases.attachAll(job.leasedKeys()));
-    await applyOffline(backend, machine, entries);
-    return jumps ? await raiseRevision(backend, machine) : store.revision;
+    runAtOnce(stateMachine.leases.attachAll(job.leasedKeys()));
+    await applyOffline(backend, stateMachine, entries);
+    return jumps ? await raiseRevision(backend, stateMachine) : store.revision;
   } finally {
     await backend.close();
   }

@@ -54,7 +54,7 @@ test.each([
   node.overrides = { name: "m1.lan", isNameDefault };
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.publisher.isPublished);
-  expect(member.machine.membership.list()).toMatchObject([{ name }]);
+  expect(member.stateMachine.membership.list()).toMatchObject([{ name }]);
 });
 
 test.each([

@@ -152,11 +152,11 @@ export async function forceNewCluster(
   options: MemberOptions,
   ports: StartPorts,
   opened: OpenedLog,
-  machine: StateMachine,
+  stateMachine: StateMachine,
   lastWriteMs: number,
 ): Promise<OpenedLog> {
   const { memberId, snapshot } = opened;
-  const members = finalMembership(opened, machine);
+  const members = finalMembership(opened, stateMachine);
   const self = members.get(memberId);
   if (self === undefined) {
     const why = members.isRemoved(memberId) ? "was removed from the cluster" : "has no data of the cluster yet";

@@ -51,7 +51,7 @@ test.each([
   const storage = {
     memberId: members[0].id,
     clusterId: members[0].clusterId,
-    machine: { membership: { list: () => members, confState: () => ({ voters }) } },
+    stateMachine: { membership: { list: () => members, confState: () => ({ voters }) } },
   };
   const wait = new KeyWait(options, { clock, logger: silentLogger, directory: { identity } }, storage);
   await clock.finish(wait.look());

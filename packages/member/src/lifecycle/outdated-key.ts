@@ -54,15 +54,15 @@ export class KeyWait {
     this.#options = options;
     this.#ports = startPortsOf(options, ports);
     this.#storage = storage;
-    this.#voters = storage.machine.membership.confState().voters;
+    this.#voters = storage.stateMachine.membership.confState().voters;
   }
 
   /** Compares the key with those of the other members. */
   async look(): Promise<void> {
     const { clusterKey } = this.#options;
     if (clusterKey === undefined) return;
-    const { memberId, machine } = this.#storage;
-    const urls = machine.membership.list().flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
+    const { memberId, stateMachine } = this.#storage;
+    const urls = stateMachine.membership.list().flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
     await Promise.all(urls.map((url) => this.#ask(url)));
     const members = ofKind([...this.#reports.values()], "member");
     const reportsOf = (id: MemberId): At[] => members.filter(({ handshake }) => handshake.id === id);

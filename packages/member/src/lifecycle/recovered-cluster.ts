@@ -24,11 +24,11 @@ import { largestOdd, spread } from "../records/spreading.ts";
 import { appendCommitted, changesFor, finalMembership, jointEntry } from "./forced-cluster.ts";
 
 /** Returns the standbys that vote next to `self`, so that the site which is left has an odd number of voters. */
-function votingStandbys(machine: StateMachine, self: MemberRecord, others: readonly MemberRecord[]): MemberId[] {
+function votingStandbys(stateMachine: StateMachine, self: MemberRecord, others: readonly MemberRecord[]): MemberId[] {
   if ([self, ...others].some(({ isLearner }) => !isLearner)) return [];
-  const withZone = ({ id }: MemberRecord): { id: MemberId; zone: string } => ({ id, zone: zoneOf(machine, id) });
-  const standbys = others.filter(({ id }) => isStandby(machine, id)).map(withZone);
-  const count = largestOdd(Math.min(settingsOf(machine.own).voters, 1 + standbys.length));
+  const withZone = ({ id }: MemberRecord): { id: MemberId; zone: string } => ({ id, zone: zoneOf(stateMachine, id) });
+  const standbys = others.filter(({ id }) => isStandby(stateMachine, id)).map(withZone);
+  const count = largestOdd(Math.min(settingsOf(stateMachine.own).voters, 1 + standbys.length));
   return spread([withZone(self)], standbys, count - 1).map(({ id }) => id);
 }
 
@@ -37,23 +37,23 @@ export async function recoverLog(
   { kept, term, survivors, dropped }: RecoverySettings,
   { clock, logger }: MemberPorts,
   opened: OpenedLog,
-  machine: StateMachine,
+  stateMachine: StateMachine,
 ): Promise<OpenedLog> {
-  const members = finalMembership(opened, machine);
+  const members = finalMembership(opened, stateMachine);
   const self = members.get(opened.memberId);
   if (self === undefined) throw new BootError("quorate recover: the log of this member ends with its own removal");
   const others = kept === undefined ? [] : members.list().filter(({ id }) => id !== self.id);
   const lost = others.filter(({ id }) => kept?.includes(id) !== true);
   const surviving = others.filter((one) => !lost.includes(one));
   const demoted = surviving.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
-  const standbys = votingStandbys(machine, self, surviving);
+  const standbys = votingStandbys(stateMachine, self, surviving);
   const index = 1 + (opened.entries.at(-1)?.index ?? opened.snapshot?.metadata.index ?? 0);
   const floor = { key: revisionFloorKey, value: String(Math.max(0, ...dropped.map(({ revision }) => revision))) };
   const rows: OwnRow[] = [
     // The new timeline begins here, even if nobody is removed.
     { key: forcedKey(noMember), value: String(index) },
     recoveryRow({ at: index, wallMs: Math.max(0, Math.floor(clock.wallMs())), by: self.id, survivors }),
-    ...(dropped.length === 0 ? [] : [dropsRow(machine.own, dropped, index), floor]),
+    ...(dropped.length === 0 ? [] : [dropsRow(stateMachine.own, dropped, index), floor]),
     ...[...demoted, ...standbys].map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
     // Without its voters, the cluster also needs the spares that an operator has demoted.
     ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, "")) : []),

@@ -37,7 +37,7 @@ test.each([
   const storage = {
     memberId: 1n,
     identity: { record: {}, save: async () => undefined },
-    machine: { membership: { get: () => members[0], list: () => members } },
+    stateMachine: { membership: { get: () => members[0], list: () => members } },
   };
   const startedMs = clock.nowMs();
   const check = checkRunsOnce({ advertisePeerUrls: [url], seedPeers: peers && "m2" }, ports, storage);

@@ -67,7 +67,7 @@ async function firstOf<T>(
 async function refuseIfRunning(
   options: MemberOptions,
   ports: MemberPorts,
-  { memberId, clusterId, identity, machine: { membership } }: Storage,
+  { memberId, clusterId, identity, stateMachine: { membership } }: Storage,
 ): Promise<void> {
   const { clock, logger, machines, peers } = startPortsOf(options, ports);
   const recorded = membership.get(memberId)?.peerUrls;

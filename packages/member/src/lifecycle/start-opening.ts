@@ -92,15 +92,16 @@ function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): 
   return Storage.open(options, ports, {
     plan,
     afterLog: (opened) => completeLog(options, ports, opened),
-    afterMembers: async (opened, machine, lastWriteMs) => {
+    afterMembers: async (opened, stateMachine, lastWriteMs) => {
       if (recovery !== undefined) return opened;
-      if (options.forceNewCluster === true) return await forceNewCluster(options, ports, opened, machine, lastWriteMs);
+      if (options.forceNewCluster === true)
+        return await forceNewCluster(options, ports, opened, stateMachine, lastWriteMs);
       await forgetForcedCluster(options, ports);
       return opened;
     },
     // The recovery runs this late because the extension state tells which survivors are standbys.
-    afterState: async (opened, machine) =>
-      recovery === undefined ? opened : await recoverLog(recovery, ports, opened, machine),
+    afterState: async (opened, stateMachine) =>
+      recovery === undefined ? opened : await recoverLog(recovery, ports, opened, stateMachine),
   });
 }
 
@@ -113,11 +114,11 @@ async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promis
   if (!(await prepareDirectory(options, ports))) return emptyDirectory;
   if (options.removedId !== undefined) return { condition: "ended", text: "it was removed and added again" };
   const storage = await open(options, ports);
-  const { identity, initial, machine } = storage;
+  const { identity, initial, stateMachine } = storage;
   const { loss } = identity.record;
   if (options.rejoin !== true || loss?.isDiscarded !== true) return storage;
   const unapplied = initial.entries.filter(({ index }) => index > initial.applied);
-  if (holdsClientWrite(machine, unapplied)) return storage;
+  if (holdsClientWrite(stateMachine, unapplied)) return storage;
   await storage.close();
   logger.log("warn", "--rejoin: discarding the data directory, which holds no write of a client", {
     "data-dir": options.dataDir,

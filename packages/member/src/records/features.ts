@@ -27,7 +27,7 @@ interface FeatureRule {
    */
   isImpliedBy(version: SemanticVersion, isFromNode: boolean): boolean;
   /** Tells whether the log may have such entries already. Then a member that does not answer is no obstacle. */
-  isInUse(machine: StateMachine): boolean;
+  isInUse(stateMachine: StateMachine): boolean;
 }
 
 export const features: Readonly<Record<Feature, FeatureRule>> = {

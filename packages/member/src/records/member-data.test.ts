@@ -38,8 +38,8 @@ test("peer URLs that Go cannot parse are refused, because they would end each et
 
 test("a cluster of version 3.4 accepts unix sockets only with a port, as etcd 3.4 does", async () => {
   const cluster = await MemoryCluster.start(1, { overrides: { serverVersion: "3.4.0" } });
-  const { changes, machine } = cluster.node("m1").running;
-  await cluster.clock.until(() => machine.membership.clusterVersion === "3.4.0");
+  const { changes, stateMachine } = cluster.node("m1").running;
+  await cluster.clock.until(() => stateMachine.membership.clusterVersion === "3.4.0");
   for (const url of ["unix://m2", "unix://m2:1/path"]) {
     await expect(cluster.settle(changes.add([url], true)), url).rejects.toThrow("given member URLs are invalid");
   }
@@ -80,7 +80,7 @@ test("a member starts from its own snapshot with a very large member that a lead
   for (let i = 0; i < 5; i++) await cluster.settle(cluster.put(member, "k", "v"));
   await cluster.clock.advance(1000);
   cluster.kill("m1");
-  expect((await cluster.boot("m1")).machine.membership.get(id)).toEqual(record);
+  expect((await cluster.boot("m1")).stateMachine.membership.get(id)).toEqual(record);
 });
 
 test("a member refuses to start with a name that other members would not accept", async () => {
@@ -91,7 +91,7 @@ test("a member refuses to start with a name that other members would not accept"
 test("additions are refused before the list of removed members is too long for a snapshot", async () => {
   const { cluster, leader, missRows } = await startBeforeLag();
   await cluster.clock.advance(6000);
-  const { membership } = leader.machine;
+  const { membership } = leader.stateMachine;
   const removed = Array.from({ length: 39_999 }, (_, i) => BigInt(i + 1) as MemberId);
   membership.replaceUnlessEqual(membership.list(), removed, "");
   const { id } = await cluster.settle(leader.changes.add(["http://m4:2380"], true));
@@ -100,5 +100,5 @@ test("additions are refused before the list of removed members is too long for a
   cluster.isolate("m3");
   await missRows();
   cluster.heal();
-  await cluster.clock.until(() => cluster.node("m3").running.machine.membership.removedCount === 40_000);
+  await cluster.clock.until(() => cluster.node("m3").running.stateMachine.membership.removedCount === 40_000);
 });

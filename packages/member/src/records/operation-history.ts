@@ -10,14 +10,14 @@ import { rowOfOperation } from "./operation-store.ts";
 const textMax = 200;
 
 /** Returns the members without knowledge of their health. A member that has ever started counts as healthy. */
-export function recordedMembers(machine: Pick<StateMachine, "membership" | "own">): LayoutMember[] {
-  return machine.membership.list().map(({ id, name, peerUrls, isLearner }) => ({
+export function recordedMembers(stateMachine: Pick<StateMachine, "membership" | "own">): LayoutMember[] {
+  return stateMachine.membership.list().map(({ id, name, peerUrls, isLearner }) => ({
     id,
     name,
     peerUrls,
-    role: isPendingVoter(machine, id) ? "pending-voter" : isLearner ? "learner" : "voter",
-    half: machine.membership.halfOf(id),
-    zone: zoneOf(machine, id),
+    role: isPendingVoter(stateMachine, id) ? "pending-voter" : isLearner ? "learner" : "voter",
+    half: stateMachine.membership.halfOf(id),
+    zone: zoneOf(stateMachine, id),
     isHealthy: name !== "",
   }));
 }
@@ -37,8 +37,12 @@ const actions: Readonly<Record<MembershipEffect["kind"], HistoryAction>> = {
   removed: "remove",
 };
 
-export function recordChange(machine: StateMachine, index: LogIndex, { effect, marks, before }: RecordedChange): void {
-  const after = recordedMembers(machine);
+export function recordChange(
+  stateMachine: StateMachine,
+  index: LogIndex,
+  { effect, marks, before }: RecordedChange,
+): void {
+  const after = recordedMembers(stateMachine);
   const id = effect.kind === "removed" ? effect.id : effect.member.id;
   const member = (effect.kind === "removed" ? before : after).find((one) => one.id === id);
   const action: HistoryAction =
@@ -48,7 +52,7 @@ export function recordChange(machine: StateMachine, index: LogIndex, { effect, m
   const edit = { action, id, member: nameOrId(member ?? { id, name: "" }), peerUrls, zone: "" };
   // The marks come from the JSON of an entry, and may have any type.
   const atMs = Number.isSafeInteger(marks.atMs) ? Math.max(0, marks.atMs ?? 0) : 0;
-  const { key, value } = rowOfOperation(machine.own, {
+  const { key, value } = rowOfOperation(stateMachine.own, {
     ...newOperation(),
     index,
     state: "succeeded",
@@ -58,5 +62,5 @@ export function recordChange(machine: StateMachine, index: LogIndex, { effect, m
     endedAtMs: atMs,
     plan: { ...newPlan(), edits: [edit], before: stateOf(before), after: stateOf(after) },
   });
-  machine.own.put(key, value, index);
+  stateMachine.own.put(key, value, index);
 }

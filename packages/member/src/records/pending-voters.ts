@@ -12,20 +12,20 @@
 import type { MemberId } from "@quorate/base";
 import { type MemberRecord, memberKey, pendingKind, type StateMachine } from "@quorate/state";
 
-type Machine = Pick<StateMachine, "membership" | "own">;
+type State = Pick<StateMachine, "membership" | "own">;
 
-export function isPendingVoter({ membership, own }: Machine, id: MemberId): boolean {
+export function isPendingVoter({ membership, own }: State, id: MemberId): boolean {
   return membership.get(id)?.isLearner === true && own.get(memberKey(pendingKind, id)) !== undefined;
 }
 
 /** Returns a member as etcd's API shows it: a pending voter is the voter that the caller asked for. */
-export function asRequested(machine: Machine, member: MemberRecord): MemberRecord {
-  return isPendingVoter(machine, member.id) ? { ...member, isLearner: false } : member;
+export function asRequested(stateMachine: State, member: MemberRecord): MemberRecord {
+  return isPendingVoter(stateMachine, member.id) ? { ...member, isLearner: false } : member;
 }
 
 /** Returns the members for the peer port. A new member of etcd does not start if it sees more than `--max-learners`. */
-export function listedForPeers(machine: Machine): MemberRecord[] {
-  const members = machine.membership.list();
-  const fits = members.filter(({ isLearner }) => isLearner).length <= machine.membership.learnersMax;
-  return fits ? members : members.map((member) => asRequested(machine, member));
+export function listedForPeers(stateMachine: State): MemberRecord[] {
+  const members = stateMachine.membership.list();
+  const fits = members.filter(({ isLearner }) => isLearner).length <= stateMachine.membership.learnersMax;
+  return fits ? members : members.map((member) => asRequested(stateMachine, member));
 }

@@ -47,6 +47,6 @@ export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Pro
 export const plannedZoneKey = (id: MemberId): string => memberKey("planned-zone", id);
 
 /** Returns the zone that a member has published, or else the one that was planned for it. */
-export function zoneOf(machine: Pick<StateMachine, "own">, id: MemberId): string {
-  return profileOf(machine, id)?.zone || (machine.own.get(plannedZoneKey(id)) ?? "");
+export function zoneOf(stateMachine: Pick<StateMachine, "own">, id: MemberId): string {
+  return profileOf(stateMachine, id)?.zone || (stateMachine.own.get(plannedZoneKey(id)) ?? "");
 }

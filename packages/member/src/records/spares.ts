@@ -16,7 +16,7 @@ import { profileOf } from "./profiles.ts";
 import type { Reserve } from "../options.ts";
 import { settingsOf } from "./settings.ts";
 
-type Machine = Pick<StateMachine, "membership" | "own">;
+type State = Pick<StateMachine, "membership" | "own">;
 
 export const pinnedTermKey = "pinned-term";
 const pinnedKey = (id: MemberId): string => memberKey("pinned", id);
@@ -35,33 +35,34 @@ export const stoppingRow = (id: MemberId, runId: string, index: number): OwnRow 
  * Returns the index at which the process `runId` has announced its shutdown. The member's next process has another run
  * ID, so the row need not be deleted.
  */
-export function stopIndexOf({ own }: Machine, id: MemberId, runId: string | undefined): number | undefined {
+export function stopIndexOf({ own }: State, id: MemberId, runId: string | undefined): number | undefined {
   const [stored, index] = own.get(stoppingKey(id))?.split(" ") ?? [];
   return stored !== undefined && stored === runId ? Number(index) : undefined;
 }
 
-export function isPinned({ membership, own }: Machine, id: MemberId): boolean {
+export function isPinned({ membership, own }: State, id: MemberId): boolean {
   return own.get(pinnedKey(id)) === (membership.get(id)?.isLearner === true ? "learner" : "voter");
 }
 
 /** Tells whether a member with this start mode is a spare or a standby, and so serves clients without a vote. */
-export function isSpareWith(machine: Machine, id: MemberId, reserve: Reserve | undefined): boolean {
-  if (reserve === undefined || machine.membership.get(id)?.isLearner !== true || isPendingVoter(machine, id))
+export function isSpareWith(stateMachine: State, id: MemberId, reserve: Reserve | undefined): boolean {
+  if (reserve === undefined || stateMachine.membership.get(id)?.isLearner !== true || isPendingVoter(stateMachine, id))
     return false;
-  return reserve === "standby" || machine.own.get(memberKey(spareKind, id)) !== undefined;
+  return reserve === "standby" || stateMachine.own.get(memberKey(spareKind, id)) !== undefined;
 }
 
 /**
  * Like `isSpareWith`, with the start mode that the member has published. Before it has published, a member is a spare
  * if it has joined as one.
  */
-export function isSpare(machine: Machine, id: MemberId): boolean {
-  const member = machine.membership.get(id);
+export function isSpare(stateMachine: State, id: MemberId): boolean {
+  const member = stateMachine.membership.get(id);
   if (member?.isLearner !== true) return false;
-  return isSpareWith(machine, id, member.name === "" ? "spare" : profileOf(machine, id)?.reserve);
+  return isSpareWith(stateMachine, id, member.name === "" ? "spare" : profileOf(stateMachine, id)?.reserve);
 }
 
-export const isStandby = (machine: Machine, id: MemberId): boolean => profileOf(machine, id)?.reserve === "standby";
+export const isStandby = (stateMachine: State, id: MemberId): boolean =>
+  profileOf(stateMachine, id)?.reserve === "standby";
 
 /**
  * Returns the rows that keep the policy from undoing an operator's edits.
@@ -69,9 +70,9 @@ export const isStandby = (machine: Machine, id: MemberId): boolean => profileOf(
  * @param votersBefore the number of voters before the edits. If the edits lower it, but not below the setting `voters`,
  * the demoted members become ordinary spares.
  */
-export function pinsAfter(machine: Machine, edits: readonly MemberEdit[], votersBefore: number): OwnRow[] {
-  const votersAfter = machine.membership.confState().voters.length;
-  const followsSetting = votersAfter < votersBefore && votersAfter >= settingsOf(machine.own).voters;
+export function pinsAfter(stateMachine: State, edits: readonly MemberEdit[], votersBefore: number): OwnRow[] {
+  const votersAfter = stateMachine.membership.confState().voters.length;
+  const followsSetting = votersAfter < votersBefore && votersAfter >= settingsOf(stateMachine.own).voters;
   return edits.flatMap((edit) => {
     const action = actionOf(edit);
     if (action === "demote") return pinRow(edit.id, followsSetting ? "" : "learner");

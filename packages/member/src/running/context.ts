@@ -87,6 +87,6 @@ export class RunningContext implements MemberContext {
   }
 
   get membership(): ClusterMembership {
-    return this.storage.machine.membership;
+    return this.storage.stateMachine.membership;
   }
 }

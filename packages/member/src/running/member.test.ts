@@ -7,7 +7,7 @@ import { Node, MemoryCluster } from "../testing/cluster.ts";
 import type { Member } from "./member.ts";
 
 function valueAt(member: Member, key: string): string | undefined {
-  const found = member.machine.store.range({ key: utf8Encode(key) });
+  const found = member.stateMachine.store.range({ key: utf8Encode(key) });
   if (found.kind !== "ok" || found.rows[0] === undefined) return undefined;
   return utf8Decode(valueOf(found.rows[0]));
 }
@@ -47,7 +47,11 @@ test("three members have the same state after writes through each of them", asyn
   }
   await cluster.clock.advance(500);
   expect(new Set(await cluster.hashes()).size).toBe(1);
-  expect(cluster.up().map((member) => member.machine.membership.clusterVersion)).toEqual(["3.6.0", "3.6.0", "3.6.0"]);
+  expect(cluster.up().map((member) => member.stateMachine.membership.clusterVersion)).toEqual([
+    "3.6.0",
+    "3.6.0",
+    "3.6.0",
+  ]);
 });
 
 test("a leader that loses power is replaced within three seconds, and catches up after its restart", async () => {
@@ -138,8 +142,8 @@ test("a fourth member joins, receives the log, publishes its name and becomes a 
   const fourth = await joined(cluster, "m4");
   expect(valueAt(fourth, "a")).toBe("1");
   for (const member of cluster.up()) {
-    await cluster.clock.until(() => member.machine.membership.get(fourth.id)?.name === "m4");
-    await cluster.clock.until(() => member.machine.membership.get(fourth.id)?.isLearner === false);
+    await cluster.clock.until(() => member.stateMachine.membership.get(fourth.id)?.name === "m4");
+    await cluster.clock.until(() => member.stateMachine.membership.get(fourth.id)?.isLearner === false);
     expect(member.raftStatus().config.voters).toHaveLength(4);
   }
 });
@@ -196,8 +200,8 @@ test("two simultaneous changes of members are both applied, one after the other"
     leader.changes.add(["http://x:1"], true),
   ]);
   await cluster.settle(both);
-  expect(leader.machine.membership.get(update.id)?.peerUrls).toEqual(["http://moved:1"]);
-  expect(leader.machine.membership.list()).toHaveLength(4);
+  expect(leader.stateMachine.membership.get(update.id)?.peerUrls).toEqual(["http://moved:1"]);
+  expect(leader.stateMachine.membership.list()).toHaveLength(4);
 });
 
 test("a removed follower stops, also after a restart, and the other members continue", async () => {
@@ -256,7 +260,7 @@ test("a member that has lost its data cannot start again, although the first mem
   cluster.kill("m2");
   cluster.node("m2").disk.removeTree("/data");
   for (const joining of ["m1", "m3"]) {
-    const list = vi.spyOn(cluster.node(joining).running.machine.membership, "list").mockReturnValue([]);
+    const list = vi.spyOn(cluster.node(joining).running.stateMachine.membership, "list").mockReturnValue([]);
     await expect(cluster.boot("m2", "new")).rejects.toThrow("has already been bootstrapped");
     list.mockRestore();
   }

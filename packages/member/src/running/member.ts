@@ -158,7 +158,7 @@ export class Member {
     peers.start(this.#storage.remotes);
     this.identity.onApplied(applier.applied);
     this.#parts.commandLine.onTick(false);
-    if (this.machine.membership.isRemoved(this.id)) {
+    if (this.stateMachine.membership.isRemoved(this.id)) {
       // The other members may still need the vote and the commit index of this member.
       selfRemoval.begin(true);
       this.#retire();
@@ -174,13 +174,13 @@ export class Member {
     loop.schedule();
   }
 
-  get machine(): StateMachine {
-    return this.#storage.machine;
+  get stateMachine(): StateMachine {
+    return this.#storage.stateMachine;
   }
 
   /** The version of etcd that this member reports, for example `3.6.14`. */
   get version(): string {
-    return reportedVersion(this.options.serverVersion, this.machine.membership.clusterVersion);
+    return reportedVersion(this.options.serverVersion, this.stateMachine.membership.clusterVersion);
   }
 
   get storage(): Storage {
@@ -204,16 +204,16 @@ export class Member {
   }
 
   get isLearner(): boolean {
-    return this.machine.membership.get(this.id)?.isLearner === true;
+    return this.stateMachine.membership.get(this.id)?.isLearner === true;
   }
 
   /** A spare or a standby is a learner that serves clients like a follower. */
   get isSpare(): boolean {
-    return isSpareWith(this.machine, this.id, this.options.reserve);
+    return isSpareWith(this.stateMachine, this.id, this.options.reserve);
   }
 
   get isPendingVoter(): boolean {
-    return isPendingVoter(this.machine, this.id);
+    return isPendingVoter(this.stateMachine, this.id);
   }
 
   /** Resolves when this member has published its attributes, and has each vote that is due to it. */
@@ -354,7 +354,7 @@ export class Member {
 
   /** Tells who made these revisions, as far as this member has received their writes. */
   findAuthors(revisions: readonly number[]): Omit<AuthorsResponse, "header"> {
-    return this.#parts.applier.authors.find(this.machine, revisions);
+    return this.#parts.applier.authors.find(this.stateMachine, revisions);
   }
 
   /** Sets the only listener for applied changes. */
@@ -438,7 +438,7 @@ export class Member {
 
   /** The body of `GET /members`. */
   membersJson(): string {
-    const members = listedForPeers(this.machine);
+    const members = listedForPeers(this.stateMachine);
     return `${members.length === 0 ? "null" : `[${members.map(encodeMemberJson).join(",")}]`}\n`;
   }
 

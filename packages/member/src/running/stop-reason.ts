@@ -35,15 +35,15 @@ export function stayingUp(
     const isEnded = reason.kind === "conflict" ? reason.isFinal : reason.kind === "removed";
     // A script may delete the files while the removed member is still stopping.
     const isCleared =
-      reason.kind === "fatal" && isDeleted(reason.error) && storage.machine.membership.isRemoved(storage.memberId);
+      reason.kind === "fatal" && isDeleted(reason.error) && storage.stateMachine.membership.isRemoved(storage.memberId);
     if (!isEnded && !isCleared) return onStop(reason);
     const former = { clusterId: storage.clusterId, id: storage.memberId };
     if (peers?.memory !== undefined) peers.memory.removed = former;
     // The others may still need the vote of this member.
     if (reason.kind === "removed" && !reason.known) return onStop({ kind: "rejoin" });
     logger.log("warn", "the cluster has gone on without this member; its files are kept", { "data-dir": dataDir });
-    const { machine, remotes } = storage;
-    const seedPeers = [...machine.membership.list(), ...remotes].flatMap(({ peerUrls }) => peerUrls);
+    const { stateMachine, remotes } = storage;
+    const seedPeers = [...stateMachine.membership.list(), ...remotes].flatMap(({ peerUrls }) => peerUrls);
     writeEndedMark(disk, dataDir, {
       former,
       seedPeers,

@@ -287,13 +287,15 @@ export class MemoryCluster {
       members: (urls) => {
         const member = at(urls);
         if (member === undefined) return Promise.resolve({ kind: "closed" });
-        const cluster: RemoteCluster = { clusterId: member.clusterId, members: member.machine.membership.list() };
+        const cluster: RemoteCluster = { clusterId: member.clusterId, members: member.stateMachine.membership.list() };
         return Promise.resolve(answered(cluster));
       },
       versions: (urls) => {
         const member = at(urls);
         if (member === undefined) return Promise.resolve({ kind: "closed" });
-        return Promise.resolve(answered({ ...programOf(member), cluster: member.machine.membership.clusterVersion }));
+        return Promise.resolve(
+          answered({ ...programOf(member), cluster: member.stateMachine.membership.clusterVersion }),
+        );
       },
       identity: async (urls, body, timeoutMs) => {
         await new Promise<void>((resolve) => this.clock.startTimer(Math.min(this.connectMs, timeoutMs), resolve));

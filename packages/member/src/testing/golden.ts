@@ -192,14 +192,14 @@ function goldenKey(kv: KeyValue): GoldenKey {
 
 /** Returns all keys at a revision in the format of the manifests. 0 means the newest revision. */
 export function keysAt(storage: Storage, revision: number): GoldenKey[] {
-  const found = storage.machine.store.range({ key: utf8Encode("\0"), rangeEnd: utf8Encode("\0"), revision });
+  const found = storage.stateMachine.store.range({ key: utf8Encode("\0"), rangeEnd: utf8Encode("\0"), revision });
   if (found.kind !== "ok") throw new Error(`revision ${revision} is ${found.kind}`);
   return found.rows.map((row) => goldenKey(decodeKeyValue(row)));
 }
 
 /** Returns the members in the format of the manifests. */
 export function goldenMembers(storage: Storage): GoldenMember[] {
-  return storage.machine.membership.list().map((member) => ({
+  return storage.stateMachine.membership.list().map((member) => ({
     ID: String(member.id),
     ...(member.name === "" ? {} : { name: member.name }),
     peerURLs: member.peerUrls,

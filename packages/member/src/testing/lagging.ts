@@ -8,7 +8,7 @@ import type { MemberOptions } from "../options.ts";
 import { Node, MemoryCluster } from "./cluster.ts";
 
 export function valueAt(member: Member, key: string): string | undefined {
-  const found = member.machine.store.range({ key: utf8Encode(key) });
+  const found = member.stateMachine.store.range({ key: utf8Encode(key) });
   if (found.kind !== "ok" || found.rows[0] === undefined) return undefined;
   return utf8Decode(valueOf(found.rows[0]));
 }

@@ -93,7 +93,7 @@ export class ScriptedLeader {
     learnersMax: 1,
     advertiseClientUrls: ["http://m1:2379"] as string[],
   };
-  readonly machine: StateMachine;
+  readonly stateMachine: StateMachine;
   readonly context: MemberContext & { lead: MemberId };
   readonly parts: DecisionParts;
   readonly driver: OperationDriver;
@@ -122,7 +122,7 @@ export class ScriptedLeader {
       { cluster: table, members: table, members_removed: table } as unknown as Tables,
       9,
     );
-    this.machine = { membership, own: new OwnState(() => false) } as StateMachine;
+    this.stateMachine = { membership, own: new OwnState(() => false) } as StateMachine;
     for (const [at, word] of words.split(" ").entries()) {
       this.addMember(`m${at + 1}`, word.includes("?"));
       this.start(`m${at + 1}`, word.replace(/[-?]/g, ""));
@@ -148,7 +148,7 @@ export class ScriptedLeader {
   }
 
   #context(): MemberContext {
-    const { clock, machine, options } = this;
+    const { clock, stateMachine, options } = this;
     const localId = this.idOf("m1");
     const clusterId = 0xc1n as ClusterId;
     const append = (entry: Entry): void => {
@@ -181,8 +181,8 @@ export class ScriptedLeader {
       return await this.onPost(hostOf(urls), body);
     };
     return partialContext({
-      ...{ clock, options, localId, clusterId, node, lead: localId, membership: machine.membership },
-      storage: { machine, identity: { record: { peers: new Map() } } },
+      ...{ clock, options, localId, clusterId, node, lead: localId, membership: stateMachine.membership },
+      storage: { stateMachine, identity: { record: { peers: new Map() } } },
       identity: identity as never,
       directory: { identity: post } as ClusterDirectory,
       link: {
@@ -197,7 +197,7 @@ export class ScriptedLeader {
   }
 
   #nameOf(id: MemberId): string {
-    return hostOf(this.machine.membership.get(id)?.peerUrls ?? []);
+    return hostOf(this.stateMachine.membership.get(id)?.peerUrls ?? []);
   }
 
   #names(ids: readonly MemberId[]): string {
@@ -212,7 +212,7 @@ export class ScriptedLeader {
   }
 
   idOf(name: string): MemberId {
-    const member = this.machine.membership.list().find(({ peerUrls }) => hostOf(peerUrls) === name);
+    const member = this.stateMachine.membership.list().find(({ peerUrls }) => hostOf(peerUrls) === name);
     invariant(member !== undefined, `there is no member ${name}`);
     return member.id;
   }
@@ -228,20 +228,20 @@ export class ScriptedLeader {
     const id = toMemberId(0x100n + BigInt(name.slice(1)));
     const record = { id, name: "", peerUrls: [urlOf(name)], clientUrls: [], isLearner };
     const type = isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
-    this.machine.membership.apply({ type, nodeId: id, member: { record, isPromote: false } });
+    this.stateMachine.membership.apply({ type, nodeId: id, member: { record, isPromote: false } });
   }
 
   /** Lets a member run, and publish its name and zone. */
   start(name: string, zone = "", changes: Partial<Peer> = {}): void {
     const id = this.idOf(name);
-    this.machine.membership.setAttributes(id, name, []);
-    this.machine.own.put(memberKey(profileKind, id), JSON.stringify({ zone, features: [] }), this.node.lastIndex);
+    this.stateMachine.membership.setAttributes(id, name, []);
+    this.stateMachine.own.put(memberKey(profileKind, id), JSON.stringify({ zone, features: [] }), this.node.lastIndex);
     this.peer(name, { ...running, ...changes });
   }
 
   /** The operation `op` as applied. */
   get operation(): Operation {
-    const operation = findOperation(this.machine.own, "op");
+    const operation = findOperation(this.stateMachine.own, "op");
     invariant(operation !== undefined, "there is no operation");
     return operation;
   }
@@ -262,8 +262,8 @@ export class ScriptedLeader {
       this.applier.applied += 1;
       if (!(entry instanceof Uint8Array))
         return "changes" in entry ? this.#applyJoint(entry) : this.#applySingle(entry);
-      this.machine.own.apply(entry, this.applier.applied);
-      const { state = "", ending = "" } = findOperation(this.machine.own, "") ?? {};
+      this.stateMachine.own.apply(entry, this.applier.applied);
+      const { state = "", ending = "" } = findOperation(this.stateMachine.own, "") ?? {};
       return ending === "" ? state : `ending as ${ending}`;
     });
   }
@@ -273,14 +273,14 @@ export class ScriptedLeader {
     const name = this.#nameOf(nodeId);
     const member = type === ConfChangeType.removeNode ? undefined : parseMemberJson(context);
     invariant(member === undefined || member.record.isLearner !== member.isPromote, "a new member is no learner");
-    const { kind } = this.machine.membership.apply({ type, nodeId, member });
+    const { kind } = this.stateMachine.membership.apply({ type, nodeId, member });
     return `${kind} ${name || this.#nameOf(nodeId)}`;
   }
 
   #applyJoint(entry: ConfChangeV2): string {
     const change = toJointChange(entry);
-    invariant(change !== undefined && this.machine.membership.allowsJoint(change), "a joint change does not fit");
-    this.machine.membership.applyJoint(change);
+    invariant(change !== undefined && this.stateMachine.membership.allowsJoint(change), "a joint change does not fit");
+    this.stateMachine.membership.applyJoint(change);
     if (change.kind === "learner") return `added ${this.#nameOf(change.member.id)} above the limit`;
     if (change.kind === "leave") return change.isForced ? "forced leave" : "leave";
     return `enter +${this.#names(change.promoted)} ~${this.#names(change.demoted)} -${this.#names(change.removed)}`;

@@ -28,7 +28,7 @@ export class MachineSet extends MemoryCluster {
   }
 
   get voters(): string {
-    return this.lead.machine.membership
+    return this.lead.stateMachine.membership
       .list()
       .flatMap(({ name, isLearner }) => (isLearner ? [] : name))
       .sort()

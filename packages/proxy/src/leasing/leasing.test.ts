@@ -135,7 +135,7 @@ class LeasingProxy extends ProxyWorld {
 
   /** The leasing keys in the cluster, with their values. */
   get leased(): string[] {
-    const range = this.served.member.machine.store.range({ key: bytes("app/L/"), rangeEnd: bytes("app/L0") });
+    const range = this.served.member.stateMachine.store.range({ key: bytes("app/L/"), rangeEnd: bytes("app/L0") });
     const pairs = (range.kind === "ok" ? range.rows : []).map((row) => decodeKeyValue(row));
     return pairs.map(({ key, value }) => `${utf8Decode(key).slice("app/L/".length)} ${utf8Decode(value)}`.trim());
   }
@@ -305,7 +305,7 @@ test("a writer asks a silent owner once, looks again every 200 ms, and stops whe
   const put = proxy.beginPut("a", "2");
   await proxy.clock.advance(150);
   expect([proxy.leased, proxy.txnCount]).toEqual([["a REVOKE"], 2]);
-  expect(proxy.served.member.machine.leases.leaseOfKey(bytes("app/L/a"))).toBe(foreignLease);
+  expect(proxy.served.member.stateMachine.leases.leaseOfKey(bytes("app/L/a"))).toBe(foreignLease);
   await proxy.clock.advance(350);
   expect([put.answers, proxy.leased, proxy.txnCount]).toEqual([[], ["a REVOKE"], 4]);
   put.cancel();

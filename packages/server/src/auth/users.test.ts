@@ -33,7 +33,7 @@ async function started(jwt?: JwtTokens) {
   const log = (level: string, text: string, fields?: LogFields) =>
     void (level === "warn" && warnings.push([text, fields]));
   const served = await ServedMember.start([], { log }, jwt);
-  const { auth } = served.member.machine;
+  const { auth } = served.member.stateMachine;
   auth.roles.put({ name: "app", permissions: [] });
   for (const [name, role] of Object.entries({ root: "root", ann: "app" })) {
     auth.users.put({ name, hash, roles: [role], hasNoPassword: false });
@@ -71,7 +71,7 @@ describe("identifying the user of a call", () => {
       await Promise.resolve();
       state.missed();
     };
-    const member = { machine: { auth }, lead: 1n, applied: 10, whenLinearizable };
+    const member = { stateMachine: { auth }, lead: 1n, applied: 10, whenLinearizable };
     const users = new Users(member as unknown as Member, jwt, usesCertificates);
     const admitted = (call: CallCredentials, access: Access) =>
       Promise.resolve(users.admit(call, access)).then(({ username }) => username, codeOf);
@@ -285,7 +285,7 @@ describe("the service Auth", () => {
       await asAnn("authStatus"),
     ]).toEqual([denied, denied, denied]);
     expect(await ask("roleGet", { role: "app" }, "")).toBe("user name is empty");
-    member.machine.membership.setClusterVersion("3.7.0");
+    member.stateMachine.membership.setClusterVersion("3.7.0");
     expect(await asAnn("authStatus")).toMatchObject({ enabled: true });
   });
 
@@ -319,7 +319,7 @@ describe("the service Auth", () => {
     "in a cluster of version %s, entries and tokens have the form that its members know",
     async (version, password, before) => {
       const { ask, member } = await started();
-      member.machine.membership.setClusterVersion(version);
+      member.stateMachine.membership.setClusterVersion(version);
       const proposals = vi.spyOn(member, "whenProposed");
       await ask("userAdd", { name: "bob", password: "new", hashedPassword: btoa(hash) });
       await ask("userChangePassword", { name: "ann", password: "new" });

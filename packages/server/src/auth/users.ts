@@ -48,7 +48,7 @@ export class Users {
   }
 
   get auth(): AuthStore {
-    return this.#member.machine.auth;
+    return this.#member.stateMachine.auth;
   }
 
   /** Returns undefined for a token that is invalid, or that `admit` has not seen. */

@@ -113,7 +113,7 @@ export async function openServerParts(
   const quiet = { ...ports, directory: createPeerQueries(scheduler, silentLogger, dial) };
   const keyWait = new KeyWait(options, quiet, storage);
   try {
-    checkTokens(jwt, storage.machine.auth, logger);
+    checkTokens(jwt, storage.stateMachine.auth, logger);
     // This process has just run the member, and the lost ones would only delay it.
     if (options.isRecovering !== true) {
       await keyWait.look();

@@ -150,7 +150,7 @@ test("a RangeError of a handler is logged as an internal error with its stack, a
   });
   await expect(served.call(range, Uint8Array.of(0x0a, 0x7f))).rejects.toThrow(/^grpc: error unmarshalling request: /);
   expect(errors).toEqual([]);
-  vi.spyOn(served.member.machine.kv, "range").mockImplementation(() => {
+  vi.spyOn(served.member.stateMachine.kv, "range").mockImplementation(() => {
     throw new RangeError("Invalid array length");
   });
   const request = encodeRangeRequest({ key: Uint8Array.of(1), serializable: true });

@@ -16,7 +16,7 @@ export class Headers {
 
   /** The header at the store's current revision. */
   now(): ResponseHeader {
-    return this.at(this.#member.machine.store.revision);
+    return this.at(this.#member.stateMachine.store.revision);
   }
 
   /** The header for the Cluster service, where the revision is 0. */

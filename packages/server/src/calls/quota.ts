@@ -14,7 +14,7 @@ export class Quota {
   /** Refuses a write that would exceed the quota, and raises the NOSPACE alarm. */
   check(cost: number): void {
     const member = this.#member;
-    if (member.machine.store.index.arena.isNearlyFull) {
+    if (member.stateMachine.store.index.arena.isNearlyFull) {
       throw new KvError("noSpace", {
         reason: "INDEX_FULL",
         explanation:
@@ -22,7 +22,7 @@ export class Quota {
       });
     }
     // With this alarm, the applier refuses the request.
-    if (member.machine.alarms.corrupt || !member.machine.overQuota(cost)) return;
+    if (member.stateMachine.alarms.corrupt || !member.stateMachine.overQuota(cost)) return;
     this.raiseNoSpace();
     throw new KvError("noSpace");
   }
@@ -32,7 +32,7 @@ export class Quota {
    */
   raiseNoSpace(): void {
     const member = this.#member;
-    if (this.#alarmRaised || member.machine.alarms.noSpace) return;
+    if (this.#alarmRaised || member.stateMachine.alarms.noSpace) return;
     this.#alarmRaised = true;
     const request: AlarmRequest = { action: AlarmAction.ACTIVATE, memberId: member.id, alarm: AlarmType.NOSPACE };
     const done = (): void => {
@@ -44,8 +44,8 @@ export class Quota {
   /** @throws KvError if there is no room for another lease. */
   checkLease(): void {
     this.check(leaseCost);
-    const { machine, options } = this.#member;
-    const count = machine.leases.size;
+    const { stateMachine, options } = this.#member;
+    const count = stateMachine.leases.size;
     if (count < (options.leasesMax ?? Number.POSITIVE_INFINITY)) return;
     throw new KvError("noSpace", {
       reason: "TOO_MANY_LEASES",

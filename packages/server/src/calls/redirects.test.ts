@@ -96,7 +96,7 @@ test("an isolated member redirects a new write without a deadline after 1 s, and
   cluster.heal();
   await cluster.clock.advance(1000);
   for (const call of [...waiting, begin(put)]) await served.answerTo(call);
-  expect(member.machine.store.revision).toBe(1 + 3);
+  expect(member.stateMachine.store.revision).toBe(1 + 3);
 });
 
 test("an isolated member sends a waiting write on only if it has never proposed it", async () => {
@@ -111,7 +111,7 @@ test("an isolated member sends a waiting write on only if it has never proposed 
   cluster.heal();
   await served.answerTo(proposed);
   await cluster.clock.advance(2000);
-  expect(member.machine.store.revision).toBe(1 + 1);
+  expect(member.stateMachine.store.revision).toBe(1 + 1);
 });
 
 test("a follower keeps a write back from a silent leader, so that it can still send it on", async () => {
@@ -121,7 +121,7 @@ test("a follower keeps a write back from a silent leader, so that it can still s
   await cluster.clock.advance(700);
   const call = begin(put);
   await cluster.clock.advance(2000);
-  expect([call.answer?.message, cluster.leader().machine.store.revision]).toEqual([redirect, 1]);
+  expect([call.answer?.message, cluster.leader().stateMachine.store.revision]).toEqual([redirect, 1]);
 });
 
 test("a member serves a held call as soon as its isolation ends", async () => {

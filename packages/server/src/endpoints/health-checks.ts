@@ -8,7 +8,7 @@ import { healthAlarmName } from "../status/alarm-text.ts";
 
 /** Reads a key that does not exist. This uses only the index. */
 function localRead(member: Member): void {
-  const outcome = member.machine.store.range({ key: Uint8Array.of(0), limit: 1, keysOnly: true });
+  const outcome = member.stateMachine.store.range({ key: Uint8Array.of(0), limit: 1, keysOnly: true });
   if (outcome.kind !== "ok") throw new Error("the database cannot be read at the current revision");
 }
 
@@ -49,7 +49,7 @@ export async function handleHealth(
 
 async function unhealthyReason(member: Member, query: URLSearchParams, writeStall: string): Promise<string> {
   const excluded = new Set(query.getAll("exclude"));
-  for (const { alarm } of member.machine.alarms.list()) {
+  for (const { alarm } of member.stateMachine.alarms.list()) {
     const name = healthAlarmName(alarm);
     if (!excluded.has(name)) return `ALARM ${name}`;
   }
@@ -70,7 +70,7 @@ type Check = (member: Member) => Promise<void> | void;
 
 const checks: Readonly<Record<string, Check>> = {
   data_corruption: (member) => {
-    if (member.machine.alarms.list(AlarmType.CORRUPT).length > 0) throw new Error("alarm activated: CORRUPT");
+    if (member.stateMachine.alarms.list(AlarmType.CORRUPT).length > 0) throw new Error("alarm activated: CORRUPT");
   },
   serializable_read: localRead,
   linearizable_read: linearizableRead,

@@ -59,8 +59,13 @@ test("--host-whitelist allows every host if it is empty or contains *, and it do
 });
 
 test("/readyz at a metrics port fails if the member finds its leader during the check, but does not serve yet", async () => {
-  const machine = { store: { range: () => ({ kind: "ok" }) }, alarms: { list: () => [] } };
-  const member = { lead: 0n, identity: {}, machine, whenLinearizable: () => Promise.resolve() } as unknown as Member;
+  const stateMachine = { store: { range: () => ({ kind: "ok" }) }, alarms: { list: () => [] } };
+  const member = {
+    lead: 0n,
+    identity: {},
+    stateMachine,
+    whenLinearizable: () => Promise.resolve(),
+  } as unknown as Member;
   const router = new Router({ ...parts, member, notReady: () => "this member waits for its vote" });
   const server = createServer(router.handleFromAnywhere);
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

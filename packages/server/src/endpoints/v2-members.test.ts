@@ -11,7 +11,7 @@ const shown = '{"id":"ab","name":"n1","peerURLs":["http://a:1"],"clientURLs":["h
 const member = {
   clusterId: 0xcn,
   lead: record.id,
-  machine: {
+  stateMachine: {
     membership: {
       list: () => [record],
       get: (id: bigint) => (id === record.id ? record : undefined),

@@ -66,14 +66,14 @@ async function route(member: Member, target: string, call: HttpCall): Promise<vo
 
 function show(member: Member, target: string, call: HttpCall): void {
   if (target === "") {
-    sendJson(call, 200, `{"members":[${member.machine.membership.list().map(v2Member).join(",")}]}\n`);
+    sendJson(call, 200, `{"members":[${member.stateMachine.membership.list().map(v2Member).join(",")}]}\n`);
     return;
   }
   if (target !== "leader") {
     v2Error(call, 404, "Not found");
     return;
   }
-  const leader = member.lead === noMember ? undefined : member.machine.membership.get(member.lead);
+  const leader = member.lead === noMember ? undefined : member.stateMachine.membership.get(member.lead);
   if (leader === undefined) v2Error(call, 503, "During election");
   else sendJson(call, 200, `${v2Member(leader)}\n`);
 }
@@ -134,7 +134,7 @@ async function add(member: Member, call: HttpCall): Promise<void> {
 }
 
 async function remove(member: Member, id: bigint, call: HttpCall): Promise<void> {
-  const { membership } = member.machine;
+  const { membership } = member.stateMachine;
   if (membership.isRemoved(toMemberId(id))) {
     v2Error(call, 410, `Member permanently removed: ${hexId(toMemberId(id))}`);
     return;

@@ -2,7 +2,7 @@ import type { Member } from "@quorate/member";
 
 /** The body of `GET /version`, on the client port and on the peer port. */
 export function versionJsonOf(member: Member): string {
-  const { membership, appliedState } = member.machine;
+  const { membership, appliedState } = member.stateMachine;
   const storageVersion = appliedState.knownStorageVersion;
   return JSON.stringify({
     etcdserver: member.version,

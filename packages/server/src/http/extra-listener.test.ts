@@ -49,7 +49,7 @@ describe("a listener for metrics", () => {
     const member = {
       clusterId: 0xcn,
       lead: id,
-      machine: { membership: { list: () => [{ id }], get: () => ({ id }), isRemoved: () => false } },
+      stateMachine: { membership: { list: () => [{ id }], get: () => ({ id }), isRemoved: () => false } },
       changes: { remove: (which: bigint) => Promise.resolve(void removed.push(which)) },
     } as unknown as Member;
     const router = new Router({

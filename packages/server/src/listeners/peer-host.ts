@@ -57,12 +57,12 @@ export class MemberPeerHost implements PeerHost {
   }
 
   peerUrls(): readonly string[] {
-    const recorded = this.#member().machine.membership.get(this.memberId);
+    const recorded = this.#member().stateMachine.membership.get(this.memberId);
     return recorded === undefined || recorded.peerUrls.length === 0 ? this.#peerUrls : recorded.peerUrls;
   }
 
   isRemoved(id: MemberId): boolean {
-    return this.#member().machine.membership.isRemoved(id);
+    return this.#member().stateMachine.membership.isRemoved(id);
   }
 
   step(message: Message, channel: MessageChannel, runId?: string): Promise<void> | undefined {
@@ -104,7 +104,7 @@ export class MemberPeerHost implements PeerHost {
       await this.#admitAdmin(authorization);
       // The other member gives up after this time. Without a quorum, the learner would otherwise be promoted much later.
       await promoteHere(member, this.#metrics.requests, id, { signal: AbortSignal.timeout(member.requestTimeoutMs) });
-      const list = member.machine.membership.list();
+      const list = member.stateMachine.membership.list();
       return { status: 200, body: `[${list.map(encodeMemberJson).join(",")}]\n`, contentType: "application/json" };
     } catch (error) {
       return promotionRefusal(error);
@@ -122,7 +122,7 @@ export class MemberPeerHost implements PeerHost {
   async downgradeEnabled(): Promise<string> {
     const member = this.#member();
     await member.whenLinearizable();
-    return String(member.machine.downgrade.isEnabled);
+    return String(member.stateMachine.downgrade.isEnabled);
   }
 
   async hashKv(revision: number): Promise<PeerAnswer> {
@@ -131,7 +131,7 @@ export class MemberPeerHost implements PeerHost {
       const { hash, compactRevision, hashRevision } = await this.#metrics.requests.timeHash(() =>
         member.storage.hashKv(revision),
       );
-      const header = `{"revision":${member.machine.store.revision}}`;
+      const header = `{"revision":${member.stateMachine.store.revision}}`;
       const body = `{"header":${header},"hash":${hash},"compact_revision":${compactRevision},"hash_revision":${hashRevision}}`;
       return { status: 200, body, contentType: "application/json" };
     } catch (error) {

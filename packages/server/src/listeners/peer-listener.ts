@@ -19,7 +19,7 @@ export async function listenToPeers(
     ...id,
     "local-server-version": etcdVersion,
     "cluster-id": hexId(member.clusterId),
-    "cluster-version": member.machine.membership.clusterVersion || "to_be_decided",
+    "cluster-version": member.stateMachine.membership.clusterVersion || "to_be_decided",
   });
   const listening = await transport.listen(config.listenPeerUrls.map((url) => url.text));
   logger.log("info", "now serving peer/client/metrics", {

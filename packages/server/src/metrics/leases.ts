@@ -4,8 +4,8 @@ import { exponentialBounds, Histogram, type MetricsWriter } from "./exposition.t
 /** Upper bounds in seconds, up to three months. */
 const ttlBounds = exponentialBounds(1, 2, 24);
 
-export function leaseMetrics(w: MetricsWriter, { lessor, machine }: Member): void {
-  const { granted, revoked, ttlSeconds, byTtl } = machine.leases.counts;
+export function leaseMetrics(w: MetricsWriter, { lessor, stateMachine }: Member): void {
+  const { granted, revoked, ttlSeconds, byTtl } = stateMachine.leases.counts;
   w.counter("etcd_debugging_lease_granted_total", "Lease grants that this member has applied.", granted);
   w.counter(
     "etcd_debugging_lease_revoked_total",

@@ -24,7 +24,7 @@ function samplesOf(leadership: Pick<Member, "lead" | "isLeader" | "isLearner">):
     committed: 9,
     applied: 8,
     counters: () => counters,
-    machine: { membership: { clusterVersion: "3.6.0" }, alarms: { list: () => [{ memberId: id, alarm: 1 }] } },
+    stateMachine: { membership: { clusterVersion: "3.6.0" }, alarms: { list: () => [{ memberId: id, alarm: 1 }] } },
   };
   const w = new MetricsWriter();
   serverMetrics(w, member as unknown as Member, config(["--quota-backend-bytes=10"]));

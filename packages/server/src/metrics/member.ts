@@ -21,7 +21,7 @@ export function serverMetrics(w: MetricsWriter, member: Member, config: ServerCo
   w.metric("etcd_server_version", "gauge", "Always 1. The label has the etcd version that this member reports.", [
     [{ server_version: etcdVersion }, 1],
   ]);
-  const version = member.machine.membership.clusterVersion;
+  const version = member.stateMachine.membership.clusterVersion;
   if (version !== "") {
     w.metric(
       "etcd_cluster_version",
@@ -80,7 +80,7 @@ export function serverMetrics(w: MetricsWriter, member: Member, config: ServerCo
     "Database size at which this member raises the NOSPACE alarm.",
     config.quotaBackendBytes,
   );
-  const alarms = member.machine.alarms
+  const alarms = member.stateMachine.alarms
     .list()
     .map(({ memberId, alarm }) => [{ server_id: hexId(memberId), alarm_type: healthAlarmName(alarm) }, 1] as const);
   w.metric("etcd_debugging_server_alarms", "gauge", "1 for each active alarm, by member and type.", alarms);

@@ -73,10 +73,10 @@ export class ServerMetrics {
     w.own("quorate_auto_compaction_enabled", [[{}, Number(config.autoCompaction.mode !== "off")]]);
     w.own(
       "quorate_compact_near_quota",
-      config.peers === "" ? [] : [[{}, Number(compactsNearQuota(member.machine.own))]],
+      config.peers === "" ? [] : [[{}, Number(compactsNearQuota(member.stateMachine.own))]],
     );
     w.own("quorate_compaction_keeps_room", Number(member.compactionKeepsUp));
-    w.own("quorate_memory_index_used_bytes", member.machine.store.index.usedBytes);
+    w.own("quorate_memory_index_used_bytes", member.stateMachine.store.index.usedBytes);
     w.own("quorate_memory_index_limit_bytes", indexBytesMax(config.memoryLimitBytes));
     w.own("quorate_version_info", [[{ version: quorateVersion }, 1]]);
     w.own("quorate_audit_log_dropped_lines_total", sources.auditDropped);
@@ -99,14 +99,14 @@ export class ServerMetrics {
     w.gauge(
       "etcd_debugging_auth_revision",
       "Revision of the users, roles and permissions. It grows when they change.",
-      member.machine.auth.revision,
+      member.stateMachine.auth.revision,
     );
     processMetrics(w);
     this.loop.write(w);
     certificateMetrics(w, certificates);
     const unenforced = unenforcedNotices(config).map(({ message }): Sample => [{ message }, 1]);
     w.own("quorate_tls_flag_not_enforced", unenforced);
-    w.own("quorate_ports_info", [[access.openTo(member.machine.auth.isEnabled), 1]]);
+    w.own("quorate_ports_info", [[access.openTo(member.stateMachine.auth.isEnabled), 1]]);
     return w.text();
   }
 

@@ -35,7 +35,7 @@ test("after a compaction, metrics and status show a smaller size in use and the 
   for (let i = 0; i < 200; i++) {
     await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode(`k${i}`), value: new Uint8Array(10_000) }));
   }
-  const { revision } = served.member.machine.store;
+  const { revision } = served.member.stateMachine.store;
   await served.call(KVMethods.deleteRange, encodeDeleteRangeRequest({ key, rangeEnd }));
   await served.call(KVMethods.compact, encodeCompactionRequest({ revision: revision + 1, physical: true }));
   const samples = served.storeSamples();

@@ -33,7 +33,7 @@ export class StoreMetrics {
   }
 
   write(w: MetricsWriter, member: Member): void {
-    const { backend, machine } = member.storage;
+    const { backend, stateMachine } = member.storage;
     w.gauge(
       "etcd_mvcc_db_total_size_in_bytes",
       "Size of the database with its free pages. The quota limits it, except for growth during a snapshot.",
@@ -52,15 +52,15 @@ export class StoreMetrics {
     w.gauge(
       "etcd_debugging_mvcc_current_revision",
       "Newest revision that this member has applied.",
-      machine.store.revision,
+      stateMachine.store.revision,
     );
     w.gauge(
       "etcd_debugging_mvcc_compact_revision",
       "History before this revision is compacted. 0 before the first compaction.",
-      Math.max(0, machine.store.compactRevision),
+      Math.max(0, stateMachine.store.compactRevision),
     );
-    w.gauge("etcd_debugging_mvcc_keys_total", "Keys that exist at the newest revision.", machine.store.keys);
-    const { counts } = machine.kv;
+    w.gauge("etcd_debugging_mvcc_keys_total", "Keys that exist at the newest revision.", stateMachine.store.keys);
+    const { counts } = stateMachine.kv;
     w.counter("etcd_mvcc_range_total", "Range reads in this member's store, also inside transactions.", counts.range);
     w.counter("etcd_mvcc_put_total", "Puts in this member's store, also inside transactions.", counts.put);
     w.counter("etcd_mvcc_delete_total", "Deletes in this member's store, also inside transactions.", counts.delete);

@@ -23,7 +23,7 @@ function setUp(columns = 200) {
     columns: () => columns,
     wallMs: () => screen.nowMs,
   });
-  terminal.server = { config, member: { machine: { membership: { list: () => [{ id: 0xb2n, name: "m2" }] } } } };
+  terminal.server = { config, member: { stateMachine: { membership: { list: () => [{ id: 0xb2n, name: "m2" }] } } } };
   const logger = new ZapLogger(terminal, { level: "info", format: "json" });
   /** Returns the lines that the entry adds, without the column of the time. */
   const log = (level, message, fields) => {

@@ -26,7 +26,9 @@ export interface TerminalPorts {
 export interface ShownServer {
   readonly config: ServerConfig;
   readonly member: {
-    readonly machine: { readonly membership: { list(): readonly { readonly id: MemberId; readonly name: string }[] } };
+    readonly stateMachine: {
+      readonly membership: { list(): readonly { readonly id: MemberId; readonly name: string }[] };
+    };
   };
 }
 
@@ -82,7 +84,7 @@ export class TerminalLog {
   }
 
   #nameOf(id: string): string {
-    return this.server?.member.machine.membership.list().find((one) => hexId(one.id) === id)?.name || id;
+    return this.server?.member.stateMachine.membership.list().find((one) => hexId(one.id) === id)?.name || id;
   }
 
   #onEvent(event: TerminalEvent): void {

@@ -45,7 +45,8 @@ const plainChanges = [
   [AuthMethods.roleRevokePermission, RequestKind.authRoleRevokePermission],
 ] as const;
 
-const minorOf = ({ member }: CallContext): number => parseVersion(member.machine.membership.clusterVersion)?.minor ?? 0;
+const minorOf = ({ member }: CallContext): number =>
+  parseVersion(member.stateMachine.membership.clusterVersion)?.minor ?? 0;
 
 function registerChanges(routes: ServiceRoutes, context: CallContext, passwords: Passwords): void {
   const { member, headers } = context;

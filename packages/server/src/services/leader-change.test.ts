@@ -79,9 +79,9 @@ test.each(["an election", "a hand-over"])("a call that requires a leader waits f
 test.each(["read", "write"])("a login that loses its leader at its %s gives a valid token", async (step) => {
   const { cluster, member, served, lose } = await atFollower();
   const root = { name: "root", hash: hashPassword("secret", 4), roles: ["root"], hasNoPassword: false };
-  for (const { machine } of cluster.up()) {
-    machine.auth.users.put(root);
-    machine.auth.setEnabled(true);
+  for (const { stateMachine } of cluster.up()) {
+    stateMachine.auth.users.put(root);
+    stateMachine.auth.setEnabled(true);
   }
   const { applied, term } = member;
   const request = api.encodeAuthenticateRequest({ name: "root", password: "secret" });

@@ -43,7 +43,7 @@ test("at its limit of leases, a member refuses grants without an alarm, until a 
   await expect(grant(served, 10)).rejects.toThrow("database space exceeded");
   await served.call(LeaseMethods.leaseRevoke, encodeLeaseRevokeRequest({ id }));
   await grant(served, 10);
-  expect(served.member.machine.alarms.size).toBe(0);
+  expect(served.member.stateMachine.alarms.size).toBe(0);
 });
 
 test("a keep-alive stream answers in order, accepts unknown leases, and ends after the client's last request", async () => {
@@ -99,7 +99,7 @@ test("the keys of a large lease and the list of many leases are encoded in sever
     served.begin(KVMethods.put, encodePutRequest({ key: utf8Encode(String(i)), lease: id }));
     served.begin(LeaseMethods.leaseGrant, encodeLeaseGrantRequest({ id: toLeaseId(BigInt(i + 1)), ttl: 600 }));
   }
-  await clock.until(() => served.member.machine.leases.size === count + 1);
+  await clock.until(() => served.member.stateMachine.leases.size === count + 1);
   // Each reading of the clock takes three milliseconds, so that turns reach their time limit.
   const nowMs = clock.nowMs.bind(clock);
   let readings = 0;
@@ -120,8 +120,8 @@ test("thousands of requests for lists of leases or keys share a few lists, even 
   const served = await ServedMember.start();
   const { id } = await grant(served, 600);
   await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode("k"), lease: id }));
-  const { lessor, machine } = served.member;
-  const lists = [vi.spyOn(lessor, "list"), vi.spyOn(machine.leases, "slotsOf")];
+  const { lessor, stateMachine } = served.member;
+  const lists = [vi.spyOn(lessor, "list"), vi.spyOn(stateMachine.leases, "slotsOf")];
   const requests = [
     [LeaseMethods.leaseLeases, new Uint8Array(0)],
     [LeaseMethods.leaseTimeToLive, encodeLeaseTimeToLiveRequest({ id, keys: true })],

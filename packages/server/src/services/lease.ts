@@ -39,7 +39,7 @@ function answerWhenApplied(
 
 /** @throws KvError unless the user may read the keys of all leases. */
 function* checkAllLeases({ member, users }: CallContext, call: Call): Steps<void> {
-  for (const { id } of member.machine.leases.all()) {
+  for (const { id } of member.stateMachine.leases.all()) {
     refuse(users.auth.checkLease(users.identify(call), "read", id));
     yield;
   }

@@ -48,7 +48,7 @@ test("the activation of the alarm NONE succeeds but does not reach the log, wher
 
 test("an alarm of an unknown type is refused before cluster version 3.6, because it would end etcd 3.5", async () => {
   const served = await ServedMember.start();
-  const version = vi.spyOn(served.member.machine.membership, "clusterVersion", "get").mockReturnValue("3.5.0");
+  const version = vi.spyOn(served.member.stateMachine.membership, "clusterVersion", "get").mockReturnValue("3.5.0");
   await expect(activate(served, 3)).rejects.toThrow("etcdserver: not capable");
   version.mockReturnValue("3.6.0");
   expect(await activate(served, 3)).toMatchObject([{ alarm: 3 }]);

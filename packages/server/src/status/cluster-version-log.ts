@@ -10,7 +10,7 @@ export function logClusterVersion(member: Member, logger: ZapLogger): void {
   const enabled = (version: string): void => {
     logger.log("info", "enabled capabilities for version", { "cluster-version": short(version) });
   };
-  let known = member.machine.membership.clusterVersion;
+  let known = member.stateMachine.membership.clusterVersion;
   if (known !== "") enabled(known);
   member.storage.events.onClusterVersion = (version) => {
     if (known === "") {

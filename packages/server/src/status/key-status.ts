@@ -4,7 +4,7 @@ import type { KeyRing } from "@quorate/platform/cluster-key";
 import type { Requester } from "@quorate/state";
 
 /** Returns what doctor needs to know about the cluster key. Only root learns who has connected. */
-export function keyStatus(ring: KeyRing, { machine: { auth } }: Member, who: Requester): KeyStatus {
+export function keyStatus(ring: KeyRing, { stateMachine: { auth } }: Member, who: Requester): KeyStatus {
   const generations = ring
     .generations()
     .map(({ number, fingerprint, signs, clients }) => ({ number, fingerprint, signs, clients }));

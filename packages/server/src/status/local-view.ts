@@ -126,9 +126,9 @@ export class LocalView {
 
   /** The members. One that joins knows them from its start before its log contains them. */
   get members(): readonly RemoteMember[] {
-    const { machine, storage, id, options } = this.#member;
-    const applied = machine.membership.list();
-    if (storage.remotes.length === 0 || machine.membership.get(id) !== undefined) return applied;
+    const { stateMachine, storage, id, options } = this.#member;
+    const applied = stateMachine.membership.list();
+    if (storage.remotes.length === 0 || stateMachine.membership.get(id) !== undefined) return applied;
     const self = { id, name: options.name, peerUrls: options.advertisePeerUrls, clientUrls: [], isLearner: true };
     return [...storage.remotes, self];
   }
@@ -220,7 +220,7 @@ export class LocalView {
         isQuorate || member.identity.branches.isStopped ? "" : quorumDoubt(rows, answers, { id: member.id, leader }),
       writeStall: isQuorate ? this.#writeStall(rows, raft.progress) : "",
       choice: member.identity.branches.choice ?? "",
-      alarms: [...member.machine.alarms.list()],
+      alarms: [...member.stateMachine.alarms.list()],
       listsAlarms: true,
       members: rows,
       commitIndex,
@@ -248,10 +248,10 @@ export class LocalView {
   }
 
   #ofSelf(index: LogIndex, answers: PeerViewAnswers): Findings {
-    const { id, options, clock, identity, lastTerm, machine } = this.#member;
+    const { id, options, clock, identity, lastTerm, stateMachine } = this.#member;
     this.records.of(id).contactMs = clock.nowMs();
     const fence = identity.fence ?? this.#fenceIn(answers, id);
-    const holds = { lastTerm, lastIndex: index, revision: machine.store.revision };
+    const holds = { lastTerm, lastIndex: index, revision: stateMachine.store.revision };
     const disk = this.#parts.diskState();
     const ofDisk = { stall: disk.kind === "stalled" ? disk.reason : undefined, isDiskSlow: disk.kind !== "working" };
     return {
@@ -338,7 +338,7 @@ export class LocalView {
     // Members of etcd do not name their processes, so each new connection counts.
     const restartsMs = standing === "foreign" ? record.reconnectedMs : startsMs.slice(1);
     const isMet = Number.isFinite(record.contactMs);
-    const asLearner = isPendingVoter(member.machine, id) ? "pending-voter" : "learner";
+    const asLearner = isPendingVoter(member.stateMachine, id) ? "pending-voter" : "learner";
     const role: MemberRole = one.isLearner ? asLearner : "voter";
     const isLed = this.leader !== noMember;
     const planned = member.operations.running?.plan?.edits.find((edit) => edit.id === id && isAddition(edit));
@@ -359,15 +359,15 @@ export class LocalView {
       id,
       name: one.name || (id === member.id ? member.options.name : (planned?.member ?? handshake?.name ?? "")),
       role,
-      half: member.machine.membership.halfOf(id),
-      zone: found.zone || zoneOf(member.machine, id) || (one.zone ?? ""),
+      half: member.stateMachine.membership.halfOf(id),
+      zone: found.zone || zoneOf(member.stateMachine, id) || (one.zone ?? ""),
       state,
       reason: transfer === undefined ? reason : transferText(transfer),
       transfer,
       lagEntries: Math.max(0, commitIndex - (found.index ?? 0)),
       lagMs: Math.round(this.#lagMs(id, found)),
-      isSpare: isSpare(member.machine, id),
-      isStandby: isStandby(member.machine, id),
+      isSpare: isSpare(member.stateMachine, id),
+      isStandby: isStandby(member.stateMachine, id),
       cutFrom: member.links.cutFrom(id),
       isLagUnknown: found.index === undefined,
       lastContactMs: isMet ? Math.max(0, Math.round(nowMs - record.contactMs)) : -1,

@@ -26,7 +26,7 @@ async function hashOf(storage: Storage, revision: number): Promise<KeysHash> {
 
 function hashSource(storage: Storage, logger: Logger, dial: DialSettings): HashSource {
   const { memberId, clusterId } = storage;
-  return { memberId, clusterId, logger, dial, members: () => storage.machine.membership.list() };
+  return { memberId, clusterId, logger, dial, members: () => storage.stateMachine.membership.list() };
 }
 
 /**
@@ -85,7 +85,7 @@ export function startUpkeep(
           return member.isLeader;
         },
         get revision() {
-          return member.machine.store.revision;
+          return member.stateMachine.store.revision;
         },
         compact: async (revision) => {
           await member.whenProposed(RequestKind.compaction, encodeCompactionRequest({ revision }), anonymous);
@@ -130,11 +130,11 @@ class MemberCluster implements CheckedCluster {
   }
 
   get storeRevision(): number {
-    return this.#member.machine.store.revision;
+    return this.#member.stateMachine.store.revision;
   }
 
   get compactionHashes(): readonly KeysHash[] {
-    return this.#member.machine.store.compactionHashes;
+    return this.#member.stateMachine.store.compactionHashes;
   }
 
   async hash(revision: number): Promise<KeysHash> {
@@ -150,7 +150,7 @@ class MemberCluster implements CheckedCluster {
   }
 
   async raiseAlarm(memberId: MemberId): Promise<void> {
-    const active = this.#member.machine.alarms.list(AlarmType.CORRUPT);
+    const active = this.#member.stateMachine.alarms.list(AlarmType.CORRUPT);
     if (active.some((alarm) => alarm.memberId === memberId)) return;
     const body = encodeAlarmRequest({ action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.CORRUPT });
     await this.#member.whenProposed(RequestKind.alarm, body, anonymous);

@@ -92,14 +92,14 @@ export class Clients {
   #send(origin: string, member: Member, call: Call): void {
     const { request } = call;
     if (request.kind === "range") {
-      const read = (): void => this.#read(call, () => member.machine.kv.range(wireRange(request)));
+      const read = (): void => this.#read(call, () => member.stateMachine.kv.range(wireRange(request)));
       if (request.serializable === true) read();
       else this.#whenFresh(member, call, read);
       return;
     }
     if (request.kind === "txn" && isReadOnly(request)) {
       this.#whenFresh(member, call, () =>
-        this.#read(call, () => runAtOnce(member.machine.kv.readOnlyTxn(wireTxn(request)))),
+        this.#read(call, () => runAtOnce(member.stateMachine.kv.readOnlyTxn(wireTxn(request)))),
       );
       return;
     }

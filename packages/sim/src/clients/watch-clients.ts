@@ -127,7 +127,7 @@ class WatchClient implements WatchSink {
   /** A member ends its streams when it has no leader or was removed. */
   get #mustDisconnect(): boolean {
     const member = this.#node?.member;
-    return member === undefined || member.lead === noMember || member.machine.membership.isRemoved(member.id);
+    return member === undefined || member.lead === noMember || member.stateMachine.membership.isRemoved(member.id);
   }
 
   #connect(): void {
@@ -140,7 +140,7 @@ class WatchClient implements WatchSink {
     this.#process = process;
     this.#isReading = true;
     this.#channel = member.watches.open(this);
-    const { revision } = member.machine.store;
+    const { revision } = member.stateMachine.store;
     const made = this.#channel.create({ ...this.#spec, startRevision: this.#next }, revision);
     if (typeof made !== "string") this.#watcher = made;
   }
@@ -169,7 +169,7 @@ class WatchClient implements WatchSink {
   #askProgress(): void {
     const member = this.#node?.member;
     if (member === undefined || this.#watcher === undefined || !member.watches.isCurrent(this.#watcher)) return;
-    this.#received.push({ kind: "progress", revision: member.machine.store.revision });
+    this.#received.push({ kind: "progress", revision: member.stateMachine.store.revision });
   }
 
   deliver(_watcher: HubWatcher, batch: EventBatch, revision: number): boolean {

@@ -31,7 +31,7 @@ const waitingMax = 10_000;
 /** State of a running member after its last event. */
 class MemberView {
   readonly member: Member;
-  machine: Member["machine"];
+  stateMachine: Member["stateMachine"];
   term: Term;
   commit: LogIndex;
   applied: LogIndex;
@@ -42,7 +42,7 @@ class MemberView {
 
   constructor(member: Member, config: ConfState, changeIndex: LogIndex) {
     this.member = member;
-    this.machine = member.machine;
+    this.stateMachine = member.stateMachine;
     this.term = member.term;
     this.commit = member.committed;
     this.applied = member.applied;
@@ -138,8 +138,8 @@ export class InvariantChecks {
     this.#views.set(name, view);
     this.#onCommit(node, view.commit, config);
     this.#state.onCommitted(name, log, 0, view.applied);
-    if (view.applied <= this.#model.index) this.#state.checkAll(name, member.machine.store, view.applied);
-    const { membership, appliedState } = member.machine;
+    if (view.applied <= this.#model.index) this.#state.checkAll(name, member.stateMachine.store, view.applied);
+    const { membership, appliedState } = member.stateMachine;
     if (view.changeIndex > 0)
       this.#agreement.onConfig(name, view.changeIndex, membership, appliedState.confState ?? config);
   }
@@ -314,25 +314,25 @@ export class InvariantChecks {
 
   #onApplied(node: SimNode, member: Member, view: MemberView, applied: LogIndex): void {
     const { name, log } = node;
-    const { store, membership } = member.machine;
+    const { store, membership } = member.stateMachine;
     this.#state.onCommitted(name, log, view.applied, applied);
     node.disk.withoutReadFaults(() => {
-      if (member.machine === view.machine) this.#state.onApplied(name, store, view.applied, applied);
+      if (member.stateMachine === view.stateMachine) this.#state.onApplied(name, store, view.applied, applied);
       else this.#state.checkAll(name, store, applied);
     });
     this.#order.onApplied(name, log, applied);
     const changeIndex = this.#lastChange(log, applied);
-    if (changeIndex !== view.changeIndex || member.machine !== view.machine) {
+    if (changeIndex !== view.changeIndex || member.stateMachine !== view.stateMachine) {
       view.config = member.raftStatus().config;
       // While another snapshot waits for its installation, raft is ahead of the state. The stored configuration
       // belongs to the state.
       const isInstalling = member.counters().snapshotsInstalling > 0 || member.raftStatus().firstIndex > applied + 1;
-      const stored = isInstalling ? (member.machine.appliedState.confState ?? view.config) : view.config;
+      const stored = isInstalling ? (member.stateMachine.appliedState.confState ?? view.config) : view.config;
       this.#agreement.onConfig(name, changeIndex, membership, stored);
       view.changeIndex = changeIndex;
       this.#checkOverlap();
     }
-    view.machine = member.machine;
+    view.stateMachine = member.stateMachine;
     view.applied = applied;
     this.#resources.onSample(name, "proposals", member.counters().proposalsPending, waitingMax);
     this.#resources.onApplied(name, member);

@@ -7,7 +7,7 @@ test("the check of lease times asks a paused leader only after its pause, and on
   const timeToLive = vi.fn(async () => ({ ttlSeconds: 5 }));
   const member = {
     lessor: { isPrimary: true, timeToLive },
-    machine: { leases: new Set([1n]) },
+    stateMachine: { leases: new Set([1n]) },
     raftStatus: () => ({ role: "leader", term: 1 }),
   };
   const scheduler = { nowUs: 0 };

@@ -123,7 +123,7 @@ export class LeaseTime {
   /** Compares the remaining time on the newest leader, in whole seconds, with what the client was told. */
   #askLeader(id: LeaseId, answer: Answer): void {
     const member = this.#world.leader()?.member;
-    if (member?.lessor.isPrimary !== true || !member.machine.leases.has(id)) return;
+    if (member?.lessor.isPrimary !== true || !member.stateMachine.leases.has(id)) return;
     // A deposed leader does not know the renewals of its successor.
     const { role, term } = member.raftStatus();
     if (role !== "leader" || term < (this.#terms.at(-1)?.term ?? 0)) return;

@@ -20,8 +20,8 @@ export class OperationOutcomes {
   }
 
   /** Checks a member whose rows or configuration have changed. */
-  onMember({ operations, machine, options }: Member): void {
-    const { membership } = machine;
+  onMember({ operations, stateMachine, options }: Member): void {
+    const { membership } = stateMachine;
     const { stored } = operations;
     for (const operation of stored) this.onSeen(operation);
     check(stored.filter(isRunning).length <= 1, "I23", () => `${options.name} runs two operations`);

@@ -84,7 +84,7 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
     members: (urls) =>
       question(urls, async ({ member }): Promise<RemoteCluster> => {
         if (member === undefined) throw new Error("not running");
-        const members = member.machine.membership.list();
+        const members = member.stateMachine.membership.list();
         const { clusterId } = member;
         if (!network.hidesIdentities) return { clusterId, members };
         return { clusterId, members: members.map((one) => ({ ...one, name: "", clientUrls: [] })) };
@@ -92,7 +92,7 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
     versions: (urls) =>
       question(urls, async ({ member }) => ({
         server: serverVersion,
-        cluster: member?.machine.membership.clusterVersion ?? "",
+        cluster: member?.stateMachine.membership.clusterVersion ?? "",
       })),
     identity: async (urls, body, timeoutMs) => await post(network, { from, process, urls, body, timeoutMs }),
     sameUrls: async (a, b) =>

@@ -60,7 +60,7 @@ export function post(network: Network, call: IdentityCall, waitedMs = 0): Promis
     if (
       member !== undefined &&
       caller?.clusterId === member.clusterId &&
-      member.machine.membership.isRemoved(caller.id)
+      member.stateMachine.membership.isRemoved(caller.id)
     ) {
       scheduler.after(network.travelUs(there) + network.travelUs(back), EventKind.message, process, () =>
         from.member?.reportRemoved(),

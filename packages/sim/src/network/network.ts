@@ -219,7 +219,7 @@ export class NodeLink implements PeerLink {
   }
 
   #isCalledBy({ member }: Host): boolean {
-    const urls = this.member && member?.machine.membership.get(this.member.id)?.peerUrls;
+    const urls = this.member && member?.stateMachine.membership.get(this.member.id)?.peerUrls;
     return this.#network.hostAt(urls ?? []) === this.#host;
   }
 
@@ -264,7 +264,7 @@ export class NodeLink implements PeerLink {
     const { member } = to;
     if (member === undefined || !this.isAddressee(to, message.to)) return;
     this.#announceSender(to);
-    if (member.machine.membership.isRemoved(message.from)) {
+    if (member.stateMachine.membership.isRemoved(message.from)) {
       // A forwarded message says nothing about the member that has forwarded it.
       if (message.from === this.#host.member?.id) this.reportRemoval(to);
       return;
@@ -276,7 +276,7 @@ export class NodeLink implements PeerLink {
   #announceSender(to: Host): void {
     const self = this.#host.member;
     if (self === undefined || self !== this.member) return;
-    const recorded = self.machine.membership.get(self.id)?.peerUrls ?? [];
+    const recorded = self.stateMachine.membership.get(self.id)?.peerUrls ?? [];
     to.onConnection(self.id, recorded.length > 0 ? recorded : self.options.advertisePeerUrls);
   }
 

@@ -107,7 +107,7 @@ export class SnapshotTransfer {
     const { message, from } = this.#parts;
     const { member } = to;
     if (member === undefined) return;
-    if (!this.#sender.isAddressee(to, message.to) || member.machine.membership.isRemoved(message.from)) {
+    if (!this.#sender.isAddressee(to, message.to) || member.stateMachine.membership.isRemoved(message.from)) {
       this.#fail();
       return;
     }

@@ -60,7 +60,7 @@ export class MaintenanceOperator {
   /** G3: members at the same revision and compact revision have the same hash. */
   #hash(member: Member): void {
     const { name } = member.options;
-    const revision = Math.max(1, member.machine.store.revision - this.#random.below(20));
+    const revision = Math.max(1, member.stateMachine.store.revision - this.#random.below(20));
     member.storage.hashKv(revision).then(
       ({ hash, compactRevision, hasNoKeys }) => {
         // As in etcd, a compaction can change the hash of a revision without keys. See `KvHash`.

@@ -1,7 +1,7 @@
 import type { Member } from "@quorate/member";
 
 /** An immediate addition must check the listed URLs itself, so a voter that has never started does not count. */
-function startedVoters({ machine: { membership } }: Member): string {
+function startedVoters({ stateMachine: { membership } }: Member): string {
   const { voters } = membership.confState();
   return voters.filter((id) => membership.get(id)?.name !== "").join();
 }
@@ -23,7 +23,7 @@ export class MistypedUrls {
 
   /** Whether a member lists a wrong URL that was accepted for other voters. */
   haveVotersChanged(member: Member): boolean {
-    const urls = member.machine.membership.list().flatMap(({ peerUrls }) => peerUrls);
+    const urls = member.stateMachine.membership.list().flatMap(({ peerUrls }) => peerUrls);
     return urls.some((url) => this.#judgedVoters.has(url) && this.#judgedVoters.get(url) !== startedVoters(member));
   }
 }

@@ -116,7 +116,7 @@ describe("after a disaster, the operator", () => {
     const { world, leader, operators, recovery, runUntil } = setUp();
     operators.mistypedUrls.onUpdate(urlOf(1n), leader);
     leader.isLeader = false;
-    leader.machine.membership.confState = () => ({ voters });
+    leader.stateMachine.membership.confState = () => ({ voters });
     recovery.start();
     await runUntil(1);
     expect(world.network.reachesCallers).toBe(isReached);

@@ -63,7 +63,7 @@ export class Operators {
 
   /** Whether all added members run, and all operations have ended. */
   get settled(): boolean {
-    const members = this.#mostAdvanced()?.machine.membership;
+    const members = this.#mostAdvanced()?.stateMachine.membership;
     if (members === undefined) return false;
     for (const node of this.#joining) {
       if (!node.isUp && members.list().some(({ peerUrls }) => peerUrls.includes(node.url))) return false;
@@ -99,7 +99,7 @@ export class Operators {
   }
 
   #knows(member: Member): boolean {
-    return member.machine.membership.get(member.id) !== undefined;
+    return member.stateMachine.membership.get(member.id) !== undefined;
   }
 
   #any(): Member | undefined {
@@ -127,7 +127,7 @@ export class Operators {
     const member = this.#any();
     if (member === undefined) return;
     const at = member.options.name;
-    const members = member.machine.membership.list();
+    const members = member.stateMachine.membership.list();
     switch (kind) {
       case "add":
       case "addLearner":
@@ -166,7 +166,7 @@ export class Operators {
   }
 
   #add(member: Member, isLearner: boolean): void {
-    const node = member.machine.membership.list().length >= 7 ? undefined : this.newMachine();
+    const node = member.stateMachine.membership.list().length >= 7 ? undefined : this.newMachine();
     if (node === undefined) return;
     const what = isLearner ? "learner" : "voter";
     this.follow(`add ${node.name} as ${what} at ${member.options.name}`, member.changes.add([node.url], isLearner));
@@ -186,7 +186,7 @@ export class Operators {
 
   #moveLeader(): void {
     const leader = this.world.leader()?.member;
-    const target = this.#random.pickAny(leader?.machine.membership.list() ?? []);
+    const target = this.#random.pickAny(leader?.stateMachine.membership.list() ?? []);
     if (leader === undefined || target === undefined) return;
     this.follow(`move leader to ${hexId(target.id)}`, leader.leadership.handOverTo(target.id));
   }
@@ -199,7 +199,7 @@ export class Operators {
 
   /** Number of members with a lost disk that have not been removed yet. */
   get #lostCount(): number {
-    const members = this.#mostAdvanced()?.machine.membership;
+    const members = this.#mostAdvanced()?.stateMachine.membership;
     let count = 0;
     for (const id of this.#lost.values()) if (members?.isRemoved(id) !== true) count += 1;
     return count;
@@ -217,7 +217,7 @@ export class Operators {
     // An operation changes the members while the machine starts, and a list that is outdated is refused.
     const hasNoLog = node.starts === 0 || (node.downReason === "refused" && node.data.owner === undefined);
     if (node.isAlive || !hasNoLog || node.downReason === "removed") return;
-    const list = mostAdvanced.machine.membership.list();
+    const list = mostAdvanced.stateMachine.membership.list();
     if (!list.some(({ peerUrls }) => peerUrls.includes(node.url))) return;
     node.initialCluster = { state: "existing", cluster: this.world.clusterAsSeenBy(mostAdvanced) };
     if (node.starts === 0) node.boot();
@@ -228,7 +228,7 @@ export class Operators {
     if (scheduler.nowUs < this.#removingUntilUs) return;
     for (const [node, id] of this.#lost) {
       // A member that does not know the ID may not have applied its addition yet.
-      if (mostAdvanced.machine.membership.isRemoved(id)) {
+      if (mostAdvanced.stateMachine.membership.isRemoved(id)) {
         this.#lost.delete(node);
         if (!this.finishing) this.#add(mostAdvanced, false);
         continue;

@@ -53,7 +53,7 @@ export class PolicySite {
 
   #addSpare(members: number): void {
     const leader = this.#world.leader()?.member;
-    if (leader === undefined || leader.machine.membership.list().length >= members) return;
+    if (leader === undefined || leader.stateMachine.membership.list().length >= members) return;
     const node = this.#host.newMachine();
     if (node !== undefined) this.#host.follow(`add ${node.name} as spare`, leader.changes.addSpare([node.url]));
   }
@@ -90,8 +90,8 @@ export class PolicySite {
   #checkActions(): void {
     const { nodes, plan, scheduler } = this.#world;
     const member = nodes[scheduler.current?.number ?? -1]?.member;
-    if (member === undefined || this.#checked.get(member) === member.machine.own.changes) return;
-    this.#checked.set(member, member.machine.own.changes);
+    if (member === undefined || this.#checked.get(member) === member.stateMachine.own.changes) return;
+    this.#checked.set(member, member.stateMachine.own.changes);
     for (const operation of member.operations.stored.filter(isByPolicy)) {
       if (!this.actions.has(operation.id)) this.#world.note(`policy: ${operation.id}, because ${operation.reason}`);
       this.actions.add(operation.id);

@@ -29,7 +29,7 @@ const waitTimeoutMs = 8000;
 export type OperationPhase = "stored" | "learners" | "joint" | "left" | "ending";
 export const operationPhases: readonly OperationPhase[] = ["stored", "learners", "joint", "left", "ending"];
 
-export function phaseAt({ operations, machine: { membership } }: Member): OperationPhase | undefined {
+export function phaseAt({ operations, stateMachine: { membership } }: Member): OperationPhase | undefined {
   const { running } = operations;
   const edits = running?.plan?.edits ?? [];
   if (running === undefined) return undefined;
@@ -72,7 +72,7 @@ export class Reconfigurations {
     const node = world.nodes[world.scheduler.current?.number ?? -1];
     const member = node?.member;
     if (node === undefined || member === undefined) return;
-    const { own, membership } = member.machine;
+    const { own, membership } = member.stateMachine;
     const checked = this.#checked.get(member);
     if (world.hasOneLog && (checked?.changes !== own.changes || checked.joint !== membership.joint)) {
       this.#checked.set(member, { changes: own.changes, joint: membership.joint });
@@ -131,7 +131,7 @@ export class Reconfigurations {
 
   #drawEdits(member: Member): MemberEdit[] {
     const random = this.#random;
-    const members = member.machine.membership.list();
+    const members = member.stateMachine.membership.list();
     const voters = members.filter(({ isLearner }) => !isLearner);
     const [added, removed] = random.pick(shapes);
     // A second operation is refused, and its machines would be wasted.

@@ -106,7 +106,7 @@ export class RecoveryOperator {
       member.linearizable({ ready: () => void this.#servedUs.set(member, scheduler.nowUs), fail: () => undefined });
       return scheduler.nowUs - (this.#servedUs.get(member) ?? 0) <= 2 * roundUs;
     });
-    const sizeOf = ({ member }: SimNode): number => member?.machine.membership.list().length ?? 0;
+    const sizeOf = ({ member }: SimNode): number => member?.stateMachine.membership.list().length ?? 0;
     return serving.sort((a, b) => sizeOf(b) - sizeOf(a));
   }
 
@@ -166,7 +166,7 @@ export class RecoveryOperator {
   #repair(leader: SimNode, member: Member, mayAct: boolean): string[] {
     const open: string[] = [];
     const listed = new Set<SimNode>();
-    for (const record of member.machine.membership.list()) {
+    for (const record of member.stateMachine.membership.list()) {
       const own = this.#world.nodes.find((node) => this.#isDirectoryOf(node, record, leader));
       const node = own ?? this.#machineAt(record);
       if (node !== undefined) listed.add(node);
@@ -187,7 +187,7 @@ export class RecoveryOperator {
       const isUndone = member.operations.stored.some(
         ({ state, plan }) =>
           stateOfOperation({ state }) !== "succeeded" &&
-          plan?.edits.some((edit) => isOwn(edit) && member.machine.membership.isRemoved(edit.id)),
+          plan?.edits.some((edit) => isOwn(edit) && member.stateMachine.membership.isRemoved(edit.id)),
       );
       if (isUndone) this.#rejoining.delete(node);
       if (this.#rejoining.has(node)) {
@@ -205,7 +205,7 @@ export class RecoveryOperator {
     this.#request(`update ${name} to ${url}`, () => member.changes.update(id, [url]));
   }
 
-  #makeRoomForLearner({ changes, machine: { membership } }: Member): void {
+  #makeRoomForLearner({ changes, stateMachine: { membership } }: Member): void {
     const learners = membership.list().filter(({ isLearner }) => isLearner);
     if (learners.length < membership.learnersMax) return;
     const { id } = this.#random.pick(learners);

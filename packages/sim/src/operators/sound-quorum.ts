@@ -59,13 +59,13 @@ export function whyLeaderIsDue(world: World): string | undefined {
   const present = nodes.filter(({ data, isUp, hasConflict }) => {
     return (isUp || hasConflict) && data.last?.origin === origin && !isLaterDisk(data) && !data.isTakenForMoved;
   });
-  const isVoter = ({ id, machine }: Member): boolean => machine.membership.get(id)?.isLearner === false;
+  const isVoter = ({ id, stateMachine }: Member): boolean => stateMachine.membership.get(id)?.isLearner === false;
   const holder = present.find(({ data, member }) => member && isVoter(member) && data.last?.contains(origin.applied));
   if (holder?.member === undefined || present.some((node) => awaitsDiscardedEntry(node, nodes))) return undefined;
   const { config } = holder.member.raftStatus();
   const voters = [...config.voters, ...config.votersOutgoing];
   // Members that lag behind have other lists, and each of them must find a quorum.
-  const hasQuorum = ({ machine: { membership } }: Member): boolean => {
+  const hasQuorum = ({ stateMachine: { membership } }: Member): boolean => {
     const listed = membership.list().filter(({ isLearner }) => !isLearner);
     const found = listed.flatMap(({ id, peerUrls }) => {
       const node = present.find((one) => id === one.data.owner?.id && world.network.hostAt(peerUrls) === one);

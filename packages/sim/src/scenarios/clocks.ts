@@ -159,7 +159,7 @@ const allPaused: Scenario = {
       "T05",
       `the term rose from ${term} to ${cluster.member(now).term}`,
     );
-    const leases = cluster.member(now).machine.leases;
+    const leases = cluster.member(now).stateMachine.leases;
     cluster.expect(leases.get(7n as LeaseId)?.ttlSeconds === ttl, "G5", "the lease has ended");
     await runClients(cluster, 2);
     await cluster.converged();

@@ -84,10 +84,10 @@ const plantedErrors: readonly ((cluster: ScenarioCluster, victim: string, steps:
     // A snapshot would replace the state machine.
     const { commit } = cluster.member(await cluster.leader()).raftStatus();
     await cluster.until(`${victim} to catch up`, () => cluster.member(victim).applied >= commit);
-    const { machine } = cluster.member(victim);
-    const apply = machine.begin.bind(machine);
+    const { stateMachine } = cluster.member(victim);
+    const apply = stateMachine.begin.bind(stateMachine);
     let left = steps;
-    machine.begin = (...entry) => {
+    stateMachine.begin = (...entry) => {
       left -= 1;
       return left === 0 ? throwPlanted() : apply(...entry);
     };

@@ -13,7 +13,7 @@ export async function changeOutcomeText(change: Promise<unknown>): Promise<strin
 }
 
 const memberNames = (member: Member): string =>
-  member.machine.membership
+  member.stateMachine.membership
     .list()
     .map(({ id }) => hexId(id))
     .join(" ");

@@ -135,7 +135,11 @@ export const wipedAlone: Scenario = {
     cluster.world.supervised = true;
     node.boot();
     await cluster.until("a new voter", () => node.member?.publisher.isPublished === true && !node.member.isLearner);
-    cluster.expect(cluster.member(leader).machine.membership.isRemoved(id), "M26", "the old member is still listed");
+    cluster.expect(
+      cluster.member(leader).stateMachine.membership.isRemoved(id),
+      "M26",
+      "the old member is still listed",
+    );
     await expectAllWrites(cluster, victim);
   },
 };

@@ -18,7 +18,7 @@ const learnerVotes: Scenario = {
       [a, b].every((name) =>
         cluster
           .member(name)
-          .machine.membership.list()
+          .stateMachine.membership.list()
           .every(({ isLearner }) => !isLearner),
       ),
     );
@@ -89,7 +89,7 @@ const promoteRace: Scenario = {
     await cluster.wait(3_000);
     await expectSameMembers(cluster);
     cluster.expect(outcomes[2] === "done", "M19", outcomes.join(" | "));
-    const there = cluster.member(leader).machine.membership.get(id);
+    const there = cluster.member(leader).stateMachine.membership.get(id);
     cluster.expect(there === undefined, "M19", "the removed member is there");
   },
 };
@@ -113,7 +113,7 @@ const updatedLearner: Scenario = {
     await cluster.leader();
     await expectSameMembers(cluster);
     for (const member of cluster.world.runningMembers()) {
-      const known = member.machine.membership.get(id);
+      const known = member.stateMachine.membership.get(id);
       cluster.expect(known?.isLearner === true, "M21", "the learner has become a voter");
       cluster.expect(member.raftStatus().config.learners.includes(id), "M21", "raft counts the learner as a voter");
       cluster.expect(known?.peerUrls.join() === fresh, "M21", "the URLs were not updated");
@@ -145,7 +145,7 @@ const promotedBySnapshot: Scenario = {
     await expectSameMembers(cluster);
     for (const member of cluster.world.runningMembers()) {
       cluster.expect(
-        member.machine.membership.list().every(({ isLearner }) => !isLearner),
+        member.stateMachine.membership.list().every(({ isLearner }) => !isLearner),
         "M22",
         "a learner is left",
       );
@@ -171,7 +171,7 @@ const fullRotation: Scenario = {
     };
     const shrink = async (): Promise<void> => {
       const leader = await cluster.leader();
-      const list = cluster.member(leader).machine.membership.list();
+      const list = cluster.member(leader).stateMachine.membership.list();
       const oldest = cluster.world.nodes.find(
         ({ member }) => member !== undefined && list.some(({ id }) => id === member.id),
       );

@@ -77,7 +77,7 @@ const removeAndRemove: Scenario = {
   options: withoutStrictChecks,
   run: (cluster) => {
     const victim = (at: Member, index: number): bigint =>
-      at.machine.membership.list().filter(({ id }) => id !== at.id)[index]?.id ?? at.id;
+      at.stateMachine.membership.list().filter(({ id }) => id !== at.id)[index]?.id ?? at.id;
     return rivalLeaders(
       cluster,
       (at) => at.changes.remove(victim(at, 0) as Member["id"]),
@@ -98,7 +98,7 @@ const twoAtOnce: Scenario = {
     const second = changeOutcomeText(cluster.member(b).changes.add(peerUrlsOf("m5"), true));
     const outcomes = [await first, await second];
     await expectSameMembers(cluster);
-    const added = cluster.member(leader).machine.membership.list().length - 3;
+    const added = cluster.member(leader).stateMachine.membership.list().length - 3;
     const done = outcomes.filter((outcome) => outcome === "done").length;
     // Only one learner is allowed, so members refuse the second one when they apply it.
     cluster.expect(done === 1 && added === 1, "M07", `${outcomes.join(" | ")}: ${added} were added`);
@@ -120,7 +120,7 @@ const sameAdditionTwice: Scenario = {
     await again;
     await lost;
     await expectSameMembers(cluster);
-    const members = cluster.member(second).machine.membership.list();
+    const members = cluster.member(second).stateMachine.membership.list();
     const count = members.filter(({ peerUrls }) => peerUrls.includes("http://m4:2380")).length;
     cluster.expect(count === 1, "M08", `${count} members have the URL of m4`);
   },
@@ -139,7 +139,7 @@ const judgedAtApply: Scenario = {
     ]);
     await expectSameMembers(cluster);
     cluster.expect(outcomes.filter((outcome) => outcome === "done").length === 1, "M09", outcomes.join(" | "));
-    cluster.expect(cluster.member(a).machine.membership.list().length === 4, "M09", "not one member was added");
+    cluster.expect(cluster.member(a).stateMachine.membership.list().length === 4, "M09", "not one member was added");
     await cluster.mustPut("after", "1");
   },
 };

@@ -244,7 +244,7 @@ export class ScenarioCluster implements Steppable {
 
   /** Returns the value in a member's store without any read protocol. */
   stored(name: string, key: string): string | undefined {
-    const found = this.member(name).machine.store.range({ key: utf8Encode(key) });
+    const found = this.member(name).stateMachine.store.range({ key: utf8Encode(key) });
     const row = found.kind === "ok" ? found.rows[0] : undefined;
     return row === undefined ? undefined : utf8Decode(valueOf(row));
   }

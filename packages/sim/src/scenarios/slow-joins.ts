@@ -17,7 +17,7 @@ async function fill(cluster: ScenarioCluster, puts: number): Promise<void> {
 }
 
 async function promoteRepeatedly(cluster: ScenarioCluster, id: MemberId): Promise<void> {
-  while (cluster.member("m1").machine.membership.get(id)?.isLearner === true) {
+  while (cluster.member("m1").stateMachine.membership.get(id)?.isLearner === true) {
     await cluster
       .member("m1")
       .changes.promote(id)
@@ -41,7 +41,7 @@ async function growWhileWriting(cluster: ScenarioCluster, check: CheckId, snapsh
   cluster.attempt(promoteRepeatedly(cluster, id));
   for (let puts = 0; node.member?.publisher.isPublished !== true || node.member.isLearner; puts++) {
     cluster.expect(puts < 500, check, `m2 has no vote after ${snapshots} snapshots`);
-    cluster.expect(!leader.machine.overQuota(value.length), check, "the quota refuses a put");
+    cluster.expect(!leader.stateMachine.overQuota(value.length), check, "the quota refuses a put");
     const startedUs = scheduler.nowUs;
     const outcome = await cluster.put("m1", `k${puts % 10}`, value).catch(() => undefined);
     cluster.expect(outcome?.kind === "put" && scheduler.nowUs - startedUs < 2_000_000, check, "writes have stopped");

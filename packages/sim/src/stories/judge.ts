@@ -24,7 +24,9 @@ const spreadMs = 20;
 const bootstrappedEmpty = "empty directories have bootstrapped a cluster, and met nobody before";
 
 const isLearnerForAll = ({ member: own }: StoryMachine, members: readonly StoryMachine[]): boolean =>
-  members.every(({ member }) => member?.machine.membership.list().find(({ id }) => id === own?.id)?.isLearner === true);
+  members.every(
+    ({ member }) => member?.stateMachine.membership.list().find(({ id }) => id === own?.id)?.isLearner === true,
+  );
 
 export class Judge {
   /** Whether a cluster has gone on without others that hold data, on purpose or within a documented limit. */
@@ -71,7 +73,7 @@ export class Judge {
     const site = this.#site;
     for (const [machine, id] of this.#neighbours) {
       const { member, name } = machine;
-      const isWhole = member !== undefined && member.id === id && member.machine.membership.list().length === 1;
+      const isWhole = member !== undefined && member.id === id && member.stateMachine.membership.list().length === 1;
       const serves = isWhole && holds(member, name) && (await site.put(machine, name));
       check(serves, "neighbour", () => `the cluster of ${name} has not kept its member, its data and its quorum`);
     }

@@ -61,7 +61,7 @@ export const machineActions: Readonly<Record<MachineKind, StepRunner>> = {
     startMembers(context);
     await site.sleep(wrongMs);
     const urls = site.machines
-      .flatMap(({ member }) => member?.machine.membership.list() ?? [])
+      .flatMap(({ member }) => member?.stateMachine.membership.list() ?? [])
       .flatMap((one) => one.peerUrls);
     check(!urls.includes(wrong), "address", () => `the cluster has recorded ${wrong}`);
     machine.turnOff();

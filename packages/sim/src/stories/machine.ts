@@ -34,7 +34,7 @@ export const copyOf = (past: Past): Past => (past.kind === "original" ? { ...pas
 export const valueFor = (key: string): Uint8Array => utf8Encode(`<the value of ${key}>`);
 
 export function holds(member: Member, key: string): boolean {
-  const found = member.machine.store.range({ key: utf8Encode(key), rangeEnd: emptyBytes, revision: 0 });
+  const found = member.stateMachine.store.range({ key: utf8Encode(key), rangeEnd: emptyBytes, revision: 0 });
   return found.kind === "ok" && found.rows.length === 1;
 }
 
@@ -77,7 +77,7 @@ export class StoryMachine extends SimNode {
 
   /** Tells whether its process calls the other machine. One without a log knows only its command line. */
   calls(other: StoryMachine): boolean {
-    const urls = this.member?.machine.membership.list().map(({ peerUrls }) => peerUrls) ?? [
+    const urls = this.member?.stateMachine.membership.list().map(({ peerUrls }) => peerUrls) ?? [
       ...this.initialCluster.cluster.values(),
     ];
     return other !== this && !this.isCutOff && !other.isCutOff && urls.flat().includes(other.url);

@@ -11,8 +11,8 @@ const attempts = 7;
 export const listOf = (machines: readonly StoryMachine[]): InitialCluster["cluster"] =>
   new Map(machines.map(({ memberName, url }) => [memberName, [url]]));
 
-export const idAt = ({ machine }: Member, { url }: StoryMachine): MemberId | undefined =>
-  machine.membership.list().find(({ peerUrls }) => peerUrls.includes(url))?.id;
+export const idAt = ({ stateMachine }: Member, { url }: StoryMachine): MemberId | undefined =>
+  stateMachine.membership.list().find(({ peerUrls }) => peerUrls.includes(url))?.id;
 
 /** Repeats a command at the leader each second. Returns whether it has succeeded. */
 export async function command(site: Site, run: (leader: Member) => Promise<unknown>): Promise<boolean> {
@@ -49,7 +49,7 @@ export async function addMember(site: Site, machine: StoryMachine): Promise<bool
 export async function removeMember(site: Site, machine: StoryMachine): Promise<boolean> {
   return await command(site, async (leader) => {
     // The address of a member that has just moved may not be recorded yet.
-    const id = idAt(leader, machine) ?? (machine.member && leader.machine.membership.get(machine.member.id)?.id);
+    const id = idAt(leader, machine) ?? (machine.member && leader.stateMachine.membership.get(machine.member.id)?.id);
     // A removal that times out may still be committed.
     machine.askedRemoval ??= id;
     if (id !== undefined) await leader.changes.remove(id);

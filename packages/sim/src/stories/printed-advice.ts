@@ -40,7 +40,9 @@ async function help(site: Site, judge: Judge, machine: StoryMachine): Promise<vo
   const [leader] = site.leaders;
   const removed = /member remove (\w+)/.exec(machine.waiting?.reason ?? "")?.[1];
   if (removed !== undefined) {
-    const id = leader?.member?.machine.membership.list().find((one) => [one.name, hexId(one.id)].includes(removed))?.id;
+    const id = leader?.member?.stateMachine.membership
+      .list()
+      .find((one) => [one.name, hexId(one.id)].includes(removed))?.id;
     if (id !== undefined) await command(site, (member) => member.changes.remove(id));
   } else if (advice.includes("stays out")) await command(site, (member) => member.changes.add([machine.url], false));
   else if (/move [^.]*away/.test(advice)) {

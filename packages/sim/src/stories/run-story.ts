@@ -128,7 +128,7 @@ class StoryRun {
     // It waits for `replace-after` if its name is a member at another address.
     const isNamesake = (one: StoryMachine): boolean =>
       site.leaders.some(({ member }) =>
-        member?.machine.membership
+        member?.stateMachine.membership
           .list()
           .some(({ name, peerUrls }) => name === one.memberName && !peerUrls.includes(one.url)),
       );
@@ -136,10 +136,13 @@ class StoryRun {
     const hasForked = ({ member }: StoryMachine): boolean =>
       site.leaders.some(
         ({ member: leader }) =>
-          leader && member?.identity.peer(leader.id).hasConflict && !leader.machine.membership.isRemoved(member.id),
+          leader &&
+          member?.identity.peer(leader.id).hasConflict &&
+          !leader.stateMachine.membership.isRemoved(member.id),
       );
     const wasRemoved = ({ wasRemoved, askedRemoval: id }: StoryMachine): boolean =>
-      wasRemoved || (id !== undefined && site.leaders.some(({ member }) => member?.machine.membership.isRemoved(id)));
+      wasRemoved ||
+      (id !== undefined && site.leaders.some(({ member }) => member?.stateMachine.membership.isRemoved(id)));
     const isIdle = (one: StoryMachine): boolean =>
       !one.isReady &&
       !wasRemoved(one) &&

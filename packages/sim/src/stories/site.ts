@@ -35,7 +35,7 @@ function awaitsVotes(cluster: readonly StoryMachine[]): boolean {
   const spares = cluster.filter(({ member }) => member?.isSpare).length;
   return cluster.some(({ member }) => {
     const running = member?.operations.running;
-    const voters = member?.machine.membership.confState().voters.length ?? 0;
+    const voters = member?.stateMachine.membership.confState().voters.length ?? 0;
     // From three voters to five, the policy waits for `replace-after`.
     return (voters !== 3 && spares > voters % 2) || (running !== undefined && isByPolicy(running));
   });

@@ -50,7 +50,7 @@ export function machineWith(id: bigint, last: TimelineNode, facts: MachineFacts 
     term: last.term,
     applied: last.index,
     options: { name, advertisePeerUrls: [urlOf(id)] },
-    machine: { membership, store: { revision: last.revision } },
+    stateMachine: { membership, store: { revision: last.revision } },
     identity: {},
     storage: { identity: { record: {} }, initial: { snapshotIndex: last.index, entries: [] } },
     raftStatus: () => ({ role: "follower", term: last.term, config }),

@@ -7,7 +7,8 @@ import type { Network } from "../network/network.ts";
 import { meetingUs, sampleUs } from "./reachability.ts";
 import { ownerKey } from "./data-facts.ts";
 
-const hasWrites = ({ machine }: Member): boolean => machine.store.revision > 1 || machine.leases.size > 0;
+const hasWrites = ({ stateMachine }: Member): boolean =>
+  stateMachine.store.revision > 1 || stateMachine.leases.size > 0;
 /** Members take only the leader of a voter as the sign of a quorum. */
 const hasQuorum = ({ lead, isLearner }: Member): boolean => lead !== noMember && !isLearner;
 
@@ -35,27 +36,27 @@ export class Meetings {
       check(!goesOn, "I22", () => `${name} goes on after ${other.name} has forced it out`);
       return;
     }
-    const { membership } = member.machine;
+    const { membership } = member.stateMachine;
     const isStranger = membership.get(theirs.id) === undefined && !membership.isRemoved(theirs.id);
     const knewIt = other.data.met.has(ownerKey(theirs.clusterId, member.id));
-    const hasPublished = (theirs.machine.membership.get(member.id)?.clientUrls.length ?? 0) > 0;
-    const waitsToRejoin = member.options.rejoin === true && member.machine.store.revision === 1;
+    const hasPublished = (theirs.stateMachine.membership.get(member.id)?.clientUrls.length ?? 0) > 0;
+    const waitsToRejoin = member.options.rejoin === true && member.stateMachine.store.revision === 1;
     if (isStranger && knewIt && hasPublished && !waitsToRejoin && this.#calls(theirs, member, node)) {
       this.#checkClaimed(node, member, other, theirs);
     }
   }
 
   #calls(from: Member, to: Member, host: SimNode): boolean {
-    return this.#network.hostAt(from.machine.membership.get(to.id)?.peerUrls ?? []) === host;
+    return this.#network.hostAt(from.stateMachine.membership.get(to.id)?.peerUrls ?? []) === host;
   }
 
   /** A member of another cluster knows another disk for `member`. See docs/reference/fencing.md. */
   #checkClaimed(node: SimNode, member: Member, other: SimNode, theirs: Member): void {
     const isEmpty = !this.#nodes.some(({ member: one }) => one?.clusterId === member.clusterId && hasWrites(one));
-    const isAlone = member.machine.membership.confState().voters.length === 1 && !member.isLearner;
+    const isAlone = member.stateMachine.membership.confState().voters.length === 1 && !member.isLearner;
     const origin = node.data.last?.origin;
     const isAccident = origin?.root.index === 0 && !origin.wasForced;
-    const isOutranked = isAccident && member.machine.store.revision < theirs.machine.store.revision;
+    const isOutranked = isAccident && member.stateMachine.store.revision < theirs.stateMachine.store.revision;
     const isSplitBrain = hasQuorum(member) && hasQuorum(theirs) && this.#hasLasted(`${node.name} ${other.name}`);
     const mustStop = isEmpty || (isAlone && isOutranked) || isSplitBrain;
     check(!mustStop, "I22", () => `${node.name} goes on, although ${other.name} knows another disk for it`);

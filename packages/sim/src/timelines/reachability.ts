@@ -69,7 +69,7 @@ export class Reachability {
   /** Whether both run, and `node` has the member of `other` in its list, at a URL where that one listens. */
   #lists({ member }: SimNode, other: SimNode): boolean {
     if (member === undefined || other.member?.clusterId !== member.clusterId) return false;
-    return this.#network.hostAt(member.machine.membership.get(other.member.id)?.peerUrls ?? []) === other;
+    return this.#network.hostAt(member.stateMachine.membership.get(other.member.id)?.peerUrls ?? []) === other;
   }
 
   #nodeFaultUs(node: SimNode): number {

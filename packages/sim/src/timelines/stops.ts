@@ -26,14 +26,14 @@ function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
 }
 
 /** Whether another cluster has run a member with its name and URL, but another ID, and it has no writes or is alone. */
-function isClaimedByName({ clusterId, machine, options }: Member, { member: rival }: SimNode): boolean {
+function isClaimedByName({ clusterId, stateMachine, options }: Member, { member: rival }: SimNode): boolean {
   if (rival === undefined || rival.clusterId === clusterId) return false;
-  const voters = machine.membership.list().filter(({ isLearner }) => !isLearner);
-  if (machine.store.revision > 1 && voters.length > 1) return false;
-  const started = rival.machine.membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
+  const voters = stateMachine.membership.list().filter(({ isLearner }) => !isLearner);
+  if (stateMachine.store.revision > 1 && voters.length > 1) return false;
+  const started = rival.stateMachine.membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
   return started.some(
     ({ id, name, peerUrls }) =>
-      machine.membership.get(id) === undefined &&
+      stateMachine.membership.get(id) === undefined &&
       name === options.name &&
       peerUrls.some((url) => options.advertisePeerUrls.includes(url)),
   );
@@ -49,10 +49,10 @@ function ranksHigh({ last, applied }: DataFacts): boolean {
 const hasWrites = ({ applied }: DataFacts): boolean => (applied?.revision ?? 1) > 1;
 
 /** Whether a rival with writes lists one of its members, and no directory of its own cluster has applied a write. */
-function losesToWrites({ clusterId, machine }: Member, rival: SimNode, nodes: readonly SimNode[]): boolean {
+function losesToWrites({ clusterId, stateMachine }: Member, rival: SimNode, nodes: readonly SimNode[]): boolean {
   if (nodes.some(({ data }) => data.owner?.clusterId === clusterId && hasWrites(data))) return false;
-  const listed = rival.member?.machine.membership.list() ?? [];
-  return hasWrites(rival.data) && listed.some(({ id }) => machine.membership.get(id) !== undefined);
+  const listed = rival.member?.stateMachine.membership.list() ?? [];
+  return hasWrites(rival.data) && listed.some(({ id }) => stateMachine.membership.get(id) !== undefined);
 }
 
 /** Whether faults have given the member a reason to stay out of its cluster. */
@@ -65,10 +65,10 @@ function mayStayOut(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   if (rivals.length === 0) return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
   if (rivals.some((rival) => isClaimedByName(member, rival) || losesToWrites(member, rival, nodes))) return true;
-  const voters = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
+  const voters = member.stateMachine.membership.list().filter(({ isLearner }) => !isLearner);
   const isVoter = (rival: SimNode): boolean => voters.some(({ id }) => id === rival.data.owner?.id);
   if (rivals.some((rival) => isVoter(rival) && ranksHigh(rival.data))) return true;
-  const listsIt = (rival: SimNode): boolean => rival.member?.machine.membership.get(member.id) !== undefined;
+  const listsIt = (rival: SimNode): boolean => rival.member?.stateMachine.membership.get(member.id) !== undefined;
   const isSoleVoter = voters.length === 1 && voters[0]?.id === member.id;
   if (isSoleVoter && !ranksHigh(data) && rivals.some((rival) => listsIt(rival) && ranksHigh(rival.data))) return true;
   const lost = voters.filter(({ id, peerUrls }) =>
@@ -84,25 +84,33 @@ function hasMoved({ data, formerData }: SimNode, member: Member, nodes: readonly
     ({ data: { owner, rollback, isNewCopy } }) => owner === data.owner && rollback !== undefined && !isNewCopy,
   );
   const urlsAt = (one: Member | undefined): readonly string[] =>
-    one?.clusterId === member.clusterId ? (one.machine.membership.get(member.id)?.peerUrls ?? []) : [];
+    one?.clusterId === member.clusterId ? (one.stateMachine.membership.get(member.id)?.peerUrls ?? []) : [];
   const known = new Set([...member.options.advertisePeerUrls, ...urlsAt(member)]);
   return hasSuccessor && nodes.some((other) => urlsAt(other.member).some((url) => !known.has(url)));
 }
 
 /** Whether it runs an older copy in which it is the only voter, and its cluster has removed it since. */
-function wasRemovedSince({ data }: SimNode, { id, clusterId, machine }: Member, nodes: readonly SimNode[]): boolean {
-  const isAlone = machine.membership.list().every((one) => one.id === id || one.isLearner);
+function wasRemovedSince(
+  { data }: SimNode,
+  { id, clusterId, stateMachine }: Member,
+  nodes: readonly SimNode[],
+): boolean {
+  const isAlone = stateMachine.membership.list().every((one) => one.id === id || one.isLearner);
   const knowsRemoval = ({ member }: SimNode): boolean =>
-    member?.clusterId === clusterId && member.machine.membership.isRemoved(id);
+    member?.clusterId === clusterId && member.stateMachine.membership.isRemoved(id);
   return data.rollback !== undefined && isAlone && nodes.some(knowsRemoval);
 }
 
 /** Whether it has no leader, and most of its voters have run with its backup and were then restored from it again. */
-function isOutnumberedByRestores({ data }: SimNode, { lead, machine }: Member, nodes: readonly SimNode[]): boolean {
+function isOutnumberedByRestores(
+  { data }: SimNode,
+  { lead, stateMachine }: Member,
+  nodes: readonly SimNode[],
+): boolean {
   const origin = data.last?.origin;
   if (lead !== noMember || origin === undefined || origin.root.index === 0) return false;
   const restored = nodes.filter((other) => isLaterDisk(other.data) && other.data.applied === origin.root);
-  const { voters } = machine.membership.confState();
+  const { voters } = stateMachine.membership.confState();
   return voters.filter((id) => restored.some((other) => other.data.owner?.id === id)).length > voters.length / 2;
 }
 

@@ -110,7 +110,9 @@ export class Timelines implements LossWorld {
     if (data.rollback === "silent") {
       // A disk that lies about its syncs can lose the entries of a forced start.
       const logged = forcedRemovals(member);
-      data.forcedOut = data.forcedOut.filter((id) => logged.includes(id) || member.machine.membership.isRemoved(id));
+      data.forcedOut = data.forcedOut.filter(
+        (id) => logged.includes(id) || member.stateMachine.membership.isRemoved(id),
+      );
     }
     if (member.options.forceNewCluster === true) this.onForce(node);
     if (data.isBeingForced) data.forcedOut = [...data.forcedOut, ...forcedRemovals(member)];
@@ -229,7 +231,7 @@ export class Timelines implements LossWorld {
       check(isKept, "I21", () => `${name} applies entry ${index}, where another entry was committed`);
     }
     if (applied.index > origin.applied.index) origin.applied = applied;
-    const { revision } = member.machine.store;
+    const { revision } = member.stateMachine.store;
     applied.revision ??= revision;
     check(
       applied.revision === revision,

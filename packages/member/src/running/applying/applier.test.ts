@@ -9,13 +9,13 @@ import type { Waiter } from "../requests/pending-proposals.ts";
 import { partialContext } from "../../testing/context.ts";
 
 /** Adds the parts that each applied entry needs. */
-const withLineage = (machine: StateMachine): StateMachine =>
-  Object.assign(machine, { own: new OwnState(() => false), store: { revision: 1 } });
+const withLineage = (stateMachine: StateMachine): StateMachine =>
+  Object.assign(stateMachine, { own: new OwnState(() => false), store: { revision: 1 } });
 
-/** Returns an applier for `machine`. All requests have the same waiter. */
-function applierOf(clock: Clock, machine: StateMachine, waiter?: Waiter<ApplyResult>): Applier {
+/** Returns an applier for `stateMachine`. All requests have the same waiter. */
+function applierOf(clock: Clock, stateMachine: StateMachine, waiter?: Waiter<ApplyResult>): Applier {
   const storage = {
-    machine: withLineage(machine),
+    stateMachine: withLineage(stateMachine),
     initial: { applied: 0 },
     appliedTerm: 1,
     backend: { isOverfull: false },
@@ -41,13 +41,13 @@ function appliedInOneTurn(count: number, bodyBytes: number): number {
   let applied = 0;
   // This clock advances by one millisecond for each applied entry.
   const clock: Clock = Object.assign(new VirtualClock(), { nowMs: () => applied });
-  const machine = {
+  const stateMachine = {
     begin: () => {
       applied += 1;
       return { kind: "none" };
     },
   } as unknown as StateMachine;
-  const applier = applierOf(clock, machine);
+  const applier = applierOf(clock, stateMachine);
   const body = bodyBytes === 0 ? emptyBytes : new Uint8Array(bodyBytes);
   applier.queue(Array.from({ length: count }, (_, i) => entryAt(i + 1, body)));
   expect(applier.run()).toBe(true);
@@ -65,8 +65,8 @@ describe("turns of the applier", () => {
 });
 
 test("only the first empty entry of a term tells that a new leader has started, because forged ones may follow", () => {
-  const machine = { advance: () => undefined } as unknown as StateMachine;
-  const applier = applierOf(new VirtualClock(), machine);
+  const stateMachine = { advance: () => undefined } as unknown as StateMachine;
+  const applier = applierOf(new VirtualClock(), stateMachine);
   const empty = (index: number, term: number): Entry => newEntry(EntryType.normal, term, index, emptyBytes);
   applier.queue([empty(1, 2), empty(2, 2), empty(3, 2)]);
   applier.queue([empty(4, 2), empty(5, 3)]);
@@ -110,10 +110,10 @@ test("if a later part of a change fails, its client learns that the member stops
     steps += 1;
     if (steps === 3) throw new Error("the disk fails");
   };
-  const machine = { begin: () => ({ step }) } as unknown as StateMachine;
+  const stateMachine = { begin: () => ({ step }) } as unknown as StateMachine;
   const outcomes: string[] = [];
   const waiter = { settle: () => outcomes.push("settled"), fail: (error: Error) => outcomes.push(error.message) };
-  const applier = applierOf(new VirtualClock(), machine, waiter);
+  const applier = applierOf(new VirtualClock(), stateMachine, waiter);
   applier.queue([entryAt(1, emptyBytes)]);
   applier.run();
   expect(() => applier.run()).toThrow("the disk fails");

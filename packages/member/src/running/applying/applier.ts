@@ -77,7 +77,7 @@ export class Applier {
   #unfinished: UnfinishedEntry | undefined;
   /** Measures requests if there is an observer. */
   readonly #times: ApplyTimes | undefined;
-  #machine: StateMachine;
+  #stateMachine: StateMachine;
   #applied: LogIndex;
   #appliedTerm: Term;
   /** The revision of the store before the current entry. */
@@ -92,7 +92,7 @@ export class Applier {
     this.#waiters = waiters;
     this.authors = new Authors(clock, context.options.memory.authors);
     this.#changes = new ChangeApplier(context, waiters.changes);
-    this.#machine = storage.machine;
+    this.#stateMachine = storage.stateMachine;
     this.#applied = storage.initial.applied;
     this.#reported = this.#applied;
     this.#appliedTerm = storage.appliedTerm;
@@ -130,7 +130,7 @@ export class Applier {
   /**
    * Called after a snapshot replaced the state. The new state contains all entries up to `index`. Call `pause` before.
    */
-  replaceState(machine: StateMachine, index: LogIndex, term: Term): void {
+  replaceState(stateMachine: StateMachine, index: LogIndex, term: Term): void {
     invariant(this.#pauses > 0, "the state was replaced while entries are being applied");
     invariant(index >= this.#applied, "a snapshot is older than the applied entries", () => ({
       index,
@@ -140,8 +140,8 @@ export class Applier {
     const unfinished = this.#unfinished;
     this.#unfinished = undefined;
     unfinished?.waiter?.fail(this.#waiters.requests.errors.unknownAfterSnapshot());
-    this.authors.onSnapshot(this.#machine, machine);
-    this.#machine = machine;
+    this.authors.onSnapshot(this.#stateMachine, stateMachine);
+    this.#stateMachine = stateMachine;
     this.#applied = index;
     this.#appliedTerm = term;
     // `#apply` ignores the entries in the queue that the new state contains.
@@ -279,12 +279,12 @@ export class Applier {
     this.#applied = entry.index;
     this.#appliedTerm = entry.term;
     // The first entry of a term changes no key.
-    this.#machine.own.lineage.add(entry, this.#machine.store.revision);
+    this.#stateMachine.own.lineage.add(entry, this.#stateMachine.store.revision);
   }
 
   #applyNormal(entry: Entry): void {
     if (entry.data.length === 0) {
-      this.#machine.advance(entry.index, entry.term);
+      this.#stateMachine.advance(entry.index, entry.term);
       // A leader writes an empty entry at the start of its term. Forged ones may follow.
       if (entry.term > this.#appliedTerm) this.#effects.push({ kind: "leaderEntryApplied", term: entry.term });
       return;
@@ -298,9 +298,9 @@ export class Applier {
     const waiter = this.#waiters.requests.proposals.take(request.origin, request.serial);
     let result: ApplyResult | LongChange;
     this.#times?.before(request.kind);
-    this.#revisionBefore = this.#machine.store.revision;
+    this.#revisionBefore = this.#stateMachine.store.revision;
     try {
-      result = this.#machine.begin(entry.index, entry.term, request, waiter !== undefined);
+      result = this.#stateMachine.begin(entry.index, entry.term, request, waiter !== undefined);
     } catch (error) {
       waiter?.fail(new KvError("stopped"));
       throw error;
@@ -331,14 +331,14 @@ export class Applier {
         ? this.#waiters.requests.proposals.takeLateAuthor(request.origin, request.serial)
         : (waiter.author ?? authorWithoutClient(request));
     if (author === undefined) return;
-    const { revision } = this.#machine.store;
+    const { revision } = this.#stateMachine.store;
     this.authors.onApplied(author, this.#revisionBefore, revision);
     this.listener?.onRequest(request, outcome, author, revision > this.#revisionBefore ? revision : 0);
   }
 
   #applyChange(entry: Entry): void {
     const { index } = entry;
-    for (const change of this.#changes.apply(this.#machine, entry)) {
+    for (const change of this.#changes.apply(this.#stateMachine, entry)) {
       this.#effects.push({ kind: "membersChanged", index, change });
       this.listener?.onMembersChanged(index, change);
     }

@@ -16,7 +16,7 @@ async function start() {
   await cluster.settle(leader.changes.add(["http://m4:2380"], true));
   const learner = await cluster.boot("m4", "existing");
   await cluster.clock.advance(6000);
-  for (const { machine } of cluster.up()) machine.leases.grant(lease, 5);
+  for (const { stateMachine } of cluster.up()) stateMachine.leases.grant(lease, 5);
   /** Cuts the power of the leader, and returns the outcomes that have arrived shortly after the election. */
   const outcomesOf = async (calls) => {
     const outcomes = [];

@@ -19,7 +19,7 @@ import type { PeerState } from "../handshake/peer-state.ts";
  * this after a linearizable read.
  */
 export function confirmNewDisk({ membership, node, storage }: CoreContext, id: MemberId): Floor | undefined {
-  if (membership.get(id) === undefined || hasPublished(storage.machine, id)) return undefined;
+  if (membership.get(id) === undefined || hasPublished(storage.stateMachine, id)) return undefined;
   return { term: node.term, log: { term: node.termAt(node.commit) ?? 0, index: node.commit } };
 }
 

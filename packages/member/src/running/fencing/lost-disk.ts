@@ -52,8 +52,10 @@ export class LostDisk {
   /** Whether this member has `--rejoin`, and its directory holds no write of a client. */
   get mayRejoin(): boolean {
     const { node, options, storage } = this.#context;
-    const unapplied = node.entriesAfter(Math.max(storage.machine.appliedState.index, node.firstIndex - 1));
-    return options.rejoin === true && node.pendingSnapshotIndex === 0 && !holdsClientWrite(storage.machine, unapplied);
+    const unapplied = node.entriesAfter(Math.max(storage.stateMachine.appliedState.index, node.firstIndex - 1));
+    return (
+      options.rejoin === true && node.pendingSnapshotIndex === 0 && !holdsClientWrite(storage.stateMachine, unapplied)
+    );
   }
 
   addWitness(peerUrls: readonly string[]): void {
@@ -82,7 +84,7 @@ export class LostDisk {
   onTick(): void {
     const { localId, storage } = this.#context;
     const { disk } = storage.identity.record;
-    const published = publishedDisk(storage.machine, localId);
+    const published = publishedDisk(storage.stateMachine, localId);
     // The log can show the loss too: peers that never met the old disk may send the entry that has published it.
     const isReplaced =
       published !== undefined && published.name !== disk.name && published.generation >= disk.generation;

@@ -263,7 +263,7 @@ export class OwnFence {
     const { localId, membership, storage } = this.#context;
     if (!isAlone(own)) return [];
     const unneeded = new Set([localId, ...this.#excused(), ...this.#lost()]);
-    const learners = membership.list().flatMap(({ id }) => (hasPublished(storage.machine, id) ? id : []));
+    const learners = membership.list().flatMap(({ id }) => (hasPublished(storage.stateMachine, id) ? id : []));
     return [...learners, ...laterMembers(this.#context)].filter((id) => !copy.hasReported(id) && !unneeded.has(id));
   }
 
@@ -293,7 +293,7 @@ export class OwnFence {
   #succeed(floor: Floor, reason: string): void {
     const { localId, node, storage } = this.#context;
     const known = [
-      publishedDisk(storage.machine, localId),
+      publishedDisk(storage.stateMachine, localId),
       ...this.#handshakes.all().map(({ handshake }) => handshake?.about?.disk),
     ];
     this.lift(floor, reason, {

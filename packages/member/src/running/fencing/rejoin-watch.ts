@@ -38,7 +38,7 @@ export class RejoinWatch {
 
   get #isWatching(): boolean {
     const { node, options, storage } = this.#context;
-    const isEmpty = (node.termAt(node.lastIndex) ?? 0) <= 1 && !holdsClientWrite(storage.machine, []);
+    const isEmpty = (node.termAt(node.lastIndex) ?? 0) <= 1 && !holdsClientWrite(storage.stateMachine, []);
     // Only an ID from the flags can be outdated. A member that has joined got its ID from the cluster.
     return options.rejoin === true && isEmpty && this.#isInitialMember;
   }

@@ -21,8 +21,8 @@ function bootstrapIndex({ own }: StateMachine): LogIndex {
 }
 
 /** Tells whether a member has published. The first members of a cluster have their names from the start. */
-export const hasPublished = (machine: StateMachine, id: MemberId): boolean =>
-  (machine.membership.get(id)?.clientUrls.length ?? 0) > 0 || publishedDisk(machine, id) !== undefined;
+export const hasPublished = (stateMachine: StateMachine, id: MemberId): boolean =>
+  (stateMachine.membership.get(id)?.clientUrls.length ?? 0) > 0 || publishedDisk(stateMachine, id) !== undefined;
 
 /** What this process remembers about the receiver of a handshake. */
 export interface HandshakeReceiver {
@@ -35,7 +35,7 @@ export interface HandshakeReceiver {
 /** Returns the disk of a member: the published one, unless this member has met a later one. */
 export function knownDisk({ storage }: CoreContext, id: MemberId): Incarnation | undefined {
   const met = storage.identity.record.peers[hexId(id)];
-  const published = publishedDisk(storage.machine, id);
+  const published = publishedDisk(storage.stateMachine, id);
   if (met === undefined || published === undefined) return met ?? published;
   return met.generation > published.generation || supersedes(met, published) ? met : published;
 }
@@ -87,17 +87,17 @@ export class OwnHandshake {
 
   for(receiver?: HandshakeReceiver): Handshake {
     const { clusterId, localId, node, options, storage } = this.#context;
-    const { machine } = storage;
+    const { stateMachine } = storage;
     const { disk, floor } = storage.identity.record;
-    const applied = machine.appliedState.index;
-    const lineage = new Lineage(machine.own.lineage.spans);
+    const applied = stateMachine.appliedState.index;
+    const lineage = new Lineage(stateMachine.own.lineage.spans);
     const base = node.firstIndex - 1;
     // A snapshot may wait for its installation.
     lineage.skipTo(base, node.termAt(base) ?? 0);
     const entries = node.entriesAfter(Math.max(applied, base));
     for (const entry of entries) lineage.add(entry, 0);
     const last = { index: node.lastIndex, term: node.termAt(node.lastIndex) ?? 0 };
-    const voters = machine.membership.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+    const voters = stateMachine.membership.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
     this.#serial += 1;
     return {
       runId: this.runId,
@@ -108,8 +108,8 @@ export class OwnHandshake {
       zone: options.zone ?? "",
       peerUrls: options.advertisePeerUrls,
       disk,
-      isPublished: hasPublished(machine, localId),
-      isConfirmed: publishedDisk(machine, localId)?.name === disk.name,
+      isPublished: hasPublished(stateMachine, localId),
+      isConfirmed: publishedDisk(stateMachine, localId)?.name === disk.name,
       term: node.term,
       lead: node.lead,
       commit: node.commit,
@@ -117,14 +117,15 @@ export class OwnHandshake {
       applied,
       lastIndex: last.index,
       lastTerm: last.term,
-      revision: machine.store.revision,
-      hasWrites: holdsClientWrite(machine, []),
-      bootstrapIndex: bootstrapIndex(machine),
+      revision: stateMachine.store.revision,
+      hasWrites: holdsClientWrite(stateMachine, []),
+      bootstrapIndex: bootstrapIndex(stateMachine),
       reach: floor !== undefined && endsBefore(last, floor.log) ? floor.log : last,
       spans: lineage.spans,
       voters,
       laterVoters: votersAfter(voters, entries),
-      isJoint: machine.membership.joint !== undefined || entries.some(({ type }) => type === EntryType.confChangeV2),
+      isJoint:
+        stateMachine.membership.joint !== undefined || entries.some(({ type }) => type === EntryType.confChangeV2),
       features: ownFeatures,
       fence: this.#fence(),
       branch: this.#branch(entries),
@@ -137,14 +138,14 @@ export class OwnHandshake {
     const { membership, storage } = this.#context;
     if (recovery === undefined || clusterId !== this.#context.clusterId) return;
     const isByOperator = (one: MemberId): boolean =>
-      [forcedKey(one), replacedKey(one)].every((key) => storage.machine.own.get(key) === undefined);
+      [forcedKey(one), replacedKey(one)].every((key) => storage.stateMachine.own.get(key) === undefined);
     for (const one of [id, recovery.by])
       if (membership.isRemoved(one) && isByOperator(one)) this.#removedMembers.add(one);
   }
 
   #branch(unapplied: readonly Entry[]): Branch {
     const { left, membership, node, storage } = this.#context;
-    const { own, appliedState } = storage.machine;
+    const { own, appliedState } = storage.stateMachine;
     // A snapshot that waits for its installation may have any writes.
     const applied = node.firstIndex - 1 > appliedState.index ? node.firstIndex - 1 : own.writtenAt;
     return {
@@ -181,7 +182,7 @@ export class OwnHandshake {
           ({ name, peerUrls }) => name === handshake?.name && peerUrls.some((url) => handshake.peerUrls.includes(url)),
         );
     if (member === undefined) return "none";
-    if (hasPublished(storage.machine, member.id)) return "started";
+    if (hasPublished(storage.stateMachine, member.id)) return "started";
     return member.name === "" ? "none" : "awaited";
   }
 
@@ -195,9 +196,9 @@ export class OwnHandshake {
       peerUrls: membership.get(id)?.peerUrls ?? [],
       runId,
       disk: membership.isRemoved(id) ? undefined : knownDisk(this.#context, id),
-      isPublished: hasPublished(storage.machine, id),
-      isAwaitedInitialMember: (membership.get(id)?.name ?? "") !== "" && !hasPublished(storage.machine, id),
-      forcedAt: Number(storage.machine.own.get(forcedKey(id)) ?? 0),
+      isPublished: hasPublished(storage.stateMachine, id),
+      isAwaitedInitialMember: (membership.get(id)?.name ?? "") !== "" && !hasPublished(storage.stateMachine, id),
+      forcedAt: Number(storage.stateMachine.own.get(forcedKey(id)) ?? 0),
       acknowledged,
     };
   }

@@ -48,7 +48,7 @@ async function started(count = 3) {
   const has = (name: string, key: string) => {
     const found = cluster
       .node(name)
-      .running.machine.store.range({ key: utf8Encode(key), rangeEnd: new Uint8Array(0), revision: 0 });
+      .running.stateMachine.store.range({ key: utf8Encode(key), rangeEnd: new Uint8Array(0), revision: 0 });
     return found.kind === "ok" && found.rows.length === 1;
   };
   const wipe = (name: string) => {
@@ -225,7 +225,7 @@ test("a copy awaits a voter whose addition looks uncommitted, because only that 
   await cluster.settle(added);
   await cluster.settle((await cluster.boot("m3", "existing")).whenReady());
   await cluster.settle(cluster.put(leader, "acknowledged", "1"));
-  const { revision } = leader.machine.store;
+  const { revision } = leader.stateMachine.store;
 
   for (const name of [copied.name, "m3"]) cluster.kill(name);
   await rollBack();
@@ -237,7 +237,7 @@ test("a copy awaits a voter whose addition looks uncommitted, because only that 
 
   await cluster.boot("m3");
   await cluster.clock.advance(20_000);
-  expect(cluster.up().map(({ machine }) => machine.store.revision)).toEqual([revision, revision, revision]);
+  expect(cluster.up().map(({ stateMachine }) => stateMachine.store.revision)).toEqual([revision, revision, revision]);
 });
 
 test("a member that never published starts again with an empty directory", async () => {
@@ -340,15 +340,15 @@ test("a member whose bucket is stale gets the rows of the other members again, a
   cluster.kill(b);
   cluster.node(b).overrides = { zone: "far" };
   const { id } = await cluster.boot(b);
-  await cluster.clock.until(() => profileOf(cluster.node(a).running.machine, id)?.zone === "far");
+  await cluster.clock.until(() => profileOf(cluster.node(a).running.stateMachine, id)?.zone === "far");
   // As a member of etcd does, it applies an entry without updating the bucket.
-  cluster.node(a).running.machine.own.write = () => undefined;
+  cluster.node(a).running.stateMachine.own.write = () => undefined;
   await put("stale");
   await cluster.clock.advance(500);
   for (const name of [a, b]) cluster.kill(name);
   const member = await cluster.boot(a);
-  expect(profileOf(member.machine, id)).toBeUndefined();
-  await cluster.clock.until(() => profileOf(member.machine, id)?.zone === "far");
+  expect(profileOf(member.stateMachine, id)).toBeUndefined();
+  await cluster.clock.until(() => profileOf(member.stateMachine, id)?.zone === "far");
   await cluster.clock.advance(1000);
   const { applied } = cluster.node(leader).running;
   await cluster.clock.advance(5000);
@@ -360,7 +360,7 @@ test("one of the first members that never ran can join with --initial-cluster-st
   const cluster = new MemoryCluster();
   for (const name of ["m1", "m2", "m3"]) cluster.nodes.set(name, new Node(name));
   for (const name of ["m1", "m2"]) await cluster.boot(name);
-  await cluster.clock.until(() => cluster.leader()?.machine.membership.clusterVersion.startsWith("3.") === true);
+  await cluster.clock.until(() => cluster.leader()?.stateMachine.membership.clusterVersion.startsWith("3.") === true);
   const member = await cluster.boot("m3", "existing");
   await cluster.settle(member.whenReady());
   expect(member.isLearner).toBe(false);

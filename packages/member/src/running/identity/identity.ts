@@ -316,7 +316,7 @@ export class Identity {
     const { localId, membership, storage } = this.#context;
     const isTried = (id: MemberId): boolean => id === localId || this.#handshakes.find(id)?.wasTried === true;
     // A learner that has run may be a voter by now, if this directory is old.
-    const asked = membership.list().filter(({ id, isLearner }) => !isLearner || hasPublished(storage.machine, id));
+    const asked = membership.list().filter(({ id, isLearner }) => !isLearner || hasPublished(storage.stateMachine, id));
     // The only voter cannot call the members that have joined since, so it waits for their calls.
     const callers = asked.length === 1 ? laterMembers(this.#context) : [];
     return storage.identity.isFirstRun || [...asked.map(({ id }) => id), ...callers].every(isTried);
@@ -388,7 +388,7 @@ export class Identity {
     if (this.#phase === "applying") return;
     this.#handshakes.onTick();
     this.#renewal.review();
-    this.#fence.onKnownDisk(publishedDisk(this.#context.storage.machine, this.#context.localId));
+    this.#fence.onKnownDisk(publishedDisk(this.#context.storage.stateMachine, this.#context.localId));
     this.#fence.review();
     this.#adoption.review();
     this.#rejoinWatch.onTick();

@@ -21,12 +21,12 @@ export interface Terms {
   userOf(name: string): "root" | "limited" | "unknown";
 }
 
-export function termsOf(machine: StateMachine): Terms {
-  const { auth, membership } = machine;
+export function termsOf(stateMachine: StateMachine): Terms {
+  const { auth, membership } = stateMachine;
   const started = membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
   return {
     hasUsers: auth.isEnabled,
-    members: started.map((member) => ({ ...member, profile: profileOf(machine, member.id) })),
+    members: started.map((member) => ({ ...member, profile: profileOf(stateMachine, member.id) })),
     userOf: (name) => {
       const denial = auth.checkAdmin({ username: textOfBytes(utf8Encode(name)), authRevision: auth.revision });
       return denial === undefined ? "root" : denial === "permissionDenied" ? "limited" : "unknown";

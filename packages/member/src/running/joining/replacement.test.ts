@@ -16,7 +16,7 @@ test.each(["learner", "voter"])("a wiped %s returns with a new ID in the same ro
   const old = await bootEmpty();
   cluster.kill("m3");
   const successor = await bootEmpty();
-  const { membership } = cluster.leader().machine;
+  const { membership } = cluster.leader().stateMachine;
   expect(membership.isRemoved(old)).toBe(true);
   expect(membership.get(successor).isLearner).toBe(role === "learner");
 });

@@ -75,7 +75,7 @@ export class Replacement {
     const { membership, storage } = this.#context;
     const members = membership.list();
     const named = members.filter(
-      (member) => member.name === name && (start !== undefined || hasPublished(storage.machine, member.id)),
+      (member) => member.name === name && (start !== undefined || hasPublished(storage.stateMachine, member.id)),
     );
     const atUrl = members.find((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
     return atUrl ?? (named.length === 1 ? named[0] : undefined);
@@ -83,17 +83,17 @@ export class Replacement {
 
   /** Returns the role that an interrupted replacement has promised. */
   #promisedRole(applicant: Applicant): string | undefined {
-    return this.#context.storage.machine.own.get(replacingKey(applicant));
+    return this.#context.storage.stateMachine.own.get(replacingKey(applicant));
   }
 
   #stateOf(applicant: Applicant, member: MemberRecord | undefined): ApplicantStatus["state"] {
     const { clusterId, membership, storage } = this.#context;
     const { former } = applicant.start ?? {};
     if (member?.peerUrls.some((url) => applicant.peerUrls.includes(url)) === true)
-      return hasPublished(storage.machine, member.id) || member.id === former?.id ? "lost" : "awaited";
+      return hasPublished(storage.stateMachine, member.id) || member.id === former?.id ? "lost" : "awaited";
     if (member === undefined && this.#promisedRole(applicant) !== undefined) return "lost";
     if (former !== undefined && applicant.start?.rejoinsRemoved !== true) {
-      const wasGivenUp = storage.machine.own.get(forcedKey(former.id)) !== undefined;
+      const wasGivenUp = storage.stateMachine.own.get(forcedKey(former.id)) !== undefined;
       const isForeign = former.clusterId !== clusterId && applicant.start?.isLeaving !== true;
       if (isForeign || (membership.isRemoved(former.id) && !wasGivenUp)) return "removed";
     }
@@ -145,7 +145,7 @@ export class Replacement {
   }
 
   #whyNotAdmitted(applicant: Applicant, old: MemberRecord | undefined, caller: PeerCaller): string | undefined {
-    const why = whyNotAdmitted(termsOf(this.#context.storage.machine), caller, this.#matchOf(applicant, old));
+    const why = whyNotAdmitted(termsOf(this.#context.storage.stateMachine), caller, this.#matchOf(applicant, old));
     if (why === undefined) return undefined;
     return `${why}. ${announcementAdvice(viewOf(this.#context), applicant, old)}`;
   }
@@ -156,7 +156,7 @@ export class Replacement {
    */
   #whyOtherUrls(applicant: Applicant): string | undefined {
     const { membership, storage } = this.#context;
-    const edits = runningOperation(storage.machine.own)?.plan?.edits ?? [];
+    const edits = runningOperation(storage.stateMachine.own)?.plan?.edits ?? [];
     const urls = missedAnnouncement(applicant, edits, membership.list())?.join();
     if (urls === undefined) return undefined;
     return `${applicant.name} was announced at ${urls}, but this machine has the peer URL ${applicant.peerUrls.join()}. Restart it with --initial-advertise-peer-urls ${shellWord(urls)}, or undo the addition, and announce the URL that it has`;
@@ -209,7 +209,7 @@ export class Replacement {
     if (start === undefined || start.former?.id === old.id || old.peerUrls.some((url) => peerUrls.includes(url)))
       return undefined;
     const silentMs = clock.nowMs() - Math.max(this.#leadsSinceMs, identity.peer(old.id).heardMs);
-    if (silentMs >= settingsOf(storage.machine.own).replaceAfterMs) return undefined;
+    if (silentMs >= settingsOf(storage.stateMachine.own).replaceAfterMs) return undefined;
     const remove = memberCommand(viewOf(this.#context), "remove", old);
     return {
       kind: "wait",
@@ -223,7 +223,7 @@ export class Replacement {
     const isComing = (id: MemberId): boolean =>
       this.#context.link.activeSince(id) > 0 || identity.peer(id).heardMs === 0;
     const ids = membership.list().map(({ id }) => id);
-    const pending = ids.filter((id) => id !== old && isPendingVoter(storage.machine, id) && isComing(id));
+    const pending = ids.filter((id) => id !== old && isPendingVoter(storage.stateMachine, id) && isComing(id));
     if (pending.length === 0) return undefined;
     const names = labelsOf(this.#context, pending);
     const reason =
@@ -234,9 +234,9 @@ export class Replacement {
   }
 
   #roleOf({ id, isLearner }: MemberRecord): FormerRole {
-    const { machine } = this.#context.storage;
-    if (isSpare(machine, id)) return isPinned(machine, id) ? "demoted" : "spare";
-    return isLearner && !isPendingVoter(machine, id) ? "learner" : "voter";
+    const { stateMachine } = this.#context.storage;
+    if (isSpare(stateMachine, id)) return isPinned(stateMachine, id) ? "demoted" : "spare";
+    return isLearner && !isPendingVoter(stateMachine, id) ? "learner" : "voter";
   }
 
   async #remove(applicant: Applicant, old: MemberRecord): Promise<void> {

@@ -24,15 +24,15 @@ test("a new leader with 100,000 leases ends none of them before its full time", 
   const cluster = await MemoryCluster.start(3);
   const ids = leaseIds(100_000);
   // Directly in the state of each member: 100,000 entries would take much longer.
-  for (const { machine } of cluster.up()) for (const id of ids) machine.leases.grant(id, 10);
+  for (const { stateMachine } of cluster.up()) for (const id of ids) stateMachine.leases.grant(id, 10);
   await cluster.clock.advance(9000);
   cluster.kill(cluster.nameOf(leaderOf(cluster)));
   await cluster.clock.until(() => cluster.leader()?.lessor.isPrimary === true);
   const leader = leaderOf(cluster);
   await cluster.clock.advance(9500);
-  expect(cluster.up().map(({ machine }) => machine.leases.size)).toEqual([100_000, 100_000]);
+  expect(cluster.up().map(({ stateMachine }) => stateMachine.leases.size)).toEqual([100_000, 100_000]);
   expect(await cluster.settle(leader.leases.keepAlive(toLeaseId(100_000n)))).toBe(10);
-  await cluster.clock.until(() => leader.machine.leases.size < 100_000, 3000);
+  await cluster.clock.until(() => leader.stateMachine.leases.size < 100_000, 3000);
 });
 
 test("renewals through any member find a lease that was just granted, and do not undo its revocation", async () => {
@@ -50,7 +50,7 @@ test("renewals through any member find a lease that was just granted, and do not
   };
   await cluster.settle(Promise.all(leaseIds(30).map((id, i) => live(id, members[i % 3] as Member))));
   await cluster.clock.advance(1000);
-  expect(members.map(({ machine }) => machine.leases.size)).toEqual([0, 0, 0]);
+  expect(members.map(({ stateMachine }) => stateMachine.leases.size)).toEqual([0, 0, 0]);
 });
 
 const lease = toLeaseId(7n);
@@ -80,7 +80,7 @@ test.each([
   }
   cluster.isolate(cluster.nameOf(leader));
   const promisedMs: number[] = [];
-  for (let round = 0; round < 100 && followers.every(({ machine }) => machine.leases.has(lease)); round++) {
+  for (let round = 0; round < 100 && followers.every(({ stateMachine }) => stateMachine.leases.has(lease)); round++) {
     if (!isHandedOver) handOver(round);
     const askedMs = clock.nowMs();
     leader.leases.keepAlive(lease).then(
@@ -89,7 +89,7 @@ test.each([
     );
     await clock.advance(100);
   }
-  expect(leaderOf(cluster).machine.leases.has(lease)).toBe(false);
+  expect(leaderOf(cluster).stateMachine.leases.has(lease)).toBe(false);
   expect(promisedMs).not.toEqual([]);
   expect(Math.max(...promisedMs)).toBeLessThan(clock.nowMs() - 100);
 });

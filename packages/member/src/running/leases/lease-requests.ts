@@ -192,7 +192,7 @@ export class LeaseRequests {
   /** Rejects with `leaseNotFound` if this member does not know the lease. */
   #keysOf(id: LeaseId): Promise<Uint8Array[]> {
     const { scheduler, storage } = this.#context;
-    const list = this.#lastList.then(() => scheduler.clients.run(encodeKeys(id, storage.machine.leases)));
+    const list = this.#lastList.then(() => scheduler.clients.run(encodeKeys(id, storage.stateMachine.leases)));
     this.#lastList = list.then(
       () => undefined,
       () => undefined,

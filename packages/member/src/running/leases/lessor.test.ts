@@ -40,11 +40,11 @@ describe("leases", () => {
     const put = { key: utf8Encode("k"), value: utf8Encode("v"), lease: id };
     await propose(cluster, leaderOf(cluster), RequestKind.put, encodePutRequest(put));
     await cluster.clock.advance(4700);
-    expect(cluster.up().every(({ machine }) => machine.leases.has(id))).toBe(true);
+    expect(cluster.up().every(({ stateMachine }) => stateMachine.leases.has(id))).toBe(true);
     await cluster.clock.advance(700);
-    for (const { machine } of cluster.up()) {
-      expect(machine.leases.has(id)).toBe(false);
-      expect(machine.store.state(utf8Encode("k"))).toBeUndefined();
+    for (const { stateMachine } of cluster.up()) {
+      expect(stateMachine.leases.has(id)).toBe(false);
+      expect(stateMachine.store.state(utf8Encode("k"))).toBeUndefined();
     }
     expect(leaderOf(cluster).lessor.expired).toBe(1);
   });
@@ -93,9 +93,9 @@ describe("leases", () => {
     cluster.kill(cluster.nameOf(before));
     await cluster.clock.until(() => cluster.leader()?.lessor.isPrimary === true);
     await cluster.clock.advance(9500);
-    expect(leaderOf(cluster).machine.leases.has(id)).toBe(true);
+    expect(leaderOf(cluster).stateMachine.leases.has(id)).toBe(true);
     await cluster.clock.advance(3000);
-    expect(leaderOf(cluster).machine.leases.has(id)).toBe(false);
+    expect(leaderOf(cluster).stateMachine.leases.has(id)).toBe(false);
   });
 
   test("a lease is not ended by a leader that was replaced", async () => {
@@ -108,7 +108,7 @@ describe("leases", () => {
     expect(await cluster.settle(leaderOf(cluster).leases.keepAlive(id))).toBe(5);
     cluster.heal();
     await cluster.clock.advance(4500);
-    expect(cluster.up().every(({ machine }) => machine.leases.has(id))).toBe(true);
+    expect(cluster.up().every(({ stateMachine }) => stateMachine.leases.has(id))).toBe(true);
   });
 
   test("a lease is not ended by a revocation that was proposed for an earlier term", async () => {
@@ -123,7 +123,7 @@ describe("leases", () => {
       });
       await expect(cluster.settle(outcome)).rejects.toThrow("etcdserver: not leader");
     }
-    expect(leader.machine.leases.has(id)).toBe(true);
+    expect(leader.stateMachine.leases.has(id)).toBe(true);
   });
 
   test("an empty entry, which Raft writes for a refused change of members, does not extend a lease", async () => {
@@ -144,14 +144,16 @@ describe("leases", () => {
     const cluster = await MemoryCluster.start(3, { overrides: { leaseCheckpoints: true } });
     await grant(cluster, leaderOf(cluster), 1000);
     await cluster.clock.advance(310_000);
-    expect(cluster.up().map(({ machine }) => machine.leases.get(id)?.remainingTtlSeconds)).toEqual([700, 700, 700]);
+    expect(cluster.up().map(({ stateMachine }) => stateMachine.leases.get(id)?.remainingTtlSeconds)).toEqual([
+      700, 700, 700,
+    ]);
     cluster.kill(cluster.nameOf(leaderOf(cluster)));
     await cluster.clock.until(() => cluster.leader()?.lessor.isPrimary === true);
     const { ttlSeconds } = await cluster.settle(leaderOf(cluster).leases.timeToLive(id, false));
     expect(ttlSeconds).toBeGreaterThan(695);
     expect(ttlSeconds).toBeLessThan(702);
     expect(await cluster.settle(leaderOf(cluster).leases.keepAlive(id))).toBe(1000);
-    expect(leaderOf(cluster).machine.leases.get(id)?.remainingTtlSeconds).toBe(0);
+    expect(leaderOf(cluster).stateMachine.leases.get(id)?.remainingTtlSeconds).toBe(0);
   });
 
   test("a renewed lease has its full time on the next leader, even if a checkpoint was not applied yet at the renewal", async () => {
@@ -166,16 +168,16 @@ describe("leases", () => {
     cluster.heal();
     expect(await cluster.settle(renewed)).toBe(10);
     await cluster.clock.advance(300);
-    expect(leader.machine.leases.get(id)?.remainingTtlSeconds).toBe(0);
+    expect(leader.stateMachine.leases.get(id)?.remainingTtlSeconds).toBe(0);
   });
 });
 
 test("no step of the lessor takes long if very many leases end at the same time", async () => {
   const cluster = await MemoryCluster.start(1);
-  const { machine, lessor } = leaderOf(cluster);
+  const { stateMachine, lessor } = leaderOf(cluster);
   const count = 40_000;
   const grantAll = (): void => {
-    for (let i = 1; i <= count; i++) machine.leases.grant(toLeaseId(BigInt(i)), 5);
+    for (let i = 1; i <= count; i++) stateMachine.leases.grant(toLeaseId(BigInt(i)), 5);
   };
   expect(largestMapIn(grantAll)).toBe(32_768);
   const visited = new VisitedEntries();
@@ -210,8 +212,8 @@ test("thousands of leases that end at the same time are revoked within seconds",
   });
   await cluster.settle(Promise.all(granted));
   await cluster.clock.advance(19_000);
-  expect(leader.machine.leases.size).toBe(3000);
-  await cluster.clock.until(() => leader.machine.leases.size === 0, 6000);
+  expect(leader.stateMachine.leases.size).toBe(3000);
+  await cluster.clock.until(() => leader.stateMachine.leases.size === 0, 6000);
 });
 
 test("requests about leases from other members get the same HTTP statuses as in etcd", async () => {
@@ -268,7 +270,7 @@ test("at most 1000 requests of other members can wait for the keys of leases, an
   const cluster = await MemoryCluster.start(1);
   const leader = leaderOf(cluster);
   await grant(cluster, leader, 60);
-  const { leases } = leader.machine;
+  const { leases } = leader.stateMachine;
   const slots = Array.from({ length: 5000 }, (_, i) => i);
   let copies = 0;
   leases.slotsOf = () => {
@@ -297,7 +299,7 @@ test("at most 1000 requests of other members can wait for the keys of leases, an
 });
 
 /** Gives each lease so many keys that its list needs several turns. Returns the order in which the lists are read. */
-function slowLists({ clock }, { machine: { leases } }) {
+function slowLists({ clock }, { stateMachine: { leases } }) {
   const order = [];
   leases.slotsOf = () => Array.from({ length: 30_000 }, (_, i) => i);
   leases.keyAt = (_slot, lease) => {
@@ -315,7 +317,7 @@ test("a member lists the keys of a lease itself, one list after the other, and t
   const ids = Array.from({ length: 5 }, (_, i) => toLeaseId(BigInt(i + 1)));
   for (const lease of ids) await grant(cluster, leaderOf(cluster), 60, lease);
   const follower = followerOf(cluster);
-  const atLeader = vi.spyOn(leaderOf(cluster).machine.leases, "slotsOf");
+  const atLeader = vi.spyOn(leaderOf(cluster).stateMachine.leases, "slotsOf");
   const order = slowLists(cluster, follower);
   const ask = async (lease: LeaseId): Promise<void> => {
     const { grantedTtlSeconds, encodedKeys } = await follower.leases.timeToLive(lease, true);

@@ -120,7 +120,7 @@ export class Lessor implements LeaseListener {
     this.#confirmation.reset();
     this.#promotedMs = this.#time.nowMs;
     this.#nextBucket = Math.floor(this.#promotedMs / bucketMs);
-    this.#leases = this.#context.storage.machine.leases;
+    this.#leases = this.#context.storage.stateMachine.leases;
     this.#leases.listener = this;
     this.#scheduleAll(term, this.#leases.all());
   }
@@ -378,7 +378,7 @@ export class Lessor implements LeaseListener {
   /** Returns the IDs of all leases. On the leader, they are sorted by their end. */
   *list(): Steps<LeaseId[]> {
     const term = this.#term;
-    const current = this.#context.storage.machine.leases;
+    const current = this.#context.storage.stateMachine.leases;
     const leases: LeaseState[] = [];
     const ends: number[] = [];
     const order = new SortedRuns((a, b) => (ends[a] as number) - (ends[b] as number));

@@ -9,7 +9,7 @@ async function start() {
   const cluster = await MemoryCluster.start(3);
   const ttls = Array.from({ length: 200 }, (_, i) => 100 + i);
   const idOf = (ttl: number) => toLeaseId(BigInt(99 - ttl));
-  for (const { machine } of cluster.up()) for (const ttl of ttls) machine.leases.grant(idOf(ttl), ttl);
+  for (const { stateMachine } of cluster.up()) for (const ttl of ttls) stateMachine.leases.grant(idOf(ttl), ttl);
   const leader = cluster.leader() as Member;
   const follower = cluster.up().find((member) => member !== leader) as Member;
   const answer = vi.spyOn(leader.leases, "answer");

@@ -24,7 +24,7 @@ test.each(["leader", "follower"])("no request at the %s finds a lease that was j
   const { leases } = others[at] ?? leader;
   await revoke(1n);
   await revoke(2n);
-  expect(leader.machine.leases.size).toBe(2);
+  expect(leader.stateMachine.leases.size).toBe(2);
   const asked = [leases.keepAlive(1n), leases.keepAlive(2n), leases.timeToLive(1n, false), leases.list()];
   const [first, second, left, list] = await cluster.settle(Promise.all(asked));
   expect([first, second, left.ttlSeconds, concatBytes(list).length]).toEqual([0, 0, -1, 0]);
@@ -35,7 +35,7 @@ test("a leader renews another lease before its disk has stored a revocation", as
   await revoke(1n);
   const revoked = follower.leases.keepAlive(1n);
   expect(await cluster.settle(follower.leases.keepAlive(2n))).toBe(60);
-  expect(leader.machine.leases.has(1n)).toBe(true);
+  expect(leader.stateMachine.leases.has(1n)).toBe(true);
   expect(await cluster.settle(revoked)).toBe(0);
 });
 

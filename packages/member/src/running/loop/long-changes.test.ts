@@ -23,7 +23,7 @@ const propose = (member: Member, kind: number, body: Uint8Array): Promise<ApplyR
   new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous));
 
 const countIn = (member: Member): number => {
-  const found = member.machine.store.range({ ...all, countOnly: true });
+  const found = member.stateMachine.store.range({ ...all, countOnly: true });
   return found.kind === "ok" ? found.count : -1;
 };
 
@@ -69,7 +69,7 @@ describe.each([
 ])("%s", (name, request) => {
   test(`${name} is atomic for readers, has one revision, and is the same on all members`, async () => {
     const { cluster, leader } = await start(3);
-    const before = leader.machine.store.revision;
+    const before = leader.stateMachine.store.revision;
     slowDown(cluster);
     const done = propose(leader, ...request());
     const seen = new Set<number>();
@@ -85,7 +85,7 @@ describe.each([
     expect(outcome.revision).toBe(before + 1);
     await cluster.clock.advance(500);
     expect(new Set(await cluster.hashes()).size).toBe(1);
-    for (const member of cluster.up()) expect(member.machine.leases.keysOf(lease)).toEqual([]);
+    for (const member of cluster.up()) expect(member.stateMachine.leases.keysOf(lease)).toEqual([]);
   });
 
   test(`${name} is complete after a power cut if a part of it was committed to the database`, async () => {
@@ -101,7 +101,7 @@ describe.each([
     cluster.clock.nextTurn = (run) =>
       nextTurn(() => {
         run();
-        const isPartial = backend.isBusy?.() === true && leader.machine.leases.keysOf(lease).length < keys;
+        const isPartial = backend.isBusy?.() === true && leader.stateMachine.leases.keysOf(lease).length < keys;
         if (!isPartial || commit !== undefined) return;
         commit = backend.commit();
         endedAtOnce = backend.isBusy?.() === false;
@@ -111,12 +111,12 @@ describe.each([
     await commit;
     expect(commit).toBeDefined();
     expect(endedAtOnce).toBe(false);
-    const { revision } = leader.machine.store;
+    const { revision } = leader.stateMachine.store;
     cluster.kill("m1");
     const member = await cluster.boot("m1");
     await cluster.clock.until(() => member.isLeader && member.applied >= member.committed);
     expect(countIn(member)).toBe(0);
-    expect(member.machine.store.revision).toBe(revision);
+    expect(member.stateMachine.store.revision).toBe(revision);
   });
 });
 
@@ -124,7 +124,7 @@ test("a member can stop in the middle of a long change, although a Raft snapshot
   const snapshotCount = keys + 100;
   const { cluster, leader } = await start(1, { snapshotCount });
   while (leader.applied < snapshotCount) await cluster.settle(cluster.put(leader, "more", "v"));
-  const before = leader.machine.store.revision;
+  const before = leader.stateMachine.store.revision;
   slowDown(cluster);
   // Both are applied in one turn. After the put, a snapshot is due.
   cluster.put(leader, "more", "v").catch(() => undefined);
@@ -144,5 +144,5 @@ test("a member can stop in the middle of a long change, although a Raft snapshot
   await cluster.clock.until(() => member.isLeader && member.applied >= member.committed);
   expect(countIn(member)).toBe(0);
   // If the last commit had contained a part of the deletion, the rest would get another revision.
-  expect(member.machine.store.revision).toBe(before + 2);
+  expect(member.stateMachine.store.revision).toBe(before + 2);
 });

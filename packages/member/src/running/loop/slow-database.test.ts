@@ -33,7 +33,7 @@ async function oneMember(
 
 /** Compacts to the newest revision. The rows are deleted later. */
 async function compact(cluster: MemoryCluster, member: Member): Promise<void> {
-  const body = encodeCompactionRequest({ revision: member.machine.store.revision, physical: false });
+  const body = encodeCompactionRequest({ revision: member.stateMachine.store.revision, physical: false });
   await cluster.settle(
     new Promise((resolve, reject) =>
       member.propose(RequestKind.compaction, body, { settle: resolve, fail: reject }, anonymous),
@@ -74,11 +74,11 @@ describe("slow database", () => {
       await cluster.clock.advance(10);
       pendingMax = Math.max(pendingMax, member.storage.backend.batch.pending);
     }
-    expect(member.machine.store.compacting).toBe(true);
+    expect(member.stateMachine.store.compacting).toBe(true);
     expect(pendingMax).toBeGreaterThanOrEqual(1000);
     expect(pendingMax).toBeLessThan(2000);
     await cluster.settle(member.storage.whenCompacted(), 60_000);
-    expect(member.machine.store.compacting).toBe(false);
+    expect(member.stateMachine.store.compacting).toBe(false);
   });
 });
 
@@ -91,7 +91,7 @@ test.each([
   const rows = batches * (limit ?? 1000);
   for (let i = 0; i * 128 < rows; i++) await cluster.settle(putMany(member, "same"));
   await cluster.clock.advance(500);
-  const store = member.machine.store;
+  const store = member.stateMachine.store;
   const before = store.compactedRows;
   await compact(cluster, member);
   const startedMs = cluster.clock.nowMs();

@@ -28,7 +28,7 @@ async function run(seed: number): Promise<void> {
     }
     // Like an operator, use the member list of the most recent member.
     const [newest] = cluster.up().sort((a, b) => b.applied - a.applied);
-    const known = newest?.machine.membership.list().flatMap(({ peerUrls }) => peerUrls) ?? [];
+    const known = newest?.stateMachine.membership.list().flatMap(({ peerUrls }) => peerUrls) ?? [];
     const members = [...cluster.nodes.values()].filter(({ url }) => known.includes(url)).map((node) => node.name);
     if (!members.includes(name)) return;
     await cluster.boot(name, "existing", members).catch(() => undefined);
@@ -57,10 +57,10 @@ async function run(seed: number): Promise<void> {
       cluster.nodes.set(name, node);
       joining.add(name);
     } else if (member !== undefined && dice < 70) {
-      const target = pick(member.machine.membership.list());
+      const target = pick(member.stateMachine.membership.list());
       if (target !== undefined) member.changes.remove(target.id).catch(() => undefined);
     } else if (member !== undefined && dice < 76) {
-      for (const { id, isLearner } of member.machine.membership.list()) {
+      for (const { id, isLearner } of member.stateMachine.membership.list()) {
         if (isLearner) member.changes.promote(id).catch(() => undefined);
       }
     } else if (dice < 79) cluster.isolate(pick(names()) as string);
@@ -92,16 +92,16 @@ async function run(seed: number): Promise<void> {
   const leader = cluster.leader();
   expect(leader, `seed ${seed}: no leader`).toBeDefined();
   const list = (member: Member): string =>
-    member.machine.membership
+    member.stateMachine.membership
       .list()
       .map((record) => `${record.peerUrls.join()} ${record.isLearner}`)
       .join("; ");
-  const current = cluster.up().filter((member) => leader?.machine.membership.get(member.id) !== undefined);
+  const current = cluster.up().filter((member) => leader?.stateMachine.membership.get(member.id) !== undefined);
   for (const member of current) {
     expect(list(member), `seed ${seed}`).toBe(list(leader as Member));
     expect(member.raftStatus().config, `seed ${seed}`).toEqual(leader?.raftStatus().config);
     for (const key of acknowledged) {
-      const found = member.machine.store.range({ key: utf8Encode(key) });
+      const found = member.stateMachine.store.range({ key: utf8Encode(key) });
       expect(found.kind === "ok" && found.count, `seed ${seed}: ${key} at ${member.options.name}`).toBe(1);
     }
   }

@@ -32,8 +32,8 @@ const votersAt = (member: Member): number => member.raftStatus().config.voters.l
 
 /** Makes the members forget that `id` runs this release, as its start with an earlier one does. */
 function dropProfile(cluster: MemoryCluster, id: MemberId): void {
-  for (const { id: other, machine } of cluster.up()) {
-    if (other !== id) machine.own.put(memberKey(profileKind, id), "", Number.MAX_SAFE_INTEGER);
+  for (const { id: other, stateMachine } of cluster.up()) {
+    if (other !== id) stateMachine.own.put(memberKey(profileKind, id), "", Number.MAX_SAFE_INTEGER);
   }
 }
 
@@ -73,13 +73,13 @@ test.each(["leader", "follower"])(
     await cluster.settle(leader.changes.add(["http://m4:2380"], true));
     await cluster.settle((await cluster.boot("m4", "existing")).whenReady());
     const id = await add("m5", role === "leader" ? leader : cluster.up().find((member) => member !== leader));
-    expect(listedForPeers(leader.machine).filter(({ isLearner }) => isLearner)).toMatchObject([{ name: "m4" }]);
+    expect(listedForPeers(leader.stateMachine).filter(({ isLearner }) => isLearner)).toMatchObject([{ name: "m4" }]);
     const names = ["m1", "m2", "m3", "m4"];
     for (const name of names) cluster.kill(name);
     for (const name of names) await cluster.boot(name);
     await cluster.clock.advance(6000);
     for (const member of cluster.up()) {
-      expect([votersAt(member), isPendingVoter(member.machine, id)]).toEqual([3, true]);
+      expect([votersAt(member), isPendingVoter(member.stateMachine, id)]).toEqual([3, true]);
       const history = await cluster.settle(member.operations.history());
       expect(history.at(-1)?.plan?.edits).toMatchObject([{ action: "add", id }]);
     }
@@ -96,7 +96,7 @@ test("of three simultaneous additions to three voters, two are pending, and one 
   expect(results.filter(({ status }) => status === "rejected")).toMatchObject([
     { reason: { code: "notEnoughStarted" } },
   ]);
-  expect([votersAt(leader), leader.machine.membership.list().length]).toEqual([3, 5]);
+  expect([votersAt(leader), leader.stateMachine.membership.list().length]).toEqual([3, 5]);
 });
 
 test("a member that returns with an earlier release gets a snapshot instead of the entry of an extra pending voter", async () => {
@@ -109,7 +109,7 @@ test("a member that returns with an earlier release gets a snapshot instead of t
   showEarlierRelease(leader, away.id);
   const back = await cluster.boot(name);
   await cluster.settle(back.whenReady());
-  expect(isPendingVoter(back.machine, id)).toBe(true);
+  expect(isPendingVoter(back.stateMachine, id)).toBe(true);
   expect(lines.map(({ message }) => message)).toContain("applied snapshot");
 });
 
@@ -117,7 +117,7 @@ test("a single member keeps writing after an addition with a wrong URL, and a re
   const { cluster, leader, lines } = await start(1);
   const added = await cluster.settle(leader.changes.add(["http://typo:2380"], false));
   expect(added.isLearner).toBe(false);
-  expect(isPendingVoter(leader.machine, added.id)).toBe(true);
+  expect(isPendingVoter(leader.stateMachine, added.id)).toBe(true);
   await cluster.clock.advance(30_000);
   await cluster.settle(cluster.put(leader, "a", "1"));
   expect(lines.filter(({ message }) => message === "an added member has no vote yet")).toMatchObject([
@@ -127,7 +127,7 @@ test("a single member keeps writing after an addition with a wrong URL, and a re
     },
   ]);
   await cluster.settle(leader.changes.remove(added.id));
-  expect(leader.machine.membership.list()).toHaveLength(1);
+  expect(leader.stateMachine.membership.list()).toHaveLength(1);
 });
 
 test("a new member is ready within five heartbeats and only with its vote, and the next addition can follow at once", async () => {
@@ -147,11 +147,11 @@ test("an addition, or the removal of the last voter, waits for the promotion of 
     const { cluster, leader, add } = await start(1);
     await add("m2");
     const second = await cluster.boot("m2", "existing");
-    if (next === "add") expect(isPendingVoter(leader.machine, await add("m3"))).toBe(true);
+    if (next === "add") expect(isPendingVoter(leader.stateMachine, await add("m3"))).toBe(true);
     else {
       await cluster.settle(leader.changes.remove(leader.id));
     }
-    await cluster.clock.until(() => second.machine.membership.get(second.id)?.isLearner === false);
+    await cluster.clock.until(() => second.stateMachine.membership.get(second.id)?.isLearner === false);
   }
 });
 
@@ -212,7 +212,7 @@ test("next to an earlier release, an addition that would take the quorum is refu
   showEarlierRelease(leader, old.id);
   const both = Promise.allSettled(["http://a:1", "http://b:1"].map((url) => leader.changes.add([url], false)));
   expect(await cluster.settle(both)).toMatchObject([{ status: "fulfilled" }, { reason: { code: "notEnoughStarted" } }]);
-  const holder = leader.machine.membership.list().find(({ name }) => name === "")?.id as MemberId;
+  const holder = leader.stateMachine.membership.list().find(({ name }) => name === "")?.id as MemberId;
   expect(await refusalOf(leader.changes.add(["http://b:1"], false))).toMatchObject({
     code: "notEnoughStarted",
     reason: "ADDITION_TAKES_QUORUM",
@@ -264,7 +264,7 @@ test("an immediate addition does not count a voter that is connected, but does n
 test("the policy immediate adds a voter as etcd does, but addPending ignores the policy", async () => {
   const { cluster, leader, add } = await start(1, { memberAddPolicy: "immediate" });
   const { id } = await cluster.settle(leader.changes.addPending(["http://other:1"]));
-  expect(isPendingVoter(leader.machine, id)).toBe(true);
+  expect(isPendingVoter(leader.stateMachine, id)).toBe(true);
   expect(leader.changes.whyNoPending()?.code).toBe("tooManyLearners");
   expect(leader.changes.whyNoPending(id)).toBeUndefined();
   await add("m2");
@@ -284,7 +284,7 @@ test("a requested promotion of a pending voter is refused before its start, and 
     }
     await cluster.settle((await cluster.boot("m3", "existing")).publisher.whenPublished());
     await cluster.clock.advance(10 + delayMs);
-    if (isPendingVoter(follower.machine, id)) await cluster.settle(follower.changes.promote(id));
+    if (isPendingVoter(follower.stateMachine, id)) await cluster.settle(follower.changes.promote(id));
     expect(votersAt(leader)).toBe(3);
   }
 });
@@ -293,7 +293,7 @@ test("members ask a leader that does not know pending voters for the promotion",
   const { cluster, leader, add } = await start(2);
   const id = await add("m3");
   await cluster.clock.advance(100);
-  leader.machine.own.put(memberKey("pending", id), "", Number.MAX_SAFE_INTEGER);
+  leader.stateMachine.own.put(memberKey("pending", id), "", Number.MAX_SAFE_INTEGER);
   dropProfile(cluster, leader.id);
   const third = await cluster.boot("m3", "existing");
   await cluster.settle(third.whenReady());

@@ -13,8 +13,8 @@ const requests = {
 test.each(Object.keys(requests))("the request %s changes members for root, but not for another user", async (kind) => {
   const site = await MachineSet.of("m1 m2 m3", "", "m4");
   const { lead } = site;
-  vi.spyOn(lead.machine.auth, "isEnabled", "get").mockReturnValue(true);
-  vi.spyOn(lead.machine.auth, "checkAdmin").mockImplementation(({ username }) =>
+  vi.spyOn(lead.stateMachine.auth, "isEnabled", "get").mockReturnValue(true);
+  vi.spyOn(lead.stateMachine.auth, "checkAdmin").mockImplementation(({ username }) =>
     username === "root" ? undefined : "permissionDenied",
   );
   const body = toJson({ [kind]: { clusterId: lead.clusterId, ...requests[kind](site.node("m3").running) } });

@@ -104,7 +104,7 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
     const members = context.membership.list();
     const finding = applicant && replacement.find(applicant);
     if (applicant !== undefined && finding !== undefined) blocked.onAsked(applicant, finding);
-    const refusal = caller.kind === "client" ? whyDistrusted(termsOf(context.storage.machine), caller) : undefined;
+    const refusal = caller.kind === "client" ? whyDistrusted(termsOf(context.storage.stateMachine), caller) : undefined;
     const divergentWrites =
       against && haveDiverged(handshake, against) ? divergentWritesOf(context, handshake, against) : undefined;
     const isForCommand = met === undefined && applicant === undefined && from === undefined;
@@ -115,13 +115,13 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
       callers: laterMembers(context),
       connected,
       isConfirmed,
-      isPendingVoter: isPendingVoter(context.storage.machine, context.localId),
+      isPendingVoter: isPendingVoter(context.storage.stateMachine, context.localId),
       recoversFrom,
       finding,
       refusal,
       divergentWrites: divergentWrites && refusal !== undefined ? { ...divergentWrites, keys: [] } : divergentWrites,
       divergedMembers: isForCommand && refusal === undefined ? branches.diverged : [],
-      compactRevision: Math.max(0, context.storage.machine.store.compactRevision),
+      compactRevision: Math.max(0, context.storage.stateMachine.store.compactRevision),
       trust: trust === true ? context.options.clusterKey?.trust() : undefined,
     };
   },
@@ -159,7 +159,7 @@ function answer<Kind extends MemberKind>(
 ): ReturnType<Call<Kind>> {
   const allowed: Senders<Kind> = senders[kind];
   if (allowed !== "anyone") {
-    const why = allowed.whyNot(termsOf(parts.context.storage.machine), caller);
+    const why = allowed.whyNot(termsOf(parts.context.storage.stateMachine), caller);
     if (why !== undefined) return allowed.refusal(why);
   }
   return calls[kind](request, parts, caller);

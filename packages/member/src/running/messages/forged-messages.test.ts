@@ -227,9 +227,9 @@ test("a downgrade to a higher version does not change the cluster version, becau
   const member = cluster.node("m1").running;
   const downgrade = request(RequestKind.downgradeInfoSet, "\b\u0001\u0012\u00053.9.0");
   expect(member.step(append(member, downgrade), "streamed")).toBeUndefined();
-  await cluster.clock.until(() => member.isLeader && member.machine.downgrade.isEnabled);
+  await cluster.clock.until(() => member.isLeader && member.stateMachine.downgrade.isEnabled);
   await cluster.clock.advance(10_000);
-  expect(member.machine.membership.clusterVersion).toBe("3.6.0");
+  expect(member.stateMachine.membership.clusterVersion).toBe("3.6.0");
   await expectRestart(cluster);
 });
 
@@ -242,7 +242,7 @@ test("a forwarded proposal of any kind is either refused or applied, and never s
   for (const kind of Object.values(RequestKind)) member.step(proposal(member, request(kind, "")));
   for (let kind = 0; kind < 1400; kind += 7) member.step(proposal(member, request(kind, "\b\u0001")));
   await expectRestart(cluster);
-  expect(cluster.node("m1").running.machine.store.revision).toBeGreaterThan(2);
+  expect(cluster.node("m1").running.stateMachine.store.revision).toBeGreaterThan(2);
 });
 
 test("a message with a large context is refused, because its receiver would store it and send it back", async () => {
@@ -365,7 +365,7 @@ test("a received file that is not the complete database of its snapshot is refus
   }
   await expect(cluster.settle(receive(member, whole, 1))).rejects.toThrow("contains entries up to");
   await cluster.settle(receive(member, whole, 1000));
-  expect(member.storage.receivedRevision(1000)).toBe(member.machine.store.revision);
+  expect(member.storage.receivedRevision(1000)).toBe(member.stateMachine.store.revision);
   expect(cluster.node("m1").disk.list("/data/member/snap")).toEqual(["00000000000003e8.snap.db", "db"]);
 });
 
@@ -431,7 +431,7 @@ test("a received database that this member could not use is refused before Raft 
   await cluster.settle(receive(member, await changedDatabase(cluster, whole, () => undefined), 1000));
   const message = snapshotFor(member, 1000, [member.id]);
   const { metadata } = message.snapshot as Snapshot;
-  const future = { list: () => member.machine.membership.list(), removed: () => [], clusterVersion: "99.0.0" };
+  const future = { list: () => member.stateMachine.membership.list(), removed: () => [], clusterVersion: "99.0.0" };
   const refusal = member.step({ ...message, snapshot: { metadata, data: encodeV2Store(future) } }, "posted");
   expect(refusal).toBe("this version does not support cluster version 99.0.0");
   await expectRestart(cluster);

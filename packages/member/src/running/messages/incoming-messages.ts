@@ -59,7 +59,7 @@ export class IncomingMessages {
   }
 
   #isIgnored({ from }: Message): boolean {
-    return this.#storage.machine.membership.isRemoved(from);
+    return this.#storage.stateMachine.membership.isRemoved(from);
   }
 
   #step(
@@ -101,20 +101,20 @@ export class IncomingMessages {
 
   #contextFor(channel: MessageChannel, runId: string | undefined): CheckContext {
     const { applier, context, snapshots } = this.#parts;
-    const { machine } = this.#storage;
+    const { stateMachine } = this.#storage;
     return {
       txnOpsMax: this.#limits.txnOpsMax,
       requestBytesMax: this.#limits.requestBytesMax,
       channel,
       hasRunId: runId !== undefined,
       isLogFull: snapshots.isLogFull,
-      alarms: machine.alarms.size,
+      alarms: stateMachine.alarms.size,
       receivedRevision: (index) => this.#storage.receivedRevision(index),
       revisionMin:
         // Another database that is being installed will replace the current one.
         this.#storage.waitingRevision(context.node.pendingSnapshotIndex) ??
         // Each entry that is still to be applied can add a revision.
-        machine.store.revision + context.node.commit - applier.applied,
+        stateMachine.store.revision + context.node.commit - applier.applied,
     };
   }
 }

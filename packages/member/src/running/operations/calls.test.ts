@@ -39,7 +39,7 @@ describe("the decisions of the leader", () => {
     const leader = new ScriptedLeader("a b c");
     await leader.clock.advance(1.5);
     leader.begin([add("m4", "c"), add("m5"), edit("remove", "m3")], { requestedBy: "ann", allowLowerTolerance: true });
-    const { operation, machine } = leader;
+    const { operation, stateMachine } = leader;
     expect(operation).toMatchObject({
       index: 11,
       state: "running",
@@ -49,12 +49,12 @@ describe("the decisions of the leader", () => {
       waitTimeoutMs: 600_000,
     });
     const ids = operation.plan?.edits.map(({ id }) => id) ?? [];
-    expect([new Set([...ids, noMember]).size, ids[2], ids.map((id) => zoneOf(machine, id))]).toEqual([
+    expect([new Set([...ids, noMember]).size, ids[2], ids.map((id) => zoneOf(stateMachine, id))]).toEqual([
       4,
       0x103n,
       ["c", "", "c"],
     ]);
-    expect(machine.own.rows().filter(({ key }) => key.startsWith("planned-zone"))).toHaveLength(1);
+    expect(stateMachine.own.rows().filter(({ key }) => key.startsWith("planned-zone"))).toHaveLength(1);
     const edits = "--add m4=http://m4:2380@c --add m5=http://m5:2380 --remove m3";
     expect(leader.lines).toEqual([
       ["info", "a change of members starts", { "operation-id": "op", edits, "requested-by": "ann" }],
@@ -68,7 +68,7 @@ describe("the decisions of the leader", () => {
     leader.start("m4");
     await leader.run();
     leader.begin([add("m4"), edit("remove", "m4")], { id: "second" });
-    const [added, removed] = findOperation(leader.machine.own, "second")?.plan?.edits ?? [];
+    const [added, removed] = findOperation(leader.stateMachine.own, "second")?.plan?.edits ?? [];
     expect([added?.id === removed?.id, removed?.id]).toEqual([false, leader.idOf("m4")]);
   });
 
@@ -87,7 +87,8 @@ describe("the decisions of the leader", () => {
   test.each<[string, (leader: ScriptedLeader) => unknown, RegExp]>([
     [
       "the configuration is joint",
-      ({ machine }) => machine.membership.applyJoint({ kind: "enter", promoted: [], demoted: [], removed: [] }),
+      ({ stateMachine }) =>
+        stateMachine.membership.applyJoint({ kind: "enter", promoted: [], demoted: [], removed: [] }),
       /^OPERATION_RUNNING/,
     ],
     [
@@ -123,7 +124,7 @@ describe("the decisions of the leader", () => {
     ["a learner has never started", (leader) => leader.addMember("m9", true), /^accepted/],
     [
       "the cluster has removed 40,000 members",
-      ({ machine }) => Object.defineProperty(machine.membership, "removedCount", { value: 40_000 }),
+      ({ stateMachine }) => Object.defineProperty(stateMachine.membership, "removedCount", { value: 40_000 }),
       /^TOO_MANY_REMOVED/,
     ],
   ])("the leader judges a plan when %s", (_what, change, verdict) => {
@@ -423,15 +424,15 @@ describe("the history", () => {
     index: number,
     effect: object,
     marks = {},
-    before = recordedMembers(leader.machine),
+    before = recordedMembers(leader.stateMachine),
   ) => {
-    recordChange(leader.machine, index, { effect: effect as never, marks, before });
-    return allOperations(leader.machine.own).at(-1);
+    recordChange(leader.stateMachine, index, { effect: effect as never, marks, before });
+    return allOperations(leader.stateMachine.own).at(-1);
   };
 
   test("the 33rd operation replaces the oldest one, and runs like the others", async () => {
     const leader = new ScriptedLeader("- -?");
-    const { own } = leader.machine;
+    const { own } = leader.stateMachine;
     for (let count = 1; count <= 35; count++) {
       leader.begin([edit(count % 2 === 1 ? "promote" : "demote", "m2")], { id: `op${count}` });
       expect(findOperation(own, `op${count}`)?.state).toBe("running");
@@ -447,13 +448,13 @@ describe("the history", () => {
     const leader = new ScriptedLeader("- - -");
     leader.begin(swap);
     for (let index = 1; index <= 66; index++) record(leader, index * 4, { kind: "removed", id: 0x109n });
-    const indexes = allOperations(leader.machine.own).map(({ index }) => index);
+    const indexes = allOperations(leader.stateMachine.own).map(({ index }) => index);
     expect(indexes).toEqual([11, ...Array.from({ length: 64 }, (_, at) => 12 + at * 4)]);
   });
 
   test("a malformed row is skipped, and rows are decoded again only after a change", () => {
     const leader = new ScriptedLeader("- - -");
-    const { own } = leader.machine;
+    const { own } = leader.stateMachine;
     own.put("operation:0", "0a09", 1);
     own.put("operation:3", toHex(encodeOperation({ id: "op", index: 5 })), 1);
     expect(storedOperations(own)).toEqual([{ ...newOperation(), id: "op", index: 5 }]);
@@ -469,9 +470,15 @@ describe("the history", () => {
     ["demoted", "m3", "demote", []],
   ])("a change through etcd's API that has %s %s is recorded as %s", (kind, name, action, peerUrls) => {
     const leader = new ScriptedLeader("- - -? -?");
-    leader.machine.own.put(memberKey(pendingKind, leader.idOf("m4")), "1", 1);
+    leader.stateMachine.own.put(memberKey(pendingKind, leader.idOf("m4")), "1", 1);
     const id = leader.idOf(name);
-    const recorded = record(leader, 7, { kind, member: leader.machine.membership.get(id) }, { by: "ann", atMs: 5 }, []);
+    const recorded = record(
+      leader,
+      7,
+      { kind, member: leader.stateMachine.membership.get(id) },
+      { by: "ann", atMs: 5 },
+      [],
+    );
     expect(recorded).toMatchObject({
       id: "",
       index: 7,
@@ -486,9 +493,13 @@ describe("the history", () => {
   test("a recorded removal names the member, and the tolerance of the started voters before and after", () => {
     const leader = new ScriptedLeader("- - - -");
     leader.addMember("m5", false);
-    const before = recordedMembers(leader.machine);
+    const before = recordedMembers(leader.stateMachine);
     const id = leader.idOf("m2");
-    const effect = leader.machine.membership.apply({ type: ConfChangeType.removeNode, nodeId: id, member: undefined });
+    const effect = leader.stateMachine.membership.apply({
+      type: ConfChangeType.removeNode,
+      nodeId: id,
+      member: undefined,
+    });
     expect(record(leader, 7, effect, {}, before)?.plan).toMatchObject({
       edits: [{ action: "remove", id, member: "m2", peerUrls: [] }],
       before: { canLose: { members: 1 } },
@@ -502,7 +513,7 @@ describe("the history", () => {
     const long = "x".repeat(201);
     const short = "x".repeat(200);
     const member = {
-      ...leader.machine.membership.setAttributes(leader.idOf("m1"), long, []),
+      ...leader.stateMachine.membership.setAttributes(leader.idOf("m1"), long, []),
       peerUrls: Array(5).fill(long),
     };
     const effect = { kind: "updated", member };

@@ -7,7 +7,7 @@ import { recordedMembers } from "../../records/operation-history.ts";
 
 /** Returns the members that cannot apply joint entries, and so force single steps. */
 export function lackingSupport(context: MemberContext, edits: readonly KnownEdit[]): LayoutMember[] {
-  return recordedMembers(context.storage.machine).filter(({ id, name }) => {
+  return recordedMembers(context.storage.stateMachine).filter(({ id, name }) => {
     const isLeaving = edits.some((edit) => edit.action === "remove" && edit.id === id);
     return lacks(context, { id, name }, "operations") && !(isLeaving && context.link.activeSince(id) === 0);
   });
@@ -18,7 +18,7 @@ export function layoutOf(
   readiness: Pick<Readiness, "isHealthy" | "links">,
   edits: readonly KnownEdit[],
 ): Layout {
-  const members = recordedMembers(context.storage.machine);
+  const members = recordedMembers(context.storage.stateMachine);
   return {
     members: members.map((member) => ({
       ...member,

@@ -81,7 +81,7 @@ export class Decisions {
   /** Plans the steps for some edits. Call this only if the driver's `mayDecide` is true. */
   plan(given: readonly MemberEdit[], configuration = ""): KnownPlan {
     const { membership, storage } = this.#context;
-    const running = runningOperation(storage.machine.own);
+    const running = runningOperation(storage.stateMachine.own);
     if (running !== undefined) {
       const waiting = this.#parts.driver.waitingFor(running);
       throw new KvError("operationRunning", {
@@ -91,7 +91,7 @@ export class Decisions {
     }
     if (membership.joint !== undefined) throw new KvError("operationRunning");
     checkConfiguration(layoutOf(this.#context, this.#parts.readiness, []), configuration);
-    const edits = resolveEdits(recordedMembers(storage.machine), given);
+    const edits = resolveEdits(recordedMembers(storage.stateMachine), given);
     const lacking = lackingSupport(this.#context, edits);
     if (lacking.length > 0) throw operationsUnsupported(lacking.map(nameOrId));
     for (const { peerUrls } of edits.filter(isAddition)) {
@@ -107,7 +107,7 @@ export class Decisions {
       const explanation = 'The ID of an operation has 1 to 100 letters, digits and the signs "_.:/-". Choose another.';
       throw new KvError("badEdits", { explanation });
     }
-    const first = findOperation(this.#context.storage.machine.own, id);
+    const first = findOperation(this.#context.storage.stateMachine.own, id);
     const stored = first?.plan?.edits ?? [];
     if (first === undefined) return undefined;
     if (edits.length === stored.length && edits.every((edit) => stored.some((one) => isSameEdit(edit, one))))
@@ -156,7 +156,8 @@ export class Decisions {
   /** Cancels an operation. Does nothing if it is already ending. Needs `mayDecide`. */
   cancel(id: string): Operation {
     const { membership, storage } = this.#context;
-    const operation = id === "" ? runningOperation(storage.machine.own) : findOperation(storage.machine.own, id);
+    const operation =
+      id === "" ? runningOperation(storage.stateMachine.own) : findOperation(storage.stateMachine.own, id);
     if (operation === undefined) throw this.notFound(id);
     if (operation.ending !== "" || stateOfOperation(operation) === "cancelled") return operation;
     const running = asRunning(operation);

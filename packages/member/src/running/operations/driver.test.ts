@@ -18,14 +18,14 @@ async function driving(words: string, edits: MemberEdit[], more = {}): Promise<S
   return leader;
 }
 
-function rewrite({ machine, operation, applier }: ScriptedLeader, changes: Partial<Operation>): void {
-  const { key, value } = rowOfOperation(machine.own, { ...operation, ...changes } as never);
-  machine.own.put(key, value, applier.applied + 0.5);
+function rewrite({ stateMachine, operation, applier }: ScriptedLeader, changes: Partial<Operation>): void {
+  const { key, value } = rowOfOperation(stateMachine.own, { ...operation, ...changes } as never);
+  stateMachine.own.put(key, value, applier.applied + 0.5);
 }
 
 function enter(leader: ScriptedLeader, promoted: string[], removed: string[]): void {
   const idsOf = (names: string[]) => names.map((name) => leader.idOf(name));
-  leader.machine.membership.applyJoint({
+  leader.stateMachine.membership.applyJoint({
     kind: "enter",
     promoted: idsOf(promoted),
     demoted: [],
@@ -34,7 +34,11 @@ function enter(leader: ScriptedLeader, promoted: string[], removed: string[]): v
 }
 
 const removeOutside = (leader: ScriptedLeader, name: string) =>
-  leader.machine.membership.apply({ type: ConfChangeType.removeNode, nodeId: leader.idOf(name), member: undefined });
+  leader.stateMachine.membership.apply({
+    type: ConfChangeType.removeNode,
+    nodeId: leader.idOf(name),
+    member: undefined,
+  });
 
 describe("when a leader decides", () => {
   test.each<[string, (leader: ScriptedLeader) => unknown]>([
@@ -108,7 +112,7 @@ describe("the steps of an operation", () => {
       edit("remove", "m5"),
     ]);
     expect(await leader.run()).toEqual(["added m6", "added m7 above the limit"]);
-    expect(leader.machine.membership.get(leader.idOf("m7"))).toMatchObject({
+    expect(leader.stateMachine.membership.get(leader.idOf("m7"))).toMatchObject({
       isLearner: true,
       name: "",
       clientUrls: [],
@@ -266,8 +270,13 @@ describe("the end of a wait", () => {
 
   test("an operation that fails removes only the learners that it has added", async () => {
     const leader = await driving("- - -? -?", [add("m5"), add("m6"), edit("promote", "m3"), edit("remove", "m4")]);
-    leader.machine.membership.applyJoint({ kind: "enter", promoted: [leader.idOf("m5")], demoted: [], removed: [] });
-    leader.machine.membership.applyJoint({ kind: "leave", isForced: false });
+    leader.stateMachine.membership.applyJoint({
+      kind: "enter",
+      promoted: [leader.idOf("m5")],
+      demoted: [],
+      removed: [],
+    });
+    leader.stateMachine.membership.applyJoint({ kind: "leave", isForced: false });
     leader.addMember("m9", true);
     expect(await leader.run()).toEqual(["ending as failed", "removed m6", "failed"]);
     expect(leader.operation.reason).toBe("the members have changed: 109 was added");
@@ -328,7 +337,7 @@ describe("members of etcd", () => {
   ])("an operation with %s fails if a member turns out to run etcd", async (_what, words, edits, names) => {
     const leader = await driving(words, edits);
     leader.start("m4");
-    leader.machine.membership.setAttributes(leader.idOf("m4"), "", []);
+    leader.stateMachine.membership.setAttributes(leader.idOf("m4"), "", []);
     for (const name of names.split(", ")) leader.peer(name, { program: "etcd" });
     expect(await leader.run()).toEqual(["ending as failed", "removed m4", "failed"]);
     expect(leader.operation.reason).toContain(`${names} cannot apply a joint change; use member add`);
@@ -345,8 +354,13 @@ describe("members of etcd", () => {
   test("single steps go on with a promoted voter of Quorate, although the first one leaves", async () => {
     const leader = await driving("-", [add("m2"), add("m3"), edit("remove", "m1")]);
     leader.start("m2");
-    leader.machine.membership.applyJoint({ kind: "enter", promoted: [leader.idOf("m2")], demoted: [], removed: [] });
-    leader.machine.membership.applyJoint({ kind: "leave", isForced: false });
+    leader.stateMachine.membership.applyJoint({
+      kind: "enter",
+      promoted: [leader.idOf("m2")],
+      demoted: [],
+      removed: [],
+    });
+    leader.stateMachine.membership.applyJoint({ kind: "leave", isForced: false });
     leader.start("m3", "", { program: "etcd" });
     expect(await leader.tick()).toEqual(["running"]);
   });
@@ -411,7 +425,7 @@ describe("leaving members", () => {
     const leader = new ScriptedLeader("- - -?");
     leader.begin([edit("promote", "m3"), edit("remove", "m1")]);
     enter(leader, ["m3"], []);
-    leader.machine.membership.applyJoint({ kind: "leave", isForced: false });
+    leader.stateMachine.membership.applyJoint({ kind: "leave", isForced: false });
     expect([await leader.run(), leader.transfers]).toEqual([[], ["m2,m3"]]);
   });
 

@@ -107,7 +107,7 @@ export class OperationDriver {
   /** Takes the next step if it is due. Called at each tick. */
   advance(): void {
     const { localId, membership, node, storage } = this.#context;
-    const operation = runningOperation(storage.machine.own);
+    const operation = runningOperation(storage.stateMachine.own);
     if (node.role !== "leader") return this.#claimLeadership(operation);
     if (!this.mayDecide) return;
     const { lastIndex } = node;
@@ -235,7 +235,7 @@ export class OperationDriver {
     const isAsPlanned = !isByPolicy(operation) && !survivesLess(after, plan.before);
     if (isAsPlanned || !survivesLess(after, stateOf(layout.members))) return undefined;
     const zones = plan.edits.filter(isAddition).flatMap(({ id, member, zone }) => {
-      const real = profileOf(storage.machine, id)?.zone || zone;
+      const real = profileOf(storage.stateMachine, id)?.zone || zone;
       return real === zone ? [] : `, because ${member} runs with --zone ${real}`;
     });
     return blocked(`the cluster could lose only ${canLoseText(after)} afterwards${zones.join("")}`);
@@ -309,7 +309,7 @@ export class OperationDriver {
     const endedAtMs = Math.max(0, Math.floor(clock.wallMs()));
     const pins = isByPolicy(operation)
       ? plan.edits.flatMap(({ action, id }) => (action === "demote" ? pinRow(id, "") : []))
-      : pinsAfter(storage.machine, plan.edits, plan.before?.voters.length ?? 0);
+      : pinsAfter(storage.stateMachine, plan.edits, plan.before?.voters.length ?? 0);
     this.#log.store(
       { ...operation, state, ending: "", endedAtMs, plan: { ...plan, steps: [], configuration: "", after } },
       state === "succeeded" ? pins : [],

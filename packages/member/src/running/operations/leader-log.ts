@@ -51,7 +51,7 @@ export class LeaderLog {
   store(operation: KnownOperation, more: readonly OwnRow[] = []): void {
     const { node, storage } = this.#context;
     invariant(this.isSettled, "an operation is stored before the last decision is applied");
-    node.propose([this.#requests.ownEntry([rowOfOperation(storage.machine.own, operation), ...more])]);
+    node.propose([this.#requests.ownEntry([rowOfOperation(storage.stateMachine.own, operation), ...more])]);
     this.#onAppended();
   }
 

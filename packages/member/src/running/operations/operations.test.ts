@@ -18,8 +18,8 @@ const request = (edits: MemberEdit[], more: Partial<ApplyRequest> = {}): ApplyRe
   edits,
   ...more,
 });
-const votersAt = ({ machine }: Member): string[] =>
-  machine.membership
+const votersAt = ({ stateMachine }: Member): string[] =>
+  stateMachine.membership
     .list()
     .flatMap(({ name, isLearner }) => (isLearner ? [] : name))
     .sort();
@@ -45,7 +45,7 @@ async function boot(
   const listed = (): string[] =>
     cluster
       .leader()
-      ?.machine.membership.list()
+      ?.stateMachine.membership.list()
       .map(({ peerUrls }) => new URL(peerUrls[0] ?? "").hostname) ?? [];
   await cluster.clock.until(() => listed().includes(name));
   await cluster.clock.advance(50);
@@ -70,9 +70,9 @@ async function untilJoint(at: "leader" | "follower" | "other") {
   await cluster.settle(cluster.put(leader, "k", "v"));
   await cluster.settle(leader.operations.apply(request([add("m4"), edit("remove", other.options.name)])));
   await boot(cluster, "m4");
-  await cluster.clock.until(() => parts[at].machine.membership.joint !== undefined);
+  await cluster.clock.until(() => parts[at].stateMachine.membership.joint !== undefined);
   await cluster.clock.advance(300);
-  expect(parts[at].machine.membership.joint).toBeDefined();
+  expect(parts[at].stateMachine.membership.joint).toBeDefined();
   return parts;
 }
 
@@ -172,7 +172,7 @@ describe("operations", () => {
     if (how === "is cancelled") expect((await cluster.settle(follower.operations.cancel(""))).state).toBe("cancelled");
     if (how === "meets another change") await cluster.settle(leader.changes.remove(other.id));
     expect(await ended(cluster)).toMatchObject({ state, reason: expect.stringMatching(reason) });
-    expect(leader.machine.membership.list().filter(({ isLearner }) => isLearner)).toEqual([]);
+    expect(leader.stateMachine.membership.list().filter(({ isLearner }) => isLearner)).toEqual([]);
     await expect(cluster.settle(follower.operations.cancel(""))).rejects.toMatchObject({ code: "operationNotFound" });
   });
 
@@ -223,12 +223,12 @@ describe("operations", () => {
     await cluster.settle(leader.operations.apply(request([add("m6"), edit("remove", leaving.options.name)])));
     cluster.kill(lagging.options.name);
     await boot(cluster, "m6");
-    await cluster.clock.until(() => leader.machine.membership.joint !== undefined);
+    await cluster.clock.until(() => leader.stateMachine.membership.joint !== undefined);
     for (let i = 0; i < 10; i++) await cluster.settle(cluster.put(leader, "k", "v"));
     await cluster.clock.advance(300);
     const back = await cluster.boot(lagging.options.name);
-    await cluster.clock.until(() => back.machine.store.revision === leader.machine.store.revision);
-    expect(back.machine.membership.joint).toMatchObject({ removed: [leaving.id] });
+    await cluster.clock.until(() => back.stateMachine.store.revision === leader.stateMachine.store.revision);
+    expect(back.stateMachine.membership.joint).toMatchObject({ removed: [leaving.id] });
     expect((await ended(cluster)).state).toBe("succeeded");
     expect(votersAt(back)).toEqual(votersAt(leader));
     expect(votersAt(back)).toHaveLength(5);
@@ -317,7 +317,7 @@ describe("operations", () => {
         await cluster.clock.advance(20);
       }
       await cluster.settle(removal);
-      expect(other.machine.membership.isRemoved(leader.id)).toBe(true);
+      expect(other.stateMachine.membership.isRemoved(leader.id)).toBe(true);
       expect(slowestMs).toBeLessThan(100);
     },
   );

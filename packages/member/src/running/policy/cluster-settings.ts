@@ -27,17 +27,17 @@ export class ClusterSettings {
 
   async get(): Promise<Setting[]> {
     await this.#requests.whenLinearizable();
-    return listSettings(this.#context.storage.machine.own);
+    return listSettings(this.#context.storage.stateMachine.own);
   }
 
   /** Stores the given settings atomically, and returns all settings. */
   async set(given: readonly Setting[], caller?: WriteCaller): Promise<Setting[]> {
     await this.#requests.whenLinearizable();
-    const { machine } = this.#context.storage;
-    const ids = machine.membership.list().map(({ id }) => id);
-    const zones = new Set(ids.flatMap((id) => zoneOf(machine, id) || []));
+    const { stateMachine } = this.#context.storage;
+    const ids = stateMachine.membership.list().map(({ id }) => id);
+    const zones = new Set(ids.flatMap((id) => zoneOf(stateMachine, id) || []));
     const settings = checkSettings(given, [...zones].sort());
-    if (ids.every((id) => profileOf(machine, id)?.reserve === undefined)) {
+    if (ids.every((id) => profileOf(stateMachine, id)?.reserve === undefined)) {
       const explanation =
         "These settings apply to members that run `quorate start`, and this cluster has none. Move the members to that line first.";
       throw new KvError("badSetting", { explanation });
@@ -51,14 +51,14 @@ export class ClusterSettings {
     this.#context.logger.log("info", "changed settings of the cluster", {
       settings: settings.map(({ name, value }) => `${name}=${value}`),
     });
-    return listSettings(this.#context.storage.machine.own);
+    return listSettings(this.#context.storage.stateMachine.own);
   }
 
   /** etcd's `MoveLeader`. `leader-zone` leaves this leader alone until the next election. */
   async chooseLeader(id: MemberId, signal?: Signal): Promise<void> {
     const { node, storage } = this.#context;
     await this.#leadership.handOverTo(id, signal);
-    if (settingsOf(storage.machine.own).leaderZone === "") return;
+    if (settingsOf(storage.stateMachine.own).leaderZone === "") return;
     await this.#requests.proposeOwn([{ key: pinnedTermKey, value: String(node.term) }]);
   }
 }

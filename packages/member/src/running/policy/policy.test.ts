@@ -133,7 +133,7 @@ test("spares join while an initial member is still starting", async () => {
   for (const name of ["a2", "b2"]) await site.settle(site.lead.changes.addSpare([site.add(name).url]));
   const late = await site.boot("c1", "new", ["a1", "b1", "c1"]);
   await site.clock.until(() => late.publisher.isPublished);
-  expect(late.machine.membership.confState().learners).toHaveLength(2);
+  expect(late.stateMachine.membership.confState().learners).toHaveLength(2);
 });
 
 test("the policy rests while a member runs etcd", async () => {

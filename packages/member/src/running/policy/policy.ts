@@ -77,7 +77,8 @@ export class Policy {
     const { membership, node, storage } = this.#context;
     if (node.role !== "leader") return this.#arrivals.clear();
     this.#observe();
-    const hasChoice = membership.confState().learners.length > 0 || settingsOf(storage.machine.own).leaderZone !== "";
+    const hasChoice =
+      membership.confState().learners.length > 0 || settingsOf(storage.stateMachine.own).leaderZone !== "";
     if (!hasChoice || !this.#parts.driver.mayDecide || this.#parts.replacement.isReplacing) return;
     const next = this.#verdict()?.next;
     if (next?.inMs === 0) this.#start(next);
@@ -98,7 +99,7 @@ export class Policy {
     if (phase === "stopping" && !(await this.#recordStop(id, runId))) return false;
     if (phase === "new" && !this.#isNew(id)) this.#arrivals.set(id, { runId, sinceMs: clock.nowMs() });
     if (!this.#parts.driver.mayDecide || membership.joint !== undefined) return false;
-    const running = runningOperation(storage.machine.own);
+    const running = runningOperation(storage.stateMachine.own);
     const facts = this.#facts([]);
     const self = facts.members.find((one) => one.id === id);
     // Add a margin, because the arrival time of a message is accurate only to one tick.
@@ -119,7 +120,7 @@ export class Policy {
   async #recordStop(id: MemberId, runId: string): Promise<boolean> {
     const { node, storage } = this.#context;
     try {
-      if (stopIndexOf(storage.machine, id, runId) === undefined)
+      if (stopIndexOf(storage.stateMachine, id, runId) === undefined)
         await this.#parts.requests.proposeOwn([stoppingRow(id, runId, node.lastIndex)]);
       return true;
     } catch (error) {
@@ -161,14 +162,14 @@ export class Policy {
       const gains = recent.filter(({ plan }) => plan?.edits.some((edit) => edit.id === id && edit.action !== "demote"));
       return {
         ...member,
-        reserve: profileOf(storage.machine, id)?.reserve,
-        isSpare: isSpare(storage.machine, id),
-        isPinned: isPinned(storage.machine, id),
+        reserve: profileOf(storage.stateMachine, id)?.reserve,
+        isSpare: isSpare(storage.stateMachine, id),
+        isPinned: isPinned(storage.stateMachine, id),
         isForeign: lacks(this.#context, member, "spares"),
         isReady: role !== "voter" && readiness.whyNotReady(id) === undefined,
         isConnected: this.#context.link.activeSince(id) > 0,
         isNew: this.#isNew(id),
-        stopIndex: stopIndexOf(storage.machine, id, this.#runIdOf(id)),
+        stopIndex: stopIndexOf(storage.stateMachine, id, this.#runIdOf(id)),
         forMs: health?.isHealthy === isHealthy ? clock.nowMs() - health.sinceMs : 0,
         // The first vote of a member is no sign that it flaps.
         steadyMs: this.#backOffMs(gains.length - 1),
@@ -178,7 +179,7 @@ export class Policy {
 
   #facts(recent: readonly Operation[]): PolicyFacts {
     const { localId, node, storage } = this.#context;
-    const { own } = storage.machine;
+    const { own } = storage.stateMachine;
     return {
       members: this.#members(recent),
       leader: localId,
@@ -193,8 +194,9 @@ export class Policy {
 
   #verdict(): PolicyVerdict | undefined {
     const { clock, localId, membership, storage } = this.#context;
-    const { own } = storage.machine;
-    if (membership.list().every(({ id }) => profileOf(storage.machine, id)?.reserve === undefined)) return undefined;
+    const { own } = storage.stateMachine;
+    if (membership.list().every(({ id }) => profileOf(storage.stateMachine, id)?.reserve === undefined))
+      return undefined;
     const isChanging = runningOperation(own) !== undefined || membership.joint !== undefined;
     if (isChanging || own.wantsCopy || membership.get(localId)?.isLearner !== false)
       return { next: undefined, notes: ["The policy waits while the members change."] };

@@ -31,7 +31,7 @@ export class VoteWait {
    */
   async beforeReady(): Promise<void> {
     const { localId, membership, options, storage } = this.#context;
-    const mayGetVote = isSpare(storage.machine, localId) || membership.halfOf(localId) === "incoming";
+    const mayGetVote = isSpare(storage.stateMachine, localId) || membership.halfOf(localId) === "incoming";
     if (options.reserve !== "spare" || !mayGetVote) return;
     await this.#askWhile(() => true);
     if (this.#isStopped) await new Promise<never>(() => undefined);
@@ -48,12 +48,12 @@ export class VoteWait {
       const { voters, learners } = membership.confState();
       const { lead } = this.#context;
       // Only the leader knows whether a spare runs. A new one may have no connection to this member yet.
-      const hasSpare = membership.joint !== undefined || learners.some((id) => isSpare(storage.machine, id));
+      const hasSpare = membership.joint !== undefined || learners.some((id) => isSpare(storage.stateMachine, id));
       return hasSpare && ((lead !== localId && runs(lead)) || voters.filter(runs).length >= quorumOf(voters.length));
     };
     if (options.reserve !== "spare" || !mayChange()) return;
     this.#phase = "stopping";
-    const lastAction = (): Operation | undefined => storedOperations(storage.machine.own).findLast(isByPolicy);
+    const lastAction = (): Operation | undefined => storedOperations(storage.stateMachine.own).findLast(isByPolicy);
     await new Promise<void>((resolve, reject) => {
       const wait = (periods: number, before: Operation | undefined): Timer =>
         clock.startTimer(shutdownLimits.graceMs, () => {

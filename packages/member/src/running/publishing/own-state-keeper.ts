@@ -26,16 +26,16 @@ export class OwnStateKeeper {
     const { localId, storage } = this.#context;
     const rows = [this.#profile, ...diskRows(localId, storage.identity.record.disk)];
     rows.push(...(storage.options.bootstrapRows ?? []));
-    return storage.machine.own.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
+    return storage.stateMachine.own.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
   }
 
   /** Call this at each tick after this member has published its attributes. */
   onTick(): void {
     const { localId, membership, storage } = this.#context;
-    const { own } = storage.machine;
+    const { own } = storage.stateMachine;
     if (own.askers.size > 0 && own.askers.delete(hexId(localId))) own.onAsked();
     const { disk } = storage.identity.record;
-    const isNewCopy = supersedes(disk, publishedDisk(storage.machine, localId) ?? disk);
+    const isNewCopy = supersedes(disk, publishedDisk(storage.stateMachine, localId) ?? disk);
     const isComplete = !own.wantsCopy && !isNewCopy && own.get(this.#profile.key) === this.#profile.value;
     if (this.#isProposing || (isComplete && own.askers.size === 0) || membership.get(localId) === undefined) return;
     const askers = [...own.askers];

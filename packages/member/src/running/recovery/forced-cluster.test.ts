@@ -58,7 +58,7 @@ test.each([
     cluster.nodes.set("m1", new Node("m1", disk));
     const member = await cluster.boot("m1");
     await cluster.clock.advance(5000);
-    expect(member.machine.membership.list().map(({ id }) => id)).toEqual([member.id]);
+    expect(member.stateMachine.membership.list().map(({ id }) => id)).toEqual([member.id]);
     await cluster.settle(cluster.put(member, "k", "v"));
     await cluster.settle(member.stop());
   }
@@ -85,5 +85,5 @@ test("a forced new cluster does not remove members that were added later, if the
   await normal.settle(member.stop());
   const again = await cluster.boot("m1");
   await cluster.clock.until(() => again.isLeader);
-  expect(again.machine.membership.list()).toHaveLength(1);
+  expect(again.stateMachine.membership.list()).toHaveLength(1);
 });

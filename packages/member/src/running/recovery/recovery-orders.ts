@@ -96,7 +96,7 @@ export class RecoveryOrders {
   async drop(runId: string, logs: readonly DroppedLog[]): Promise<OrderReply> {
     const { identity, node, storage } = this.#context;
     if (runId !== identity.runId) return overtaken("it has restarted since the plan was made");
-    await this.#requests.proposeOwn([dropsRow(storage.machine.own, logs, node.commit + 1)]);
+    await this.#requests.proposeOwn([dropsRow(storage.stateMachine.own, logs, node.commit + 1)]);
     return done;
   }
 

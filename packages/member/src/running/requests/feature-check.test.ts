@@ -42,7 +42,7 @@ test.each([
   expect(leader.committed).toBe(committed);
   other.program = upgraded;
   await setDowngrade(cluster, leader, true);
-  expect(leader.machine.downgrade.isEnabled).toBe(true);
+  expect(leader.stateMachine.downgrade.isEnabled).toBe(true);
 });
 
 test.each(["3.5.35", "3.6.14", "3.7.3"])(
@@ -51,7 +51,7 @@ test.each(["3.5.35", "3.6.14", "3.7.3"])(
     const { cluster, leader, other } = await start();
     other.program = { server };
     await setDowngrade(cluster, leader, true);
-    expect(leader.machine.downgrade.isEnabled).toBe(true);
+    expect(leader.stateMachine.downgrade.isEnabled).toBe(true);
   },
 );
 
@@ -70,7 +70,7 @@ test("a member that is down prevents the start of a downgrade, but not its end",
   await setDowngrade(cluster, leader, true);
   cluster.kill(other.name);
   await setDowngrade(cluster, leader, false);
-  expect(leader.machine.downgrade.isEnabled).toBe(false);
+  expect(leader.stateMachine.downgrade.isEnabled).toBe(false);
 });
 
 test("a learner that has not started prevents a downgrade", async () => {

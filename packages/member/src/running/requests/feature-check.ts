@@ -58,7 +58,7 @@ export class FeatureCheck {
   }
 
   #isInUse(feature: Feature): boolean {
-    return features[feature].isInUse(this.#context.storage.machine);
+    return features[feature].isInUse(this.#context.storage.stateMachine);
   }
 
   #toAsk(isInUse: boolean): MemberRecord[] {

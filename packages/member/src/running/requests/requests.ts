@@ -113,7 +113,7 @@ export class Requests {
       RequestKind.leaseRevoke,
       body,
       waiter,
-      { ...this.#context.storage.machine.auth.root, own: noRows },
+      { ...this.#context.storage.stateMachine.auth.root, own: noRows },
       term,
     );
   }

@@ -101,5 +101,5 @@ test("large entries leave the memory before the next snapshot, but a leader keep
   cluster.kill(near.options.name);
   const restarted = await cluster.boot(near.options.name);
   await cluster.clock.until(() => restarted.publisher.isPublished);
-  expect(restarted.machine.store.revision).toBe(302);
+  expect(restarted.stateMachine.store.revision).toBe(302);
 });

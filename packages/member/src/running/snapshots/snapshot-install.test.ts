@@ -106,7 +106,7 @@ describe("installation of a snapshot", () => {
     const seen = new Set<string>();
     const readOnce = (): void => {
       try {
-        seen.add(`${valueAt(m3, "old") ?? "nothing"} ${m3.machine.store.revision}`);
+        seen.add(`${valueAt(m3, "old") ?? "nothing"} ${m3.stateMachine.store.revision}`);
       } catch (error) {
         seen.add(String(error));
       }

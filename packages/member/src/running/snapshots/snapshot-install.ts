@@ -75,7 +75,7 @@ export class SnapshotInstall {
     const state = await storage.openReceived(this.#snapshot, checkStopped);
     // The rest runs in one turn, so that the state and the applied index change together.
     storage.replaceState(state, this.#snapshot.metadata);
-    applier.replaceState(storage.machine, index, term);
+    applier.replaceState(storage.stateMachine, index, term);
     logger.log("info", "applied snapshot", { "current-snapshot-index": index });
     return { kind: "stateReplaced", lastIncluded: snapshots.onInstalled(index) };
   }

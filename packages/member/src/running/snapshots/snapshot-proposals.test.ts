@@ -94,6 +94,6 @@ describe("requests during the installation of a snapshot", () => {
     await install(lag, m3);
     expect(result.error).toBeUndefined();
     expect(result.value).toMatchObject({ peerUrls: ["http://m4:2380"], isLearner: true });
-    expect(m3.machine.membership.list()).toHaveLength(4);
+    expect(m3.stateMachine.membership.list()).toHaveLength(4);
   });
 });

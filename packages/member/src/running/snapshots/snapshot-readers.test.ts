@@ -60,7 +60,7 @@ describe("readers of a database that a snapshot replaces", () => {
     const { cluster, leader } = lag;
     const m3 = cluster.node("m3").running;
     const old = m3.storage.backend;
-    const { store } = m3.machine;
+    const { store } = m3.stateMachine;
     const { revision } = store;
     await cluster.settle(old.commit());
     const cursor = startRange(store);
@@ -76,7 +76,7 @@ describe("readers of a database that a snapshot replaces", () => {
     await cluster.clock.advance(2000);
     rows += finishRange(cursor);
     expect(rows).toBe(rowsBefore);
-    expect(finishHash(hash)).toBe(finishHash(startHash(leader.machine.store, revision)));
+    expect(finishHash(hash)).toBe(finishHash(startHash(leader.stateMachine.store, revision)));
     for (let piece = chunks.next(); piece.done !== true; piece = chunks.next()) pieces.push(piece.value);
     expect(errorOf(() => old.read().close())).toBeUndefined();
     copy.close();
@@ -96,7 +96,7 @@ describe("readers of a database that a snapshot replaces", () => {
     const { cluster } = lag;
     const m3 = cluster.node("m3").running;
     const old = m3.storage.backend;
-    const cursor = startRange(m3.machine.store);
+    const cursor = startRange(m3.stateMachine.store);
     cursor.step(100, 1 << 20);
     const copy = old.snapshot();
     const chunks = copy.chunks(16_384)[Symbol.iterator]();
@@ -116,10 +116,10 @@ describe("readers of a database that a snapshot replaces", () => {
     const lag = await lagging(smallCache);
     const { cluster } = lag;
     const m3 = cluster.node("m3").running;
-    const cursor = startRange(m3.machine.store);
+    const cursor = startRange(m3.stateMachine.store);
     cursor.step(100, 1 << 20);
     await install(lag, m3);
-    const current = startRange(m3.machine.store);
+    const current = startRange(m3.stateMachine.store);
     cluster.node("m3").member = undefined;
     await cluster.settle(m3.stop(), 3000);
     for (const each of [cursor, current]) {

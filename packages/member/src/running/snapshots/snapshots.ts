@@ -109,7 +109,7 @@ export class Snapshots {
     this.transfers = new Transfers(context, this.jointGuard);
     this.#sendLog = new LogLimit(context.logger, context.clock);
     this.#lastIndex = context.storage.initial.snapshotIndex;
-    const { downgrade, membership } = context.storage.machine;
+    const { downgrade, membership } = context.storage.stateMachine;
     // The process may have ended between a downgrade and the snapshot after it.
     this.#loggedVersion = downgrade.isEnabled ? clusterVersionText(newestClusterVersion) : membership.clusterVersion;
     this.#nextPurgeMs = context.clock.nowMs() + purgeIntervalMs;
@@ -124,7 +124,7 @@ export class Snapshots {
 
   /** Returns the metadata of the current state. */
   #metadata(): Snapshot["metadata"] {
-    const { appliedState, membership } = this.#context.storage.machine;
+    const { appliedState, membership } = this.#context.storage.stateMachine;
     const confState: ConfState = appliedState.confState ?? membership.confState();
     return { index: this.#applier.applied, term: this.#applier.appliedTerm, confState };
   }
@@ -221,10 +221,10 @@ export class Snapshots {
   async #save(index: LogIndex): Promise<void> {
     const { storage, logger, options } = this.#context;
     const metadata = this.#metadata();
-    const { clusterVersion } = storage.machine.membership;
+    const { clusterVersion } = storage.stateMachine.membership;
     // A member that joins later must not receive such requests from the log.
     const catchUpEntries = this.#leavesV2Requests() ? 0 : options.snapshotCatchUpEntries;
-    const data = encodeV2Store(storage.machine.membership);
+    const data = encodeV2Store(storage.stateMachine.membership);
     logger.log("info", "triggering snapshot", {
       "local-member-id": hexId(storage.memberId),
       "local-member-applied-index": index,
@@ -288,7 +288,7 @@ export class Snapshots {
       this.transfers.onSending(message.to, this.#applier.applied, database);
       const chunks = (): AsyncIterable<Uint8Array> => database.chunks(sendChunkBytes);
       const snapshot: Snapshot = {
-        data: encodeV2Store(storage.machine.membership),
+        data: encodeV2Store(storage.stateMachine.membership),
         metadata: this.#metadata(),
       };
       link.sendSnapshot({ ...message, snapshot }, { size: database.size, chunks, close: () => database.close() });

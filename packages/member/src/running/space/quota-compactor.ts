@@ -52,7 +52,7 @@ export class QuotaCompactor {
 
   get #isOn(): boolean {
     const { storage, node, localId } = this.#context;
-    return node.lead === localId && compactsNearQuota(storage.machine.own) && !storage.machine.alarms.corrupt;
+    return node.lead === localId && compactsNearQuota(storage.stateMachine.own) && !storage.stateMachine.alarms.corrupt;
   }
 
   get #isShort(): boolean {
@@ -61,7 +61,7 @@ export class QuotaCompactor {
   }
 
   get #isNeeded(): boolean {
-    return this.#isOn && !this.#context.storage.machine.store.compacting && this.#isShort;
+    return this.#isOn && !this.#context.storage.stateMachine.store.compacting && this.#isShort;
   }
 
   onTick(): void {
@@ -83,7 +83,7 @@ export class QuotaCompactor {
     if (rest === undefined) return false;
     if (clock.nowMs() - rest.atMs < recentMs)
       return this.#resource.usedBytes() - rest.inUseBytes < share.growth * this.#margin;
-    if (this.#oldUpTo === storage.machine.store.revision) return true;
+    if (this.#oldUpTo === storage.stateMachine.store.revision) return true;
     this.#oldUpTo = rest.revision;
     return false;
   }
@@ -94,9 +94,9 @@ export class QuotaCompactor {
    * The oldest rows often come from the disk. A slice of them could fill the turn, and leave no time to apply writes.
    */
   *#marks(last: number, bytesMax: number): Generator<Mark, void> {
-    const { backend, machine } = this.#context.storage;
+    const { backend, stateMachine } = this.#context.storage;
     // The last compaction has left the tombstones of its own revision.
-    let from = revisionBound(Math.max(1, machine.store.compactRevision));
+    let from = revisionBound(Math.max(1, stateMachine.store.compactRevision));
     let revision = 0;
     let writtenBytes = 0;
     let freedBytes = 0;
@@ -121,7 +121,7 @@ export class QuotaCompactor {
 
   async #compact(): Promise<void> {
     const { clock, logger, storage } = this.#context;
-    const { store } = storage.machine;
+    const { store } = storage.stateMachine;
     const { revision: last, compactRevision: compacted } = store;
     const { shortage, bytesMax } = this.#resource;
     const margin = this.#margin;
@@ -137,7 +137,12 @@ export class QuotaCompactor {
       while (waiting[0] !== undefined && mayGo(waiting[0])) best = waiting.shift();
       if (best !== undefined && best.freedBytes >= goalBytes) break;
       await new Promise<void>((resolve) => clock.nextTurn(resolve));
-      if (storage.isClosed || storage.machine.store !== store || store.compactRevision !== compacted || !this.#isNeeded)
+      if (
+        storage.isClosed ||
+        storage.stateMachine.store !== store ||
+        store.compactRevision !== compacted ||
+        !this.#isNeeded
+      )
         return;
     }
     if (best === undefined || best.freedBytes < share.freedMin * margin) {

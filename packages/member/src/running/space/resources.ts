@@ -25,13 +25,13 @@ export const resourcesOf = ({ options, storage }: MemberContext): SpaceResource[
     usedBytes: () => storage.backend.sizeOfTree(),
     costOf: (key, revision, rowBytes) => ({
       writtenBytes: rowBytes,
-      freedBytes: storage.machine.store.previousRow(key, revision)?.length ?? 0,
+      freedBytes: storage.stateMachine.store.previousRow(key, revision)?.length ?? 0,
     }),
   },
   {
     shortage: "the key index is near its memory budget",
     bytesMax: options.indexBytesMax ?? 0,
-    usedBytes: () => storage.machine.store.index.usedBytes,
-    costOf: (key, revision) => storage.machine.store.index.costOf(key, revision),
+    usedBytes: () => storage.stateMachine.store.index.usedBytes,
+    costOf: (key, revision) => storage.stateMachine.store.index.costOf(key, revision),
   },
 ];

@@ -65,7 +65,7 @@ export class SpaceKeeper {
       inUseBytes: storage.backend.sizeOfTree(),
       quotaBytes,
       requestBytesMax,
-      compactsNearQuota: compactsNearQuota(storage.machine.own),
+      compactsNearQuota: compactsNearQuota(storage.stateMachine.own),
     };
   }
 
@@ -115,7 +115,7 @@ export class SpaceKeeper {
   async #look(): Promise<void> {
     const { clock, storage } = this.#context;
     if (clock.nowMs() >= this.#restsUntilMs && isWorthDefragmenting(this.#facts)) await this.#takeTurn();
-    if (storage.machine.alarms.noSpace && hasHeadroom(this.#facts) && allHaveHeadroom(await this.#askOthers()))
+    if (storage.stateMachine.alarms.noSpace && hasHeadroom(this.#facts) && allHaveHeadroom(await this.#askOthers()))
       await this.#endAlarm();
   }
 
@@ -138,7 +138,7 @@ export class SpaceKeeper {
 
   #whyNotHere(): string | undefined {
     const { options, storage } = this.#context;
-    if (storage.machine.alarms.corrupt) return "the alarm CORRUPT is active";
+    if (storage.stateMachine.alarms.corrupt) return "the alarm CORRUPT is active";
     if (storage.defragmentation.isRunning) return "an operator has started one";
     const [free] = freeSpaceOf(this.#ports.disk, [options.dataDir]);
     const needed = freeBytesNeeded(this.#facts);
@@ -178,7 +178,7 @@ export class SpaceKeeper {
 
   async #endAlarm(): Promise<void> {
     const { logger, storage } = this.#context;
-    const alarms = storage.machine.alarms.list(AlarmType.NOSPACE);
+    const alarms = storage.stateMachine.alarms.list(AlarmType.NOSPACE);
     for (const alarm of alarms) {
       const body = encodeAlarmRequest({ ...alarm, action: AlarmAction.DEACTIVATE });
       await new Promise((settle, fail) => this.#requests.propose(RequestKind.alarm, body, { settle, fail }, anonymous));

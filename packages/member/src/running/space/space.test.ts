@@ -86,12 +86,12 @@ async function clusterWithQuota(autoDefrag = true) {
       );
     },
     compact: () =>
-      propose(RequestKind.compaction, encodeCompactionRequest({ revision: leader.machine.store.revision })),
+      propose(RequestKind.compaction, encodeCompactionRequest({ revision: leader.stateMachine.store.revision })),
     after: async (ms: number) => {
       await cluster.clock.advance(ms);
       return {
         full: cluster.up().filter(({ storage }) => storage.backend.size() > mebibyte).length,
-        alarm: leader.machine.alarms.noSpace,
+        alarm: leader.stateMachine.alarms.noSpace,
       };
     },
   };
@@ -150,7 +150,7 @@ async function compactingCluster(overrides = {}) {
       await cluster.clock.advance(150);
     }
   };
-  return { cluster, leader, write, store: leader.machine.store };
+  return { cluster, leader, write, store: leader.stateMachine.store };
 }
 
 test("near its quota, a cluster from quorate init compacts its oldest revisions again and again, and spares the newest", async () => {
@@ -263,7 +263,7 @@ test("a leader reports that live keys fill its index, and frees them after their
 
 test("the pages that a snapshot has held count for the quota neither then, nor later, nor after a restart", async () => {
   const { cluster, write, leader } = await compactingCluster();
-  const isFull = () => cluster.node("m1").running.machine.overQuota(20_000);
+  const isFull = () => cluster.node("m1").running.stateMachine.overQuota(20_000);
   for (const puts of [60, 90]) {
     const snapshot = leader.storage.backend.snapshot();
     await write(puts, () => "k");

@@ -75,7 +75,7 @@ test("the checksum of the access changes with a role, and not with a key", async
 
 test("the expiry of a lease is no divergent write", async () => {
   const { cluster, leader, divergentWrites } = await parting();
-  await cluster.clock.until(() => leader.machine.leases.size === 0, 10_000);
+  await cluster.clock.until(() => leader.stateMachine.leases.size === 0, 10_000);
   expect(await divergentWrites()).toMatchObject({ count: 0 });
 });
 

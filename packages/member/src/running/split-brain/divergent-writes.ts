@@ -86,7 +86,7 @@ function commonRevision(own: Handshake, other: Handshake, at: LogIndex): number 
 
 function accessSum({ storage }: CoreContext): number {
   const { authUsers, authRoles } = readOnlyTablesOf(storage.backend);
-  let sum = Number(storage.machine.auth.isEnabled);
+  let sum = Number(storage.stateMachine.auth.isEnabled);
   for (const table of [authUsers, authRoles])
     table.range(emptyBytes, undefined, (_name, row) => void (sum = crc32cUpdate(sum, row)));
   return sum >>> 0;

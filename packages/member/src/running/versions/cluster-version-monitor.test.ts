@@ -17,7 +17,7 @@ test("a leader that fails to set the cluster version tries again until it succee
     lead: localId,
     options: { serverVersion: "3.6.14" },
     membership,
-    storage: { machine: { downgrade: { targetVersion: "" } } },
+    storage: { stateMachine: { downgrade: { targetVersion: "" } } },
   });
   const requests = {
     propose: (_kind: number, _body: Uint8Array, waiter: { fail(error: Error): void; settle(outcome: never): void }) => {
@@ -47,7 +47,7 @@ test("a leader asks for the versions of the members only while the cluster versi
     options: { serverVersion: "3.6.14" },
     membership,
     directory: { versions: async () => ((questions += 1), { kind: "closed" }) },
-    storage: { machine: { downgrade } },
+    storage: { stateMachine: { downgrade } },
   });
   const monitor = new ClusterVersionMonitor(context, {});
   const questionsInRound = async () => {

@@ -71,7 +71,7 @@ export class ClusterVersionMonitor {
   #isFinal(current: SemanticVersion): boolean {
     const { options, storage } = this.#context;
     const own = parseVersion(options.serverVersion);
-    return storage.machine.downgrade.targetVersion === "" && own !== undefined && compareMinor(own, current) <= 0;
+    return storage.stateMachine.downgrade.targetVersion === "" && own !== undefined && compareMinor(own, current) <= 0;
   }
 
   async #decide(): Promise<void> {
@@ -86,7 +86,7 @@ export class ClusterVersionMonitor {
       if (current === undefined) await this.#set("3.0.0", isV2);
       return;
     }
-    const { targetVersion } = this.#context.storage.machine.downgrade;
+    const { targetVersion } = this.#context.storage.stateMachine.downgrade;
     if (current !== undefined && targetVersion !== "") {
       // With a higher version, no member could start again.
       const target = parseVersion(targetVersion);

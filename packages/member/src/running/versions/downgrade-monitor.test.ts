@@ -26,7 +26,7 @@ function downgrading(otherVersion: { server: string }) {
     lead: self,
     options: { serverVersion: "3.6.14", downgradeCheckMs: 5000 },
     membership,
-    storage: { machine: { downgrade } },
+    storage: { stateMachine: { downgrade } },
     directory: { versions: async () => answered({ ...otherVersion, cluster: "" }) } as never,
   });
   const requests = {

@@ -36,13 +36,13 @@ export class DowngradeMonitor {
   /** Tells whether this member leads a cluster that is being downgraded. */
   get #isInCharge(): boolean {
     const { lead, localId, storage } = this.#context;
-    return !this.#isStopped && lead === localId && storage.machine.downgrade.isEnabled;
+    return !this.#isStopped && lead === localId && storage.stateMachine.downgrade.isEnabled;
   }
 
   async #check(): Promise<void> {
     if (!this.#isInCharge) return;
     const { storage, logger, requestTimeoutMs } = this.#context;
-    const { targetVersion } = storage.machine.downgrade;
+    const { targetVersion } = storage.stateMachine.downgrade;
     const target = parseVersion(targetVersion);
     const versions = await memberVersions(this.#context, { onceMs: requestTimeoutMs });
     const isComplete =

@@ -10,8 +10,8 @@ const shownAlarmsMax = 7;
 /** A large database needs longer than the default timeout. */
 const patiently = ["--command-timeout", "10m"];
 
-function alarmed({ machine }: Member, type: number): MemberId[] {
-  return machine.alarms
+function alarmed({ stateMachine }: Member, type: number): MemberId[] {
+  return stateMachine.alarms
     .list(type)
     .slice(0, shownAlarmsMax)
     .map(({ memberId }) => memberId);
@@ -22,10 +22,10 @@ const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} Mi
 /** Returns the steps that free space. Each member has its own file, so all of them are defragmented. */
 function freeingSteps(view: View): string[] {
   const { member } = view;
-  const { store, membership } = member.machine;
+  const { store, membership } = member.stateMachine;
   const compact = adviceHere(member, ...patiently, "compaction", "--physical", String(store.revision));
   const learners = membership.list().filter(({ isLearner }) => isLearner);
-  const spares = learners.filter(({ id }) => isSpare(member.machine, id));
+  const spares = learners.filter(({ id }) => isSpare(member.stateMachine, id));
   const defragment = ctlAdvice(endpointsOf([...presentVoters(view), ...spares]), ...patiently, "defrag");
   const byItself = "While all voters run, --auto-defrag shrinks the files and ends the alarm. Otherwise go on by hand.";
   return [
@@ -62,7 +62,7 @@ export function explainQuota(view: View): Explained {
     details: {
       sizeBytes: String(size),
       quotaBytes: String(Math.max(0, quotaBytes)),
-      revision: String(member.machine.store.revision),
+      revision: String(member.stateMachine.store.revision),
       alarmIds: ids.map(hexId).join(),
     },
   };

@@ -9,8 +9,8 @@ export interface View {
   readonly rows: readonly MemberHealth[];
 }
 
-export function nameOf({ machine }: Member, id: MemberId): string {
-  return memberText({ id, name: machine.membership.get(id)?.name ?? "" });
+export function nameOf({ stateMachine }: Member, id: MemberId): string {
+  return memberText({ id, name: stateMachine.membership.get(id)?.name ?? "" });
 }
 
 /** Returns one client URL of each of these members. */

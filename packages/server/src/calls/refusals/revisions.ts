@@ -19,7 +19,7 @@ export interface RefusedRequest {
 
 /** Returns the revision of a request, if it has only one, and the next step. */
 function nextStep(member: Member, { path, message }: RefusedRequest, isCompacted: boolean): [number, string] {
-  const { revision: newest, compactRevision } = member.machine.store;
+  const { revision: newest, compactRevision } = member.stateMachine.store;
   if (path === KVMethods.compact) {
     const { revision } = decodeCompactionRequest(message);
     if (isCompacted || compactRevision >= newest) return [revision, "Nothing is left to compact up to there."];
@@ -38,7 +38,7 @@ function nextStep(member: Member, { path, message }: RefusedRequest, isCompacted
 
 /** Explains `compacted` or `futureRev`. */
 export function explainRevision(member: Member, request: RefusedRequest, isCompacted: boolean): Explained {
-  const { revision: newest, compactRevision } = member.machine.store;
+  const { revision: newest, compactRevision } = member.stateMachine.store;
   const [asked, next] = nextStep(member, request, isCompacted);
   const subject = asked > 0 ? `Revision ${asked}` : "The revision";
   const what = isCompacted ? "was compacted" : "does not exist yet";

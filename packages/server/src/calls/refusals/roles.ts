@@ -29,7 +29,7 @@ function targetOf({ path, message }: RefusedRequest): MemberId | undefined {
 export function explainNotLeader(member: Member, request: RefusedRequest): Explained | undefined {
   const { id, lead } = member;
   if (lead === noMember || lead === id) return undefined;
-  const endpoints = member.machine.membership.get(lead)?.clientUrls.slice(0, 1) ?? [];
+  const endpoints = member.stateMachine.membership.get(lead)?.clientUrls.slice(0, 1) ?? [];
   const target = targetOf(request);
   let next = `Send the request to ${endpoints[0] ?? "the leader"}.`;
   if (target === lead) next = "Nothing is left to do.";
@@ -54,7 +54,7 @@ export function explainTransferee(view: View, request: RefusedRequest): Explaine
   const target = targetOf(request) ?? noMember;
   const promote = adviceHere(member, "member", "promote", hexId(target));
   const explanation =
-    member.machine.membership.get(target) === undefined
+    member.stateMachine.membership.get(target) === undefined
       ? `No member has the ID ${hexId(target)}. ${otherTarget(view)}`
       : `${nameOf(member, target)} has no vote yet, so it cannot lead. When it has caught up, run ${promote}, and retry.`;
   return { explanation, details: { targetId: hexId(target) } };

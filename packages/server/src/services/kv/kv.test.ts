@@ -54,24 +54,24 @@ test("a full member raises the NOSPACE alarm at the next write if the first atte
   vi.spyOn(member, "propose").mockImplementationOnce((_kind, _body, waiter) => waiter.fail(new KvError("noLeader")));
   await expect(write()).rejects.toThrow("database space exceeded");
   await served.clock.advance(100);
-  expect(member.machine.alarms.noSpace).toBe(false);
+  expect(member.stateMachine.alarms.noSpace).toBe(false);
   await expect(write()).rejects.toThrow("database space exceeded");
   await served.clock.advance(100);
-  expect(member.machine.alarms.noSpace).toBe(true);
+  expect(member.stateMachine.alarms.noSpace).toBe(true);
 });
 
 test("a member without space refuses a put with an empty key because of the space", async () => {
   const served = await ServedMember.start([`--quota-backend-bytes=${1024 * 1024}`]);
   await expect(served.call(KVMethods.put, put("large", 1024 * 1024))).rejects.toThrow("database space exceeded");
   await served.clock.advance(100);
-  expect(served.member.machine.alarms.noSpace).toBe(true);
+  expect(served.member.stateMachine.alarms.noSpace).toBe(true);
   await expect(served.call(KVMethods.put, put("", 1024 * 1024))).rejects.toThrow("database space exceeded");
 });
 
 test("a write is refused while the index has little room for keys, because a full one would end all members", async () => {
   const served = await ServedMember.start();
   await served.call(KVMethods.put, put("a", 1));
-  const full = vi.spyOn(served.member.machine.store.index.arena, "isNearlyFull", "get").mockReturnValue(true);
+  const full = vi.spyOn(served.member.stateMachine.store.index.arena, "isNearlyFull", "get").mockReturnValue(true);
   await expect(served.call(KVMethods.put, put("b", 1))).rejects.toThrow("database space exceeded");
   await served.call(KVMethods.deleteRange, encodeDeleteRangeRequest({ key: utf8Encode("a") }));
   full.mockRestore();
@@ -81,7 +81,7 @@ test("a write is refused while the index has little room for keys, because a ful
 test("while a long change is applied, the keys of a range are counted in steps", async () => {
   const served = await ServedMember.start();
   await served.call(KVMethods.put, put("k", 1));
-  const { store } = served.member.machine;
+  const { store } = served.member.stateMachine;
   const inSteps = vi.spyOn(store, "rangeCursor");
   const count = encodeRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true });
   await served.call(KVMethods.range, count);
@@ -101,10 +101,10 @@ test("a large range whose client gave up does not delay a compaction", async () 
   const peer = { address: "10.0.0.1" };
   served.answers.onUnread(2 ** 30, peer);
   vi.spyOn(served.answers, "grow").mockReturnValueOnce(true);
-  const { revision } = served.member.machine.store;
+  const { revision } = served.member.stateMachine.store;
   const all = encodeRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), revision: revision - 1 });
   const range = served.begin(KVMethods.range, all, undefined, peer);
-  await served.clock.until(() => served.member.machine.store.openReads > 0);
+  await served.clock.until(() => served.member.stateMachine.store.openReads > 0);
   range.cancel();
   await served.call(KVMethods.compact, encodeCompactionRequest({ revision, physical: true }));
 });
@@ -133,7 +133,7 @@ function readLargely(served: ServedMember, action: () => void): TestCall {
   clock.nextTurn = (run) =>
     nextTurn(() => {
       run();
-      if (isDone || served.member.machine.store.openReads === 0) return;
+      if (isDone || served.member.stateMachine.store.openReads === 0) return;
       isDone = true;
       action();
     });
@@ -142,7 +142,7 @@ function readLargely(served: ServedMember, action: () => void): TestCall {
 
 test("a large read-only transaction reads one revision, although others write between its parts", async () => {
   const served = await startWithPairs(200);
-  const { store } = served.member.machine;
+  const { store } = served.member.stateMachine;
   const { revision } = store;
   let later: TestCall | undefined;
   const txn = readLargely(served, () => (later = served.begin(KVMethods.put, put("later", 1))));
@@ -158,7 +158,7 @@ test("a large read-only transaction whose client gave up releases its revision",
   const txn: TestCall = readLargely(served, () => txn.cancel());
   await served.clock.advance(1000);
   expect(txn.answer).toBeInstanceOf(Error);
-  expect(served.member.machine.store.openReads).toBe(0);
+  expect(served.member.stateMachine.store.openReads).toBe(0);
 });
 
 test("a transaction with very many nested operations is refused, although each level is within the limit", async () => {
@@ -202,7 +202,7 @@ test("a transaction whose response is too large is refused with an explanation, 
   expect(Buffer.from(call.details ?? []).toString()).toContain(
     "If the request also has writes, they were applied. Use smaller ranges or a limit.",
   );
-  expect(served.member.machine.store.state(utf8Encode("written"))).toBeDefined();
+  expect(served.member.stateMachine.store.state(utf8Encode("written"))).toBeDefined();
 });
 
 test.each([
@@ -235,7 +235,7 @@ test("a burst of large puts from many connections succeeds, although it exceeds 
   const served = await ServedMember.start(["--memory-limit=192MiB"]);
   const calls = Array.from({ length: 80 }, () => served.begin(KVMethods.put, put("k", 100_000)));
   for (const call of calls) await served.answerTo(call);
-  expect(served.member.machine.store.revision).toBe(81);
+  expect(served.member.stateMachine.store.revision).toBe(81);
 });
 
 test("a revocation passes while the memory for proposals is full", async () => {

@@ -181,7 +181,7 @@ export class KvService {
       const startedMs = performance.now();
       if (request.rangeEnd.length > 0 && this.#readInSlices(call, request, startedMs))
         return this.#readBudgets.get(call)?.close();
-      const outcome = member.machine.kv.range(request);
+      const outcome = member.stateMachine.kv.range(request);
       const bytes = outcome.kind === "range" ? (outcome.response.kvs?.[0]?.length ?? 0) : 0;
       if (!this.#admits(call, bytes, () => this.read(call, who, request))) return;
       metrics.onRange(performance.now() - startedMs, outcome.kind !== "refused", call);
@@ -220,7 +220,7 @@ export class KvService {
 
   readTxn(call: UnaryCall, who: Requester, request: TxnRequest): void {
     const { member, users } = this.#context;
-    const begin = (): Steps<ApplyResult> => member.machine.kv.readOnlyTxn(request);
+    const begin = (): Steps<ApplyResult> => member.stateMachine.kv.readOnlyTxn(request);
     const readAgain = (): void => this.readTxn(call, who, request);
     this.#guard(call, () => {
       refuse(users.auth.checkTxn(users.current(call, who), request));
@@ -293,7 +293,7 @@ export class KvService {
     const code = yield* checkTxn(request, txnOpsMax);
     if (code !== undefined) throw new KvError(code);
     if (isReadOnlyTxn(request)) return { request, body: undefined };
-    if (yield* readsTooMuch(request, this.#context.member.machine.store)) {
+    if (yield* readsTooMuch(request, this.#context.member.stateMachine.store)) {
       const explanation =
         "The compares and nested ranges of this transaction would read millions of keys on all members. Use smaller ranges.";
       throw new KvError("tooManyOps", { explanation });
@@ -310,7 +310,7 @@ export class KvService {
       return;
     }
     const ready = (): void => {
-      const begin = (): Steps<KvErrorCode | undefined> => this.#context.member.machine.kv.unreadableRange(request);
+      const begin = (): Steps<KvErrorCode | undefined> => this.#context.member.stateMachine.kv.unreadableRange(request);
       this.#large.start("request", call, begin, (code) => {
         if (code !== undefined) throw new KvError(code);
         this.#propose(call, who, RequestKind.txn, body);

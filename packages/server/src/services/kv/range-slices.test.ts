@@ -52,15 +52,15 @@ test("a range that has to wait for memory keeps nothing of its response, however
 
 test("a range that has waited for memory reads the database that a snapshot has installed meanwhile", async () => {
   const { answers, member } = served;
-  const { store } = member.machine;
+  const { store } = member.stateMachine;
   answers.onUnread(1024 * 1024);
   const call = served.begin(KVMethods.range, encodeRangeRequest({ key: utf8Encode("key"), rangeEnd }));
   await served.clock.settle();
   const rangeCursor = vi.fn(store.rangeCursor.bind(store));
-  Object.defineProperty(member, "machine", { configurable: true, value: { store: { rangeCursor } } });
+  Object.defineProperty(member, "stateMachine", { configurable: true, value: { store: { rangeCursor } } });
   answers.onUnread(-1024 * 1024);
   await served.clock.settle();
-  Reflect.deleteProperty(member, "machine");
+  Reflect.deleteProperty(member, "stateMachine");
   expect(decodeRangeResponse(await served.answerTo(call)).kvs).toHaveLength(keys.length);
   expect(rangeCursor).toHaveBeenCalledOnce();
 });

@@ -38,26 +38,26 @@ export interface SlicesEnd {
 export function sliceRange(
   call: UnaryCall,
   request: RangeRequest,
-  member: Pick<Member, "machine">,
+  member: Pick<Member, "stateMachine">,
   world: SlicesContext,
   end: SlicesEnd,
 ): boolean {
-  const { machine } = member;
+  const { stateMachine } = member;
   const filtered =
     request.minModRevision !== 0 ||
     request.maxModRevision !== 0 ||
     request.minCreateRevision !== 0 ||
     request.maxCreateRevision !== 0;
-  const newest = request.revision <= 0 || request.revision >= machine.store.revision;
+  const newest = request.revision <= 0 || request.revision >= stateMachine.store.revision;
   // The index knows the newest number of keys, and a single pair does not take long.
   const isQuick = request.countOnly || request.limit === 1;
-  const isSmall = isQuick && !machine.store.isChanging;
+  const isSmall = isQuick && !stateMachine.store.isChanging;
   if (newest && request.sortTarget === 0 && !filtered && isSmall) return false;
-  machine.kv.counts.add("range");
-  machine.kv.counts.endTxn();
+  stateMachine.kv.counts.add("range");
+  stateMachine.kv.counts.endTxn();
   const open = (): RangeCursor => {
     // A snapshot may have replaced the machine since the request came.
-    const cursor = member.machine.store.rangeCursor(toRangeQuery(request), true);
+    const cursor = member.stateMachine.store.rangeCursor(toRangeQuery(request), true);
     if ("kind" in cursor) throw new KvError(cursor.kind === "future" ? "futureRev" : "compacted");
     return cursor;
   };

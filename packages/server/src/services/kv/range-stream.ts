@@ -36,7 +36,7 @@ async function sendRange(
     return stream.fail(Status.unimplemented, `RangeStream does not support ${unsupported}`);
   if (!request.serializable) await context.redirects.whenLinearizable(stream);
   refuse(users.auth.checkKeys(users.identify(stream), "read", request.key, request.rangeEnd));
-  const cursor = member.machine.store.rangeCursor(toRangeQuery(request), false);
+  const cursor = member.stateMachine.store.rangeCursor(toRangeQuery(request), false);
   if ("kind" in cursor) throw new KvError(cursor.kind === "future" ? "futureRev" : "compacted");
   try {
     while (!signal.aborted) {

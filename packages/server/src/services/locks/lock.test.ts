@@ -153,7 +153,7 @@ test("a campaign does not write its value into a key that was deleted after the 
   campaign(1n, "b");
   await served.call(KVMethods.deleteRange, encodeDeleteRangeRequest({ key: ownKey }));
   await served.clock.advance(10);
-  expect(served.member.machine.store.state(ownKey)).toBeUndefined();
+  expect(served.member.stateMachine.store.state(ownKey)).toBeUndefined();
 });
 
 test("proclaim and resign act only on the key with the leader's revision, and proclaim sets the lease that it names", async () => {
@@ -206,7 +206,7 @@ test.each([
 
 /** Lets all calls come from the user `alice`, with authentication on. */
 function asAlice(served: ServedMember) {
-  const { auth } = served.member.machine;
+  const { auth } = served.member.stateMachine;
   const alice = { username: "alice", authRevision: 1 };
   vi.spyOn(auth, "isEnabled", "get").mockReturnValue(true);
   const identify = vi.spyOn(Users.prototype, "identify").mockReturnValue(alice);

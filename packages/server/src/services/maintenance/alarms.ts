@@ -18,9 +18,9 @@ import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 const alarmsMax = 1000;
 
 /** @throws KvError for an alarm that would end the members of etcd 3.5 in this cluster. */
-function checkType({ machine }: Member, type: number): void {
+function checkType({ stateMachine }: Member, type: number): void {
   if (type === AlarmType.NOSPACE || type === AlarmType.CORRUPT) return;
-  if ((parseVersion(machine.membership.clusterVersion)?.minor ?? 0) >= 6) return;
+  if ((parseVersion(stateMachine.membership.clusterVersion)?.minor ?? 0) >= 6) return;
   throw new KvError("notCapable", { explanation: `before version 3.6, a cluster has no alarm of type ${type}.` });
 }
 
@@ -39,7 +39,7 @@ export function registerAlarm(routes: ServiceRoutes, { member, headers, users }:
       return [];
     }
     checkType(member, type);
-    if (member.machine.alarms.size + activations >= alarmsMax) {
+    if (member.stateMachine.alarms.size + activations >= alarmsMax) {
       throw new KvError("tooManyRequests", { explanation: `${alarmsMax} alarms are active; deactivate some of them.` });
     }
     activations += 1;

@@ -4,7 +4,7 @@ import { ServedMember } from "../../testing/served-member.ts";
 
 test("a cluster cannot be downgraded to 3.4 or below, because its members of etcd 3.4 and 3.5 would end", async () => {
   const served = await ServedMember.start();
-  const version = vi.spyOn(served.member.machine.membership, "clusterVersion", "get");
+  const version = vi.spyOn(served.member.stateMachine.membership, "clusterVersion", "get");
   const enable = (target: string): Promise<Uint8Array> =>
     served.call(
       MaintenanceMethods.downgrade,
@@ -19,5 +19,5 @@ test("a cluster cannot be downgraded to 3.4 or below, because its members of etc
   }
   version.mockReturnValue("3.6.0");
   await enable("3.5");
-  expect(served.member.machine.downgrade.targetVersion).toBe("3.5.0");
+  expect(served.member.stateMachine.downgrade.targetVersion).toBe("3.5.0");
 });

@@ -39,7 +39,7 @@ function explainTarget(member: Member, cluster: SemanticVersion, action: Step): 
 async function validate(member: Member, text: string, action: Step): Promise<SemanticVersion> {
   const target = parseTarget(text);
   await member.whenLinearizable();
-  const { membership, downgrade } = member.machine;
+  const { membership, downgrade } = member.stateMachine;
   const cluster = parseVersion(membership.clusterVersion);
   if (cluster === undefined) throw new KvError("clusterVersionUnavailable");
   if (!isDowngradeTarget(target) || target.major !== cluster.major || target.minor !== cluster.minor - 1) {
@@ -74,9 +74,9 @@ export function registerDowngrade(routes: ServiceRoutes, { member, headers }: Ca
     else if (action === Action.CANCEL) {
       await member.whenLinearizable();
       // As in etcd, it is no error if there is nothing to cancel.
-      if (member.machine.downgrade.isEnabled) await set(member, who, undefined);
+      if (member.stateMachine.downgrade.isEnabled) await set(member, who, undefined);
     } else throw new KvError("unknownMethod");
-    const cluster = member.machine.membership.clusterVersion.replace(/\.\d+$/, "");
+    const cluster = member.stateMachine.membership.clusterVersion.replace(/\.\d+$/, "");
     return { header: headers.now(), version: cluster };
   });
 }

@@ -19,7 +19,7 @@ function toInt64(value: number): bigint {
 /** Returns the errors of a status response. */
 function statusErrors(member: Member): string[] {
   const errors = member.lead === noMember ? ["etcdserver: no leader"] : [];
-  for (const alarm of member.machine.alarms.list()) errors.push(statusAlarmText(alarm));
+  for (const alarm of member.stateMachine.alarms.list()) errors.push(statusAlarmText(alarm));
   return errors;
 }
 
@@ -39,7 +39,7 @@ export function registerMaintenance(
   const quota = toInt64(quotaBytes);
   const status = (): StatusResponse => {
     const { backend } = member.storage;
-    const { downgrade } = member.machine;
+    const { downgrade } = member.stateMachine;
     return {
       header: headers.now(),
       version: member.version,
@@ -51,7 +51,7 @@ export function registerMaintenance(
       errors: statusErrors(member),
       dbSizeInUse: backend.sizeInUse(),
       isLearner: member.isLearner && !member.isPendingVoter,
-      storageVersion: member.machine.appliedState.knownStorageVersion,
+      storageVersion: member.stateMachine.appliedState.knownStorageVersion,
       dbSizeQuota: quota,
       downgradeInfo: { enabled: downgrade.isEnabled, targetVersion: downgrade.targetVersion },
     };

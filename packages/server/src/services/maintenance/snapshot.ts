@@ -56,13 +56,13 @@ class DatabaseStream {
   #isOver = false;
 
   constructor(context: CallContext, stream: StreamCall, onClosed: () => void) {
-    const { storage, machine } = context.member;
+    const { storage, stateMachine } = context.member;
     this.#context = context;
     this.#stream = stream;
     this.#onClosed = onClosed;
     this.#database = storage.backend.snapshot();
     this.#chunks = this.#database.chunks(readBytes)[Symbol.asyncIterator]();
-    this.#version = machine.appliedState.knownStorageVersion;
+    this.#version = stateMachine.appliedState.knownStorageVersion;
     this.#timer = this.#checkLater();
   }
 

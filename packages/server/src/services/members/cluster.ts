@@ -18,7 +18,7 @@ const toApiMember = (member: MemberRecord): ApiMember => ({
 
 /** Returns all members that this member knows, sorted by id. Pending voters appear as voters. */
 const apiMembers = (member: Member): ApiMember[] =>
-  member.machine.membership.list().map((record) => toApiMember(asRequested(member.machine, record)));
+  member.stateMachine.membership.list().map((record) => toApiMember(asRequested(member.stateMachine, record)));
 
 /** Lets the history show the client of a change, and the leader check its user. */
 const callerOf = ({ signal, call, who }: { signal: AbortSignal; call: Call; who: Requester }): ChangeCaller => ({

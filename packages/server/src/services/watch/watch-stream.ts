@@ -132,7 +132,7 @@ export class ServerWatchStream implements WatchSink {
       return;
     }
     const { filters, watchId } = request;
-    const { revision } = this.#parts.context.member.machine.store;
+    const { revision } = this.#parts.context.member.stateMachine.store;
     const watcher = this.#channel.create(
       {
         key,
@@ -179,13 +179,13 @@ export class ServerWatchStream implements WatchSink {
   }
 
   #requestProgress(): void {
-    this.#channel.requestProgress(this.#parts.context.member.machine.store.revision);
+    this.#channel.requestProgress(this.#parts.context.member.stateMachine.store.revision);
   }
 
   // Answers
 
   #answer(response: Partial<WatchResponse>): void {
-    const { revision } = this.#parts.context.member.machine.store;
+    const { revision } = this.#parts.context.member.stateMachine.store;
     this.#send(encodeWatchResponse({ header: this.#parts.headers.at(revision), ...response }));
   }
 

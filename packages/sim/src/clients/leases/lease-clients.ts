@@ -76,7 +76,7 @@ export class LeaseClients {
     const expected = describe([...model.leases].map(([id, keys]) => [id, [...keys]]));
     for (const { name, member } of nodes) {
       if (member === undefined || member.applied !== model.index) continue;
-      const { leases } = member.machine;
+      const { leases } = member.stateMachine;
       const found = describe(leases.list().map(({ id }) => [id, leases.keysOf(id).map(modelKeyOf)]));
       check(found === expected, "I16", () => `the leases of ${name} are ${found}, and ${expected} are right`);
     }

@@ -88,11 +88,11 @@ test("a proposal that is repeated after a newer change of the same URLs has no e
   const entry = newEntry(EntryType.confChange, 0, 0, encodeConfChange(change));
   const proposal = { ...newMessage(MessageType.prop, leader.id, other.id, 0), entries: [entry] };
   leader.step(proposal);
-  await cluster.clock.until(() => leader.machine.membership.get(other.id)?.peerUrls[0] === "http://old:1");
+  await cluster.clock.until(() => leader.stateMachine.membership.get(other.id)?.peerUrls[0] === "http://old:1");
   await cluster.settle(leader.changes.update(other.id, ["http://new:1"]));
   leader.step(proposal);
   await cluster.clock.advance(1000);
-  expect(leader.machine.membership.get(other.id)?.peerUrls).toEqual(["http://new:1"]);
+  expect(leader.stateMachine.membership.get(other.id)?.peerUrls).toEqual(["http://new:1"]);
 });
 
 test("a change that only the leader refuses ends at once with the leader's explanation, also the second time", async () => {
@@ -120,12 +120,12 @@ test("a change that the leader refuses without a report ends with a reason, and 
   cluster.kill(cluster.nameOf(stopped));
   Object.assign(asked.options, { strictReconfigCheck: false });
   // Like a leader of etcd, this one sends no report.
-  leader.machine.own.put(memberKey(profileKind, asked.id), "", Number.MAX_SAFE_INTEGER);
+  leader.stateMachine.own.put(memberKey(profileKind, asked.id), "", Number.MAX_SAFE_INTEGER);
   const refused = codeOf(cluster, asked.changes.add(["http://m4:2380"], false));
   const next = codeOf(cluster, asked.changes.update(asked.id, ["http://new:1"]));
   expect(await refused).toBe("timeout");
   expect(await next).toBe("accepted");
-  expect(leader.machine.membership.list()).toHaveLength(3);
+  expect(leader.stateMachine.membership.list()).toHaveLength(3);
 });
 
 test("the last voter cannot be removed, even without strict checks", async () => {
@@ -176,7 +176,7 @@ test("a leader with a slow disk finds a learner that was just added at another m
   await cluster.clock.advance(6000);
   watched.syncMs = 50;
   const { id } = await cluster.settle(leader.changes.add(["http://learner:1"], true));
-  expect(slow.machine.membership.get(id)).toBeUndefined();
+  expect(slow.stateMachine.membership.get(id)).toBeUndefined();
   expect(await codeOf(cluster, slow.changes.promoteAsLeader(id))).toBe("learnerNotReady");
 });
 
@@ -213,7 +213,7 @@ test("a change of members whose caller has already cancelled is not proposed", a
   const cancelled = { signal: AbortSignal.abort() };
   expect(await codeOf(cluster, leader.changes.add(["http://learner:1"], true, cancelled))).toContain("AbortError");
   await cluster.clock.advance(5000);
-  expect(leader.machine.membership.list()).toHaveLength(1);
+  expect(leader.stateMachine.membership.list()).toHaveLength(1);
 });
 
 test("a change of members that could never get into the log is refused at once, and does not delay others", async () => {

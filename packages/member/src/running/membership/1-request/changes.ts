@@ -168,7 +168,7 @@ export class MembershipChanges {
     // The learner may have been added at another member, which can apply a committed entry earlier than the leader.
     const awaitedIndex = this.#context.membership.get(id) === undefined ? node.commit : 0;
     while (node.applied < awaitedIndex) await this.#parts.queue.pause(10, caller);
-    const isStrict = options.strictReconfigCheck || isPendingVoter(storage.machine, id);
+    const isStrict = options.strictReconfigCheck || isPendingVoter(storage.stateMachine, id);
     const facts = () => promotionFacts(this.#context, this.#readiness, id);
     const check: ChangeCheck = () => checkPromotion(facts(), isStrict);
     const startedMs = clock.nowMs();
@@ -184,7 +184,7 @@ export class MembershipChanges {
 
   /** Promotes a learner that has just passed `check`. */
   async proposePromotion(id: MemberId, check: ChangeCheck, caller: ChangeCaller = {}): Promise<void> {
-    const wasPending = isPendingVoter(this.#context.storage.machine, id);
+    const wasPending = isPendingVoter(this.#context.storage.stateMachine, id);
     const context = changeContext({ id, peerUrls: [], isLearner: true, name: "", clientUrls: [] }, true);
     const isInForce = (): boolean => this.#context.membership.get(id)?.isLearner === false;
     try {

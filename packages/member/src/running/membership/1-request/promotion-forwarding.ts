@@ -31,8 +31,8 @@ export async function promoteAtLeader(
     const leader = context.membership.get(context.lead);
     if (leader !== undefined) {
       // The leader checks the user again, and cannot see the certificate of the client.
-      if (storage.machine.auth.isEnabled && caller.token === undefined) throw new KvError("notLeader");
-      const wasPending = isPendingVoter(storage.machine, id);
+      if (storage.stateMachine.auth.isEnabled && caller.token === undefined) throw new KvError("notLeader");
+      const wasPending = isPendingVoter(storage.stateMachine, id);
       const leftMs = Math.max(1, deadlineMs - clock.nowMs());
       const request = directory.promote(leader.peerUrls, id, leftMs, caller.token);
       const answer = await leadership.untilChange(request).catch((error: unknown) => {

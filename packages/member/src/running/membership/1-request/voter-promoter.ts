@@ -41,12 +41,12 @@ export class VoterPromoter {
   async whenNotPending(): Promise<void> {
     const { clock, localId, storage } = this.#context;
     const isOnlyNewcomer = (): boolean => {
-      const edits = runningOperation(storage.machine.own)?.plan?.edits ?? [];
+      const edits = runningOperation(storage.stateMachine.own)?.plan?.edits ?? [];
       const [first, second] = edits.filter(isAddition);
       if (first?.id !== localId || second !== undefined) return false;
       return actionOf(first) === "add" && this.#context.membership.get(localId)?.isLearner === true;
     };
-    while (isPendingVoter(storage.machine, localId) || isOnlyNewcomer()) {
+    while (isPendingVoter(storage.stateMachine, localId) || isOnlyNewcomer()) {
       await new Promise<void>((resolve) => {
         if (!this.#isStopped) clock.startTimer(promotionPollMs, resolve);
       });
@@ -56,9 +56,9 @@ export class VoterPromoter {
   onTick(): void {
     if (this.#isStopped) return;
     const { clock, membership, storage } = this.#context;
-    for (const id of this.#waiting.keys()) if (!isPendingVoter(storage.machine, id)) this.#waiting.delete(id);
+    for (const id of this.#waiting.keys()) if (!isPendingVoter(storage.stateMachine, id)) this.#waiting.delete(id);
     for (const member of membership.list()) {
-      if (!isPendingVoter(storage.machine, member.id)) continue;
+      if (!isPendingVoter(storage.stateMachine, member.id)) continue;
       const waiting = this.#waiting.get(member.id) ?? { sinceMs: clock.nowMs(), nextMs: 0 };
       this.#waiting.set(member.id, waiting);
       if (clock.nowMs() < waiting.nextMs) continue;

@@ -46,7 +46,7 @@ export function decideLearnerSlot(facts: LearnerSlotFacts): LearnerSlot {
 /** @param leaving a member that will be removed before the addition. */
 export function learnerSlotOf(context: MemberContext, leaving: MemberId = noMember): LearnerSlot {
   const members = context.membership.list().filter(({ id }) => id !== leaving);
-  const requested = voters(members.map((member) => asRequested(context.storage.machine, member)));
+  const requested = voters(members.map((member) => asRequested(context.storage.stateMachine, member)));
   const unstarted = requested.filter(({ name }) => name === "").length;
   return decideLearnerSlot({
     learners: members.filter(({ isLearner }) => isLearner).length,
@@ -71,7 +71,7 @@ export function allKnowSpares(context: MemberContext): boolean {
 function fitsAsExtra(context: MemberContext, marks: ChangeMarks): boolean {
   const { membership, options, storage } = context;
   if (marks.isPending === true) return learnerSlotOf(context) === "extra";
-  const learners = membership.confState().learners.filter((id) => !isSpare(storage.machine, id));
+  const learners = membership.confState().learners.filter((id) => !isSpare(storage.stateMachine, id));
   return allKnowSpares(context) && (marks.isSpare === true || learners.length < options.learnersMax);
 }
 

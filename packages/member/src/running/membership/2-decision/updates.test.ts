@@ -20,7 +20,7 @@ async function start(count: number) {
   return { cluster, leader, a, b, overrides, aboutFlags };
 }
 
-const urlsAt = (member: Member): string[] => member.machine.membership.list().flatMap(({ peerUrls }) => peerUrls);
+const urlsAt = (member: Member): string[] => member.stateMachine.membership.list().flatMap(({ peerUrls }) => peerUrls);
 
 test("a stopped member can be updated before it moves, but no other member while it is away", async () => {
   const { cluster, leader, a, b } = await start(3);
@@ -153,7 +153,7 @@ test("two members that swap their addresses record both, even if one of them sta
   Object.assign(overrides, { addressesChanged: true });
   const first = await cluster.boot("m1");
   const third = await cluster.boot("m3");
-  const listed = (): unknown[] => ids.map((id) => third.machine.membership.get(id)?.peerUrls.join());
+  const listed = (): unknown[] => ids.map((id) => third.stateMachine.membership.get(id)?.peerUrls.join());
   await cluster.settle(first.whenReady());
   await cluster.clock.advance(10_000);
   expect(listed()).toEqual(["http://m2:02380", "http://m2:2380"]);

@@ -206,7 +206,7 @@ export class ChangeQueue {
   #refuseFirst(first: PendingChange, refusal: ChangeRefusal, copies: number): void {
     const { lead, storage } = this.#context;
     // A leader that has published a profile drops an update if the members have changed since its check.
-    const isFinal = refusal.reason === "MEMBERS_CHANGED" && profileOf(storage.machine, lead) !== undefined;
+    const isFinal = refusal.reason === "MEMBERS_CHANGED" && profileOf(storage.stateMachine, lead) !== undefined;
     this.#failFirst(first, copies <= 0 || isFinal ? refusal : asUnknown(refusal));
   }
 

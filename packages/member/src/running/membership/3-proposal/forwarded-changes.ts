@@ -92,7 +92,8 @@ export class ForwardedChanges {
   #report(sender: MemberId, id: bigint, refusal: ChangeRefusal): void {
     const { membership, storage } = this.#context;
     for (const other of this.#refused.keys()) if (membership.get(other) === undefined) this.#refused.delete(other);
-    if (profileOf(storage.machine, sender) === undefined || this.#refused.get(sender)?.isReporting === true) return;
+    if (profileOf(storage.stateMachine, sender) === undefined || this.#refused.get(sender)?.isReporting === true)
+      return;
     const refused = { id, isReporting: true };
     this.#refused.set(sender, refused);
     this.#parts.requests.proposeOwn([leaderRefusalRow(sender, id, refusal)]).then(

@@ -18,7 +18,7 @@ export const leaderRefusalRow = (sender: MemberId, changeId: bigint, refusal: Ch
 /** Returns the leader's refusal of a change that this member has proposed, if it has arrived. */
 export function leaderRefusalOf({ localId, storage }: MemberContext, changeId: bigint): ChangeRefusal | undefined {
   const prefix = `${changeId} `;
-  const value = storage.machine.own.get(memberKey(kind, localId));
+  const value = storage.stateMachine.own.get(memberKey(kind, localId));
   if (value?.startsWith(prefix) !== true) return undefined;
   try {
     const refusal = JSON.parse(value.slice(prefix.length)) as ChangeRefusal;

@@ -9,7 +9,7 @@ async function started(count = 3) {
   for (const member of cluster.up()) {
     member.onLeaving = async () => {
       await cluster.clock.sleep(50);
-      drained.push([cluster.nameOf(member), !member.isLeader && !member.machine.membership.isRemoved(member.id)]);
+      drained.push([cluster.nameOf(member), !member.isLeader && !member.stateMachine.membership.isRemoved(member.id)]);
     };
   }
   const leader = cluster.leader();
@@ -54,7 +54,7 @@ test.each([
   const { cluster, leader, follower } = await started();
   disturb(cluster, cluster.nameOf(follower));
   await cluster.settle(leader.changes.remove(follower.id), limitMs);
-  expect(leader.machine.membership.isRemoved(follower.id)).toBe(true);
+  expect(leader.stateMachine.membership.isRemoved(follower.id)).toBe(true);
 });
 
 test("with an election timeout of 5 s, a removal waits for only 1 s for a silent member", async () => {
@@ -63,14 +63,14 @@ test("with an election timeout of 5 s, a removal waits for only 1 s for a silent
   const follower = cluster.up().find(({ isLeader }) => !isLeader);
   cluster.connectMs = 60_000;
   await cluster.settle(cluster.leader().changes.remove(follower.id), 1050);
-  expect(cluster.leader().machine.membership.isRemoved(follower.id)).toBe(true);
+  expect(cluster.leader().stateMachine.membership.isRemoved(follower.id)).toBe(true);
 });
 
 test("a member that learns of its own removal only from the others answers that call", async () => {
   const { cluster, leader, follower } = await started();
   follower.holdEntries(true);
   const removal = follower.changes.remove(follower.id);
-  await cluster.clock.until(() => leader.machine.membership.isRemoved(follower.id));
+  await cluster.clock.until(() => leader.stateMachine.membership.isRemoved(follower.id));
   await cluster.clock.advance(200);
   follower.reportRemoved();
   await expect(cluster.settle(removal)).resolves.toBeUndefined();

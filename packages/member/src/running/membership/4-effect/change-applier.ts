@@ -22,69 +22,71 @@ export class ChangeApplier {
     this.#rejections = new LogLimit(context.logger, context.clock);
   }
 
-  apply(machine: StateMachine, entry: Entry): MembershipEffect[] {
-    return entry.type === EntryType.confChange ? this.#applySingle(machine, entry) : this.#applyJoint(machine, entry);
+  apply(stateMachine: StateMachine, entry: Entry): MembershipEffect[] {
+    return entry.type === EntryType.confChange
+      ? this.#applySingle(stateMachine, entry)
+      : this.#applyJoint(stateMachine, entry);
   }
 
-  #applySingle(machine: StateMachine, entry: Entry): MembershipEffect[] {
+  #applySingle(stateMachine: StateMachine, entry: Entry): MembershipEffect[] {
     const change = parseConfChange(entry.data);
     const parsed = toMembershipChange(entry.index, change);
     const { node } = this.#context;
     const impossible = node.confChangeFault(change);
     const refused: KvErrorCode | undefined =
-      machine.membership.validate(parsed) ?? (impossible === undefined ? undefined : "unhealthy");
+      stateMachine.membership.validate(parsed) ?? (impossible === undefined ? undefined : "unhealthy");
     if (refused !== undefined) {
-      this.#reject(machine, entry, { "node-id": hexId(change.nodeId), reason: impossible ?? refused });
+      this.#reject(stateMachine, entry, { "node-id": hexId(change.nodeId), reason: impossible ?? refused });
       this.#queue.onApplied(change.id, refused);
       return [];
     }
-    const before = recordedMembers(machine);
-    const wasSpare = isSpare(machine, change.nodeId);
-    const effect = machine.applyMembership(entry.index, entry.term, parsed, node.applyConfChange(change));
+    const before = recordedMembers(stateMachine);
+    const wasSpare = isSpare(stateMachine, change.nodeId);
+    const effect = stateMachine.applyMembership(entry.index, entry.term, parsed, node.applyConfChange(change));
     this.#queue.onApplied(change.id);
     if (effect === undefined) return [];
     // Only `quorate recover` and `--force-new-cluster` remove members without the ID of a request, in etcd too.
     const isForced = effect.kind === "removed" && change.id === 0n;
-    if (isForced) machine.own.put(forcedKey(effect.id), String(entry.index), entry.index);
+    if (isForced) stateMachine.own.put(forcedKey(effect.id), String(entry.index), entry.index);
     const marks = isForced ? { by: "recover or --force-new-cluster" } : marksIn(change.context);
     if (effect.kind === "promoted" && wasSpare && marks.isStep !== true) {
       const { key, value } = pinRow(change.nodeId, "voter");
-      machine.own.put(key, value, entry.index);
+      stateMachine.own.put(key, value, entry.index);
     }
     // The entries of term 1 bootstrap the cluster.
-    if (entry.term > 1 && marks.isStep !== true) recordChange(machine, entry.index, { effect, marks, before });
+    if (entry.term > 1 && marks.isStep !== true) recordChange(stateMachine, entry.index, { effect, marks, before });
     return [effect];
   }
 
-  #applyJoint(machine: StateMachine, entry: Entry): MembershipEffect[] {
+  #applyJoint(stateMachine: StateMachine, entry: Entry): MembershipEffect[] {
     const { node } = this.#context;
     const ofRaft = decodeConfChangeV2(entry.data);
     const change = toJointChange(ofRaft);
     const impossible = node.confChangeFault(ofRaft);
-    if (change === undefined || impossible !== undefined || !machine.membership.allowsJoint(change)) {
-      this.#reject(machine, entry, { reason: impossible ?? "it does not fit the members" });
+    if (change === undefined || impossible !== undefined || !stateMachine.membership.allowsJoint(change)) {
+      this.#reject(stateMachine, entry, { reason: impossible ?? "it does not fit the members" });
       return [];
     }
-    const { votersOutgoing } = machine.membership.confState();
+    const { votersOutgoing } = stateMachine.membership.confState();
     node.applyConfChange(ofRaft);
     if (change.kind === "leave" && change.isForced) {
       for (const nodeId of votersOutgoing) {
         node.applyConfChange({ id: 0n, type: ConfChangeType.addNode, nodeId, context: emptyBytes });
       }
     }
-    const before = recordedMembers(machine);
-    const effects = machine.applyJoint(entry.index, entry.term, change);
+    const before = recordedMembers(stateMachine);
+    const effects = stateMachine.applyJoint(entry.index, entry.term, change);
     if (change.kind === "learner" && change.request !== undefined) {
       const marks = change.request;
       this.#queue.onApplied(parseHexId(String(marks.requestId)) ?? 0n);
-      for (const effect of effects) recordChange(machine, entry.index, { effect, marks, before });
+      for (const effect of effects) recordChange(stateMachine, entry.index, { effect, marks, before });
     }
     return effects;
   }
 
   /** Advances the state without the membership change in `entry`. */
-  #reject(machine: StateMachine, entry: Entry, fields: LogFields): void {
+  #reject(stateMachine: StateMachine, entry: Entry, fields: LogFields): void {
     this.#rejections.log("warn", "rejected a membership change", { index: entry.index, ...fields });
-    machine.applyMembership(entry.index, entry.term, undefined, this.#context.node.applyConfChange("none"));
+    stateMachine.applyMembership(entry.index, entry.term, undefined, this.#context.node.applyConfChange("none"));
   }
 }

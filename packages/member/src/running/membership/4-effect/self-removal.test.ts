@@ -46,7 +46,7 @@ async function startWithUnnoticedRemoval(more = false): Promise<TwoMembers> {
   for (let ms = 0; ms < 1000 && leader.committed === before; ms++) await cluster.clock.advance(1);
   cluster.isolate(leaderName);
   await cluster.clock.advance(100);
-  expect(leader.machine.membership.isRemoved(leader.id)).toBe(true);
+  expect(leader.stateMachine.membership.isRemoved(leader.id)).toBe(true);
   expect(other.committed).toBe(before);
   return found;
 }
@@ -55,7 +55,7 @@ async function startWithUnnoticedRemoval(more = false): Promise<TwoMembers> {
 async function expectAlone({ cluster, leader, otherName }: TwoMembers): Promise<void> {
   const member = (): Member | undefined => cluster.node(otherName).member;
   await cluster.clock.until(() => member()?.isLeader === true && member()?.raftStatus().config.voters.length === 1);
-  expect(member()?.machine.membership.isRemoved(leader.id)).toBe(true);
+  expect(member()?.stateMachine.membership.isRemoved(leader.id)).toBe(true);
   await cluster.settle(cluster.put(member() as Member, "after", "1"));
 }
 
@@ -128,7 +128,7 @@ test("a member that has applied a removal still knows it after a power cut", asy
   const found = await startTwo();
   const { cluster, leader, leaderName, other, otherName } = found;
   leader.changes.remove(leader.id).catch(() => undefined);
-  await cluster.clock.until(() => other.machine.membership.isRemoved(leader.id));
+  await cluster.clock.until(() => other.stateMachine.membership.isRemoved(leader.id));
   cluster.kill(otherName);
   cluster.kill(leaderName);
   await cluster.boot(otherName);
@@ -158,7 +158,7 @@ test("a member ignores a voter that alone claims its removal, because clients ca
   const cluster = await MemoryCluster.start(3);
   await cluster.clock.advance(5000);
   const [member, liar] = cluster.up() as [Member, Member];
-  const { membership } = liar.machine;
+  const { membership } = liar.stateMachine;
   const others = membership.list().filter(({ id }) => id !== member.id);
   vi.spyOn(membership, "list").mockReturnValue(others);
   member.reportRemoved();

@@ -13,7 +13,7 @@ export function supports(context: MemberContext, id: MemberId, feature: Feature)
   // Older handshakes list no features.
   const isJoint = feature === "operations" || feature === "extra-voters" || feature === "spares";
   if (isJoint && handshake !== undefined) return handshake.features?.includes(feature) === true;
-  return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
+  return profileOf(context.storage.stateMachine, id)?.features.includes(feature) === true;
 }
 
 /**
