@@ -38,7 +38,7 @@ export const stoppedMemberName = (one: StoppedMember): string =>
 
 /** Returns the start mode of a member as this directory knows it. Only `quorate start` publishes a reserve. */
 function startModeIn(directory: DirectoryInspection, id: MemberId | undefined): StartMode {
-  const profile = id && partsOf(directory).database?.own?.profiles.get(id);
+  const profile = id && partsOf(directory).database?.extension?.profiles.get(id);
   if (profile) return profile.reserve === undefined ? "flags" : "start";
   return directory.identity === undefined ? "etcd" : "unknown";
 }

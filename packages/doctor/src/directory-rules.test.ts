@@ -269,7 +269,7 @@ test.each([
 
 const published = (reserve) => {
   const profiles = new Map(records(3).map(({ id }) => [id, { reserve }]));
-  return { own: { clusterId: 0xc1n, spans: [], disks: new Map(), forcedOut: [], profiles } };
+  return { extension: { clusterId: 0xc1n, spans: [], disks: new Map(), forcedOut: [], profiles } };
 };
 
 test.each([

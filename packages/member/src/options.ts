@@ -11,7 +11,7 @@ import type {
   Scheduler,
 } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import type { RaftRequest, Span, OwnRow } from "@quorate/state";
+import type { RaftRequest, Span, ExtensionRow } from "@quorate/state";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
 export interface MemberOptions {
@@ -52,7 +52,7 @@ export interface MemberOptions {
   readonly compactionSleepMs?: number;
   readonly quotaBytes: number;
   /** The member publishes these if `quorate init` has created its files at this start. */
-  readonly bootstrapRows?: readonly OwnRow[];
+  readonly bootstrapRows?: readonly ExtensionRow[];
   /** The memory budget of the key index, for `compact-near-quota`. Default: no limit. */
   readonly indexBytesMax?: number;
   /** With so many leases, this member refuses to grant more. Default: no limit. */

@@ -14,13 +14,13 @@ export interface ExportMark {
 
 const key = utf8Encode("exported");
 
-export function putExportMark(own: Pick<Table, "put">, { index, snapshotRevision, revision }: ExportMark): void {
-  own.put(key, utf8Encode(`${index} ${snapshotRevision} ${revision}`));
+export function putExportMark(extension: Pick<Table, "put">, { index, snapshotRevision, revision }: ExportMark): void {
+  extension.put(key, utf8Encode(`${index} ${snapshotRevision} ${revision}`));
 }
 
 /** The key stays in a cluster that was restored from the export. So it counts only with its applied index. */
-export function exportMarkOf(own: Pick<Table, "get">, index: LogIndex): ExportMark | undefined {
-  const [at, snapshotRevision = 0, revision] = utf8Decode(own.get(key) ?? emptyBytes)
+export function exportMarkOf(extension: Pick<Table, "get">, index: LogIndex): ExportMark | undefined {
+  const [at, snapshotRevision = 0, revision] = utf8Decode(extension.get(key) ?? emptyBytes)
     .split(" ")
     .map(Number);
   return at === index && revision !== undefined ? { index, snapshotRevision, revision } : undefined;

@@ -6,9 +6,9 @@ import { type RaftRequest, RequestKind } from "./request.ts";
 export const isAboutKeys = ({ kind }: RaftRequest): boolean =>
   kind === RequestKind.put || kind === RequestKind.txn || kind === RequestKind.deleteRange;
 
-/** The expiry of a lease has an `OwnChange`. With a leader of etcd it has none, and counts as a write. */
+/** The expiry of a lease has an `ExtensionChange`. With a leader of etcd it has none, and counts as a write. */
 export function mayBeClientWrite(request: RaftRequest): boolean {
-  const { kind, own } = request;
-  if (kind === RequestKind.leaseRevoke) return own === undefined;
+  const { kind, extension } = request;
+  if (kind === RequestKind.leaseRevoke) return extension === undefined;
   return isAboutKeys(request) || kind === RequestKind.leaseGrant || isAuthChange(kind);
 }

@@ -11,7 +11,7 @@ export * from "./state-machine.ts";
 export * from "./member-record.ts";
 export * from "./membership.ts";
 export * from "./apply-result.ts";
-export * from "./own-state.ts";
+export * from "./extension-state.ts";
 export { toRangeQuery } from "./range-reader.ts";
 export * from "./ports.ts";
 export * from "./applied-state.ts";

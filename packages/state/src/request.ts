@@ -43,10 +43,10 @@ export const RequestKind = {
 } as const;
 
 /**
- * The field of `InternalRaftRequest` with an `OwnChange`. etcd and earlier releases skip it if it follows a request that
- * they know. Alone, it would stop them. So a change without another request follows an empty range, which they skip too.
+ * The field of `InternalRaftRequest` with an `ExtensionChange`. etcd and earlier releases skip it if it follows
+ * a request that they know. Alone, it would stop them. So a change without another request follows an empty range, which they skip too.
  */
-const ownField = 20_000;
+const extensionField = 20_000;
 
 /** The tags of the fields that this file reads and writes: the number of a field, and its wire type. */
 const requestTag = { id: 1 << 3 } as const;
@@ -66,8 +66,8 @@ export interface RaftRequest {
   /** One character for each byte. */
   readonly username: string;
   readonly authRevision: number;
-  /** An encoded `OwnChange`. */
-  readonly own?: Uint8Array;
+  /** An encoded `ExtensionChange`. */
+  readonly extension?: Uint8Array;
 }
 
 const emptyRequest: RaftRequest = {
@@ -100,7 +100,7 @@ export function parseRaftRequest(data: Uint8Array, fieldsMax: number = Number.PO
   let serial = 0;
   let origin = 0;
   let header: Uint8Array | undefined;
-  let own: Uint8Array | undefined;
+  let extension: Uint8Array | undefined;
   try {
     for (let fields = 1; r.at < data.length; fields++) {
       if (fields > fieldsMax) throw new ProtoError("request has too many fields");
@@ -113,8 +113,8 @@ export function parseRaftRequest(data: Uint8Array, fieldsMax: number = Number.PO
         r.skip(tag);
       } else if (field === RequestKind.header) {
         header = r.bytes();
-      } else if (field === ownField && kind !== RequestKind.none) {
-        own = r.bytes();
+      } else if (field === extensionField && kind !== RequestKind.none) {
+        extension = r.bytes();
       } else {
         const value = r.bytes();
         if (field === RequestKind.v2 && isV2Method(value)) {
@@ -133,7 +133,7 @@ export function parseRaftRequest(data: Uint8Array, fieldsMax: number = Number.PO
   }
   if (header === undefined) return { origin, serial, kind, body, username: "", authRevision: 0 };
   const request = withHeader(header, { origin, serial, kind, body }, fieldsMax);
-  return own === undefined ? request : { ...request, own };
+  return extension === undefined ? request : { ...request, extension };
 }
 
 function withHeader(
@@ -292,10 +292,10 @@ export function encodeRaftRequest(kind: number, body: Uint8Array, from: RequestO
   return data;
 }
 
-/** Adds an encoded `OwnChange` to the result of `encodeRaftRequest`. */
-export function withOwnChange(data: Uint8Array, change: Uint8Array): Uint8Array {
+/** Adds an encoded `ExtensionChange` to the result of `encodeRaftRequest`. */
+export function withExtensionChange(data: Uint8Array, change: Uint8Array): Uint8Array {
   const w = startWriter();
   w.bytes(change);
-  w.uvarint((ownField << 3) | 2);
+  w.uvarint((extensionField << 3) | 2);
   return concatBytes([data, w.finish()]);
 }

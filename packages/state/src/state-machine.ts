@@ -32,7 +32,14 @@ import { inSteps, type LongChange } from "./long-change.ts";
 import type { ChangeMarks } from "./member-record.ts";
 import { ClusterMembership, type MembershipChange, type MembershipEffect } from "./membership.ts";
 import type { ApplyResult } from "./apply-result.ts";
-import { memberKey, type OwnStamp, OwnState, pendingKind, profileKind, spareKind } from "./own-state.ts";
+import {
+  memberKey,
+  type ExtensionStamp,
+  ExtensionState,
+  pendingKind,
+  profileKind,
+  spareKind,
+} from "./extension-state.ts";
 import type { Tables } from "./ports.ts";
 import { type RaftRequest, RequestKind } from "./request.ts";
 import { compareMinor, parseVersion, type SemanticVersion } from "./version.ts";
@@ -86,7 +93,7 @@ export class StateMachine {
   readonly leases: Leases;
   readonly auth: AuthStore;
   readonly appliedState: AppliedState;
-  readonly own: OwnState;
+  readonly extension: ExtensionState;
   readonly kv: KvMachine;
   readonly #options: MachineOptions;
 
@@ -98,7 +105,7 @@ export class StateMachine {
     this.leases = new Leases(tables.lease, store.index, options.leaseTtlSecondsMin);
     this.auth = new AuthStore(tables, this.leases, this.membership, options.auth ?? offlineAuth);
     this.appliedState = new AppliedState(tables.meta);
-    this.own = new OwnState((hex) => this.membership.isRemoved(toMemberId(parseHexId(hex) ?? 0n)));
+    this.extension = new ExtensionState((hex) => this.membership.isRemoved(toMemberId(parseHexId(hex) ?? 0n)));
     this.kv = new KvMachine(store, this.leases, options.keysAtOnce ?? keysAtOnceDefault, options.txnResponseBytesMax);
     this.#options = options;
   }
@@ -114,7 +121,7 @@ export class StateMachine {
     return this.kv.store;
   }
 
-  get stamp(): OwnStamp {
+  get stamp(): ExtensionStamp {
     return { index: this.appliedState.index, term: this.appliedState.term, revision: this.store.revision };
   }
 
@@ -139,11 +146,11 @@ export class StateMachine {
 
   /** Like `apply`, but a request that deletes very many keys is only started. Complete it before the next entry. */
   begin(index: LogIndex, term: Term, request: RaftRequest, needsResponse: boolean): ApplyResult | LongChange {
-    if (request.own !== undefined) this.own.apply(request.own, index);
+    if (request.extension !== undefined) this.extension.apply(request.extension, index);
     const { revision } = this.kv;
     const result = this.#dispatch(index, request, needsResponse);
     if ("kind" in result) {
-      if (this.#hasWritten(request, result, revision)) this.own.writtenAt = index;
+      if (this.#hasWritten(request, result, revision)) this.extension.writtenAt = index;
       this.appliedState.advance(index, term);
       return result;
     }
@@ -151,7 +158,7 @@ export class StateMachine {
       step: () => {
         const outcome = result.step();
         if (outcome === undefined) return undefined;
-        if (this.#hasWritten(request, outcome, revision)) this.own.writtenAt = index;
+        if (this.#hasWritten(request, outcome, revision)) this.extension.writtenAt = index;
         this.appliedState.advance(index, term);
         return outcome;
       },
@@ -176,7 +183,7 @@ export class StateMachine {
         return denial === undefined ? this.kv.deleteRange(deletion, needsResponse) : this.#refused(denial);
       }
       case RequestKind.range:
-        if (!needsResponse || request.own !== undefined) return { kind: "done", revision: 0 };
+        if (!needsResponse || request.extension !== undefined) return { kind: "done", revision: 0 };
         return this.kv.range(decodeCommitted(readRangeRequest, request.body));
       case RequestKind.compaction:
         if (this.alarms.corrupt) return this.#refused("corrupt");
@@ -330,7 +337,7 @@ export class StateMachine {
     if (announcement?.kind === "attributes") {
       this.membership.setAttributes(announcement.id, announcement.name, announcement.clientUrls);
       // The member runs as etcd or as an earlier release now.
-      if (request.own === undefined) this.own.put(memberKey(profileKind, announcement.id), "", index);
+      if (request.extension === undefined) this.extension.put(memberKey(profileKind, announcement.id), "", index);
     } else if (announcement?.kind === "clusterVersion") this.#setClusterVersion(announcement.text);
     else if (announcement?.kind === "downgrade") this.downgrade.set(announcement.targetVersion);
     return this.#done();
@@ -355,7 +362,7 @@ export class StateMachine {
     confState: ConfState,
   ): MembershipEffect | undefined {
     const effect = change === undefined ? undefined : this.membership.apply(change);
-    if (effect !== undefined) this.#updateOwnRows(effect, index, change?.member?.marks);
+    if (effect !== undefined) this.#updateExtensionRows(effect, index, change?.member?.marks);
     this.appliedState.setConfState(confState);
     this.appliedState.advance(index, term);
     return effect;
@@ -365,15 +372,16 @@ export class StateMachine {
   applyJoint(index: LogIndex, term: Term, change: JointChange): MembershipEffect[] {
     const effects = this.membership.applyJoint(change);
     const marks = change.kind === "learner" ? change.request : undefined;
-    for (const effect of effects) this.#updateOwnRows(effect, index, marks);
+    for (const effect of effects) this.#updateExtensionRows(effect, index, marks);
     this.appliedState.setConfState(this.membership.confState());
     this.appliedState.advance(index, term);
     return effects;
   }
 
-  #updateOwnRows(effect: MembershipEffect, index: LogIndex, marks: ChangeMarks | undefined): void {
-    if (effect.kind === "removed") return this.own.onRemoved(effect.id);
-    const put = (kind: string, value: string): void => this.own.put(memberKey(kind, effect.member.id), value, index);
+  #updateExtensionRows(effect: MembershipEffect, index: LogIndex, marks: ChangeMarks | undefined): void {
+    if (effect.kind === "removed") return this.extension.onRemoved(effect.id);
+    const put = (kind: string, value: string): void =>
+      this.extension.put(memberKey(kind, effect.member.id), value, index);
     const isAdded = effect.kind === "added";
     if (effect.kind === "promoted") put(pendingKind, "");
     else if (isAdded && marks?.isPending === true) put(pendingKind, "voter");

@@ -1,4 +1,4 @@
-/** Checks for clusters in which only some members keep Quorate's own state. */
+/** Checks for clusters in which only some members keep the extension state. */
 import { expect } from "vitest";
 import {
   ctlOk,

@@ -26,7 +26,7 @@ export const unknownLeaseSeconds = 60;
 export const keyBucket: Uint8Array = utf8Encode("key");
 const leaseBucket = utf8Encode("lease");
 export const metaBucket: Uint8Array = utf8Encode("meta");
-const ownBucket = utf8Encode("quorate");
+const extensionBucket = utf8Encode("quorate");
 
 /** Replaces the content of a file, without an fsync. */
 export async function writeDatabase(path: string, chunks: Chunks): Promise<void> {
@@ -118,7 +118,7 @@ export function authStateOf({ batch }: Backend): AuthState {
 /** Records that `addRevision` has taken the database beyond its applied index. */
 export function markExport({ batch }: Backend, snapshotRevision: number, revision: number): void {
   const index = counterIn(batch.get(metaBucket, utf8Encode("consistent_index")));
-  const bucket = batch.createBucket(ownBucket);
+  const bucket = batch.createBucket(extensionBucket);
   putExportMark({ put: (key, value) => batch.put(bucket, key, value) }, { index, snapshotRevision, revision });
 }
 

@@ -20,7 +20,7 @@ import {
   type MemberId,
   type Term,
 } from "@quorate/base";
-import { memberKey, type OwnRow, type StateMachine } from "@quorate/state";
+import { memberKey, type ExtensionRow, type StateMachine } from "@quorate/state";
 import type { MemberOptions, StoragePorts } from "../options.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
 import { removeOwn } from "./removing.ts";
@@ -103,16 +103,20 @@ const diskKind = "disk";
 const copyKind = "copy";
 
 /** Returns the rows that tell all members the disk of `id`. The first one of a generation stays. */
-export function diskRows(id: MemberId, { name, generation, copyGeneration }: Incarnation): OwnRow[] {
-  const rowOf = (kind: string, rank: number): OwnRow => ({ key: memberKey(kind, id), value: `${name} ${rank}`, rank });
+export function diskRows(id: MemberId, { name, generation, copyGeneration }: Incarnation): ExtensionRow[] {
+  const rowOf = (kind: string, rank: number): ExtensionRow => ({
+    key: memberKey(kind, id),
+    value: `${name} ${rank}`,
+    rank,
+  });
   return [rowOf(diskKind, generation), ...(copyGeneration === undefined ? [] : [rowOf(copyKind, copyGeneration)])];
 }
 
 /** Returns the disk that a member has published. */
-export function publishedDisk({ own }: Pick<StateMachine, "own">, id: MemberId): Incarnation | undefined {
-  const [name, generation] = own.get(memberKey(diskKind, id))?.split(" ") ?? [];
+export function publishedDisk({ extension }: Pick<StateMachine, "extension">, id: MemberId): Incarnation | undefined {
+  const [name, generation] = extension.get(memberKey(diskKind, id))?.split(" ") ?? [];
   if (name === undefined) return undefined;
-  const [copiedName, copyGeneration] = own.get(memberKey(copyKind, id))?.split(" ") ?? [];
+  const [copiedName, copyGeneration] = extension.get(memberKey(copyKind, id))?.split(" ") ?? [];
   return {
     name,
     generation: Number(generation),

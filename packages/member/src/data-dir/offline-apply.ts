@@ -13,10 +13,10 @@ export async function applyOffline(
   stateMachine: StateMachine,
   entries: readonly Entry[],
 ): Promise<void> {
-  const { appliedState, membership, own } = stateMachine;
+  const { appliedState, membership, extension } = stateMachine;
   backend.onBeforeCommit = () => {
     appliedState.write();
-    own.write(stateMachine.stamp);
+    extension.write(stateMachine.stamp);
   };
   let bytes = 0;
   for (const entry of entries) {
@@ -27,7 +27,7 @@ export async function applyOffline(
       stateMachine.applyMembership(index, term, undefined, membership.confState());
     } else if (data.length === 0) stateMachine.advance(index, term);
     else stateMachine.apply(index, term, parseRaftRequest(data), false);
-    own.lineage.add(entry, stateMachine.store.revision);
+    extension.lineage.add(entry, stateMachine.store.revision);
     bytes += data.length;
     if (bytes < batchBytes) continue;
     bytes = 0;

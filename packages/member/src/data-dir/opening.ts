@@ -22,7 +22,7 @@ import type { BootstrapPlan } from "./first-log.ts";
 import { forgetIdentity, IdentityFile, publishedDisk } from "./identity-file.ts";
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
 import { alignOlderMembers } from "./older-members.ts";
-import { openOwnState } from "./own-bucket.ts";
+import { openExtensionState } from "./extension-bucket.ts";
 import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
 import { unfinishedRestore } from "./removing.ts";
 import { finishJump, unfinishedJump } from "./revision-jump.ts";
@@ -139,7 +139,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     checkClusterVersion(options, stateMachine);
     opened = await steps.afterMembers(opened, stateMachine, lastWriteMs);
     await restore(state, ports);
-    openOwnState(state, opened.clusterId, initialState(opened, stateMachine).initial);
+    openExtensionState(state, opened.clusterId, initialState(opened, stateMachine).initial);
     opened = await steps.afterState(opened, stateMachine);
     const jump = unfinishedJump(opened);
     if (jump !== undefined && stateMachine.appliedState.index <= jump.index) {
@@ -149,7 +149,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
       ({ stateMachine } = state);
       adoptStoredConfState(opened, stateMachine, logger);
       await restore(state, ports);
-      openOwnState(state, opened.clusterId, initialState(opened, stateMachine).initial);
+      openExtensionState(state, opened.clusterId, initialState(opened, stateMachine).initial);
     }
     await snapshotter.removeNewer(opened.snapshot?.metadata.index ?? 0);
     const { initial, appliedTerm } = initialState(opened, stateMachine);

@@ -16,14 +16,14 @@ import { bumpRevision } from "@quorate/mvcc";
 import { type Entry, EntryType } from "@quorate/raft";
 import {
   anonymous,
-  encodeOwnChange,
+  encodeExtensionChange,
   encodeRaftRequest,
   encodeV2Store,
-  type OwnRow,
+  type ExtensionRow,
   parseRaftRequest,
   RequestKind,
   type StateMachine,
-  withOwnChange,
+  withExtensionChange,
 } from "@quorate/state";
 import { clockRevision, revisionGap } from "./clock-revision.ts";
 import { rowsOf, type State, tablesOf } from "./database.ts";
@@ -38,10 +38,10 @@ const jumpKey = "revision-jump";
 export const revisionFloorKey = "revision-floor";
 
 /** Returns the entry that records a jump at this time, and further rows. etcd and earlier releases skip it. */
-export function jumpEntry(wallMs: number, more: readonly OwnRow[] = []): Pick<Entry, "type" | "data"> {
+export function jumpEntry(wallMs: number, more: readonly ExtensionRow[] = []): Pick<Entry, "type" | "data"> {
   const carrier = encodeRaftRequest(RequestKind.range, emptyBytes, { origin: 0, serial: 1, ...anonymous });
-  const change = encodeOwnChange({ rows: [{ key: jumpKey, value: String(Math.floor(wallMs)) }, ...more] });
-  return { type: EntryType.normal, data: withOwnChange(carrier, change) };
+  const change = encodeExtensionChange({ rows: [{ key: jumpKey, value: String(Math.floor(wallMs)) }, ...more] });
+  return { type: EntryType.normal, data: withExtensionChange(carrier, change) };
 }
 
 /** Matches the entry of a jump. It does not match rows that are copied for another member, which have a rank too. */
@@ -50,21 +50,21 @@ const jumpPattern = new RegExp(`^\\{"rows":\\[\\["${jumpKey}","-?\\d+"\\]`);
 export const isJumpEntry = ({ type, data }: Entry): boolean =>
   type === EntryType.normal &&
   data.length > 0 &&
-  jumpPattern.test(utf8Decode(parseRaftRequest(data).own ?? emptyBytes));
+  jumpPattern.test(utf8Decode(parseRaftRequest(data).extension ?? emptyBytes));
 
 /**
  * Raises the revision of a database that has just applied a jump entry, and commits it. `stateMachine` does not see the new
  * revision, so the caller must open the database again.
  */
-export async function raiseRevision(backend: Backend, { own, stamp }: StateMachine): Promise<number> {
-  const wallMs = Number(own.get(jumpKey) ?? Number.NaN);
+export async function raiseRevision(backend: Backend, { extension, stamp }: StateMachine): Promise<number> {
+  const wallMs = Number(extension.get(jumpKey) ?? Number.NaN);
   // The row is deleted in the same transaction, so the revision rises once.
   if (Number.isNaN(wallMs)) return stamp.revision;
-  const seen = Math.max(stamp.revision, Number(own.get(revisionFloorKey) ?? 0));
+  const seen = Math.max(stamp.revision, Number(extension.get(revisionFloorKey) ?? 0));
   const revision = clockRevision(seen, wallMs) ?? seen + revisionGap;
   bumpRevision(rowsOf(backend), tablesOf(backend).meta, stamp.revision, revision - stamp.revision);
-  own.put(jumpKey, "", stamp.index + 1);
-  backend.onBeforeCommit = () => own.write({ ...stamp, revision });
+  extension.put(jumpKey, "", stamp.index + 1);
+  backend.onBeforeCommit = () => extension.write({ ...stamp, revision });
   await backend.commit();
   return revision;
 }

@@ -2,7 +2,7 @@ import { KvError } from "@quorate/api";
 import type { Backend, Bucket } from "@quorate/backend";
 import { crc32cUpdate, type Lane, type Scheduler, SharedRuns, type Steps, utf8Decode } from "@quorate/base";
 import type { HashJob, KvHash, MvccStore } from "@quorate/mvcc";
-import { ownBucketName } from "@quorate/state";
+import { extensionBucketName } from "@quorate/state";
 
 /** Maximum number of different hashes that wait. */
 const waitingMax = 16;
@@ -30,7 +30,7 @@ function* hashDatabase(backend: Backend): Steps<number> {
     let bytes = 0;
     for (const bucket of buckets) {
       // Skip the extension bucket, which members of etcd lack.
-      if (utf8Decode(bucket.name) === ownBucketName) continue;
+      if (utf8Decode(bucket.name) === extensionBucketName) continue;
       hash = crc32cUpdate(hash, bucket.name);
       const isMeta = utf8Decode(bucket.name) === "meta";
       const cursor = view.cursor(bucket);

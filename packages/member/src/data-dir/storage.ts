@@ -18,7 +18,7 @@ import { restoreOrClose, type Scan, type State, type StorageEvents } from "./dat
 import { Defragmentation } from "./defragmentation.ts";
 import type { IdentityFile } from "./identity-file.ts";
 import { type OpeningSteps, openStorage, type StorageParts } from "./opening.ts";
-import { openOwnState } from "./own-bucket.ts";
+import { openExtensionState } from "./extension-bucket.ts";
 import { checkReceivedDatabase, type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
 import { ReplacedDatabases } from "./replaced-databases.ts";
 import { StorageHashes } from "./storage-hash.ts";
@@ -107,7 +107,7 @@ export class Storage {
     state.backend.onBeforeCommit = () => {
       this.events.onBeforeCommit?.();
       state.stateMachine.appliedState.write();
-      state.stateMachine.own.write(state.stateMachine.stamp);
+      state.stateMachine.extension.write(state.stateMachine.stamp);
     };
     state.backend.onCommitted = (ms) => {
       this.#ports.observer?.onBackendCommit?.(ms);
@@ -205,8 +205,8 @@ export class Storage {
     // Another snapshot may wait for its installation.
     for (const waiting of this.#received.keys())
       if (waiting <= next.stateMachine.appliedState.index) this.#received.delete(waiting);
-    const earlier = old.stateMachine.own.lineage.spans;
-    openOwnState(next, this.clusterId, { snapshotIndex: index, snapshotTerm: term, entries: [], earlier });
+    const earlier = old.stateMachine.extension.lineage.spans;
+    openExtensionState(next, this.clusterId, { snapshotIndex: index, snapshotTerm: term, entries: [], earlier });
     this.#connect(next);
     next.compaction.start();
     old.compaction.stop();

@@ -20,14 +20,14 @@ import {
   Lineage,
   type MemberRecord,
   ClusterMembership,
-  OwnState,
-  type OwnTable,
+  ExtensionState,
+  type ExtensionTable,
   type Span,
 } from "@quorate/state";
 import { newestRevision, readerFor, readOnlyTablesOf } from "../data-dir/database.ts";
 import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
-import { originOf, ownTableOf } from "../data-dir/own-bucket.ts";
+import { originOf, extensionTableOf } from "../data-dir/extension-bucket.ts";
 import { whyTooNew } from "../data-dir/restore.ts";
 import { forcedKey } from "../records/row-keys.ts";
 import { type Profile, profileOf } from "../records/profiles.ts";
@@ -48,13 +48,13 @@ export interface DatabaseFacts {
   readonly bytes: number;
   readonly usedBytes: number;
   /** Undefined unless Quorate has applied the last entry. */
-  readonly own: OwnFacts | undefined;
+  readonly extension: ExtensionFacts | undefined;
   readonly exported?: ExportMark | undefined;
   /** For a restored backup that has applied no entry yet: the lineage with which its member starts. */
   readonly restoredSpans?: readonly Span[];
 }
 
-interface OwnFacts {
+interface ExtensionFacts {
   readonly clusterId: bigint;
   readonly spans: readonly Span[];
   readonly disks: ReadonlyMap<MemberId, Incarnation | undefined>;
@@ -63,21 +63,21 @@ interface OwnFacts {
   readonly forcedOut: readonly MemberId[];
 }
 
-function ownFactsOf(
-  table: OwnTable,
+function extensionFactsOf(
+  table: ExtensionTable,
   { index, term }: AppliedState,
   membership: ClusterMembership,
-): OwnFacts | undefined {
+): ExtensionFacts | undefined {
   const [cluster = "", , , revision] = utf8Decode(table.get(utf8Encode("stamp")) ?? emptyBytes).split(" ");
   const clusterId = toClusterId(parseHexId(cluster) ?? 0n);
-  const own = new OwnState(() => false);
-  if (!own.open(table, clusterId, { index, term, revision: Number(revision) })) return undefined;
+  const extension = new ExtensionState(() => false);
+  if (!extension.open(table, clusterId, { index, term, revision: Number(revision) })) return undefined;
   return {
     clusterId,
-    spans: own.lineage.spans,
-    disks: new Map(membership.list().map(({ id }) => [id, publishedDisk({ own }, id)])),
-    profiles: new Map(membership.list().map(({ id }) => [id, profileOf({ own }, id)])),
-    forcedOut: membership.removed().filter((id) => own.get(forcedKey(id)) !== undefined),
+    spans: extension.lineage.spans,
+    disks: new Map(membership.list().map(({ id }) => [id, publishedDisk({ extension }, id)])),
+    profiles: new Map(membership.list().map(({ id }) => [id, profileOf({ extension }, id)])),
+    forcedOut: membership.removed().filter((id) => extension.get(forcedKey(id)) !== undefined),
   };
 }
 
@@ -115,8 +115,8 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
       whyTooNew: whyTooNew(tables),
       bytes: backend.size(),
       usedBytes: backend.sizeInUse(),
-      exported: exportMarkOf(ownTableOf(backend), applied.index),
-      own: ownFactsOf(ownTableOf(backend), applied, membership),
+      exported: exportMarkOf(extensionTableOf(backend), applied.index),
+      extension: extensionFactsOf(extensionTableOf(backend), applied, membership),
       ...(isRestored && { restoredSpans: restoredSpansOf(backend, applied.index, storedCompactRevision(tables.meta)) }),
     };
   } finally {

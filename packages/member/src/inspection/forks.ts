@@ -9,16 +9,17 @@ interface Parts {
   readonly database: DatabaseFacts | undefined;
 }
 
-export const clusterIdOf = ({ log, database }: Parts): bigint | undefined => log?.clusterId ?? database?.own?.clusterId;
+export const clusterIdOf = ({ log, database }: Parts): bigint | undefined =>
+  log?.clusterId ?? database?.extension?.clusterId;
 
 const termAt = ({ log, database }: Parts, index: LogIndex): Term | undefined =>
-  log?.entries.get(index)?.[0] ?? database?.own?.spans.find(({ from, to }) => from <= index && index <= to)?.term;
+  log?.entries.get(index)?.[0] ?? database?.extension?.spans.find(({ from, to }) => from <= index && index <= to)?.term;
 
 /** In one timeline, a term has one entry at an index, and committed entries are equal. */
 function forkOfEntries({ log }: Parts, other: Parts): LogIndex | undefined {
   if (log === undefined) return undefined;
   // A forced cluster has dropped all later entries of this member, and some of them may be acknowledged.
-  const isForcedOut = other.database?.own?.forcedOut.some((id) => id === log.memberId) === true;
+  const isForcedOut = other.database?.extension?.forcedOut.some((id) => id === log.memberId) === true;
   const ofOther = Math.max(other.log?.commit ?? 0, other.database?.index ?? 0);
   // The leader of a later term has all entries that were committed before.
   const isLater = log.last.term > (other.log?.last ?? other.database ?? log.last).term;
@@ -32,8 +33,8 @@ function forkOfEntries({ log }: Parts, other: Parts): LogIndex | undefined {
   return undefined;
 }
 
-const handshakeOf = ({ index, term, revision, own, restoredSpans = [] }: DatabaseFacts): LogSummary => ({
-  ...{ id: toMemberId(1n), lead: noMember, term, commitTerm: term, revision, spans: own?.spans ?? restoredSpans },
+const handshakeOf = ({ index, term, revision, extension, restoredSpans = [] }: DatabaseFacts): LogSummary => ({
+  ...{ id: toMemberId(1n), lead: noMember, term, commitTerm: term, revision, spans: extension?.spans ?? restoredSpans },
   ...{ commit: index, applied: index, lastIndex: index },
 });
 

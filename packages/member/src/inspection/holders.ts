@@ -16,7 +16,7 @@ const nothing: LogEnd = { term: 0, index: 0 };
 
 export function memberIdOfDirectory(one: DirectoryInspection): MemberId | undefined {
   const { log, database } = partsOf(one);
-  const disks = [...(database?.own?.disks ?? [])];
+  const disks = [...(database?.extension?.disks ?? [])];
   return log?.memberId ?? disks.find(([, disk]) => disk !== undefined && disk.name === one.identity?.disk.name)?.[0];
 }
 
@@ -56,9 +56,10 @@ function conditionOf(
 ): HolderCondition {
   const databases = timeline.map((other) => partsOf(other).database);
   if (one.isEnded === true || databases.some((database) => database?.removed.includes(id))) return "removed";
-  if (one.identity === undefined) return partsOf(one).database?.own?.disks.get(id) === undefined ? "intact" : "copy";
+  if (one.identity === undefined)
+    return partsOf(one).database?.extension?.disks.get(id) === undefined ? "intact" : "copy";
   const { disk, copy, loss } = one.identity;
-  const published = databases.flatMap((database) => database?.own?.disks.get(id) ?? []);
+  const published = databases.flatMap((database) => database?.extension?.disks.get(id) ?? []);
   const isReplaced = published.some(({ name, generation }) => name !== disk.name && generation >= disk.generation);
   if (loss?.isFenced === true || isReplaced) return "replaced";
   const known = [...published, ...timeline.map(({ identity }) => identity?.peers[hexId(id)])];

@@ -10,7 +10,7 @@
  * If no voter has survived, the standbys become pending voters too.
  */
 import { hexId, invariant, type MemberId, noMember } from "@quorate/base";
-import { memberKey, type MemberRecord, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
+import { memberKey, type MemberRecord, type ExtensionRow, pendingKind, type StateMachine } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import type { OpenedLog } from "../data-dir/log-opening.ts";
 import { jumpEntry, revisionFloorKey } from "../data-dir/revision-jump.ts";
@@ -28,7 +28,7 @@ function votingStandbys(stateMachine: StateMachine, self: MemberRecord, others: 
   if ([self, ...others].some(({ isLearner }) => !isLearner)) return [];
   const withZone = ({ id }: MemberRecord): { id: MemberId; zone: string } => ({ id, zone: zoneOf(stateMachine, id) });
   const standbys = others.filter(({ id }) => isStandby(stateMachine, id)).map(withZone);
-  const count = largestOdd(Math.min(settingsOf(stateMachine.own).voters, 1 + standbys.length));
+  const count = largestOdd(Math.min(settingsOf(stateMachine.extension).voters, 1 + standbys.length));
   return spread([withZone(self)], standbys, count - 1).map(({ id }) => id);
 }
 
@@ -49,11 +49,11 @@ export async function recoverLog(
   const standbys = votingStandbys(stateMachine, self, surviving);
   const index = 1 + (opened.entries.at(-1)?.index ?? opened.snapshot?.metadata.index ?? 0);
   const floor = { key: revisionFloorKey, value: String(Math.max(0, ...dropped.map(({ revision }) => revision))) };
-  const rows: OwnRow[] = [
+  const rows: ExtensionRow[] = [
     // The new timeline begins here, even if nobody is removed.
     { key: forcedKey(noMember), value: String(index) },
     recoveryRow({ at: index, wallMs: Math.max(0, Math.floor(clock.wallMs())), by: self.id, survivors }),
-    ...(dropped.length === 0 ? [] : [dropsRow(stateMachine.own, dropped, index), floor]),
+    ...(dropped.length === 0 ? [] : [dropsRow(stateMachine.extension, dropped, index), floor]),
     ...[...demoted, ...standbys].map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
     // Without its voters, the cluster also needs the spares that an operator has demoted.
     ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, "")) : []),

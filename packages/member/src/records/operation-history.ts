@@ -10,7 +10,7 @@ import { rowOfOperation } from "./operation-store.ts";
 const textMax = 200;
 
 /** Returns the members without knowledge of their health. A member that has ever started counts as healthy. */
-export function recordedMembers(stateMachine: Pick<StateMachine, "membership" | "own">): LayoutMember[] {
+export function recordedMembers(stateMachine: Pick<StateMachine, "membership" | "extension">): LayoutMember[] {
   return stateMachine.membership.list().map(({ id, name, peerUrls, isLearner }) => ({
     id,
     name,
@@ -52,7 +52,7 @@ export function recordChange(
   const edit = { action, id, member: nameOrId(member ?? { id, name: "" }), peerUrls, zone: "" };
   // The marks come from the JSON of an entry, and may have any type.
   const atMs = Number.isSafeInteger(marks.atMs) ? Math.max(0, marks.atMs ?? 0) : 0;
-  const { key, value } = rowOfOperation(stateMachine.own, {
+  const { key, value } = rowOfOperation(stateMachine.extension, {
     ...newOperation(),
     index,
     state: "succeeded",
@@ -62,5 +62,5 @@ export function recordChange(
     endedAtMs: atMs,
     plan: { ...newPlan(), edits: [edit], before: stateOf(before), after: stateOf(after) },
   });
-  stateMachine.own.put(key, value, index);
+  stateMachine.extension.put(key, value, index);
 }

@@ -16,7 +16,7 @@ import {
   ProtoError,
 } from "@quorate/api";
 import { fromHex, toHex } from "@quorate/base";
-import type { OwnRow, OwnState } from "@quorate/state";
+import type { ExtensionRow, ExtensionState } from "@quorate/state";
 
 const slots = { operation: 32, change: 64 } as const;
 type Kind = keyof typeof slots;
@@ -25,11 +25,11 @@ type Kind = keyof typeof slots;
 type Ring = readonly (Operation | undefined)[];
 
 /** Caches the decoded operations, because the leader looks for a running one at each tick. */
-const decoded: WeakMap<OwnState, { readonly changes: number; readonly ring: Ring }> = new WeakMap();
+const decoded: WeakMap<ExtensionState, { readonly changes: number; readonly ring: Ring }> = new WeakMap();
 
-function readRing(own: OwnState, kind: Kind): Ring {
+function readRing(extension: ExtensionState, kind: Kind): Ring {
   return Array.from({ length: slots[kind] }, (_, slot) => {
-    const value = own.get(`${kind}:${slot}`);
+    const value = extension.get(`${kind}:${slot}`);
     try {
       return value === undefined ? undefined : decodeOperation(fromHex(value));
     } catch (error) {
@@ -39,37 +39,39 @@ function readRing(own: OwnState, kind: Kind): Ring {
   });
 }
 
-function operationRing(own: OwnState): Ring {
-  const known = decoded.get(own);
-  if (known?.changes === own.changes) return known.ring;
-  const ring = readRing(own, "operation");
-  decoded.set(own, { changes: own.changes, ring });
+function operationRing(extension: ExtensionState): Ring {
+  const known = decoded.get(extension);
+  if (known?.changes === extension.changes) return known.ring;
+  const ring = readRing(extension, "operation");
+  decoded.set(extension, { changes: extension.changes, ring });
   return ring;
 }
 
 const oldestFirst = (ring: Ring): Operation[] => ring.flatMap((one) => one ?? []).sort((a, b) => a.index - b.index);
 
 /** Returns the operations, oldest first. */
-export const storedOperations = (own: OwnState): Operation[] => oldestFirst(operationRing(own));
+export const storedOperations = (extension: ExtensionState): Operation[] => oldestFirst(operationRing(extension));
 
 /** Returns the operation with this ID, or the last one if `id` is empty. */
-export function findOperation(own: OwnState, id: string): Operation | undefined {
-  return id === "" ? storedOperations(own).at(-1) : operationRing(own).find((operation) => operation?.id === id);
+export function findOperation(extension: ExtensionState, id: string): Operation | undefined {
+  return id === ""
+    ? storedOperations(extension).at(-1)
+    : operationRing(extension).find((operation) => operation?.id === id);
 }
 
-export function runningOperation(own: OwnState): KnownOperation | undefined {
-  const running = operationRing(own).find((operation) => operation !== undefined && isRunning(operation));
+export function runningOperation(extension: ExtensionState): KnownOperation | undefined {
+  const running = operationRing(extension).find((operation) => operation !== undefined && isRunning(operation));
   return running && asRunning(running);
 }
 
 /** Returns the operations and the other changes, oldest first. */
-export const allOperations = (own: OwnState): Operation[] =>
-  oldestFirst([...operationRing(own), ...readRing(own, "change")]);
+export const allOperations = (extension: ExtensionState): Operation[] =>
+  oldestFirst([...operationRing(extension), ...readRing(extension, "change")]);
 
 /** Returns the row that replaces the stored form of an operation, or else the oldest one of its kind. */
-export function rowOfOperation(own: OwnState, operation: KnownOperation): OwnRow {
+export function rowOfOperation(extension: ExtensionState, operation: KnownOperation): ExtensionRow {
   const kind = operation.id === "" ? "change" : "operation";
-  const ring = kind === "change" ? readRing(own, kind) : operationRing(own);
+  const ring = kind === "change" ? readRing(extension, kind) : operationRing(extension);
   const indexes = ring.map((one) => one?.index ?? 0);
   const slot = indexes.indexOf(indexes.includes(operation.index) ? operation.index : Math.min(...indexes));
   return { key: `${kind}:${slot}`, value: toHex(encodeOperation(operation)) };

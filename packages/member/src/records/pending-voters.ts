@@ -12,10 +12,10 @@
 import type { MemberId } from "@quorate/base";
 import { type MemberRecord, memberKey, pendingKind, type StateMachine } from "@quorate/state";
 
-type State = Pick<StateMachine, "membership" | "own">;
+type State = Pick<StateMachine, "membership" | "extension">;
 
-export function isPendingVoter({ membership, own }: State, id: MemberId): boolean {
-  return membership.get(id)?.isLearner === true && own.get(memberKey(pendingKind, id)) !== undefined;
+export function isPendingVoter({ membership, extension }: State, id: MemberId): boolean {
+  return membership.get(id)?.isLearner === true && extension.get(memberKey(pendingKind, id)) !== undefined;
 }
 
 /** Returns a member as etcd's API shows it: a pending voter is the voter that the caller asked for. */

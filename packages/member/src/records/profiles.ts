@@ -1,6 +1,6 @@
 /** What each member of Quorate publishes about itself, in addition to etcd's attributes. */
 import type { MemberId } from "@quorate/base";
-import { memberKey, type OwnRow, profileKind, type StateMachine } from "@quorate/state";
+import { memberKey, type ExtensionRow, profileKind, type StateMachine } from "@quorate/state";
 import * as v from "valibot";
 import type { MemberOptions, Reserve } from "../options.ts";
 import { ownFeatures } from "./features.ts";
@@ -28,7 +28,7 @@ const profileSchema: JsonSchema<Profile> = object({
 });
 
 /** Returns the row with the profile of this member. */
-export function profileRow(localId: MemberId, options: MemberOptions): OwnRow {
+export function profileRow(localId: MemberId, options: MemberOptions): ExtensionRow {
   const { zone = "", reserve, requiresCertificates, certificateNames } = options;
   const profile: Profile = { zone, features: ownFeatures, reserve, requiresCertificates, certificateNames };
   return { key: memberKey(profileKind, localId), value: toJson(profile) };
@@ -38,8 +38,8 @@ export function profileRow(localId: MemberId, options: MemberOptions): OwnRow {
  * Returns the profile of a member. Undefined if the member has last run as etcd or as an earlier release, or has never
  * published.
  */
-export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Profile | undefined {
-  const json = own.get(memberKey(profileKind, id));
+export function profileOf({ extension }: Pick<StateMachine, "extension">, id: MemberId): Profile | undefined {
+  const json = extension.get(memberKey(profileKind, id));
   return json === undefined ? undefined : fromJson(profileSchema, json);
 }
 
@@ -47,6 +47,6 @@ export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Pro
 export const plannedZoneKey = (id: MemberId): string => memberKey("planned-zone", id);
 
 /** Returns the zone that a member has published, or else the one that was planned for it. */
-export function zoneOf(stateMachine: Pick<StateMachine, "own">, id: MemberId): string {
-  return profileOf(stateMachine, id)?.zone || (stateMachine.own.get(plannedZoneKey(id)) ?? "");
+export function zoneOf(stateMachine: Pick<StateMachine, "extension">, id: MemberId): string {
+  return profileOf(stateMachine, id)?.zone || (stateMachine.extension.get(plannedZoneKey(id)) ?? "");
 }

@@ -1,6 +1,6 @@
 /** The rows that tell how an operator has continued this timeline, and which other timelines the operator has dropped. */
 import { type LogIndex, type MemberId, parseHexId } from "@quorate/base";
-import { type OwnRow, type OwnState, restoredFromKey, type Span } from "@quorate/state";
+import { type ExtensionRow, type ExtensionState, restoredFromKey, type Span } from "@quorate/state";
 import * as v from "valibot";
 import type { DroppedLog } from "../options.ts";
 import {
@@ -16,7 +16,7 @@ import {
   toJson,
 } from "./json.ts";
 
-type Rows = Pick<OwnState, "get">;
+type Rows = Pick<ExtensionState, "get">;
 
 /** The last `quorate recover`. */
 export interface RecoveryRecord {
@@ -63,7 +63,7 @@ export const droppedLogSchema: JsonSchema<DroppedLog> = object(droppedLogFields)
 export const dropRecordSchema: JsonSchema<DropRecord> = object({ ...droppedLogFields, at: count });
 const dropsRowSchema = object({ drops: v.array(dropRecordSchema) });
 
-export const recoveryRow = (record: RecoveryRecord): OwnRow => ({ key: recoveryKey, value: toJson(record) });
+export const recoveryRow = (record: RecoveryRecord): ExtensionRow => ({ key: recoveryKey, value: toJson(record) });
 
 export function recoveryOf(rows: Rows): RecoveryRecord | undefined {
   const json = rows.get(recoveryKey);
@@ -75,7 +75,7 @@ export function dropsOf(rows: Rows): DropRecord[] {
   return json === undefined ? [] : (fromJson(dropsRowSchema, json)?.drops ?? []);
 }
 
-export function dropsRow(rows: Rows, logs: readonly DroppedLog[], at: LogIndex): OwnRow {
+export function dropsRow(rows: Rows, logs: readonly DroppedLog[], at: LogIndex): ExtensionRow {
   const drops = [...dropsOf(rows), ...logs.map((log) => ({ ...log, at }))];
   return { key: dropsKey, value: toJson({ drops: drops.slice(-Math.max(dropsMax, logs.length)) }) };
 }
@@ -97,7 +97,7 @@ export function ancestorOf(rows: Rows): Ancestor | undefined {
   return clusterId === undefined || !Number.isSafeInteger(revision) ? undefined : { clusterId, revision, recoveries };
 }
 
-export const evictedPeersRows = (urls: readonly string[]): OwnRow[] =>
+export const evictedPeersRows = (urls: readonly string[]): ExtensionRow[] =>
   urls.length === 0 ? [] : [{ key: evictedPeersKey, value: urls.join(" "), rank: 0 }];
 
 export const evictedPeersOf = (rows: Rows): string[] => rows.get(evictedPeersKey)?.split(" ") ?? [];

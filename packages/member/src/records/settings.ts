@@ -1,7 +1,7 @@
 /** The settings of `quoratectl cluster get` and `set`. Each is a row `setting:<name>` with the text that `get` shows. */
 import { KvError, type Setting } from "@quorate/api";
 import { cleanSetting, durationMs, quoteExcerpt } from "@quorate/base";
-import type { OwnRow, OwnState } from "@quorate/state";
+import type { ExtensionRow, ExtensionState } from "@quorate/state";
 
 export interface Settings {
   /** The wanted number of voters. It is always odd. */
@@ -29,17 +29,19 @@ const replaceAfterMsMin = 1000;
 const replaceAfterMsMax = 720 * 3_600_000;
 
 const keyOf = (name: string): string => `setting:${name}`;
-const textOf = (own: Pick<OwnState, "get">, name: Name): string => own.get(keyOf(name)) ?? defaults[name];
+const textOf = (extension: Pick<ExtensionState, "get">, name: Name): string =>
+  extension.get(keyOf(name)) ?? defaults[name];
 
-export const settingRow = ({ name, value }: Setting): OwnRow => ({ key: keyOf(name), value });
+export const settingRow = ({ name, value }: Setting): ExtensionRow => ({ key: keyOf(name), value });
 
-export const compactsNearQuota = (own: Pick<OwnState, "get">): boolean => textOf(own, "compact-near-quota") === "on";
+export const compactsNearQuota = (extension: Pick<ExtensionState, "get">): boolean =>
+  textOf(extension, "compact-near-quota") === "on";
 
 /** What `quorate init` sets. With the lowest rank, it never replaces a value that an operator has set. */
-export const bootstrapRow: OwnRow = { key: keyOf("compact-near-quota"), value: "on", rank: 0 };
+export const bootstrapRow: ExtensionRow = { key: keyOf("compact-near-quota"), value: "on", rank: 0 };
 
-export const listSettings = (own: Pick<OwnState, "get">): Setting[] =>
-  names.map((name) => ({ name, value: textOf(own, name) }));
+export const listSettings = (extension: Pick<ExtensionState, "get">): Setting[] =>
+  names.map((name) => ({ name, value: textOf(extension, name) }));
 
 function toMs(text: string): number | undefined {
   try {
@@ -49,11 +51,11 @@ function toMs(text: string): number | undefined {
   }
 }
 
-export const settingsOf = (own: Pick<OwnState, "get">): Settings => ({
-  voters: Number(textOf(own, "voters")),
-  isVotersSet: own.get(keyOf("voters")) !== undefined,
-  replaceAfterMs: toMs(textOf(own, "replace-after")) ?? Number.POSITIVE_INFINITY,
-  leaderZone: textOf(own, "leader-zone"),
+export const settingsOf = (extension: Pick<ExtensionState, "get">): Settings => ({
+  voters: Number(textOf(extension, "voters")),
+  isVotersSet: extension.get(keyOf("voters")) !== undefined,
+  replaceAfterMs: toMs(textOf(extension, "replace-after")) ?? Number.POSITIVE_INFINITY,
+  leaderZone: textOf(extension, "leader-zone"),
 });
 
 function refuse(explanation: string): never {

@@ -10,23 +10,26 @@
  */
 import { actionOf, type MemberEdit } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
-import { memberKey, type OwnRow, spareKind, type StateMachine } from "@quorate/state";
+import { memberKey, type ExtensionRow, spareKind, type StateMachine } from "@quorate/state";
 import { isPendingVoter } from "./pending-voters.ts";
 import { profileOf } from "./profiles.ts";
 import type { Reserve } from "../options.ts";
 import { settingsOf } from "./settings.ts";
 
-type State = Pick<StateMachine, "membership" | "own">;
+type State = Pick<StateMachine, "membership" | "extension">;
 
 export const pinnedTermKey = "pinned-term";
 const pinnedKey = (id: MemberId): string => memberKey("pinned", id);
 
 /** @param role empty gives the member back to the policy. */
-export const pinRow = (id: MemberId, role: "voter" | "learner" | ""): OwnRow => ({ key: pinnedKey(id), value: role });
+export const pinRow = (id: MemberId, role: "voter" | "learner" | ""): ExtensionRow => ({
+  key: pinnedKey(id),
+  value: role,
+});
 
 const stoppingKey = (id: MemberId): string => memberKey("stopping", id);
 
-export const stoppingRow = (id: MemberId, runId: string, index: number): OwnRow => ({
+export const stoppingRow = (id: MemberId, runId: string, index: number): ExtensionRow => ({
   key: stoppingKey(id),
   value: `${runId} ${index}`,
 });
@@ -35,20 +38,20 @@ export const stoppingRow = (id: MemberId, runId: string, index: number): OwnRow 
  * Returns the index at which the process `runId` has announced its shutdown. The member's next process has another run
  * ID, so the row need not be deleted.
  */
-export function stopIndexOf({ own }: State, id: MemberId, runId: string | undefined): number | undefined {
-  const [stored, index] = own.get(stoppingKey(id))?.split(" ") ?? [];
+export function stopIndexOf({ extension }: State, id: MemberId, runId: string | undefined): number | undefined {
+  const [stored, index] = extension.get(stoppingKey(id))?.split(" ") ?? [];
   return stored !== undefined && stored === runId ? Number(index) : undefined;
 }
 
-export function isPinned({ membership, own }: State, id: MemberId): boolean {
-  return own.get(pinnedKey(id)) === (membership.get(id)?.isLearner === true ? "learner" : "voter");
+export function isPinned({ membership, extension }: State, id: MemberId): boolean {
+  return extension.get(pinnedKey(id)) === (membership.get(id)?.isLearner === true ? "learner" : "voter");
 }
 
 /** Tells whether a member with this start mode is a spare or a standby, and so serves clients without a vote. */
 export function isSpareWith(stateMachine: State, id: MemberId, reserve: Reserve | undefined): boolean {
   if (reserve === undefined || stateMachine.membership.get(id)?.isLearner !== true || isPendingVoter(stateMachine, id))
     return false;
-  return reserve === "standby" || stateMachine.own.get(memberKey(spareKind, id)) !== undefined;
+  return reserve === "standby" || stateMachine.extension.get(memberKey(spareKind, id)) !== undefined;
 }
 
 /**
@@ -70,9 +73,9 @@ export const isStandby = (stateMachine: State, id: MemberId): boolean =>
  * @param votersBefore the number of voters before the edits. If the edits lower it, but not below the setting `voters`,
  * the demoted members become ordinary spares.
  */
-export function pinsAfter(stateMachine: State, edits: readonly MemberEdit[], votersBefore: number): OwnRow[] {
+export function pinsAfter(stateMachine: State, edits: readonly MemberEdit[], votersBefore: number): ExtensionRow[] {
   const votersAfter = stateMachine.membership.confState().voters.length;
-  const followsSetting = votersAfter < votersBefore && votersAfter >= settingsOf(stateMachine.own).voters;
+  const followsSetting = votersAfter < votersBefore && votersAfter >= settingsOf(stateMachine.extension).voters;
   return edits.flatMap((edit) => {
     const action = actionOf(edit);
     if (action === "demote") return pinRow(edit.id, followsSetting ? "" : "learner");

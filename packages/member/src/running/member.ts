@@ -327,7 +327,7 @@ export class Member {
       this.#parts.addressChange.onTick(this.publisher.isPublished);
       this.#parts.commandLine.onTick(this.publisher.isPublished);
       if (this.publisher.isPublished) {
-        this.#parts.ownState.onTick();
+        this.#parts.extensionState.onTick();
         this.#parts.space.onTick();
       }
       lessor.tick();

@@ -29,7 +29,7 @@ import { OperationDriver } from "./operations/driver.ts";
 import { LeaderLog } from "./operations/leader-log.ts";
 import { MemberOperations } from "./operations/operations.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "../options.ts";
-import { OwnStateKeeper } from "./publishing/own-state-keeper.ts";
+import { ExtensionStateKeeper } from "./publishing/extension-state-keeper.ts";
 import { PeerUpdater } from "./membership/4-effect/peer-updater.ts";
 import { ClusterSettings } from "./policy/cluster-settings.ts";
 import { Policy } from "./policy/policy.ts";
@@ -84,7 +84,7 @@ export class MemberParts implements LoopParts {
   readonly lessor: Lessor;
   readonly leases: LeaseRequests;
   readonly peers: PeerUpdater;
-  readonly ownState: OwnStateKeeper;
+  readonly extensionState: ExtensionStateKeeper;
   readonly publisher: AttributePublisher;
   readonly clusterVersion: ClusterVersionMonitor;
   readonly downgrade: DowngradeMonitor;
@@ -163,8 +163,10 @@ export class MemberParts implements LoopParts {
         ? new FlagComparison(context)
         : new SeedPeerWatch(context, ports.peers, this.addressChange, onStop);
     this.recovery = new RecoveryOrders(context, this.requests, onStop);
-    this.ownState = new OwnStateKeeper(context, this.requests);
-    this.publisher = new AttributePublisher(context, this.requests, this.leadership, () => this.ownState.ownChange());
+    this.extensionState = new ExtensionStateKeeper(context, this.requests);
+    this.publisher = new AttributePublisher(context, this.requests, this.leadership, () =>
+      this.extensionState.extensionChange(),
+    );
     this.clusterVersion = new ClusterVersionMonitor(context, this.requests);
     this.downgrade = new DowngradeMonitor(context, this.requests);
     this.selfRemoval = new SelfRemoval(context, listener);

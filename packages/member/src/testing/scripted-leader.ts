@@ -3,12 +3,12 @@ import { type ClusterId, invariant, type LogFields, type MemberId, toMemberId } 
 import { VirtualClock } from "@quorate/base/testing";
 import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
 import {
-  encodeOwnChange,
+  encodeExtensionChange,
   marksIn,
   memberKey,
   ClusterMembership,
-  type OwnRow,
-  OwnState,
+  type ExtensionRow,
+  ExtensionState,
   parseMemberJson,
   profileKind,
   type StateMachine,
@@ -122,7 +122,7 @@ export class ScriptedLeader {
       { cluster: table, members: table, members_removed: table } as unknown as Tables,
       9,
     );
-    this.stateMachine = { membership, own: new OwnState(() => false) } as StateMachine;
+    this.stateMachine = { membership, extension: new ExtensionState(() => false) } as StateMachine;
     for (const [at, word] of words.split(" ").entries()) {
       this.addMember(`m${at + 1}`, word.includes("?"));
       this.start(`m${at + 1}`, word.replace(/[-?]/g, ""));
@@ -134,7 +134,7 @@ export class ScriptedLeader {
       whyNotReady: (id, applied) => this.#peerOf(id).whyNotReady ?? (applied === 0 ? notReady.catchingUp : undefined),
     };
     const log = new LeaderLog(this.context, this.applier, {
-      ownEntry: (rows: readonly OwnRow[]) => encodeOwnChange({ rows }),
+      extensionEntry: (rows: readonly ExtensionRow[]) => encodeExtensionChange({ rows }),
     });
     const beginHandOver = (mayLead?: (id: MemberId) => boolean): MemberId | undefined => {
       const successors = membership.confState().voters.filter((id) => id !== this.context.localId && mayLead?.(id));
@@ -235,13 +235,17 @@ export class ScriptedLeader {
   start(name: string, zone = "", changes: Partial<Peer> = {}): void {
     const id = this.idOf(name);
     this.stateMachine.membership.setAttributes(id, name, []);
-    this.stateMachine.own.put(memberKey(profileKind, id), JSON.stringify({ zone, features: [] }), this.node.lastIndex);
+    this.stateMachine.extension.put(
+      memberKey(profileKind, id),
+      JSON.stringify({ zone, features: [] }),
+      this.node.lastIndex,
+    );
     this.peer(name, { ...running, ...changes });
   }
 
   /** The operation `op` as applied. */
   get operation(): Operation {
-    const operation = findOperation(this.stateMachine.own, "op");
+    const operation = findOperation(this.stateMachine.extension, "op");
     invariant(operation !== undefined, "there is no operation");
     return operation;
   }
@@ -262,8 +266,8 @@ export class ScriptedLeader {
       this.applier.applied += 1;
       if (!(entry instanceof Uint8Array))
         return "changes" in entry ? this.#applyJoint(entry) : this.#applySingle(entry);
-      this.stateMachine.own.apply(entry, this.applier.applied);
-      const { state = "", ending = "" } = findOperation(this.stateMachine.own, "") ?? {};
+      this.stateMachine.extension.apply(entry, this.applier.applied);
+      const { state = "", ending = "" } = findOperation(this.stateMachine.extension, "") ?? {};
       return ending === "" ? state : `ending as ${ending}`;
     });
   }

@@ -73,7 +73,7 @@ export class ServerMetrics {
     w.own("quorate_auto_compaction_enabled", [[{}, Number(config.autoCompaction.mode !== "off")]]);
     w.own(
       "quorate_compact_near_quota",
-      config.peers === "" ? [] : [[{}, Number(compactsNearQuota(member.stateMachine.own))]],
+      config.peers === "" ? [] : [[{}, Number(compactsNearQuota(member.stateMachine.extension))]],
     );
     w.own("quorate_compaction_keeps_room", Number(member.compactionKeepsUp));
     w.own("quorate_memory_index_used_bytes", member.stateMachine.store.index.usedBytes);

@@ -90,8 +90,8 @@ export class PolicySite {
   #checkActions(): void {
     const { nodes, plan, scheduler } = this.#world;
     const member = nodes[scheduler.current?.number ?? -1]?.member;
-    if (member === undefined || this.#checked.get(member) === member.stateMachine.own.changes) return;
-    this.#checked.set(member, member.stateMachine.own.changes);
+    if (member === undefined || this.#checked.get(member) === member.stateMachine.extension.changes) return;
+    this.#checked.set(member, member.stateMachine.extension.changes);
     for (const operation of member.operations.stored.filter(isByPolicy)) {
       if (!this.actions.has(operation.id)) this.#world.note(`policy: ${operation.id}, because ${operation.reason}`);
       this.actions.add(operation.id);

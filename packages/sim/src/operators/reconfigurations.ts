@@ -72,10 +72,10 @@ export class Reconfigurations {
     const node = world.nodes[world.scheduler.current?.number ?? -1];
     const member = node?.member;
     if (node === undefined || member === undefined) return;
-    const { own, membership } = member.stateMachine;
+    const { extension, membership } = member.stateMachine;
     const checked = this.#checked.get(member);
-    if (world.hasOneLog && (checked?.changes !== own.changes || checked.joint !== membership.joint)) {
-      this.#checked.set(member, { changes: own.changes, joint: membership.joint });
+    if (world.hasOneLog && (checked?.changes !== extension.changes || checked.joint !== membership.joint)) {
+      this.#checked.set(member, { changes: extension.changes, joint: membership.joint });
       this.#outcomes.onMember(member);
     }
     if (this.#crashIn === undefined || this.#host.finishing || !member.isLeader || phaseAt(member) !== this.#crashIn)

@@ -17,7 +17,7 @@ function entriesOf({ disk }: RestorePorts): WalRecord[] {
 /** A member that got a snapshot, or was restored, needs its database. */
 function hasWholeLog(tool: RestorePorts, machine: StoryMachine): boolean {
   const indexes = new Set(entriesOf(tool).map(({ data }) => decodeEntry(data).index));
-  const origin = machine.member?.stateMachine.own.lineage.spans[0]?.mark;
+  const origin = machine.member?.stateMachine.extension.lineage.spans[0]?.mark;
   return origin === 0 && indexes.size === machine.member?.raftStatus().lastIndex;
 }
 

@@ -2,7 +2,7 @@ import { KvError } from "@quorate/api";
 import { type Clock, emptyBytes, largestLimits } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { type Entry, EntryType, newEntry } from "@quorate/raft";
-import { encodeRaftRequest, type ApplyResult, RequestKind, type StateMachine, OwnState } from "@quorate/state";
+import { encodeRaftRequest, type ApplyResult, RequestKind, type StateMachine, ExtensionState } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import { Applier } from "./applier.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
@@ -10,7 +10,7 @@ import { partialContext } from "../../testing/context.ts";
 
 /** Adds the parts that each applied entry needs. */
 const withLineage = (stateMachine: StateMachine): StateMachine =>
-  Object.assign(stateMachine, { own: new OwnState(() => false), store: { revision: 1 } });
+  Object.assign(stateMachine, { extension: new ExtensionState(() => false), store: { revision: 1 } });
 
 /** Returns an applier for `stateMachine`. All requests have the same waiter. */
 function applierOf(clock: Clock, stateMachine: StateMachine, waiter?: Waiter<ApplyResult>): Applier {

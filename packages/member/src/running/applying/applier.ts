@@ -279,7 +279,7 @@ export class Applier {
     this.#applied = entry.index;
     this.#appliedTerm = entry.term;
     // The first entry of a term changes no key.
-    this.#stateMachine.own.lineage.add(entry, this.#stateMachine.store.revision);
+    this.#stateMachine.extension.lineage.add(entry, this.#stateMachine.store.revision);
   }
 
   #applyNormal(entry: Entry): void {

@@ -80,7 +80,7 @@ test.each([
   ["an unknown timeline clears", span(2, 30, 30, 0, 0), ""],
 ])("a snapshot of %s the records", (_, installed, name) => {
   const stateOf = (one: Span, revision: number) =>
-    ({ own: { lineage: { spans: [one] } }, store: { revision } }) as StateMachine;
+    ({ extension: { lineage: { spans: [one] } }, store: { revision } }) as StateMachine;
   const authors = new Authors(new VirtualClock(), mib);
   authors.onApplied(user("alice"), 1, 2);
   authors.onSnapshot(stateOf(span(2, 1, 9, 1), 2), stateOf(installed, 20));

@@ -20,8 +20,8 @@ const leaseExpiry = newAuthor("lease-expiry");
 const memberItself = newAuthor("member");
 
 /** Returns the author of a request that no client has made. Its entry may be signed "root", which says nothing. */
-export const authorWithoutClient = ({ kind, own }: RaftRequest): Author =>
-  kind === RequestKind.leaseRevoke && own !== undefined ? leaseExpiry : memberItself;
+export const authorWithoutClient = ({ kind, extension }: RaftRequest): Author =>
+  kind === RequestKind.leaseRevoke && extension !== undefined ? leaseExpiry : memberItself;
 
 /**
  * Identifies the leader that appended the entry of an applied revision, by its term and the checksum of its first request.
@@ -39,10 +39,10 @@ export function timelineOf(spans: readonly Span[], revision: number): string {
   return endsLater ? `${span.term}-${span.mark.toString(16)}` : "";
 }
 
-type State = Pick<StateMachine, "own" | "store">;
+type State = Pick<StateMachine, "extension" | "store">;
 
-const timelineIn = ({ own, store }: State, revision: number): string =>
-  revision > store.revision ? "" : timelineOf(own.lineage.spans, revision);
+const timelineIn = ({ extension, store }: State, revision: number): string =>
+  revision > store.revision ? "" : timelineOf(extension.lineage.spans, revision);
 
 export class Authors {
   readonly #ring: AuthorRing;

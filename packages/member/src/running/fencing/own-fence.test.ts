@@ -55,7 +55,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
   const context = partialContext({
     ...{ clock, node, membership },
     options: { electionMs: 1000, heartbeatMs: 100, advertisePeerUrls: ["http://m1:2380"], ...options },
-    storage: { identity, stateMachine: { membership, own: { get: () => undefined } } },
+    storage: { identity, stateMachine: { membership, extension: { get: () => undefined } } },
     logger: { log: (_level, text, fields) => void lines.push([text, fields]) },
     schedule: () => void (seen.turns += 1),
     fail: (error) => void seen.failures.push(error),

@@ -14,9 +14,9 @@ import type { CoreContext } from "../core-context.ts";
 import { endsBefore } from "./divergence.ts";
 
 /** See `Handshake.bootstrapIndex`. */
-function bootstrapIndex({ own }: StateMachine): LogIndex {
-  const [first] = own.lineage.spans;
-  const forced = own.rows().filter(({ key }) => key.startsWith(forcedPrefix));
+function bootstrapIndex({ extension }: StateMachine): LogIndex {
+  const [first] = extension.lineage.spans;
+  const forced = extension.rows().filter(({ key }) => key.startsWith(forcedPrefix));
   return Math.max(Number(first?.term === 1 && first.mark !== 0), ...forced.map(({ value }) => Number(value)));
 }
 
@@ -90,7 +90,7 @@ export class OwnHandshake {
     const { stateMachine } = storage;
     const { disk, floor } = storage.identity.record;
     const applied = stateMachine.appliedState.index;
-    const lineage = new Lineage(stateMachine.own.lineage.spans);
+    const lineage = new Lineage(stateMachine.extension.lineage.spans);
     const base = node.firstIndex - 1;
     // A snapshot may wait for its installation.
     lineage.skipTo(base, node.termAt(base) ?? 0);
@@ -138,23 +138,23 @@ export class OwnHandshake {
     const { membership, storage } = this.#context;
     if (recovery === undefined || clusterId !== this.#context.clusterId) return;
     const isByOperator = (one: MemberId): boolean =>
-      [forcedKey(one), replacedKey(one)].every((key) => storage.stateMachine.own.get(key) === undefined);
+      [forcedKey(one), replacedKey(one)].every((key) => storage.stateMachine.extension.get(key) === undefined);
     for (const one of [id, recovery.by])
       if (membership.isRemoved(one) && isByOperator(one)) this.#removedMembers.add(one);
   }
 
   #branch(unapplied: readonly Entry[]): Branch {
     const { left, membership, node, storage } = this.#context;
-    const { own, appliedState } = storage.stateMachine;
+    const { extension, appliedState } = storage.stateMachine;
     // A snapshot that waits for its installation may have any writes.
-    const applied = node.firstIndex - 1 > appliedState.index ? node.firstIndex - 1 : own.writtenAt;
+    const applied = node.firstIndex - 1 > appliedState.index ? node.firstIndex - 1 : extension.writtenAt;
     return {
       writtenAt: unapplied.findLast(isWriteEntry)?.index ?? applied,
       members: membership.list().map(({ id, name, peerUrls }) => ({ id, name, peerUrls })),
-      recovery: recoveryOf(own),
-      ancestor: ancestorOf(own),
-      evictedPeers: evictedPeersOf(own),
-      drops: dropsOf(own),
+      recovery: recoveryOf(extension),
+      ancestor: ancestorOf(extension),
+      evictedPeers: evictedPeersOf(extension),
+      drops: dropsOf(extension),
       removedMembers: [...this.#removedMembers],
       seedPeers: this.seedPeers,
       leftUrls: left.urls,
@@ -198,7 +198,7 @@ export class OwnHandshake {
       disk: membership.isRemoved(id) ? undefined : knownDisk(this.#context, id),
       isPublished: hasPublished(storage.stateMachine, id),
       isAwaitedInitialMember: (membership.get(id)?.name ?? "") !== "" && !hasPublished(storage.stateMachine, id),
-      forcedAt: Number(storage.stateMachine.own.get(forcedKey(id)) ?? 0),
+      forcedAt: Number(storage.stateMachine.extension.get(forcedKey(id)) ?? 0),
       acknowledged,
     };
   }

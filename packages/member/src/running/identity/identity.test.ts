@@ -342,7 +342,7 @@ test("a member whose bucket is stale gets the rows of the other members again, a
   const { id } = await cluster.boot(b);
   await cluster.clock.until(() => profileOf(cluster.node(a).running.stateMachine, id)?.zone === "far");
   // As a member of etcd does, it applies an entry without updating the bucket.
-  cluster.node(a).running.stateMachine.own.write = () => undefined;
+  cluster.node(a).running.stateMachine.extension.write = () => undefined;
   await put("stale");
   await cluster.clock.advance(500);
   for (const name of [a, b]) cluster.kill(name);

@@ -47,7 +47,7 @@ export class Replacement {
   isReplacing = false;
   readonly #context: MemberContext;
   readonly #changes: MembershipChanges;
-  readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  readonly #requests: Pick<Requests, "proposeExtension" | "whenLinearizable">;
   readonly #leadership: Pick<Leadership, "underThisLeader">;
   /** The names of the machines that were added here, until they publish them. */
   readonly #added: Map<string, { readonly id: MemberId; readonly atMs: number }> = new Map();
@@ -61,7 +61,7 @@ export class Replacement {
   constructor(
     context: MemberContext,
     changes: MembershipChanges,
-    requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
+    requests: Pick<Requests, "proposeExtension" | "whenLinearizable">,
     leadership: Pick<Leadership, "underThisLeader">,
   ) {
     this.#context = context;
@@ -83,7 +83,7 @@ export class Replacement {
 
   /** Returns the role that an interrupted replacement has promised. */
   #promisedRole(applicant: Applicant): string | undefined {
-    return this.#context.storage.stateMachine.own.get(replacingKey(applicant));
+    return this.#context.storage.stateMachine.extension.get(replacingKey(applicant));
   }
 
   #stateOf(applicant: Applicant, member: MemberRecord | undefined): ApplicantStatus["state"] {
@@ -93,7 +93,7 @@ export class Replacement {
       return hasPublished(storage.stateMachine, member.id) || member.id === former?.id ? "lost" : "awaited";
     if (member === undefined && this.#promisedRole(applicant) !== undefined) return "lost";
     if (former !== undefined && applicant.start?.rejoinsRemoved !== true) {
-      const wasGivenUp = storage.stateMachine.own.get(forcedKey(former.id)) !== undefined;
+      const wasGivenUp = storage.stateMachine.extension.get(forcedKey(former.id)) !== undefined;
       const isForeign = former.clusterId !== clusterId && applicant.start?.isLeaving !== true;
       if (isForeign || (membership.isRemoved(former.id) && !wasGivenUp)) return "removed";
     }
@@ -156,7 +156,7 @@ export class Replacement {
    */
   #whyOtherUrls(applicant: Applicant): string | undefined {
     const { membership, storage } = this.#context;
-    const edits = runningOperation(storage.stateMachine.own)?.plan?.edits ?? [];
+    const edits = runningOperation(storage.stateMachine.extension)?.plan?.edits ?? [];
     const urls = missedAnnouncement(applicant, edits, membership.list())?.join();
     if (urls === undefined) return undefined;
     return `${applicant.name} was announced at ${urls}, but this machine has the peer URL ${applicant.peerUrls.join()}. Restart it with --initial-advertise-peer-urls ${shellWord(urls)}, or undo the addition, and announce the URL that it has`;
@@ -209,7 +209,7 @@ export class Replacement {
     if (start === undefined || start.former?.id === old.id || old.peerUrls.some((url) => peerUrls.includes(url)))
       return undefined;
     const silentMs = clock.nowMs() - Math.max(this.#leadsSinceMs, identity.peer(old.id).heardMs);
-    if (silentMs >= settingsOf(storage.stateMachine.own).replaceAfterMs) return undefined;
+    if (silentMs >= settingsOf(storage.stateMachine.extension).replaceAfterMs) return undefined;
     const remove = memberCommand(viewOf(this.#context), "remove", old);
     return {
       kind: "wait",
@@ -256,7 +256,7 @@ export class Replacement {
 
   #promise(applicant: Applicant, role: FormerRole | "", old?: MemberRecord): Promise<void> {
     const keys = [replacingKey(applicant), ...(old === undefined ? [] : [replacedKey(old.id)])];
-    return this.#requests.proposeOwn(keys.map((key) => ({ key, value: role })));
+    return this.#requests.proposeExtension(keys.map((key) => ({ key, value: role })));
   }
 
   /** Adds the joiner in its role. Next to members of etcd or of an earlier release, a voter may get its vote at once. */
@@ -270,7 +270,7 @@ export class Replacement {
     });
     if (role === "spare") {
       const spare = await this.#changes.addSpare(applicant.peerUrls);
-      if (former === "demoted") await this.#requests.proposeOwn([pinRow(spare.id, "learner")]);
+      if (former === "demoted") await this.#requests.proposeExtension([pinRow(spare.id, "learner")]);
       return spare;
     }
     const isLearner = role === "learner";

@@ -33,7 +33,7 @@ const votersAt = (member: Member): number => member.raftStatus().config.voters.l
 /** Makes the members forget that `id` runs this release, as its start with an earlier one does. */
 function dropProfile(cluster: MemoryCluster, id: MemberId): void {
   for (const { id: other, stateMachine } of cluster.up()) {
-    if (other !== id) stateMachine.own.put(memberKey(profileKind, id), "", Number.MAX_SAFE_INTEGER);
+    if (other !== id) stateMachine.extension.put(memberKey(profileKind, id), "", Number.MAX_SAFE_INTEGER);
   }
 }
 
@@ -293,7 +293,7 @@ test("members ask a leader that does not know pending voters for the promotion",
   const { cluster, leader, add } = await start(2);
   const id = await add("m3");
   await cluster.clock.advance(100);
-  leader.stateMachine.own.put(memberKey("pending", id), "", Number.MAX_SAFE_INTEGER);
+  leader.stateMachine.extension.put(memberKey("pending", id), "", Number.MAX_SAFE_INTEGER);
   dropProfile(cluster, leader.id);
   const third = await cluster.boot("m3", "existing");
   await cluster.settle(third.whenReady());

@@ -54,7 +54,7 @@ describe("the decisions of the leader", () => {
       0x103n,
       ["c", "", "c"],
     ]);
-    expect(stateMachine.own.rows().filter(({ key }) => key.startsWith("planned-zone"))).toHaveLength(1);
+    expect(stateMachine.extension.rows().filter(({ key }) => key.startsWith("planned-zone"))).toHaveLength(1);
     const edits = "--add m4=http://m4:2380@c --add m5=http://m5:2380 --remove m3";
     expect(leader.lines).toEqual([
       ["info", "a change of members starts", { "operation-id": "op", edits, "requested-by": "ann" }],
@@ -68,7 +68,7 @@ describe("the decisions of the leader", () => {
     leader.start("m4");
     await leader.run();
     leader.begin([add("m4"), edit("remove", "m4")], { id: "second" });
-    const [added, removed] = findOperation(leader.stateMachine.own, "second")?.plan?.edits ?? [];
+    const [added, removed] = findOperation(leader.stateMachine.extension, "second")?.plan?.edits ?? [];
     expect([added?.id === removed?.id, removed?.id]).toEqual([false, leader.idOf("m4")]);
   });
 
@@ -427,37 +427,37 @@ describe("the history", () => {
     before = recordedMembers(leader.stateMachine),
   ) => {
     recordChange(leader.stateMachine, index, { effect: effect as never, marks, before });
-    return allOperations(leader.stateMachine.own).at(-1);
+    return allOperations(leader.stateMachine.extension).at(-1);
   };
 
   test("the 33rd operation replaces the oldest one, and runs like the others", async () => {
     const leader = new ScriptedLeader("- -?");
-    const { own } = leader.stateMachine;
+    const { extension } = leader.stateMachine;
     for (let count = 1; count <= 35; count++) {
       leader.begin([edit(count % 2 === 1 ? "promote" : "demote", "m2")], { id: `op${count}` });
-      expect(findOperation(own, `op${count}`)?.state).toBe("running");
+      expect(findOperation(extension, `op${count}`)?.state).toBe("running");
       await leader.run();
     }
-    expect(storedOperations(own).map(({ id, state }) => `${id} ${state}`)).toEqual(
+    expect(storedOperations(extension).map(({ id, state }) => `${id} ${state}`)).toEqual(
       Array.from({ length: 32 }, (_, at) => `op${at + 4} succeeded`),
     );
-    expect([findOperation(own, "")?.id, findOperation(own, "op3")]).toEqual(["op35", undefined]);
+    expect([findOperation(extension, "")?.id, findOperation(extension, "op3")]).toEqual(["op35", undefined]);
   });
 
   test("the last 64 other changes stay, and replace no operation", () => {
     const leader = new ScriptedLeader("- - -");
     leader.begin(swap);
     for (let index = 1; index <= 66; index++) record(leader, index * 4, { kind: "removed", id: 0x109n });
-    const indexes = allOperations(leader.stateMachine.own).map(({ index }) => index);
+    const indexes = allOperations(leader.stateMachine.extension).map(({ index }) => index);
     expect(indexes).toEqual([11, ...Array.from({ length: 64 }, (_, at) => 12 + at * 4)]);
   });
 
   test("a malformed row is skipped, and rows are decoded again only after a change", () => {
     const leader = new ScriptedLeader("- - -");
-    const { own } = leader.stateMachine;
-    own.put("operation:0", "0a09", 1);
-    own.put("operation:3", toHex(encodeOperation({ id: "op", index: 5 })), 1);
-    expect(storedOperations(own)).toEqual([{ ...newOperation(), id: "op", index: 5 }]);
+    const { extension } = leader.stateMachine;
+    extension.put("operation:0", "0a09", 1);
+    extension.put("operation:3", toHex(encodeOperation({ id: "op", index: 5 })), 1);
+    expect(storedOperations(extension)).toEqual([{ ...newOperation(), id: "op", index: 5 }]);
     expect(leader.operation).toBe(leader.operation);
   });
 
@@ -470,7 +470,7 @@ describe("the history", () => {
     ["demoted", "m3", "demote", []],
   ])("a change through etcd's API that has %s %s is recorded as %s", (kind, name, action, peerUrls) => {
     const leader = new ScriptedLeader("- - -? -?");
-    leader.stateMachine.own.put(memberKey(pendingKind, leader.idOf("m4")), "1", 1);
+    leader.stateMachine.extension.put(memberKey(pendingKind, leader.idOf("m4")), "1", 1);
     const id = leader.idOf(name);
     const recorded = record(
       leader,

@@ -81,7 +81,7 @@ export class Decisions {
   /** Plans the steps for some edits. Call this only if the driver's `mayDecide` is true. */
   plan(given: readonly MemberEdit[], configuration = ""): KnownPlan {
     const { membership, storage } = this.#context;
-    const running = runningOperation(storage.stateMachine.own);
+    const running = runningOperation(storage.stateMachine.extension);
     if (running !== undefined) {
       const waiting = this.#parts.driver.waitingFor(running);
       throw new KvError("operationRunning", {
@@ -107,7 +107,7 @@ export class Decisions {
       const explanation = 'The ID of an operation has 1 to 100 letters, digits and the signs "_.:/-". Choose another.';
       throw new KvError("badEdits", { explanation });
     }
-    const first = findOperation(this.#context.storage.stateMachine.own, id);
+    const first = findOperation(this.#context.storage.stateMachine.extension, id);
     const stored = first?.plan?.edits ?? [];
     if (first === undefined) return undefined;
     if (edits.length === stored.length && edits.every((edit) => stored.some((one) => isSameEdit(edit, one))))
@@ -157,7 +157,7 @@ export class Decisions {
   cancel(id: string): Operation {
     const { membership, storage } = this.#context;
     const operation =
-      id === "" ? runningOperation(storage.stateMachine.own) : findOperation(storage.stateMachine.own, id);
+      id === "" ? runningOperation(storage.stateMachine.extension) : findOperation(storage.stateMachine.extension, id);
     if (operation === undefined) throw this.notFound(id);
     if (operation.ending !== "" || stateOfOperation(operation) === "cancelled") return operation;
     const running = asRunning(operation);

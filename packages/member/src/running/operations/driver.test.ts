@@ -19,8 +19,8 @@ async function driving(words: string, edits: MemberEdit[], more = {}): Promise<S
 }
 
 function rewrite({ stateMachine, operation, applier }: ScriptedLeader, changes: Partial<Operation>): void {
-  const { key, value } = rowOfOperation(stateMachine.own, { ...operation, ...changes } as never);
-  stateMachine.own.put(key, value, applier.applied + 0.5);
+  const { key, value } = rowOfOperation(stateMachine.extension, { ...operation, ...changes } as never);
+  stateMachine.extension.put(key, value, applier.applied + 0.5);
 }
 
 function enter(leader: ScriptedLeader, promoted: string[], removed: string[]): void {

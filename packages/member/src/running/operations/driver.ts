@@ -107,7 +107,7 @@ export class OperationDriver {
   /** Takes the next step if it is due. Called at each tick. */
   advance(): void {
     const { localId, membership, node, storage } = this.#context;
-    const operation = runningOperation(storage.stateMachine.own);
+    const operation = runningOperation(storage.stateMachine.extension);
     if (node.role !== "leader") return this.#claimLeadership(operation);
     if (!this.mayDecide) return;
     const { lastIndex } = node;

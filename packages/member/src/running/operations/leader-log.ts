@@ -5,7 +5,7 @@ import {
   changeContext,
   type JointChange,
   type MemberRecord,
-  type OwnRow,
+  type ExtensionRow,
   toRaftChange,
   withMarks,
 } from "@quorate/state";
@@ -23,13 +23,13 @@ import { rowOfOperation } from "../../records/operation-store.ts";
 export class LeaderLog {
   readonly #context: MemberContext;
   readonly #applier: Pick<Applier, "applied" | "appliedTerm">;
-  readonly #requests: Pick<Requests, "ownEntry">;
+  readonly #requests: Pick<Requests, "extensionEntry">;
   #last: { readonly term: Term; readonly index: LogIndex } = { term: 0, index: 0 };
 
   constructor(
     context: MemberContext,
     applier: Pick<Applier, "applied" | "appliedTerm">,
-    requests: Pick<Requests, "ownEntry">,
+    requests: Pick<Requests, "extensionEntry">,
   ) {
     this.#context = context;
     this.#applier = applier;
@@ -48,10 +48,10 @@ export class LeaderLog {
     return isApplied && this.isCurrent && !node.isTransferring;
   }
 
-  store(operation: KnownOperation, more: readonly OwnRow[] = []): void {
+  store(operation: KnownOperation, more: readonly ExtensionRow[] = []): void {
     const { node, storage } = this.#context;
     invariant(this.isSettled, "an operation is stored before the last decision is applied");
-    node.propose([this.#requests.ownEntry([rowOfOperation(storage.stateMachine.own, operation), ...more])]);
+    node.propose([this.#requests.extensionEntry([rowOfOperation(storage.stateMachine.extension, operation), ...more])]);
     this.#onAppended();
   }
 

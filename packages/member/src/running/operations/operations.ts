@@ -58,17 +58,17 @@ export class MemberOperations {
 
   /** The running operation, as applied here. */
   get running(): Operation | undefined {
-    return runningOperation(this.#context.storage.stateMachine.own);
+    return runningOperation(this.#context.storage.stateMachine.extension);
   }
 
   /** The last operations as applied here, oldest first. */
   get stored(): Operation[] {
-    return storedOperations(this.#context.storage.stateMachine.own);
+    return storedOperations(this.#context.storage.stateMachine.extension);
   }
 
   /** Returns the operation or the single change that began with the entry at `index`, as applied here. */
   startedAt(index: number): Operation | undefined {
-    return allOperations(this.#context.storage.stateMachine.own).find((operation) => operation.index === index);
+    return allOperations(this.#context.storage.stateMachine.extension).find((operation) => operation.index === index);
   }
 
   async plan(edits: readonly MemberEdit[], signal?: Signal): Promise<Plan> {
@@ -95,7 +95,7 @@ export class MemberOperations {
 
   /** Returns an operation with its progress. Without a leader, it returns what is applied here. */
   async get(id: string, signal?: Signal): Promise<Operation> {
-    const known = findOperation(this.#context.storage.stateMachine.own, id);
+    const known = findOperation(this.#context.storage.stateMachine.extension, id);
     if (known !== undefined && !isRunning(known) && id !== "") return known;
     const request = encodeOperationRequest({ id });
     if (known === undefined) return decodeOperation(await this.#call("get", request, signal));
@@ -108,7 +108,7 @@ export class MemberOperations {
   /** Returns the last operations and other changes, oldest first. Without a leader, it returns what is applied here. */
   async history(): Promise<Operation[]> {
     if (this.#context.lead !== noMember) await this.#requests.whenLinearizable();
-    return allOperations(this.#context.storage.stateMachine.own);
+    return allOperations(this.#context.storage.stateMachine.extension);
   }
 
   /** Answers a call that another member has forwarded. */
@@ -200,7 +200,7 @@ export class MemberOperations {
     if (!log.isCurrent) return undefined;
     if (call === "get") {
       const { id } = decodeOperationRequest(request);
-      const operation = findOperation(this.#context.storage.stateMachine.own, id);
+      const operation = findOperation(this.#context.storage.stateMachine.extension, id);
       if (operation === undefined) throw decisions.notFound(id);
       return encodeOperation(decisions.withProgress(operation));
     }

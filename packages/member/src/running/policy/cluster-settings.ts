@@ -1,6 +1,6 @@
 import { KvError, type Setting } from "@quorate/api";
 import type { MemberId, Signal } from "@quorate/base";
-import type { OwnRow } from "@quorate/state";
+import type { ExtensionRow } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import { profileOf, zoneOf } from "../../records/profiles.ts";
@@ -12,12 +12,12 @@ import { pinnedTermKey, pinRow } from "../../records/spares.ts";
 /** The calls with which an operator configures the policy. Any member accepts them. They reject with a `KvError`. */
 export class ClusterSettings {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  readonly #requests: Pick<Requests, "proposeExtension" | "whenLinearizable">;
   readonly #leadership: Pick<Leadership, "handOverTo">;
 
   constructor(
     context: MemberContext,
-    requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
+    requests: Pick<Requests, "proposeExtension" | "whenLinearizable">,
     leadership: Pick<Leadership, "handOverTo">,
   ) {
     this.#context = context;
@@ -27,7 +27,7 @@ export class ClusterSettings {
 
   async get(): Promise<Setting[]> {
     await this.#requests.whenLinearizable();
-    return listSettings(this.#context.storage.stateMachine.own);
+    return listSettings(this.#context.storage.stateMachine.extension);
   }
 
   /** Stores the given settings atomically, and returns all settings. */
@@ -43,22 +43,22 @@ export class ClusterSettings {
       throw new KvError("badSetting", { explanation });
     }
     // A new setting overrides the operator's earlier choices, so it clears the pins of the roles or of the leader.
-    const unpinned = ({ name }: Setting): OwnRow[] => {
+    const unpinned = ({ name }: Setting): ExtensionRow[] => {
       if (name === "voters") return ids.map((id) => pinRow(id, ""));
       return name === "leader-zone" ? [{ key: pinnedTermKey, value: "" }] : [];
     };
-    await this.#requests.proposeOwn([...settings.map(settingRow), ...settings.flatMap(unpinned)], { caller });
+    await this.#requests.proposeExtension([...settings.map(settingRow), ...settings.flatMap(unpinned)], { caller });
     this.#context.logger.log("info", "changed settings of the cluster", {
       settings: settings.map(({ name, value }) => `${name}=${value}`),
     });
-    return listSettings(this.#context.storage.stateMachine.own);
+    return listSettings(this.#context.storage.stateMachine.extension);
   }
 
   /** etcd's `MoveLeader`. `leader-zone` leaves this leader alone until the next election. */
   async chooseLeader(id: MemberId, signal?: Signal): Promise<void> {
     const { node, storage } = this.#context;
     await this.#leadership.handOverTo(id, signal);
-    if (settingsOf(storage.stateMachine.own).leaderZone === "") return;
-    await this.#requests.proposeOwn([{ key: pinnedTermKey, value: String(node.term) }]);
+    if (settingsOf(storage.stateMachine.extension).leaderZone === "") return;
+    await this.#requests.proposeExtension([{ key: pinnedTermKey, value: String(node.term) }]);
   }
 }

@@ -50,7 +50,7 @@ const waitElections = { voters: 3, leader: 1.5 } as const;
 export interface PolicyParts extends Pick<DecisionParts, "driver" | "readiness"> {
   readonly decisions: Pick<Decisions, "begin">;
   readonly replacement: Pick<Replacement, "isReplacing">;
-  readonly requests: Pick<Requests, "proposeOwn">;
+  readonly requests: Pick<Requests, "proposeExtension">;
 }
 
 /** Collects the facts for `decidePolicy` while this member leads, and starts its actions as operations. */
@@ -78,7 +78,7 @@ export class Policy {
     if (node.role !== "leader") return this.#arrivals.clear();
     this.#observe();
     const hasChoice =
-      membership.confState().learners.length > 0 || settingsOf(storage.stateMachine.own).leaderZone !== "";
+      membership.confState().learners.length > 0 || settingsOf(storage.stateMachine.extension).leaderZone !== "";
     if (!hasChoice || !this.#parts.driver.mayDecide || this.#parts.replacement.isReplacing) return;
     const next = this.#verdict()?.next;
     if (next?.inMs === 0) this.#start(next);
@@ -99,7 +99,7 @@ export class Policy {
     if (phase === "stopping" && !(await this.#recordStop(id, runId))) return false;
     if (phase === "new" && !this.#isNew(id)) this.#arrivals.set(id, { runId, sinceMs: clock.nowMs() });
     if (!this.#parts.driver.mayDecide || membership.joint !== undefined) return false;
-    const running = runningOperation(storage.stateMachine.own);
+    const running = runningOperation(storage.stateMachine.extension);
     const facts = this.#facts([]);
     const self = facts.members.find((one) => one.id === id);
     // Add a margin, because the arrival time of a message is accurate only to one tick.
@@ -121,7 +121,7 @@ export class Policy {
     const { node, storage } = this.#context;
     try {
       if (stopIndexOf(storage.stateMachine, id, runId) === undefined)
-        await this.#parts.requests.proposeOwn([stoppingRow(id, runId, node.lastIndex)]);
+        await this.#parts.requests.proposeExtension([stoppingRow(id, runId, node.lastIndex)]);
       return true;
     } catch (error) {
       if (error instanceof KvError) return false;
@@ -179,12 +179,12 @@ export class Policy {
 
   #facts(recent: readonly Operation[]): PolicyFacts {
     const { localId, node, storage } = this.#context;
-    const { own } = storage.stateMachine;
+    const { extension } = storage.stateMachine;
     return {
       members: this.#members(recent),
       leader: localId,
-      isLeaderPinned: own.get(pinnedTermKey) === String(node.term),
-      settings: settingsOf(own),
+      isLeaderPinned: extension.get(pinnedTermKey) === String(node.term),
+      settings: settingsOf(extension),
     };
   }
 
@@ -194,14 +194,14 @@ export class Policy {
 
   #verdict(): PolicyVerdict | undefined {
     const { clock, localId, membership, storage } = this.#context;
-    const { own } = storage.stateMachine;
+    const { extension } = storage.stateMachine;
     if (membership.list().every(({ id }) => profileOf(storage.stateMachine, id)?.reserve === undefined))
       return undefined;
-    const isChanging = runningOperation(own) !== undefined || membership.joint !== undefined;
-    if (isChanging || own.wantsCopy || membership.get(localId)?.isLearner !== false)
+    const isChanging = runningOperation(extension) !== undefined || membership.joint !== undefined;
+    if (isChanging || extension.wantsCopy || membership.get(localId)?.isLearner !== false)
       return { next: undefined, notes: ["The policy waits while the members change."] };
     const isRecent = ({ startedAtMs }: Operation): boolean => Math.abs(clock.wallMs() - startedAtMs) < recentMs;
-    const recent = storedOperations(own).filter((operation) => isByPolicy(operation) && isRecent(operation));
+    const recent = storedOperations(extension).filter((operation) => isByPolicy(operation) && isRecent(operation));
     const { next, notes } = decidePolicy(this.#facts(recent));
     // Skip the backoff, because a member that shuts down cannot wait.
     if (next?.kind === "hand-over") return { next, notes };

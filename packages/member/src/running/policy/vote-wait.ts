@@ -53,7 +53,8 @@ export class VoteWait {
     };
     if (options.reserve !== "spare" || !mayChange()) return;
     this.#phase = "stopping";
-    const lastAction = (): Operation | undefined => storedOperations(storage.stateMachine.own).findLast(isByPolicy);
+    const lastAction = (): Operation | undefined =>
+      storedOperations(storage.stateMachine.extension).findLast(isByPolicy);
     await new Promise<void>((resolve, reject) => {
       const wait = (periods: number, before: Operation | undefined): Timer =>
         clock.startTimer(shutdownLimits.graceMs, () => {

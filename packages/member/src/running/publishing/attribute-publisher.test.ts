@@ -15,7 +15,7 @@ test("a member whose attributes are refused at once publishes them again after a
     membership: { clusterVersion: "3.6.0", get: () => self, list: () => [self] },
   });
   const requests = {
-    proposeWithOwn: (
+    proposeWithExtension: (
       _kind: number,
       _body: Uint8Array,
       _own: unknown,
@@ -59,14 +59,14 @@ test.each([
       membership: { clusterVersion, get: () => members[0], list: () => members },
       directory: { versions: async () => ({ kind: "closed" }) } as unknown as MemberContext["directory"],
     });
-    const requests = { proposeWithOwn: vi.fn(), proposeV2: vi.fn() };
+    const requests = { proposeWithExtension: vi.fn(), proposeV2: vi.fn() };
     const publisher = new AttributePublisher(context, requests, { whenLeaderKnown: () => Promise.resolve() }, () => ({
       rows: [],
     }));
     publisher.start();
     await clock.advance(100);
     publisher.stop();
-    expect([requests.proposeV2.mock.calls.length, requests.proposeWithOwn.mock.calls.length]).toEqual(
+    expect([requests.proposeV2.mock.calls.length, requests.proposeWithExtension.mock.calls.length]).toEqual(
       form === "v2" ? [1, 0] : [0, 1],
     );
   },

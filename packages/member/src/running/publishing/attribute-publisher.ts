@@ -1,6 +1,6 @@
 import { KvError, membershippb } from "@quorate/api";
 import { errorText, hexId, sleepOn } from "@quorate/base";
-import { goString, type OwnChange, RequestKind } from "@quorate/state";
+import { goString, type ExtensionChange, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import { excludesV2Requests, memberVersions, needsV2Requests } from "../versions/member-versions.ts";
@@ -13,23 +13,23 @@ const retryMs = 100;
 /** Publishes this member's name, client URLs and extension rows to the cluster after each start. */
 export class AttributePublisher {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "proposeWithOwn" | "proposeV2">;
+  readonly #requests: Pick<Requests, "proposeWithExtension" | "proposeV2">;
   readonly #leadership: Pick<Leadership, "whenLeaderKnown">;
-  readonly #ownChange: () => OwnChange;
+  readonly #extensionChange: () => ExtensionChange;
   #isPublished = false;
   #stopped = false;
   #onPublished: (() => void)[] = [];
 
   constructor(
     context: MemberContext,
-    requests: Pick<Requests, "proposeWithOwn" | "proposeV2">,
+    requests: Pick<Requests, "proposeWithExtension" | "proposeV2">,
     leadership: Pick<Leadership, "whenLeaderKnown">,
-    ownChange: () => OwnChange,
+    extensionChange: () => ExtensionChange,
   ) {
     this.#context = context;
     this.#requests = requests;
     this.#leadership = leadership;
-    this.#ownChange = ownChange;
+    this.#extensionChange = extensionChange;
   }
 
   start(): void {
@@ -92,7 +92,10 @@ export class AttributePublisher {
         memberId: localId,
         memberAttributes: { name: options.name, clientUrls: [...options.advertiseClientUrls] },
       });
-      this.#requests.proposeWithOwn(RequestKind.clusterMemberAttrSet, body, this.#ownChange(), { settle, fail });
+      this.#requests.proposeWithExtension(RequestKind.clusterMemberAttrSet, body, this.#extensionChange(), {
+        settle,
+        fail,
+      });
     });
   }
 

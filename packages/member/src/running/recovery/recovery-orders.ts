@@ -14,14 +14,14 @@ const overtaken = (why: string): OrderReply => ({ kind: "overtaken", why });
 
 export class RecoveryOrders {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  readonly #requests: Pick<Requests, "proposeExtension" | "whenLinearizable">;
   readonly #onStop: (reason: SelfStop) => void;
   #hold: { readonly from: MemberId; readonly commit: LogIndex } | undefined;
   #isRestarting = false;
 
   constructor(
     context: MemberContext,
-    requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
+    requests: Pick<Requests, "proposeExtension" | "whenLinearizable">,
     onStop: (reason: SelfStop) => void,
   ) {
     this.#context = context;
@@ -96,7 +96,7 @@ export class RecoveryOrders {
   async drop(runId: string, logs: readonly DroppedLog[]): Promise<OrderReply> {
     const { identity, node, storage } = this.#context;
     if (runId !== identity.runId) return overtaken("it has restarted since the plan was made");
-    await this.#requests.proposeOwn([dropsRow(storage.stateMachine.own, logs, node.commit + 1)]);
+    await this.#requests.proposeExtension([dropsRow(storage.stateMachine.extension, logs, node.commit + 1)]);
     return done;
   }
 

@@ -2,14 +2,14 @@ import { encodeRequest, KvError, type KvErrorCode, newRequest } from "@quorate/a
 import { copyBytes, emptyBytes, type LogIndex, type Term, toRequestId } from "@quorate/base";
 import {
   anonymous,
-  encodeOwnChange,
+  encodeExtensionChange,
   encodeRaftRequest,
   type ApplyResult,
-  type OwnChange,
-  type OwnRow,
+  type ExtensionChange,
+  type ExtensionRow,
   type Requester,
   RequestKind,
-  withOwnChange,
+  withExtensionChange,
 } from "@quorate/state";
 import { recordBytesMax } from "@quorate/wal";
 import type { MemberContext } from "../context.ts";
@@ -29,16 +29,16 @@ const entryBytesMax = recordBytesMax - 1024;
 /** Maximum number of linearizable reads that wait for the next read index. */
 const readsMax = 100_000;
 
-/** `own` is an encoded `OwnChange`. */
-type OwnRequester = Requester & { readonly own?: Uint8Array };
+/** `extension` is an encoded `ExtensionChange`. */
+type ExtensionRequester = Requester & { readonly extension?: Uint8Array };
 
-interface OwnOptions {
-  /** See `OwnChange`. */
+interface ExtensionOptions {
+  /** See `ExtensionChange`. */
   readonly copyFor?: string | undefined;
   readonly caller?: WriteCaller | undefined;
 }
 
-const noRows = encodeOwnChange({ rows: [] });
+const noRows = encodeExtensionChange({ rows: [] });
 
 /** Accepts proposals and linearizable reads while this member serves clients. The loop passes them to Raft. */
 export class Requests {
@@ -78,7 +78,7 @@ export class Requests {
       .catch((error: unknown) => (error instanceof KvError ? waiter.fail(error) : this.#context.fail(error)));
   }
 
-  #queue(kind: number, body: Uint8Array, waiter: Waiter<ApplyResult>, who: OwnRequester, onlyTerm: Term): void {
+  #queue(kind: number, body: Uint8Array, waiter: Waiter<ApplyResult>, who: ExtensionRequester, onlyTerm: Term): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     const { ids, node, options } = this.#context;
     const { proposals } = this;
@@ -93,17 +93,23 @@ export class Requests {
     if (proposals.bytes > 0 && proposals.bytes + data.length > factor * options.memory.proposals) {
       return this.#refuse(waiter, "tooManyRequests");
     }
-    proposals.queue(serial, who.own === undefined ? data : withOwnChange(data, who.own), waiter, onlyTerm, kind);
+    proposals.queue(
+      serial,
+      who.extension === undefined ? data : withExtensionChange(data, who.extension),
+      waiter,
+      onlyTerm,
+      kind,
+    );
     this.#context.schedule();
   }
 
   /** Proposes a request of this member, with a change of the state that etcd does not have in the same entry. */
-  proposeWithOwn(kind: number, body: Uint8Array, change: OwnChange, waiter: Waiter<ApplyResult>): void {
+  proposeWithExtension(kind: number, body: Uint8Array, change: ExtensionChange, waiter: Waiter<ApplyResult>): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     const { ids } = this.#context;
     const serial = ids.nextSerial();
     const data = encodeRaftRequest(kind, body, { origin: ids.origin, serial, ...anonymous });
-    this.proposals.queue(serial, withOwnChange(data, encodeOwnChange(change)), waiter);
+    this.proposals.queue(serial, withExtensionChange(data, encodeExtensionChange(change)), waiter);
     this.#context.schedule();
   }
 
@@ -113,24 +119,31 @@ export class Requests {
       RequestKind.leaseRevoke,
       body,
       waiter,
-      { ...this.#context.storage.stateMachine.auth.root, own: noRows },
+      { ...this.#context.storage.stateMachine.auth.root, extension: noRows },
       term,
     );
   }
 
   /** Resolves when the rows are applied here. */
-  proposeOwn(rows: readonly OwnRow[], { copyFor, caller }: OwnOptions = {}): Promise<void> {
+  proposeExtension(rows: readonly ExtensionRow[], { copyFor, caller }: ExtensionOptions = {}): Promise<void> {
     const change = copyFor === undefined ? { rows } : { rows, copyFor };
     return new Promise((resolve, reject) => {
-      this.proposeWithOwn(RequestKind.range, emptyBytes, change, { settle: () => resolve(), fail: reject, caller });
+      this.proposeWithExtension(RequestKind.range, emptyBytes, change, {
+        settle: () => resolve(),
+        fail: reject,
+        caller,
+      });
     });
   }
 
   /** Returns the data of an entry that only sets rows. Nobody waits for its outcome. */
-  ownEntry(rows: readonly OwnRow[]): Uint8Array {
+  extensionEntry(rows: readonly ExtensionRow[]): Uint8Array {
     const { ids } = this.#context;
     const origin = { origin: ids.origin, serial: ids.nextSerial(), ...anonymous };
-    return withOwnChange(encodeRaftRequest(RequestKind.range, emptyBytes, origin), encodeOwnChange({ rows }));
+    return withExtensionChange(
+      encodeRaftRequest(RequestKind.range, emptyBytes, origin),
+      encodeExtensionChange({ rows }),
+    );
   }
 
   /** Proposes a change in the format of etcd 3.4: a value at a path of the v2 store. */

@@ -52,7 +52,9 @@ export class QuotaCompactor {
 
   get #isOn(): boolean {
     const { storage, node, localId } = this.#context;
-    return node.lead === localId && compactsNearQuota(storage.stateMachine.own) && !storage.stateMachine.alarms.corrupt;
+    return (
+      node.lead === localId && compactsNearQuota(storage.stateMachine.extension) && !storage.stateMachine.alarms.corrupt
+    );
   }
 
   get #isShort(): boolean {

@@ -65,7 +65,7 @@ export class SpaceKeeper {
       inUseBytes: storage.backend.sizeOfTree(),
       quotaBytes,
       requestBytesMax,
-      compactsNearQuota: compactsNearQuota(storage.stateMachine.own),
+      compactsNearQuota: compactsNearQuota(storage.stateMachine.extension),
     };
   }
 

@@ -120,7 +120,7 @@ test("a change that the leader refuses without a report ends with a reason, and 
   cluster.kill(cluster.nameOf(stopped));
   Object.assign(asked.options, { strictReconfigCheck: false });
   // Like a leader of etcd, this one sends no report.
-  leader.stateMachine.own.put(memberKey(profileKind, asked.id), "", Number.MAX_SAFE_INTEGER);
+  leader.stateMachine.extension.put(memberKey(profileKind, asked.id), "", Number.MAX_SAFE_INTEGER);
   const refused = codeOf(cluster, asked.changes.add(["http://m4:2380"], false));
   const next = codeOf(cluster, asked.changes.update(asked.id, ["http://new:1"]));
   expect(await refused).toBe("timeout");

@@ -41,7 +41,7 @@ export class VoterPromoter {
   async whenNotPending(): Promise<void> {
     const { clock, localId, storage } = this.#context;
     const isOnlyNewcomer = (): boolean => {
-      const edits = runningOperation(storage.stateMachine.own)?.plan?.edits ?? [];
+      const edits = runningOperation(storage.stateMachine.extension)?.plan?.edits ?? [];
       const [first, second] = edits.filter(isAddition);
       if (first?.id !== localId || second !== undefined) return false;
       return actionOf(first) === "add" && this.#context.membership.get(localId)?.isLearner === true;

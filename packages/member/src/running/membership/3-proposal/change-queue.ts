@@ -20,7 +20,7 @@ export const changesMax = 64;
 /** The parts of a member that a change needs until it is in the log. */
 export interface ChangeParts {
   readonly queue: ChangeQueue;
-  readonly requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  readonly requests: Pick<Requests, "proposeExtension" | "whenLinearizable">;
   readonly leadership: Pick<Leadership, "beginHandOver" | "handOverFrom" | "untilChange">;
 }
 

@@ -96,7 +96,7 @@ export class ForwardedChanges {
       return;
     const refused = { id, isReporting: true };
     this.#refused.set(sender, refused);
-    this.#parts.requests.proposeOwn([leaderRefusalRow(sender, id, refusal)]).then(
+    this.#parts.requests.proposeExtension([leaderRefusalRow(sender, id, refusal)]).then(
       () => {
         refused.isReporting = false;
       },

@@ -4,13 +4,13 @@
  */
 import { errorTable } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
-import { memberKey, type OwnRow } from "@quorate/state";
+import { memberKey, type ExtensionRow } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
 import type { ChangeRefusal } from "../advice.ts";
 
 const kind = "refused-change";
 
-export const leaderRefusalRow = (sender: MemberId, changeId: bigint, refusal: ChangeRefusal): OwnRow => ({
+export const leaderRefusalRow = (sender: MemberId, changeId: bigint, refusal: ChangeRefusal): ExtensionRow => ({
   key: memberKey(kind, sender),
   value: `${changeId} ${JSON.stringify(refusal)}`,
 });
@@ -18,7 +18,7 @@ export const leaderRefusalRow = (sender: MemberId, changeId: bigint, refusal: Ch
 /** Returns the leader's refusal of a change that this member has proposed, if it has arrived. */
 export function leaderRefusalOf({ localId, storage }: MemberContext, changeId: bigint): ChangeRefusal | undefined {
   const prefix = `${changeId} `;
-  const value = storage.stateMachine.own.get(memberKey(kind, localId));
+  const value = storage.stateMachine.extension.get(memberKey(kind, localId));
   if (value?.startsWith(prefix) !== true) return undefined;
   try {
     const refusal = JSON.parse(value.slice(prefix.length)) as ChangeRefusal;

@@ -47,11 +47,11 @@ export class ChangeApplier {
     if (effect === undefined) return [];
     // Only `quorate recover` and `--force-new-cluster` remove members without the ID of a request, in etcd too.
     const isForced = effect.kind === "removed" && change.id === 0n;
-    if (isForced) stateMachine.own.put(forcedKey(effect.id), String(entry.index), entry.index);
+    if (isForced) stateMachine.extension.put(forcedKey(effect.id), String(entry.index), entry.index);
     const marks = isForced ? { by: "recover or --force-new-cluster" } : marksIn(change.context);
     if (effect.kind === "promoted" && wasSpare && marks.isStep !== true) {
       const { key, value } = pinRow(change.nodeId, "voter");
-      stateMachine.own.put(key, value, entry.index);
+      stateMachine.extension.put(key, value, entry.index);
     }
     // The entries of term 1 bootstrap the cluster.
     if (entry.term > 1 && marks.isStep !== true) recordChange(stateMachine, entry.index, { effect, marks, before });

@@ -3,7 +3,7 @@ import type { Backend } from "@quorate/backend";
 import { type ClusterId, crc32cUpdate, emptyBytes, utf8Encode } from "@quorate/base";
 import type { MvccStore } from "@quorate/mvcc";
 import type { InitialState } from "@quorate/raft";
-import { Lineage, ownBucketName, type OwnTable, type Span } from "@quorate/state";
+import { Lineage, extensionBucketName, type ExtensionTable, type Span } from "@quorate/state";
 import type { State } from "./database.ts";
 
 /** What is known about the entries that a database contains. Its own row `term` is not enough: etcd 3.4 leaves it old. */
@@ -16,8 +16,8 @@ interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" |
 const comparedRows = 100;
 
 /** Returns the table of the extension state. The first write creates its bucket. */
-export function ownTableOf({ batch }: Backend): OwnTable {
-  const name = utf8Encode(ownBucketName);
+export function extensionTableOf({ batch }: Backend): ExtensionTable {
+  const name = utf8Encode(extensionBucketName);
   return {
     get: (key) => {
       const bucket = batch.bucket(name);
@@ -51,16 +51,16 @@ export function originOf(
 /**
  * Reads the bucket. If it is missing or stale, the lineage is rebuilt from the log, as far as the log reaches back.
  */
-export function openOwnState(state: State, clusterId: ClusterId, log: KnownLog): void {
+export function openExtensionState(state: State, clusterId: ClusterId, log: KnownLog): void {
   const { stateMachine, backend } = state;
-  const { own, appliedState } = stateMachine;
-  if (own.open(ownTableOf(backend), clusterId, stateMachine.stamp)) return;
+  const { extension, appliedState } = stateMachine;
+  if (extension.open(extensionTableOf(backend), clusterId, stateMachine.stamp)) return;
   const { snapshotIndex, snapshotTerm, entries, earlier = [] } = log;
-  own.lineage = new Lineage(earlier);
-  own.lineage.isChanged = true;
+  extension.lineage = new Lineage(earlier);
+  extension.lineage.isChanged = true;
   const applied = entries.filter(({ index }) => index <= appliedState.index);
   if (snapshotTerm === 1 && applied.length === 0 && earlier.length === 0)
-    own.lineage.beginRestored(snapshotIndex, originOf(backend, stateMachine.store));
-  else own.lineage.skipTo(snapshotIndex, snapshotTerm);
-  for (const entry of applied) own.lineage.add(entry, 0);
+    extension.lineage.beginRestored(snapshotIndex, originOf(backend, stateMachine.store));
+  else extension.lineage.skipTo(snapshotIndex, snapshotTerm);
+  for (const entry of applied) extension.lineage.add(entry, 0);
 }

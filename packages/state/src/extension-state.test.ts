@@ -1,15 +1,15 @@
 import { utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
-import { OwnState } from "./own-state.ts";
+import { ExtensionState } from "./extension-state.ts";
 
 test("the last write survives a restart, and each entry counts after an earlier release has used the database", () => {
   const rows = new Map();
   const table = { get: (key) => rows.get(String(key)), put: (key, value) => rows.set(String(key), value) };
   const stampAt = (index) => ({ index, term: 2, revision: 3 });
   const opened = (index) => {
-    const own = new OwnState(() => false);
-    own.open(table, 7n, stampAt(index));
-    return own;
+    const extension = new ExtensionState(() => false);
+    extension.open(table, 7n, stampAt(index));
+    return extension;
   };
   const first = Object.assign(opened(0), { writtenAt: 5 });
   first.lineage.isChanged = true;

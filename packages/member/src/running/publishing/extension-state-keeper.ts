@@ -1,5 +1,5 @@
 import { hexId } from "@quorate/base";
-import type { OwnChange, OwnRow } from "@quorate/state";
+import type { ExtensionChange, ExtensionRow } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { diskRows, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -9,43 +9,44 @@ import { profileRow } from "../../records/profiles.ts";
  * Restores the extension state, which is the bucket `quorate`. A member loses that state when it runs as etcd, or gets
  * a snapshot from etcd. It then publishes its rows again, and the other members send theirs.
  */
-export class OwnStateKeeper {
+export class ExtensionStateKeeper {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "proposeOwn">;
-  readonly #profile: OwnRow;
+  readonly #requests: Pick<Requests, "proposeExtension">;
+  readonly #profile: ExtensionRow;
   #isProposing = false;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "proposeOwn">) {
+  constructor(context: MemberContext, requests: Pick<Requests, "proposeExtension">) {
     this.#context = context;
     this.#requests = requests;
     this.#profile = profileRow(context.localId, context.options);
   }
 
   /** Returns the extension rows that this member publishes, and asks for a copy of the others if it needs one. */
-  ownChange(): OwnChange {
+  extensionChange(): ExtensionChange {
     const { localId, storage } = this.#context;
     const rows = [this.#profile, ...diskRows(localId, storage.identity.record.disk)];
     rows.push(...(storage.options.bootstrapRows ?? []));
-    return storage.stateMachine.own.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
+    return storage.stateMachine.extension.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
   }
 
   /** Call this at each tick after this member has published its attributes. */
   onTick(): void {
     const { localId, membership, storage } = this.#context;
-    const { own } = storage.stateMachine;
-    if (own.askers.size > 0 && own.askers.delete(hexId(localId))) own.onAsked();
+    const { extension } = storage.stateMachine;
+    if (extension.askers.size > 0 && extension.askers.delete(hexId(localId))) extension.onAsked();
     const { disk } = storage.identity.record;
     const isNewCopy = supersedes(disk, publishedDisk(storage.stateMachine, localId) ?? disk);
-    const isComplete = !own.wantsCopy && !isNewCopy && own.get(this.#profile.key) === this.#profile.value;
-    if (this.#isProposing || (isComplete && own.askers.size === 0) || membership.get(localId) === undefined) return;
-    const askers = [...own.askers];
-    own.askers.clear();
-    const { rows, copyFor } = this.ownChange();
+    const isComplete = !extension.wantsCopy && !isNewCopy && extension.get(this.#profile.key) === this.#profile.value;
+    if (this.#isProposing || (isComplete && extension.askers.size === 0) || membership.get(localId) === undefined)
+      return;
+    const askers = [...extension.askers];
+    extension.askers.clear();
+    const { rows, copyFor } = this.extensionChange();
     this.#isProposing = true;
     this.#requests
-      .proposeOwn(askers.length > 0 ? [...own.rows(), ...rows] : rows, { copyFor })
+      .proposeExtension(askers.length > 0 ? [...extension.rows(), ...rows] : rows, { copyFor })
       .catch(() => {
-        for (const asker of askers) own.askers.add(asker);
+        for (const asker of askers) extension.askers.add(asker);
       })
       .then(
         () => {

@@ -18,13 +18,13 @@ import { exportMarkOf } from "@quorate/mvcc";
 import { isByOperator, Lineage, spansFromJson, spansToJson } from "./lineage.ts";
 import type { StateTable } from "./ports.ts";
 
-export const ownBucketName = "quorate";
+export const extensionBucketName = "quorate";
 
 /** Access to the bucket. Its keys are never deleted. */
-export type OwnTable = Pick<StateTable, "get" | "put">;
+export type ExtensionTable = Pick<StateTable, "get" | "put">;
 
 /** A row. An empty value deletes it. */
-export interface OwnRow {
+export interface ExtensionRow {
   readonly key: string;
   readonly value: string;
   /** A row replaces only one with a lower rank, so the order of copies does not matter. Default: the entry's index. */
@@ -32,14 +32,14 @@ export interface OwnRow {
 }
 
 /** The part of an entry that only Quorate applies. */
-export interface OwnChange {
-  readonly rows: readonly OwnRow[];
+export interface ExtensionChange {
+  readonly rows: readonly ExtensionRow[];
   /** This member lacks rows, and asks the others for theirs. Hexadecimal. */
   readonly copyFor?: string;
 }
 
 /** How far the database is. */
-export interface OwnStamp {
+export interface ExtensionStamp {
   readonly index: LogIndex;
   readonly term: Term;
   readonly revision: number;
@@ -52,21 +52,21 @@ const keys = {
   written: utf8Encode("written"),
 } as const;
 
-const rowsToJson = (rows: readonly OwnRow[]): unknown[] =>
+const rowsToJson = (rows: readonly ExtensionRow[]): unknown[] =>
   rows.map(({ key, value, rank }) => (rank === undefined ? [key, value] : [key, value, rank]));
 
-function rowsFromJson(json: unknown): OwnRow[] {
+function rowsFromJson(json: unknown): ExtensionRow[] {
   return (json as readonly (readonly unknown[])[]).map(([key, value, rank]) => {
     if (typeof key !== "string" || typeof value !== "string") throw new TypeError("a row is malformed");
     return typeof rank === "number" ? { key, value, rank } : { key, value };
   });
 }
 
-export const encodeOwnChange = ({ rows, copyFor }: OwnChange): Uint8Array =>
+export const encodeExtensionChange = ({ rows, copyFor }: ExtensionChange): Uint8Array =>
   utf8Encode(JSON.stringify({ rows: rowsToJson(rows), copyFor }));
 
 /** A change that this version cannot read has no effect, as on members of etcd. */
-function decodeOwnChange(bytes: Uint8Array): OwnChange {
+function decodeExtensionChange(bytes: Uint8Array): ExtensionChange {
   try {
     const { rows, copyFor } = JSON.parse(utf8Decode(bytes)) as Record<string, unknown>;
     return { rows: rowsFromJson(rows), ...(typeof copyFor === "string" && { copyFor }) };
@@ -103,7 +103,7 @@ function recoveriesIn(lineageText: string): string[] {
 export const memberKey = (kind: string, id: MemberId): string => `${kind}/${hexId(id)}`;
 
 /** Rows of text and the lineage of the log. Without `open`, they are only in memory. */
-export class OwnState {
+export class ExtensionState {
   lineage: Lineage = new Lineage();
   /** The members that have asked for a copy of the rows, hexadecimal. The member that sends one clears this. */
   readonly askers: Set<string> = new Set();
@@ -111,9 +111,9 @@ export class OwnState {
   changes = 0;
   /** No applied entry after this one is the write of a client. */
   writtenAt: LogIndex = 0;
-  readonly #rows: Map<string, Required<OwnRow>> = new Map();
+  readonly #rows: Map<string, Required<ExtensionRow>> = new Map();
   readonly #isRemoved: (hex: string) => boolean;
-  #binding: { readonly table: OwnTable; readonly cluster: string } | undefined;
+  #binding: { readonly table: ExtensionTable; readonly cluster: string } | undefined;
   #wantsCopy = false;
   #areRowsChanged = false;
   #stamp = "";
@@ -124,7 +124,7 @@ export class OwnState {
   }
 
   /** Reads the bucket. @returns false if it is missing or stale. There are no rows then, and the caller must set the lineage. */
-  open(table: OwnTable, clusterId: ClusterId, stamp: OwnStamp): boolean {
+  open(table: ExtensionTable, clusterId: ClusterId, stamp: ExtensionStamp): boolean {
     this.#binding = { table, cluster: hexId(clusterId) };
     const text = (key: Uint8Array): string => utf8Decode(table.get(key) ?? new Uint8Array(0));
     this.#stamp = text(keys.stamp);
@@ -159,7 +159,7 @@ export class OwnState {
     }
   }
 
-  #stampText({ index, term, revision }: OwnStamp): string {
+  #stampText({ index, term, revision }: ExtensionStamp): string {
     return `${this.#binding?.cluster} ${index} ${term} ${revision}`;
   }
 
@@ -180,7 +180,7 @@ export class OwnState {
   }
 
   /** Returns all rows, also the deleted ones. */
-  rows(): Required<OwnRow>[] {
+  rows(): Required<ExtensionRow>[] {
     return [...this.#rows.values()];
   }
 
@@ -193,9 +193,9 @@ export class OwnState {
     this.changes += 1;
   }
 
-  /** Applies an encoded `OwnChange` of the entry at `index`. */
+  /** Applies an encoded `ExtensionChange` of the entry at `index`. */
   apply(change: Uint8Array, index: LogIndex): void {
-    const { rows, copyFor } = decodeOwnChange(change);
+    const { rows, copyFor } = decodeExtensionChange(change);
     for (const { key, value, rank = index } of rows) this.put(key, value, rank);
     if (copyFor !== undefined) this.askers.add(copyFor);
   }
@@ -208,7 +208,7 @@ export class OwnState {
   }
 
   /** Writes all changes to the current batch. The backend calls this directly before it commits. */
-  write(stamp: OwnStamp): void {
+  write(stamp: ExtensionStamp): void {
     if (this.#binding === undefined) return;
     const { table } = this.#binding;
     if (this.#areRowsChanged) {

@@ -19,7 +19,7 @@ afterEach(async () => {
   scope = new Scope();
 });
 
-const token = "own-state";
+const token = "extension-state";
 const entriesKept = (etcd: string): number => (etcd === "etcd-3.4" || etcd === "etcd-3.5" ? 5_000 : 10);
 
 /** Stops a member until the leader has dropped the entries that it needs. */
@@ -47,7 +47,7 @@ async function restoreInPlace(cluster: ServerCluster, etcd: string, file: string
   }
 }
 
-describe.skipIf(!haveCtl).each(etcds)("Quorate's own state next to %s", (etcd) => {
+describe.skipIf(!haveCtl).each(etcds)("the extension state next to %s", (etcd) => {
   test(`stale copies in snapshots and restores of ${etcd} fence no member, and the zones become known again`, async () => {
     const cluster = await ServerCluster.create(scope, {
       program: etcd,
