@@ -74,7 +74,7 @@ async function cutUntilLeaderless({ cluster, network }: Scene, member: ServerMem
 
 async function makeLeader({ cluster }: Scene, member: ServerMember): Promise<void> {
   const id = new RegExp(`^(\\w+), started, ${member.name},`, "m").exec(await ctlAt(member, "member", "list"))?.[1];
-  await waitFor("a handover", async () => ctlAt(await cluster.leader(), "move-leader", id ?? ""));
+  await waitFor("a leadership transfer", async () => ctlAt(await cluster.leader(), "move-leader", id ?? ""));
 }
 
 /** The proxies delay the first probe of each link, so only the second one shows its usual round trip. */
@@ -273,7 +273,7 @@ describe.skipIf(!canTrace)("slow machines", () => {
     expect(names.filter((name) => causeCodes.test(name))).toEqual([]);
   });
 
-  test("doctor finds nothing in a distant cluster whose leadership was handed over often", long, async () => {
+  test("doctor finds nothing in a distant cluster whose leadership was transferred often", long, async () => {
     const scene = await startScene("quorate", [noSyncs]);
     const { cluster, network, leader, follower, other } = scene;
     await untilProbed(scene, 3);

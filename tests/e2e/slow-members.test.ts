@@ -22,11 +22,11 @@ async function start() {
   return { cluster, leader, first, second };
 }
 
-describe.skipIf(!haveCtl || !canTrace)("hand-overs with slow disks", () => {
+describe.skipIf(!haveCtl || !canTrace)("leadership transfers with slow disks", () => {
   test.each([
     ["stays if a follower is down", 2200, (follower) => follower.kill(), true],
     ["stays if a follower is as slow", 1500, (follower) => delaySyncs(follower, 1500), true],
-    ["hands over if both followers are fast", 2200, () => undefined, false],
+    ["transfers the leadership if both followers are fast", 2200, () => undefined, false],
   ])("a leader with a slow disk fails no call, and %s", async (_, ms, disturb, stays) => {
     const { cluster, leader, first, second } = await start();
     const fault = async () => {
@@ -38,7 +38,7 @@ describe.skipIf(!haveCtl || !canTrace)("hand-overs with slow disks", () => {
     expect((await cluster.leader()) === leader).toBe(stays);
   });
 
-  test("a leader whose disk hangs hands over if a follower's fsync takes 0.8 s, so that a new lease is renewed", async () => {
+  test("a leader whose disk hangs transfers the leadership if a follower's fsync takes 0.8 s, so that a new lease is renewed", async () => {
     const { leader, first, second } = await start();
     const client = new KvClient(first.clientUrl);
     scopeOfTest().defer(() => client.close());
@@ -73,20 +73,20 @@ describe.skipIf(!haveCtl || !canTrace)("hand-overs with slow disks", () => {
     expect(await cluster.leader()).toBe(second);
   });
 
-  test("the move of a single member to a slower disk needs only one hand-over", async () => {
+  test("the move of a single member to a slower disk needs only one leadership transfer", async () => {
     const cluster = await ServerCluster.start(scopeOfTest(), { program: "quorate", members: 1 });
     const [old] = cluster.members;
-    const heir = await cluster.join();
+    const successor = await cluster.join();
     const member = async (...args) => {
       const outcome = await runProgram(ownBinary("quoratectl"), ["--endpoints", old.clientUrl, "member", ...args]);
       expect(outcome).toMatchObject({ code: 0 });
     };
-    await member("add", heir.name, "--learner", `--peer-urls=${heir.peerUrl}`);
-    await heir.start().waitForOutput(/published local member/);
-    await delaySyncs(heir, 10);
-    await member("apply", "--promote", heir.name, "--remove", old.name, "--yes");
+    await member("add", successor.name, "--learner", `--peer-urls=${successor.peerUrl}`);
+    await successor.start().waitForOutput(/published local member/);
+    await delaySyncs(successor, 10);
+    await member("apply", "--promote", successor.name, "--remove", old.name, "--yes");
     expect(old.process.output.match(/leadership transfer starting/g)).toHaveLength(1);
-    expect(await cluster.leader()).toBe(heir);
+    expect(await cluster.leader()).toBe(successor);
   });
 });
 

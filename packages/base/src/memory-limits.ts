@@ -32,7 +32,7 @@ const memberShares = {
   txnResponses: [3, 256],
   /** Proposals of this member that have no outcome. */
   proposals: [9, 256],
-  /** Proposals of other members that wait while the leader hands over. */
+  /** Proposals of other members that wait while the leader transfers the leadership. */
   forwardedProposals: [3, 64],
   /** Raft's entries, for members that lag behind or receive a snapshot. */
   log: [20, 1024],

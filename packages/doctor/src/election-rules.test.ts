@@ -42,7 +42,11 @@ test.each([
     { size: 5, all: lost(thrice, { leader: 0xa5n }), m5: down },
     ["warning member-dead m5"],
   ],
-  ["a learner may have seen handovers", { size: 4, all: quorate, m4: { ...lost(thrice), isLearner: true } }, []],
+  [
+    "a learner may have seen leadership transfers",
+    { size: 4, all: quorate, m4: { ...lost(thrice), isLearner: true } },
+    [],
+  ],
   [
     "a follower deposes the leader when it returns",
     { all: lost(thrice), m3: lost(thrice, { leaderlessMs: 2000 }) },

@@ -9,7 +9,7 @@ const lossesMin = 3;
 const windowMs = 300_000;
 /** A series has ended when no loss has followed for this time, and for twice its mean interval. */
 const calmMsMin = 30_000;
-/** etcd counts handovers too, and tells no times. So it needs more changes, in a process that is this young. */
+/** etcd counts leadership transfers too, and tells no times. So it needs more changes, in a process that is this young. */
 const ofEtcd = { changesMin: 5, ageSecondsMax: 120 } as const;
 
 /** Returns the losses if they are a series that may go on. */
@@ -41,7 +41,7 @@ function cutOffMember(observation: Observation): { member: ObservedMember; evide
   if (worst === undefined || second === undefined) return undefined;
   const { member, losses } = worst;
   const ms = leaderlessMsOf(losses);
-  // A learner cannot tell a handover from an election.
+  // A learner cannot tell a leadership transfer from an election.
   const telling = losses.filter(({ isElection }) => member.role === "voter" || !isElection);
   if (seriesOf(telling).length === 0 || ms < 1000 + 3 * leaderlessMsOf(second.losses)) return undefined;
   const times = `${losses.length} times in the last ${secondsOf(losses)} s`;

@@ -81,7 +81,7 @@ const outage = [
 
 test.each([
   [
-    "a slow leader should hand over to a fast voter",
+    "a slow leader should transfer the leadership to a fast voter",
     { ...five, m1: slow("cpu"), m2: slow("wal") },
     [
       {

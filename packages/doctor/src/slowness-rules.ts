@@ -23,7 +23,7 @@ export function slownessSteps(c: RuleContext, member: ObservedMember): Step[] {
 }
 
 /** All clients wait for a slow leader, but only its own ones for a slow follower. */
-function handOverSteps(c: RuleContext, member: ObservedMember): Step[] {
+function leadershipTransferSteps(c: RuleContext, member: ObservedMember): Step[] {
   const { members, status } = c.observation;
   const next = members.find((one) => one.role === "voter" && one.state === "healthy" && causesOf(c, one).length === 0);
   if (member.id !== status.leader || member.view === undefined || next === undefined) return [];
@@ -39,7 +39,7 @@ export function slownessFindings(c: RuleContext): Finding[] {
       return warning(codes[cause], member.label, {
         title: `${member.label} ${slowCauses[cause].fault}, which delays requests and can cost the leadership`,
         evidence: found.map(({ evidence }) => evidence),
-        steps: [...advice.map((text) => ({ text, on: member.label })), ...handOverSteps(c, member)],
+        steps: [...advice.map((text) => ({ text, on: member.label })), ...leadershipTransferSteps(c, member)],
       });
     }),
   );

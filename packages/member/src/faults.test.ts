@@ -18,8 +18,8 @@ function someSurvive(random: SeededRandom): (operation: Unsynced) => boolean | n
 }
 
 /**
- * Writes numbered keys and reads them at all members, while members lose power, lose connections, or hand over
- * leadership. Snapshots are frequent, so most members that return need one.
+ * Writes numbered keys and reads them at all members, while members lose power, lose connections, or transfer
+ * the leadership. Snapshots are frequent, so most members that return need one.
  */
 async function run(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
@@ -77,7 +77,7 @@ async function run(seed: number): Promise<void> {
     } else if (dice >= 97) {
       const leader = cluster.leader();
       const target = pick(cluster.up());
-      if (leader !== undefined && target !== undefined) leader.leadership.handOverTo(target.id).catch(() => undefined);
+      if (leader !== undefined && target !== undefined) leader.leadership.transferTo(target.id).catch(() => undefined);
     }
     await cluster.clock.advance(random.below(300));
     for (const name of names) expect(cluster.node(name).stopped, `seed ${seed}: ${name}`).toBeUndefined();

@@ -9,7 +9,7 @@ import type { ProgressStatus } from "./status.ts";
 import { type ConfChangeSingle, ConfChangeType, type Entry, type Message, MessageType } from "./types.ts";
 
 /** A leadership transfer (§3.10). The log does not grow meanwhile, so that the target can catch up. */
-interface HandOver {
+interface LeadershipTransfer {
   readonly target: ReplicaState;
   readonly deadline: number;
   /** The target ignores the request until it has applied its own promotion. So each heartbeat repeats it. */
@@ -33,7 +33,7 @@ export class LeaderRole {
   /** The leader's own row, unless it was removed. Its acknowledgements come from the disk. */
   #self: ReplicaState | undefined;
   #peers: readonly ReplicaState[] = [];
-  #handOver: HandOver | undefined;
+  #transfer: LeadershipTransfer | undefined;
   #heartbeatAt: number;
   #quorumCheckedAt: number;
   #owesHeartbeat = false;
@@ -51,7 +51,7 @@ export class LeaderRole {
   }
 
   get transferTarget(): MemberId {
-    return this.#handOver?.target.seat.id ?? noMember;
+    return this.#transfer?.target.seat.id ?? noMember;
   }
 
   get needsFlush(): boolean {
@@ -59,7 +59,7 @@ export class LeaderRole {
   }
 
   get #owesExit(): boolean {
-    return this.#entries.owesExit && this.#handOver === undefined;
+    return this.#entries.owesExit && this.#transfer === undefined;
   }
 
   status(): ProgressStatus[] {
@@ -79,11 +79,11 @@ export class LeaderRole {
     if (now >= this.#heartbeatAt) {
       this.#heartbeatAt = now + config.heartbeatTicks;
       this.#owesHeartbeat = true;
-      if (this.#handOver !== undefined) this.#handOver.isTold = false;
+      if (this.#transfer !== undefined) this.#transfer.isTold = false;
     }
-    if (this.#handOver !== undefined && now >= this.#handOver.deadline) {
+    if (this.#transfer !== undefined && now >= this.#transfer.deadline) {
       this.#node.emit({ kind: "transferExpired", to: this.transferTarget });
-      this.#handOver = undefined;
+      this.#transfer = undefined;
     }
     const since = this.#quorumCheckedAt;
     if (!config.checkQuorum || now < since + config.electionTicks) return true;
@@ -97,7 +97,7 @@ export class LeaderRole {
 
   propose(proposals: readonly Entry[]): ProposeResult {
     if (this.#self === undefined) return { kind: "dropped", reason: "notInConfiguration" };
-    if (this.#handOver !== undefined) return { kind: "dropped", reason: "transferring" };
+    if (this.#transfer !== undefined) return { kind: "dropped", reason: "transferring" };
     this.#hasNews = true;
     return this.#entries.propose(proposals);
   }
@@ -109,8 +109,8 @@ export class LeaderRole {
 
   transferTo(id: MemberId): void {
     const target = this.touch(id);
-    if (target === undefined || !hasVote(target.seat) || target === this.#handOver?.target) return;
-    this.#handOver = { target, deadline: this.#node.now + this.#node.config.electionTicks, isTold: false };
+    if (target === undefined || !hasVote(target.seat) || target === this.#transfer?.target) return;
+    this.#transfer = { target, deadline: this.#node.now + this.#node.config.electionTicks, isTold: false };
   }
 
   /** Takes the answer to an append, a snapshot or a heartbeat. */
@@ -156,7 +156,7 @@ export class LeaderRole {
     this.#peers = this.#replicas.filter((replica) => replica !== this.#self);
     if (this.#self !== undefined) this.#self.heardAt = this.#self.readRound = Number.POSITIVE_INFINITY;
     this.onDurable();
-    if (!this.#peers.some((peer) => peer === this.#handOver?.target && hasVote(peer.seat))) this.#handOver = undefined;
+    if (!this.#peers.some((peer) => peer === this.#transfer?.target && hasVote(peer.seat))) this.#transfer = undefined;
     this.#hasNews = true;
   }
 
@@ -170,8 +170,8 @@ export class LeaderRole {
     const payloads = new AppendPayloads(this.#node);
     for (const peer of this.#peers) peer.flush(payloads);
     if (this.#owesHeartbeat) this.#flushHeartbeats();
-    if (this.#handOver?.isTold === false && this.#handOver.target.match === this.#node.log.lastIndex) {
-      this.#handOver.isTold = true;
+    if (this.#transfer?.isTold === false && this.#transfer.target.match === this.#node.log.lastIndex) {
+      this.#transfer.isTold = true;
       this.#node.send(MessageType.timeoutNow, this.transferTarget);
     }
   }

@@ -93,7 +93,7 @@ export class RawNode {
     return this.#roles.wasTransferred;
   }
 
-  /** Whether this member hands over its leadership, or waits for the winner of a transfer. */
+  /** Whether this member transfers its leadership, or waits for the winner of a transfer. */
   get isTransferring(): boolean {
     return this.#roles.isTransferring;
   }
@@ -167,7 +167,7 @@ export class RawNode {
     return this.#router.read(this.id, context);
   }
 
-  /** Asks the leader to hand over to another voter. It gives up after `electionTicks`. */
+  /** Asks the leader to transfer the leadership to another voter. It gives up after `electionTicks`. */
   transferLeader(to: MemberId): void {
     this.#router.transfer(to);
   }

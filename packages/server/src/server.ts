@@ -75,7 +75,7 @@ export class QuorateServer {
   #isRemoved = false;
   #peerPort: number | undefined;
   /** Settles when a closing member has transferred its vote and its leadership, or has given that up. */
-  #handOver: Promise<void> | undefined;
+  #transfer: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(
@@ -389,7 +389,7 @@ export class QuorateServer {
   async shutDown(): Promise<void> {
     const closed = this.close();
     const limit = async (): Promise<void> => {
-      await Promise.all([this.#handOver, sleep(shutdownLimits.graceMs, undefined, { ref: false })]);
+      await Promise.all([this.#transfer, sleep(shutdownLimits.graceMs, undefined, { ref: false })]);
       await sleep(shutdownLimits.closeMs, undefined, { ref: false });
     };
     await Promise.race([closed, limit()]).catch(() => undefined);
@@ -403,8 +403,10 @@ export class QuorateServer {
     this.#status.stop();
     const clients = this.#listeners.close(Math.min(this.member.requestTimeoutMs, shutdownLimits.graceMs));
     // Waiting lock calls delete their keys first, because a leader that transfers its leadership refuses these writes.
-    this.#handOver = Promise.race([this.#streams.whenWorkIsOver(), clients]).then(() => this.member.handOver());
-    await this.#handOver;
+    this.#transfer = Promise.race([this.#streams.whenWorkIsOver(), clients]).then(() =>
+      this.member.transferVoteAndLeadership(),
+    );
+    await this.#transfer;
     await clients;
     try {
       await this.member.stop();

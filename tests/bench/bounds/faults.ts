@@ -39,7 +39,7 @@ async function metric({ clientUrl }: ServerMember, name: string): Promise<number
 
 export async function failover({ scope, expectBelow }: Trial): Promise<void> {
   const cluster = await startCluster(scope);
-  // A leader that stops hands over, so no follower has to wait for an election timeout.
+  // A leader that stops transfers the leadership, so no follower has to wait for an election timeout.
   for (const [end, boundMs] of [
     ["kill", 3000],
     ["stop", 1000],

@@ -73,12 +73,12 @@ async function changeLeader(from: ServerMember, to: ServerMember, lease: LeaseId
   return withClient(to.clientUrl, async (client) => {
     const { header } = await client.status();
     const targetId = header?.memberId ?? (0n as MemberId);
-    const handOver = withClient(from.clientUrl, (old) => old.moveLeader(targetId));
+    const transfer = withClient(from.clientUrl, (old) => old.moveLeader(targetId));
     while ((await client.status()).leader !== targetId);
     const electedMs = performance.now();
     await client.leaseKeepAliveOnce(lease);
     const tookMs = performance.now() - electedMs;
-    await handOver;
+    await transfer;
     return tookMs;
   });
 }

@@ -191,7 +191,7 @@ export async function replaceMember(cluster: ServerCluster, old: ServerMember): 
   await promote(via, await addMember(cluster, via, old.program, { learner: true }));
   const id = await hexIdOf(old);
   await old.stop();
-  // A leader also stops if its handover takes too long. Then the others need an election.
+  // A leader also stops if its leadership transfer takes too long. Then the others need an election.
   await via.ready();
   await etcdctl([via], "member", "remove", id);
 }

@@ -176,8 +176,8 @@ const replaceUnderLoad: Scenario = {
   },
 };
 
-const handOver: Scenario = {
-  name: "ten hand-overs of one data directory, after stops and after kill -9",
+const alternatingPrograms: Scenario = {
+  name: "ten switches of the program on one data directory, after stops and after kill -9",
   // Etcd 3.6 does not hand a directory over to an older version either.
   isPossible: (etcd, direction) => !isOld(etcd) || direction === "etcd first",
   async run(scope, etcd, direction) {
@@ -204,7 +204,7 @@ const handOver: Scenario = {
       member.start();
       await member.ready();
       const keys = await allKeys(member, "k/");
-      check(keys.size === i * 60, `after hand-over ${i} to ${program}, ${keys.size} of ${i * 60} keys are there`);
+      check(keys.size === i * 60, `after switch ${i} to ${program}, ${keys.size} of ${i * 60} keys are there`);
       await putMany(member, `k/${i}/`, 60);
       await (i % 2 === 0 ? member.stop() : member.kill());
     }
@@ -248,6 +248,6 @@ export const scenarios: readonly Scenario[] = [
   joinAsLearner,
   joinFromSnapshot,
   replaceUnderLoad,
-  handOver,
+  alternatingPrograms,
   backup,
 ];

@@ -62,7 +62,7 @@ describe("the planner", () => {
     expect(steps[0]?.mustBeUp).toEqual(["m1", "m2"]);
   });
 
-  test("a leader hands over before the joint change, and inside it if no old voter stays", () => {
+  test("a leader transfers the leadership before the joint change, and inside it if no old voter stays", () => {
     const actions = (words: string): string[] =>
       makePlan(layout(words), [addition("m9"), memberEdit("remove", "m1")]).steps.map(({ action }) => action);
     expect(actions("- - -").slice(2)).toEqual(["move-leader", "enter-joint", "leave-joint"]);
@@ -231,7 +231,7 @@ describe("the order of steps", () => {
     },
   );
 
-  test("a new member has the name of its edit before it has started, and nobody hands over without a leader", () => {
+  test("a new member has the name of its edit before it has started, and nobody transfers the leadership without a leader", () => {
     const plain = changed(layout("- - -?", { leader: toMemberId(0n) }), 2, { name: "" });
     const edits = [
       { ...addition("new"), id: toMemberId(0x103n) },

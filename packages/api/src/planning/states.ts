@@ -22,7 +22,7 @@ export type EditAction = (typeof editActions)[number];
 /** The history also has changes of peer URLs. */
 export type HistoryAction = EditAction | "update";
 
-/** The only edit of an operation with which the policy hands over the leadership. */
+/** The only edit of an operation with which the policy transfers the leadership. */
 export const leadAction = "move-leader";
 
 /** The server adds the address to the name of each client, so no client has this one. */

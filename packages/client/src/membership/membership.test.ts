@@ -277,7 +277,7 @@ describe("single steps", () => {
       const { net, cluster } = members;
       await net.sleep(5000);
       const old = cluster.nameOf(cluster.leader() ?? expect.unreachable());
-      const heir = cluster.up().find((member) => !member.isLeader)?.id;
+      const transferee = cluster.up().find((member) => !member.isLeader)?.id;
       await members.etcd.client.memberAdd(["http://m3:2380"], true);
       await joinWhenAdded(members, "m3");
       await net.sleep(5000);
@@ -297,7 +297,7 @@ describe("single steps", () => {
       const offers = net
         .callsOf("Maintenance/MoveLeader")
         .map(({ host, message, timeoutMs }) => [host, decodeMoveLeaderRequest(message).targetId, timeoutMs]);
-      expect(offers).toEqual([...new Set([old, "m1"])].map((host) => [host, heir, 5000]));
+      expect(offers).toEqual([...new Set([old, "m1"])].map((host) => [host, transferee, 5000]));
     }),
   );
 

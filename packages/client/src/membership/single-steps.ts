@@ -244,18 +244,20 @@ export class SingleSteps {
     const members = this.#status?.members ?? [];
     const isLeaving = (id: MemberId): number =>
       Number(edits.some((edit) => edit.id === id && edit.action === "remove"));
-    const [heir] = members
+    const [transferee] = members
       .filter(({ id, role, state }) => id !== leader && role === "voter" && state === "healthy")
       .sort((a, b) => isLeaving(a.id) - isLeaving(b.id));
     const calls = new StatusCalls(this.#caller, {}, this.#caller.nowMs() + moveLeaderMs);
     try {
       const [from] = calls.endpoints;
-      if (heir === undefined || from === undefined) return;
+      if (transferee === undefined || from === undefined) return;
       for (const to of statusEndpoints(
         from,
         members.filter(({ id }) => id === leader),
       ).reverse()) {
-        if ((await calls.send(to, MaintenanceMethods.moveLeader, encodeMoveLeaderRequest({ targetId: heir.id }))).ok)
+        if (
+          (await calls.send(to, MaintenanceMethods.moveLeader, encodeMoveLeaderRequest({ targetId: transferee.id }))).ok
+        )
           return;
       }
     } finally {

@@ -143,7 +143,7 @@ export class TestMembers {
 
   /** Starts a killed member from its disk. */
   async restart(name: string): Promise<void> {
-    this.#serve(await this.net.time.handOver(() => this.cluster.boot(name)));
+    this.#serve(await this.net.time.yieldTo(() => this.cluster.boot(name)));
   }
 
   /** Copies the disk of the only member. @returns a function that restarts the member from the copy. */
@@ -163,7 +163,7 @@ export class TestMembers {
     const listed = cluster.leader()?.stateMachine.membership.list() ?? [];
     const names = listed.map(({ peerUrls }) => new URL(peerUrls[0] ?? "").hostname);
     cluster.nodes.set(name, new Node(name));
-    this.#serve(await this.net.time.handOver(() => cluster.boot(name, "existing", names)));
+    this.#serve(await this.net.time.yieldTo(() => cluster.boot(name, "existing", names)));
   }
 
   /**
@@ -176,7 +176,7 @@ export class TestMembers {
     const { cluster, net } = this;
     this.kill("m1");
     cluster.nodes.set("m1", Object.assign(new Node("m1"), { overrides: options }));
-    const member = await net.time.handOver(() => cluster.boot("m1"));
+    const member = await net.time.yieldTo(() => cluster.boot("m1"));
     while (!member.publisher.isPublished) await net.sleep(10);
     this.#serve(member);
     net.stop("m1");

@@ -50,7 +50,7 @@ export class VirtualTime {
   }
 
   /** Runs a step that moves the clock by itself. */
-  handOver<T>(step: () => Promise<T>): Promise<T> {
+  yieldTo<T>(step: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#interlude = () => {
         this.#interlude = undefined;

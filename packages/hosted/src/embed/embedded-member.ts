@@ -15,7 +15,7 @@ export interface EmbeddedMember extends AsyncDisposable {
   readonly error: Error | undefined;
   /** Returns a new client. It ends with `close()`. After its first call, it uses other members if this one stops. */
   client(options?: ConnectOptions): Etcd;
-  /** Closes the clients, hands over the leadership, and stops. The member stays in its cluster. */
+  /** Closes the clients, transfers the leadership, and stops. The member stays in its cluster. */
   close(): Promise<void>;
 }
 

@@ -238,9 +238,9 @@ test("leadership moves to the requested member, and invalid requests are refused
   const cluster = await MemoryCluster.start(3);
   const leader = await leaderOf(cluster);
   const target = others(cluster, leader)[0] as Member;
-  expect(await refusalOf(cluster, target.leadership.handOverTo(target.id))).toBe("notLeader");
-  expect(await refusalOf(cluster, leader.leadership.handOverTo(9n as never))).toBe("badLeaderTransferee");
-  await cluster.settle(leader.leadership.handOverTo(target.id));
+  expect(await refusalOf(cluster, target.leadership.transferTo(target.id))).toBe("notLeader");
+  expect(await refusalOf(cluster, leader.leadership.transferTo(9n as never))).toBe("badLeaderTransferee");
+  await cluster.settle(leader.leadership.transferTo(target.id));
   expect(target.isLeader).toBe(true);
 });
 

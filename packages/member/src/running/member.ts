@@ -224,10 +224,10 @@ export class Member {
   }
 
   /** Call this before `stop`. Gives the vote of this member to a spare, and its leadership to a voter, if it can. */
-  async handOver(): Promise<void> {
+  async transferVoteAndLeadership(): Promise<void> {
     const endMs = this.clock.nowMs() + shutdownLimits.graceMs;
     await this.#parts.voteWait.beforeStop();
-    await this.leadership.handOverBeforeStop(Math.max(endMs, this.clock.nowMs() + shutdownLimits.transferMs));
+    await this.leadership.transferBeforeStop(Math.max(endMs, this.clock.nowMs() + shutdownLimits.transferMs));
   }
 
   get applied(): LogIndex {

@@ -68,7 +68,7 @@ export async function startBeforeLag(options: LaggingOptions = {}): Promise<Lagg
   await cluster.clock.until(() => cluster.up().every((member) => member.publisher.isPublished));
   const m3 = cluster.node("m3").running;
   if (m3.isLeader) {
-    await cluster.settle(m3.leadership.handOverTo(cluster.node("m1").running.id));
+    await cluster.settle(m3.leadership.transferTo(cluster.node("m1").running.id));
     await cluster.clock.advance(500);
   }
   const leader = cluster.leader() as Member;

@@ -136,12 +136,12 @@ export class ScriptedLeader {
     const log = new LeaderLog(this.context, this.applier, {
       extensionEntry: (rows: readonly ExtensionRow[]) => encodeExtensionChange({ rows }),
     });
-    const beginHandOver = (mayLead?: (id: MemberId) => boolean): MemberId | undefined => {
+    const beginTransfer = (mayLead?: (id: MemberId) => boolean): MemberId | undefined => {
       const successors = membership.confState().voters.filter((id) => id !== this.context.localId && mayLead?.(id));
       if (successors.length > 0) this.transfers.push(this.#names(successors));
       return successors[0];
     };
-    this.driver = new OperationDriver(this.context, log, readiness as Readiness, { beginHandOver });
+    this.driver = new OperationDriver(this.context, log, readiness as Readiness, { beginTransfer });
     const transfers = { reportOn: () => undefined, progressOf: (id: MemberId) => this.sentBytes.get(this.#nameOf(id)) };
     this.parts = { driver: this.driver, log, readiness: readiness as Readiness, transfers };
     this.decisions = new Decisions(this.context, this.parts);

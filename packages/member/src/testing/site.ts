@@ -17,7 +17,7 @@ export class MachineSet extends MemoryCluster {
     for (const name of voters.split(" ")) site.add(name);
     for (const name of voters.split(" ")) await site.boot(name);
     await site.clock.until(() => site.up().every(({ publisher }) => publisher.isPublished));
-    await site.settle(site.lead.leadership.handOverTo(site.up()[0]?.id ?? noMember));
+    await site.settle(site.lead.leadership.transferTo(site.up()[0]?.id ?? noMember));
     if (settings !== "") await site.set(settings);
     for (const name of spares.split(" ").filter(Boolean)) await site.join(name);
     return site;
@@ -74,7 +74,7 @@ export class MachineSet extends MemoryCluster {
   async stop(...names: string[]): Promise<void> {
     const stop = async (node: Node): Promise<void> => {
       const member = node.running;
-      await member.handOver();
+      await member.transferVoteAndLeadership();
       node.member = undefined;
       await member.stop();
     };

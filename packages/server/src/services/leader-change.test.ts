@@ -66,15 +66,18 @@ test.each(["lost", "queued"])("no %s write whose call is cancelled reaches the n
   expect([member.applied - applied, member.counters().proposalsPending]).toEqual([1, 0]);
 });
 
-test.each(["an election", "a hand-over"])("a call that requires a leader waits for the end of %s", async (kind) => {
-  const { cluster, leader, member, served, lose } = await atFollower();
-  const changing = kind === "an election" ? lose([]) : leader.leadership.handOverTo(member.id);
-  if (kind === "an election") await changing;
-  while (member.lead === leader.id) await cluster.clock.advance(0.5);
-  expect(member.lead).toBe(noMember);
-  const answer = await served.answerTo(served.begin(...put, new Metadata().add("hasleader", "true")));
-  expect(api.decodePutResponse(answer).header.revision).toBe(2);
-});
+test.each(["an election", "a leadership transfer"])(
+  "a call that requires a leader waits for the end of %s",
+  async (kind) => {
+    const { cluster, leader, member, served, lose } = await atFollower();
+    const changing = kind === "an election" ? lose([]) : leader.leadership.transferTo(member.id);
+    if (kind === "an election") await changing;
+    while (member.lead === leader.id) await cluster.clock.advance(0.5);
+    expect(member.lead).toBe(noMember);
+    const answer = await served.answerTo(served.begin(...put, new Metadata().add("hasleader", "true")));
+    expect(api.decodePutResponse(answer).header.revision).toBe(2);
+  },
+);
 
 test.each(["read", "write"])("a login that loses its leader at its %s gives a valid token", async (step) => {
   const { cluster, member, served, lose } = await atFollower();

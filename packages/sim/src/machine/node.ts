@@ -459,7 +459,7 @@ export class SimNode implements Host {
       // The process may end meanwhile, and its timers with it.
       await new Promise<void>((resolve, reject) => {
         this.#onEnd = resolve;
-        member.handOver().then(resolve, reject);
+        member.transferVoteAndLeadership().then(resolve, reject);
       });
     } catch (error) {
       if (process.alive) this.#onStop({ kind: "fatal", error });

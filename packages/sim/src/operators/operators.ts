@@ -188,7 +188,7 @@ export class Operators {
     const leader = this.world.leader()?.member;
     const target = this.#random.pickAny(leader?.stateMachine.membership.list() ?? []);
     if (leader === undefined || target === undefined) return;
-    this.follow(`move leader to ${hexId(target.id)}`, leader.leadership.handOverTo(target.id));
+    this.follow(`move leader to ${hexId(target.id)}`, leader.leadership.transferTo(target.id));
   }
 
   /** The disk of a member is lost. Operators remove the member and add another machine. */

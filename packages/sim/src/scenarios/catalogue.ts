@@ -2,7 +2,7 @@ import { badLineScenarios } from "./bad-lines.ts";
 import { clockScenarios } from "./clocks.ts";
 import { crashScenarios } from "./crashes.ts";
 import { diskScenarios } from "./disks.ts";
-import { handOverScenarios } from "./hand-overs.ts";
+import { leadershipTransferScenarios } from "./leadership-transfers.ts";
 import { identityScenarios } from "./identity.ts";
 import { jointScenarios } from "./joint.ts";
 import { leaderChangeScenarios } from "./leader-changes.ts";
@@ -31,7 +31,7 @@ export const catalogue: readonly Scenario[] = [
   ...badLineScenarios,
   ...readScenarios,
   ...leaderChangeScenarios,
-  ...handOverScenarios,
+  ...leadershipTransferScenarios,
   ...snapshotScenarios,
   ...diskScenarios,
   ...clockScenarios,

@@ -17,7 +17,7 @@ const keys: readonly string[] = Array.from({ length: 10 }, (_, i) => `k${i + 11}
  */
 async function loseTwo(cluster: ScenarioCluster): Promise<void> {
   const [leader] = await cluster.ready();
-  if (leader === "m3") await cluster.member(leader).leadership.handOverTo(cluster.id("m1"));
+  if (leader === "m3") await cluster.member(leader).leadership.transferTo(cluster.id("m1"));
   await cluster.wait(meetingMs);
   await cluster.mustPut("before", "1");
   await cluster.converged();

@@ -28,30 +28,30 @@ const delayedProposal = (variant: string, isElectedAgain: boolean): Scenario => 
   title: `a proposal that reaches its leader late overwrites nothing, when that member ${isElectedAgain ? "leads again" : "follows"}`,
   members: 3,
   run: async (cluster) => {
-    const [leader, writer, heir] = await cluster.ready();
+    const [leader, writer, transferee] = await cluster.ready();
     cluster.link(writer, leader).delayUs = 3_000_000;
     const old = cluster.put(writer, "k", "old");
     await cluster.wait(10);
     cluster.heal();
-    await cluster.member(leader).leadership.handOverTo(cluster.id(heir));
+    await cluster.member(leader).leadership.transferTo(cluster.id(transferee));
     await old;
-    if (isElectedAgain) await cluster.member(heir).leadership.handOverTo(cluster.id(leader));
+    if (isElectedAgain) await cluster.member(transferee).leadership.transferTo(cluster.id(leader));
     await cluster.put(writer, "k", "new");
     await cluster.wait(3500);
     cluster.expect((await cluster.get(writer, "k")) === "new", "L02", "the old write has returned");
   },
 });
 
-const failedHandOver: Scenario = {
+const failedTransfer: Scenario = {
   id: "L03",
-  title: "no call fails during a hand-over whose heir is cut off",
+  title: "no call fails during a leadership transfer whose transferee is cut off",
   members: 3,
   run: async (cluster) => {
-    const [leader, writer, heir] = await cluster.ready();
-    cluster.isolate(heir);
-    const moving = cluster.attempt(cluster.member(leader).leadership.handOverTo(cluster.id(heir)));
+    const [leader, writer, transferee] = await cluster.ready();
+    cluster.isolate(transferee);
+    const moving = cluster.attempt(cluster.member(leader).leadership.transferTo(cluster.id(transferee)));
     await expectServed(cluster, "L03", [leader, writer], 2000);
-    cluster.expect(moving.state === "open", "script", "the hand-over has ended");
+    cluster.expect(moving.state === "open", "script", "the leadership transfer has ended");
   },
 };
 
@@ -61,7 +61,7 @@ const writeInSnapshot: Scenario = {
   members: 3,
   plan: { snapshotCount: 5, catchUpEntries: 1 },
   run: async (cluster) => {
-    const [leader, writer, heir] = await cluster.ready();
+    const [leader, writer, transferee] = await cluster.ready();
     cluster.cut(leader, writer);
     const write = cluster.attempt(cluster.put(writer, "k", "old"));
     await cluster.until("the commit", () => cluster.stored(leader, "k") === "old");
@@ -70,7 +70,7 @@ const writeInSnapshot: Scenario = {
     cluster.heal();
     await cluster.converged();
     cluster.expect(cluster.output.countLogged(writer, "applied snapshot") > 0, "script", "it needed no snapshot");
-    await cluster.member(leader).leadership.handOverTo(cluster.id(heir));
+    await cluster.member(leader).leadership.transferTo(cluster.id(transferee));
     await cluster.wait(500);
     cluster.expect(write.state === "failed", "L04", `the write is ${write.state}`);
     cluster.expect((await cluster.get(writer, "k")) === "new 39", "L04", "the old write has returned");
@@ -96,7 +96,7 @@ export const leaderChangeScenarios: readonly Scenario[] = [
   lostLeader("c", "cut off", (cluster, leader) => cluster.isolate(leader)),
   delayedProposal("", false),
   delayedProposal("b", true),
-  failedHandOver,
+  failedTransfer,
   writeInSnapshot,
   cancelledWrite,
 ];

@@ -45,7 +45,7 @@ function putWhileTransferring(
   signal: AbortSignal,
 ): Transfer {
   const member = cluster.member(leader);
-  const moving = cluster.attempt(member.leadership.handOverTo(target, signal));
+  const moving = cluster.attempt(member.leadership.transferTo(target, signal));
   cluster.expect(member.raftStatus().leadTransferee === target, "script", "no transfer is under way");
   return { moving, put: cluster.attempt(cluster.put(leader, "meanwhile", "1")) };
 }
@@ -66,7 +66,7 @@ async function stillLeads(
   await cluster.until("the transfer to be given up", () => {
     const status = cluster.member(leader).raftStatus();
     if (status.leadTransferee === noMember) return true;
-    cluster.expect(status.lastIndex === lastIndex, id, "a leader that hands over appended a proposal");
+    cluster.expect(status.lastIndex === lastIndex, id, "a leader that transfers the leadership appended a proposal");
     return false;
   });
   await cluster.until("the put that waited", () => put.state !== "open", 500);

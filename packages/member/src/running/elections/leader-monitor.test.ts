@@ -68,7 +68,7 @@ test("heartbeats count as late only if the member was already leader at the last
   expect(monitor.lateHeartbeats).toBe(0);
 });
 
-test("a member records the leaders that it has lost, but neither its first one nor a handover", async () => {
+test("a member records the leaders that it has lost, but neither its first one nor a leadership transfer", async () => {
   const { clock, world, monitor } = monitorOfThree();
   for (const [lead, term] of [
     [1n, 2],

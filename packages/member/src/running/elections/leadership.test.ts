@@ -44,13 +44,13 @@ function leader(members: readonly MemberId[] = [local, other]) {
   return { clock, messages, transfers, world, leadership: new Leadership(context, () => true) };
 }
 
-/** Returns the duration of a handover in virtual milliseconds. */
-async function duration(clock: VirtualClock, handOver: Promise<void>): Promise<number> {
+/** Returns the duration of a leadership transfer in virtual milliseconds. */
+async function duration(clock: VirtualClock, transfer: Promise<void>): Promise<number> {
   let done = false;
   const onEnd = (): void => {
     done = true;
   };
-  handOver.then(onEnd, onEnd);
+  transfer.then(onEnd, onEnd);
   await clock.until(() => done, 10_000);
   return clock.nowMs();
 }
@@ -58,40 +58,40 @@ async function duration(clock: VirtualClock, handOver: Promise<void>): Promise<n
 describe("stopping a leader", () => {
   test("a stopping leader waits until its successor is elected, and then 100 ms for proposals that still arrive", async () => {
     const { clock, messages, transfers, world, leadership } = leader();
-    const handOver = leadership.handOverBeforeStop();
+    const transfer = leadership.transferBeforeStop();
     await clock.advance(190);
     world.lead = other;
-    expect(await duration(clock, handOver)).toBe(300);
+    expect(await duration(clock, transfer)).toBe(300);
     expect(transfers).toEqual([other]);
     expect(messages).toContain("leadership transfer finished");
   });
 
   test("a stopping leader stops waiting for its successor about one election timeout after the transfer started", async () => {
     const { clock, messages, leadership } = leader();
-    expect(await duration(clock, leadership.handOverBeforeStop())).toBeLessThanOrEqual(1_600);
+    expect(await duration(clock, leadership.transferBeforeStop())).toBeLessThanOrEqual(1_600);
     expect(messages).toContain("leadership transfer failed");
   });
 
   test("a stopping leader does not wait for a successor that has stopped too", async () => {
     const { clock, messages, world, leadership } = leader();
-    const handOver = leadership.handOverBeforeStop();
+    const transfer = leadership.transferBeforeStop();
     await clock.advance(100);
     world.otherActiveSinceMs = 0;
-    expect(await duration(clock, handOver)).toBeLessThan(200);
+    expect(await duration(clock, transfer)).toBeLessThan(200);
     expect(messages).toContain("leadership transfer failed");
   });
 
-  test("a stopping leader starts no hand-over if no voter stores its last entry within an election timeout", async () => {
+  test("a stopping leader starts no leadership transfer if no voter stores its last entry within an election timeout", async () => {
     const { clock, transfers, world, leadership } = leader();
     world.otherMatch = 4;
-    expect(await duration(clock, leadership.handOverBeforeStop())).toBe(1000);
+    expect(await duration(clock, leadership.transferBeforeStop())).toBe(1000);
     expect(transfers).toEqual([]);
   });
 
-  test("a stopping leader does not hand over if it was removed or is the only member", async () => {
+  test("a stopping leader does not transfer the leadership if it was removed or is the only member", async () => {
     for (const members of [[other], [local]]) {
       const { clock, transfers, leadership } = leader(members);
-      expect(await duration(clock, leadership.handOverBeforeStop())).toBeLessThan(50);
+      expect(await duration(clock, leadership.transferBeforeStop())).toBeLessThan(50);
       expect(transfers).toEqual([]);
     }
   });
@@ -100,20 +100,20 @@ describe("stopping a leader", () => {
 describe("leadership transfers while a member stops", () => {
   test("a stopping member fails current and later requests to move the leader", async () => {
     const { clock, leadership } = leader();
-    const moving = leadership.handOverTo(other);
+    const moving = leadership.transferTo(other);
     const outcome = expect(moving).rejects.toMatchObject({ code: "stopped" });
     await clock.advance(10_000);
     leadership.stop(new KvError("stopped"));
     await outcome;
-    await expect(leadership.handOverTo(other)).rejects.toMatchObject({ code: "stopped" });
+    await expect(leadership.transferTo(other)).rejects.toMatchObject({ code: "stopped" });
   });
 
-  test("a handover ends without an error when the member stops meanwhile", async () => {
+  test("a leadership transfer ends without an error when the member stops meanwhile", async () => {
     const { clock, messages, leadership } = leader();
-    const handOver = leadership.handOverBeforeStop();
+    const transfer = leadership.transferBeforeStop();
     await clock.advance(100);
     leadership.stop(new KvError("stopped"));
-    expect(await duration(clock, handOver)).toBeLessThan(200);
+    expect(await duration(clock, transfer)).toBeLessThan(200);
     expect(messages).toContain("leadership transfer failed");
   });
 });
@@ -153,7 +153,7 @@ describe("a leader with a slow disk", () => {
     return { transfers, stallUntil };
   }
 
-  test("a leader with a slow disk hands over to the voter with the most entries on disk, and pauses after a failed attempt", () => {
+  test("a leader with a slow disk transfers the leadership to the voter with the most entries on disk, and pauses after a failed attempt", () => {
     const { transfers, stallUntil } = slowLeader([5, 7, 9, 11]);
     stallUntil(1_000);
     expect(transfers).toEqual([]);

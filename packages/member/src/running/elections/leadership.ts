@@ -2,11 +2,11 @@ import { KvError } from "@quorate/api";
 import { AbortError, DiskWait, emptyBytes, hexId, type MemberId, noMember, type Signal, sleepOn } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import { DiskBypass } from "./disk-bypass.ts";
-import { chooseHeir, type HandOverCause, type PossibleHeir } from "./heir.ts";
+import { chooseTransferee, type TransferCause, type PossibleTransferee } from "./transferee.ts";
 
 /** A stopping leader waits up to this number of election timeouts for a new leader. */
-const handOverElections = 1.5;
-const handOverCheckMs = 10;
+const transferElections = 1.5;
+const transferCheckMs = 10;
 /**
  * How long a stopping leader stays after the transfer, to forward proposals. Members of etcd send them to the old
  * leader until they hear of the new one.
@@ -91,18 +91,18 @@ export class Leadership {
     });
   }
 
-  /** Resolves when `heir` is the leader. Rejects with etcd's errors, if the signal fires, or if the member stops. */
-  async handOverTo(heir: MemberId, signal?: Signal): Promise<void> {
+  /** Resolves when `transferee` is the leader. Rejects with etcd's errors, if the signal fires, or if the member stops. */
+  async transferTo(transferee: MemberId, signal?: Signal): Promise<void> {
     const { localId } = this.#context;
     if (this.#stopped !== undefined) throw this.#stopped;
     if (this.#context.lead !== localId) throw new KvError("notLeader");
-    const member = this.#context.membership.get(heir);
+    const member = this.#context.membership.get(transferee);
     if (member === undefined || member.isLearner) throw new KvError("badLeaderTransferee");
-    await this.#handOverAndWait(heir, signal);
+    await this.#transferAndWait(transferee, signal);
   }
 
   /** Returns the voters other than the leader. A follower knows only its own position, so it prefers itself. */
-  #possibleHeirs(): PossibleHeir[] {
+  #possibleTransferees(): PossibleTransferee[] {
     const { identity, lead, link, localId, membership, node } = this.#context;
     const { progress } = node.status();
     const isUnfit = (id: MemberId): boolean => {
@@ -122,15 +122,15 @@ export class Leadership {
   }
 
   /** Starts a transfer if possible, and returns the transferee. Writes wait meanwhile, so a pause follows a failure. */
-  #maybeBegin(cause: HandOverCause, others: readonly PossibleHeir[]): MemberId | undefined {
+  #maybeBegin(cause: TransferCause, others: readonly PossibleTransferee[]): MemberId | undefined {
     const { clock, node, options } = this.#context;
     if (clock.nowMs() < this.#attempt.nextMs || node.isTransferring) return undefined;
-    const heir = chooseHeir(cause, others);
-    if (heir === undefined) return undefined;
-    this.#attempt = { id: heir, nextMs: clock.nowMs() + 2 * options.electionMs };
-    node.transferLeader(heir);
+    const transferee = chooseTransferee(cause, others);
+    if (transferee === undefined) return undefined;
+    this.#attempt = { id: transferee, nextMs: clock.nowMs() + 2 * options.electionMs };
+    node.transferLeader(transferee);
     this.#context.schedule();
-    return heir;
+    return transferee;
   }
 
   /**
@@ -138,55 +138,61 @@ export class Leadership {
    *
    * @returns the voter, or undefined if no attempt starts.
    */
-  beginHandOver(mayLead: (id: MemberId) => boolean = () => true): MemberId | undefined {
-    const others = this.#possibleHeirs().filter(({ id }) => mayLead(id));
-    const heir = this.#maybeBegin({ kind: "leaving", index: 0 }, others);
-    if (heir === undefined) return undefined;
+  beginTransfer(mayLead: (id: MemberId) => boolean = () => true): MemberId | undefined {
+    const others = this.#possibleTransferees().filter(({ id }) => mayLead(id));
+    const transferee = this.#maybeBegin({ kind: "leaving", index: 0 }, others);
+    if (transferee === undefined) return undefined;
     this.#context.logger.log("info", "leadership transfer starting, because the leader leaves", {
       "current-leader-member-id": hexId(this.#context.lead),
-      "transferee-member-id": hexId(heir),
+      "transferee-member-id": hexId(transferee),
     });
-    return heir;
+    return transferee;
   }
 
   /** Resolves when another member than `leader` leads, or when the attempt has failed. Never rejects. */
-  async handOverFrom(leader: MemberId): Promise<void> {
-    if (leader === this.#context.localId && (await this.#findCurrentHeir()) === undefined) return;
-    if (this.beginHandOver() === undefined) return;
-    await this.#until(handOverElections, () => ![leader, noMember].includes(this.#context.lead));
+  async transferFrom(leader: MemberId): Promise<void> {
+    if (leader === this.#context.localId && (await this.#findCurrentTransferee()) === undefined) return;
+    if (this.beginTransfer() === undefined) return;
+    await this.#until(transferElections, () => ![leader, noMember].includes(this.#context.lead));
   }
 
   /** Waits until `isOver`, for at most this number of election timeouts, and only while the member runs. */
   async #until(elections: number, isOver: () => boolean, deadlineMs = Number.POSITIVE_INFINITY): Promise<void> {
     const { clock, options } = this.#context;
     const endMs = Math.min(deadlineMs, clock.nowMs() + elections * options.electionMs);
-    while (this.#stopped === undefined && clock.nowMs() < endMs && !isOver()) await sleepOn(clock, handOverCheckMs);
+    while (this.#stopped === undefined && clock.nowMs() < endMs && !isOver()) await sleepOn(clock, transferCheckMs);
   }
 
   /**
    * Appends an empty entry, and returns one of the first voters that store it. In an idle cluster, a voter whose disk
    * hangs looks current otherwise. Writes go on meanwhile.
    */
-  async #findCurrentHeir(deadlineMs?: number): Promise<MemberId | undefined> {
+  async #findCurrentTransferee(deadlineMs?: number): Promise<MemberId | undefined> {
     const { link, node } = this.#context;
     const isHopeless = (): boolean =>
-      node.role !== "leader" || this.#possibleHeirs().every(({ id }) => link.activeSince(id) === 0);
+      node.role !== "leader" || this.#possibleTransferees().every(({ id }) => link.activeSince(id) === 0);
     if (isHopeless()) return undefined;
     node.propose([emptyBytes]);
     this.#context.schedule();
     const cause = { kind: "leaving", index: node.lastIndex } as const;
-    await this.#until(1, () => isHopeless() || chooseHeir(cause, this.#possibleHeirs()) !== undefined, deadlineMs);
-    return isHopeless() || this.#stopped !== undefined ? undefined : chooseHeir(cause, this.#possibleHeirs());
+    await this.#until(
+      1,
+      () => isHopeless() || chooseTransferee(cause, this.#possibleTransferees()) !== undefined,
+      deadlineMs,
+    );
+    return isHopeless() || this.#stopped !== undefined
+      ? undefined
+      : chooseTransferee(cause, this.#possibleTransferees());
   }
 
-  #handOverAndWait(heir: MemberId, signal: Signal | undefined): Promise<void> {
-    if (this.#context.lead === heir) return Promise.resolve();
-    this.#context.node.transferLeader(heir);
+  #transferAndWait(transferee: MemberId, signal: Signal | undefined): Promise<void> {
+    if (this.#context.lead === transferee) return Promise.resolve();
+    this.#context.node.transferLeader(transferee);
     this.#context.schedule();
     return new Promise((resolve, reject) => {
       const waiter: LeadWaiter = {
         onLead: (lead) => {
-          if (lead !== heir) return;
+          if (lead !== transferee) return;
           this.#waiters.delete(waiter);
           resolve();
         },
@@ -215,11 +221,11 @@ export class Leadership {
     if (!this.#fsync.isOverdue || node.role !== "leader") return;
     const durable = node.status().progress.find(({ id }) => id === localId)?.match ?? 0;
     const cause = { kind: "overdue-disk", isBypassed: this.#bypass.isBypassed(durable, this.#fsync) } as const;
-    const heir = this.#maybeBegin(cause, this.#possibleHeirs());
-    if (heir === undefined) return;
+    const transferee = this.#maybeBegin(cause, this.#possibleTransferees());
+    if (transferee === undefined) return;
     logger.log("warn", "the disk of the log is slow; handing over leadership", {
       "local-member-id": hexId(localId),
-      "transferee-member-id": hexId(heir),
+      "transferee-member-id": hexId(transferee),
       took: `${this.#fsync.ms}ms`,
     });
   }
@@ -232,7 +238,7 @@ export class Leadership {
   }
 
   /** Transfers the leadership to a voter that is up to date. Never rejects. */
-  async handOverBeforeStop(deadlineMs?: number): Promise<void> {
+  async transferBeforeStop(deadlineMs?: number): Promise<void> {
     const { localId, logger, link, clock, node } = this.#context;
     const facts = { "local-member-id": hexId(localId), "current-leader-member-id": hexId(this.#context.lead) };
     if (this.#context.lead !== localId) {
@@ -248,21 +254,25 @@ export class Leadership {
       logger.log("info", "no leadership transfer is possible: this member is the only voter", facts);
       return;
     }
-    const heir = await this.#findCurrentHeir(deadlineMs);
-    if (heir === undefined) {
+    const transferee = await this.#findCurrentTransferee(deadlineMs);
+    if (transferee === undefined) {
       logger.log("warn", "leadership transfer failed", { ...facts, error: "etcdserver: unhealthy cluster" });
       return;
     }
-    logger.log("info", "leadership transfer starting", { ...facts, "transferee-member-id": hexId(heir) });
+    logger.log("info", "leadership transfer starting", { ...facts, "transferee-member-id": hexId(transferee) });
     const startedMs = clock.nowMs();
-    node.transferLeader(heir);
+    node.transferLeader(transferee);
     this.#context.schedule();
     // If all members are stopped together, the transferee may stop before it receives the request.
-    await this.#until(handOverElections, () => this.#context.lead === heir || link.activeSince(heir) === 0, deadlineMs);
-    if (this.#context.lead === heir) {
+    await this.#until(
+      transferElections,
+      () => this.#context.lead === transferee || link.activeSince(transferee) === 0,
+      deadlineMs,
+    );
+    if (this.#context.lead === transferee) {
       logger.log("info", "leadership transfer finished", {
         ...facts,
-        "transferee-member-id": hexId(heir),
+        "transferee-member-id": hexId(transferee),
         took: `${(clock.nowMs() - startedMs).toFixed(3)}ms`,
       });
       await sleepOn(clock, lateProposalsMs);

@@ -65,23 +65,23 @@ async function startWithLease(): Promise<{ cluster: MemoryCluster; leader: Membe
 }
 
 test.each([
-  ["is asked again and again to hand over", false],
-  ["has just handed over", true],
-])("a lease lasts as long as promised by an isolated leader that %s", async (_, isHandedOver) => {
+  ["is asked again and again to transfer the leadership", false],
+  ["has just transferred the leadership", true],
+])("a lease lasts as long as promised by an isolated leader that %s", async (_, isTransferred) => {
   const { cluster, leader, followers } = await startWithLease();
   const { clock } = cluster;
-  const handOver = (round: number): void =>
-    void leader.leadership.handOverTo((followers[round % 2] as Member).id).catch(() => undefined);
+  const transfer = (round: number): void =>
+    void leader.leadership.transferTo((followers[round % 2] as Member).id).catch(() => undefined);
   await clock.advance(150);
-  if (isHandedOver) {
+  if (isTransferred) {
     for (const follower of followers) cluster.cut(cluster.nameOf(follower), cluster.nameOf(leader));
-    handOver(0);
+    transfer(0);
     await clock.until(() => cluster.leader() !== leader);
   }
   cluster.isolate(cluster.nameOf(leader));
   const promisedMs: number[] = [];
   for (let round = 0; round < 100 && followers.every(({ stateMachine }) => stateMachine.leases.has(lease)); round++) {
-    if (!isHandedOver) handOver(round);
+    if (!isTransferred) transfer(round);
     const askedMs = clock.nowMs();
     leader.leases.keepAlive(lease).then(
       (ttl) => promisedMs.push(askedMs + ttl * 1000),

@@ -13,7 +13,7 @@ async function slowLeader() {
   const grant = (id, ttl) => write(RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }));
   const revoke = (id) => write(RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id }));
   for (const id of [1n, 2n]) await grant(id, 60);
-  await cluster.settle(follower.leadership.handOverTo(leader.id));
+  await cluster.settle(follower.leadership.transferTo(leader.id));
   await cluster.clock.advance(500);
   watched.syncMs = 300;
   return { cluster, leader, follower, write, grant, revoke };

@@ -56,7 +56,7 @@ test.each([1, 3])("a cluster with %i members answers requests without waiting fo
     }
     const leader = cluster.leader() as Member;
     const next = cluster.up().find((member) => member !== leader);
-    if (next !== undefined) await timed("transfer", () => leader.leadership.handOverTo(next.id));
+    if (next !== undefined) await timed("transfer", () => leader.leadership.transferTo(next.id));
   }
   expect(slow).toEqual([]);
 });

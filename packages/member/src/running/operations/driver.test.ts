@@ -44,7 +44,7 @@ describe("when a leader decides", () => {
   test.each<[string, (leader: ScriptedLeader) => unknown]>([
     ["is a follower", ({ node }) => (node.role = "follower")],
     ["has applied no entry of its term", ({ node }) => (node.term = 3)],
-    ["hands over the leadership", ({ node }) => (node.isTransferring = true)],
+    ["transfers the leadership", ({ node }) => (node.isTransferring = true)],
     ["was removed", (leader) => removeOutside(leader, "m1")],
     ["has stopped", ({ driver }) => driver.stop()],
   ])("a member that %s takes no step", async (_what, change) => {
@@ -407,7 +407,7 @@ describe("members of etcd", () => {
 });
 
 describe("leaving members", () => {
-  test("a leader that leaves hands over to a healthy voter that stays", async () => {
+  test("a leader that leaves transfers the leadership to a healthy voter that stays", async () => {
     const leader = new ScriptedLeader("- - - - - -");
     leader.peer("m4", downPeer);
     leader.begin([edit("remove", "m1"), edit("remove", "m2"), edit("demote", "m3")], lower);
@@ -415,13 +415,13 @@ describe("leaving members", () => {
     expect(leader.waitingFor).toBe("no other voter has taken over the leadership");
   });
 
-  test("a leader hands over to a voter that leaves later, if no voter stays", async () => {
+  test("a leader transfers the leadership to a voter that leaves later, if no voter stays", async () => {
     const leader = new ScriptedLeader("- - -");
     leader.begin([add("m1"), edit("remove", "m1"), edit("remove", "m2"), edit("demote", "m3")], lower);
     expect([await leader.run(), leader.transfers]).toEqual([[], ["m2,m3"]]);
   });
 
-  test("a leader can hand over to a voter that its operation has promoted", async () => {
+  test("a leader can transfer the leadership to a voter that its operation has promoted", async () => {
     const leader = new ScriptedLeader("- - -?");
     leader.begin([edit("promote", "m3"), edit("remove", "m1")]);
     enter(leader, ["m3"], []);
@@ -430,7 +430,7 @@ describe("leaving members", () => {
   });
 
   test.each(["-? - - -", "- - - -"])(
-    "a leader without a future vote hands over to a healthy voter of Quorate (%s)",
+    "a leader without a future vote transfers the leadership to a healthy voter of Quorate (%s)",
     async (words) => {
       const leader = new ScriptedLeader(words);
       if (words === "- - - -") enter(leader, [], ["m1"]);

@@ -53,7 +53,7 @@ export class OperationDriver {
   readonly #context: MemberContext;
   readonly #log: LeaderLog;
   readonly #readiness: Readiness;
-  readonly #leadership: Pick<Leadership, "beginHandOver">;
+  readonly #leadership: Pick<Leadership, "beginTransfer">;
   readonly #checks: StepChecks;
   readonly #repeats: RepeatFilter;
   #led = { term: 0, sinceMs: 0 };
@@ -68,7 +68,7 @@ export class OperationDriver {
     context: MemberContext,
     log: LeaderLog,
     readiness: Readiness,
-    leadership: Pick<Leadership, "beginHandOver">,
+    leadership: Pick<Leadership, "beginTransfer">,
   ) {
     this.#context = context;
     this.#log = log;
@@ -137,8 +137,8 @@ export class OperationDriver {
     const isFit = (id: MemberId): boolean => this.#readiness.isHealthy(id) && supports(this.#context, id, "operations");
     const stays = (id: MemberId): boolean =>
       edits?.some((edit) => edit.id === id && (edit.action === "remove" || edit.action === "demote")) !== true;
-    if (this.#leadership.beginHandOver((id) => isFit(id) && stays(id)) === undefined)
-      this.#leadership.beginHandOver(isFit);
+    if (this.#leadership.beginTransfer((id) => isFit(id) && stays(id)) === undefined)
+      this.#leadership.beginTransfer(isFit);
   }
 
   /**
@@ -158,7 +158,7 @@ export class OperationDriver {
       const [learner] = ownLearners(this.#context, operation);
       return learner === undefined ? this.#finish(operation, plan, operation.ending) : this.#log.remove(learner.id);
     }
-    if (plan.edits[0]?.action === leadAction) return this.#handOver(operation, plan, plan.edits[0]);
+    if (plan.edits[0]?.action === leadAction) return this.#transferLeadership(operation, plan, plan.edits[0]);
     if (!isKnownPlan(plan)) {
       const unknown = plan.edits.filter((edit) => !isKnownEdit(edit)).map(editText);
       return this.end(
@@ -186,10 +186,11 @@ export class OperationDriver {
     else if (this.#log.isSettled) this.#take(step, plan.edits);
   }
 
-  #handOver(operation: KnownOperation, plan: Plan, heir: MemberEdit): void {
-    if (heir.id === this.#context.localId) return this.#finish(operation, plan, "succeeded");
-    this.#wait(operation, { text: `${heir.member} has not taken over the leadership`, isProgress: false });
-    if (this.#log.isSettled) this.#leadership.beginHandOver((id) => id === heir.id && this.#readiness.isHealthy(id));
+  #transferLeadership(operation: KnownOperation, plan: Plan, transferee: MemberEdit): void {
+    if (transferee.id === this.#context.localId) return this.#finish(operation, plan, "succeeded");
+    this.#wait(operation, { text: `${transferee.member} has not taken over the leadership`, isProgress: false });
+    if (this.#log.isSettled)
+      this.#leadership.beginTransfer((id) => id === transferee.id && this.#readiness.isHealthy(id));
   }
 
   /** Falls back to single steps if a member has turned out to run etcd. @returns false if it has stored a change. */

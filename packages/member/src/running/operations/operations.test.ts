@@ -303,7 +303,7 @@ describe("operations", () => {
   });
 
   test.each(["leader", "follower"] as const)(
-    "a leader hands over before a removal through etcd's API at the %s",
+    "a leader transfers the leadership before a removal through etcd's API at the %s",
     async (at) => {
       const parts = await started(3);
       const { cluster, leader, other } = parts;

@@ -13,12 +13,12 @@ import { pinnedTermKey, pinRow } from "../../records/spares.ts";
 export class ClusterSettings {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "proposeExtension" | "whenLinearizable">;
-  readonly #leadership: Pick<Leadership, "handOverTo">;
+  readonly #leadership: Pick<Leadership, "transferTo">;
 
   constructor(
     context: MemberContext,
     requests: Pick<Requests, "proposeExtension" | "whenLinearizable">,
-    leadership: Pick<Leadership, "handOverTo">,
+    leadership: Pick<Leadership, "transferTo">,
   ) {
     this.#context = context;
     this.#requests = requests;
@@ -57,7 +57,7 @@ export class ClusterSettings {
   /** etcd's `MoveLeader`. `leader-zone` leaves this leader alone until the next election. */
   async chooseLeader(id: MemberId, signal?: Signal): Promise<void> {
     const { node, storage } = this.#context;
-    await this.#leadership.handOverTo(id, signal);
+    await this.#leadership.transferTo(id, signal);
     if (settingsOf(storage.stateMachine.extension).leaderZone === "") return;
     await this.#requests.proposeExtension([{ key: pinnedTermKey, value: String(node.term) }]);
   }

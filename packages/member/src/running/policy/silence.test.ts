@@ -6,7 +6,7 @@ test("a re-elected leader does not count the silence of a voter from its earlier
   const electWithoutC1 = async (name) => {
     site.kill("c1");
     await site.clock.advance(3000);
-    await site.settle(site.lead.leadership.handOverTo(site.node(name).running.id));
+    await site.settle(site.lead.leadership.transferTo(site.node(name).running.id));
   };
   await electWithoutC1("b1");
   await site.boot("c1");

@@ -50,6 +50,7 @@ export interface PolicyFacts {
 }
 
 export interface PolicyAction {
+  /** `hand-over` is the vote transfer. The kind is part of the IDs of stored operations. */
   readonly kind: "hand-over" | "replace" | "grow" | "rebalance" | "move-leader";
   /** The members that get a vote, or the leadership. */
   readonly gaining: readonly PolicyMember[];
@@ -90,28 +91,28 @@ const isCutFromAny = (one: PolicyMember, others: readonly PolicyMember[]): boole
 const stays = (one: PolicyMember): boolean => one.isHealthy && !isStopping(one);
 
 /** Chooses one spare for each voter in `losing`, by preference in its zone. */
-function heirsOf(
+function successorsOf(
   losing: readonly PolicyMember[],
   voters: readonly PolicyMember[],
   candidates: readonly PolicyMember[],
 ): PolicyMember[] {
-  const heirs: PolicyMember[] = [];
+  const successors: PolicyMember[] = [];
   for (const { zone } of losing) {
-    const near = candidates.find((one) => zone !== "" && one.zone === zone && !heirs.includes(one));
-    if (near !== undefined) heirs.push(near);
+    const near = candidates.find((one) => zone !== "" && one.zone === zone && !successors.includes(one));
+    if (near !== undefined) successors.push(near);
   }
-  const staying = [...voters.filter((one) => !losing.includes(one)), ...heirs];
-  const others = candidates.filter((one) => !heirs.includes(one));
-  return [...heirs, ...spread(staying, others, losing.length - heirs.length)];
+  const staying = [...voters.filter((one) => !losing.includes(one)), ...successors];
+  const others = candidates.filter((one) => !successors.includes(one));
+  return [...successors, ...spread(staying, others, losing.length - successors.length)];
 }
 
-const handOver: Rule = ({ voters, candidates, settings }) => {
+const transferVote: Rule = ({ voters, candidates, settings }) => {
   if (candidates.length === 0 || !Number.isFinite(settings.replaceAfterMs)) return undefined;
   // The restart of a standby must not move its vote to another site.
   const stopping = voters.filter((one) => one.isHealthy && isStopping(one) && one.reserve === "spare");
   if (stopping.length === 0) return undefined;
   for (const losing of [stopping.slice(0, candidates.length), ...stopping.map((one) => [one])]) {
-    const gaining = heirsOf(losing, voters, candidates);
+    const gaining = successorsOf(losing, voters, candidates);
     const after = [...voters.filter((one) => !losing.includes(one)), ...gaining];
     const reason = `${list(losing)} ${plural(losing.length, "stops", "stop")}`;
     if (toleranceOf([after]).zones >= toleranceOf([voters]).zones)
@@ -132,7 +133,7 @@ const replace: Rule = ({ voters, candidates, settings: { replaceAfterMs } }) => 
   const losing = ill.filter((one) => one === longest || one.forMs >= afterMs).slice(0, candidates.length);
   const when = arrived.length > 0 ? `at the first start of ${list(arrived)}` : `for ${durationText(afterMs)}`;
   const reason = `${list(losing)} ${plural(losing.length, "is", "are")} silent ${when}`;
-  const gaining = heirsOf(losing, voters, candidates);
+  const gaining = successorsOf(losing, voters, candidates);
   return { kind: "replace", gaining, losing, reason, inMs: Math.max(0, afterMs - longest.forMs) };
 };
 
@@ -211,11 +212,11 @@ const moveLeader: Rule = ({ voters, leader, isLeaderPinned, settings: { leaderZo
   if (leaderZone === "" || inZone.some(({ id }) => id === leader)) return undefined;
   const setting = `leader-zone is ${JSON.stringify(leaderZone)}`;
   if (isLeaderPinned) return `${setting}, but an operator has chosen this leader. Set leader-zone again to move it.`;
-  const [heir] = inZone
+  const [transferee] = inZone
     .filter((one) => stays(one) && !isCutFromAny(one, voters))
     .sort((a, b) => untilSteady([a]) - untilSteady([b]));
-  if (heir === undefined) return `${setting}, but this zone has no healthy voter.`;
-  return { kind: "move-leader", gaining: [heir], losing: [], reason: setting, inMs: untilSteady([heir]) };
+  if (transferee === undefined) return `${setting}, but this zone has no healthy voter.`;
+  return { kind: "move-leader", gaining: [transferee], losing: [], reason: setting, inMs: untilSteady([transferee]) };
 };
 
 const pinnedSpares: Rule = ({ members, settings }) => {
@@ -243,7 +244,7 @@ export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
   const candidates: PolicyMember[] = [];
   for (const one of ready) if (!isCutFromAny(one, [...voters, ...candidates])) candidates.push(one);
   const cluster = { ...facts, candidates, voters };
-  const results = [handOver, replace, grow, rebalance, moveLeader, pinnedSpares].map((rule) => rule(cluster));
+  const results = [transferVote, replace, grow, rebalance, moveLeader, pinnedSpares].map((rule) => rule(cluster));
   const [next] = results.filter((result) => typeof result === "object").sort((a, b) => a.inMs - b.inMs);
   return { next, notes: results.filter((result) => typeof result === "string") };
 }

@@ -151,7 +151,7 @@ test("a new machine is not ready while an operator's change keeps it from taking
   expect(site.voters).toBe("m1 m2 m4");
 });
 
-test.each([1300, 2100])("all voters hand over their votes although each question takes %i ms", async (ms) => {
+test.each([1300, 2100])("all voters transfer their votes although each question takes %i ms", async (ms) => {
   const site = await MachineSet.of("m1 m2 m3", "", "m4 m5 m6");
   site.connectMs = ms;
   await site.stop("m1", "m2", "m3");
@@ -166,18 +166,18 @@ test("with an election timeout of 5 s, a voter stops within 8 s next to a spare 
   site.node("m4").running.abandon();
   // The streams of a silent machine time out after this time.
   site.clock.startTimer(5000, () => site.isolate("m4"));
-  await site.settle(site.node("m3").running.handOver(), 8000);
+  await site.settle(site.node("m3").running.transferVoteAndLeadership(), 8000);
   expect(site.voters).toBe("m1 m2 m3");
 });
 
 test("with an election timeout of 5 s, a voter waits only 7 s for a leader that does not answer", async () => {
   const site = await MachineSet.of("m1 m2 m3", "", "m4", slowTimers);
   site.connectMs = 60_000;
-  await site.settle(site.node("m3").running.handOver(), 7100);
+  await site.settle(site.node("m3").running.transferVoteAndLeadership(), 7100);
   expect(site.actions).toEqual([]);
 });
 
-test("with an election timeout of 5 s, a voter hands over its vote although each question takes 4 s", async () => {
+test("with an election timeout of 5 s, a voter transfers its vote although each question takes 4 s", async () => {
   const site = await MachineSet.of("m1 m2 m3", "", "m4", slowTimers);
   site.connectMs = 4000;
   await site.stop("m3");
@@ -187,6 +187,6 @@ test("with an election timeout of 5 s, a voter hands over its vote although each
 test("with an election timeout of 10 s, a stopping leader waits only 7 s for frozen followers", async () => {
   const site = await MachineSet.of("m1 m2 m3", "", "", { electionMs: 10_000, heartbeatMs: 500 });
   for (const name of ["m2", "m3"]) site.node(name).running.abandon();
-  await site.settle(site.lead.handOver(), 7100);
+  await site.settle(site.lead.transferVoteAndLeadership(), 7100);
   expect(site.nameOf(site.lead)).toBe("m1");
 });

@@ -16,7 +16,7 @@ test("no proposal fails while the leadership moves from member to member", async
     const others = cluster.up().filter((member) => member !== leader);
     const target = others[round % others.length];
     if (target === undefined) throw new Error("no other member");
-    const moving = leader.leadership.handOverTo(target.id);
+    const moving = leader.leadership.transferTo(target.id);
     for (let i = 0; i < 20; i++) {
       for (const member of cluster.up()) {
         sent += 1;
@@ -40,8 +40,8 @@ const emptyEntries: Message = {
   entries: new Array(65_536).fill(newEntry(0, 0, 0, emptyBytes)),
 };
 
-/** Returns a leader of term 3 that has begun to hand over. `passed` lists what it does with proposals. */
-function handingOver() {
+/** Returns a leader of term 3 that has begun to transfer the leadership. `passed` lists what it does with proposals. */
+function transferringLeader() {
   const passed = [];
   const clock = new VirtualClock();
   const node = {
@@ -64,7 +64,7 @@ const succeeded = { role: "follower", term: 4, wasTransferred: true };
 const proposalIn = (term) => ({ ...emptyEntries, term, entries: [newEntry(0, 0, 0, emptyBytes)] });
 
 test("empty proposals that wait for a new leader count as memory", () => {
-  const { proposals, passed, end } = handingOver();
+  const { proposals, passed, end } = transferringLeader();
   for (let i = 0; i < 100; i++) expect(proposals.take(emptyEntries)).toBe(true);
   end(succeeded);
   // One per turn, because each has many entries.
@@ -82,8 +82,8 @@ test.each([
   [0, "has succeeded during a pause", [], succeeded, 2500],
   [0, "has lost against an election", [], { ...succeeded, wasTransferred: false }, 10],
   [0, "was followed by another one", [], { ...succeeded, term: 5 }, 10],
-])("a held proposal with term %i, after a hand-over that %s: %j", async (term, _, expected, state, ms) => {
-  const { clock, proposals, passed, end } = handingOver();
+])("a held proposal with term %i, after a leadership transfer that %s: %j", async (term, _, expected, state, ms) => {
+  const { clock, proposals, passed, end } = transferringLeader();
   expect(proposals.take(proposalIn(term))).toBe(true);
   await clock.advance(ms);
   end(state);
@@ -91,8 +91,8 @@ test.each([
   expect(passed).toEqual(expected);
 });
 
-test("a former leader passes on a proposal without a term only directly after its hand-over", async () => {
-  const { clock, proposals, passed, end } = handingOver();
+test("a former leader passes on a proposal without a term only directly after its leadership transfer", async () => {
+  const { clock, proposals, passed, end } = transferringLeader();
   end(succeeded);
   proposals.take(proposalIn(0));
   await clock.advance(1001);
@@ -101,7 +101,7 @@ test("a former leader passes on a proposal without a term only directly after it
 });
 
 test("a re-elected leader drops a proposal of its earlier term before it acts on its entries", () => {
-  const { proposals, isAllowed, end } = handingOver();
+  const { proposals, isAllowed, end } = transferringLeader();
   end({ term: 5 });
   expect(proposals.take(proposalIn(3))).toBe(true);
   expect(isAllowed).not.toHaveBeenCalled();

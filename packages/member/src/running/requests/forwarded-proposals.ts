@@ -10,7 +10,7 @@ const releasedBytesMax = 1024 * 1024;
  * the size of their data, as in etcd.
  */
 const unappliedMax = 1_000_000;
-/** A hand-over takes at most one election timeout. A proposal gets this old only if the member was suspended. */
+/** A leadership transfer takes at most one election timeout. A proposal gets this old only if the member was suspended. */
 const heldElectionsMax = 5;
 
 type ProposalNode = Pick<
@@ -25,9 +25,10 @@ interface HeldProposal {
 }
 
 /**
- * Limits the proposals that other members send to this one, and keeps them while it hands over. Raft would drop them.
+ * Limits the proposals that other members send to this one, and keeps them during a leadership transfer. Raft
+ * would drop them.
  *
- * If the hand-over fails, this leader appends them. If it succeeds, those with a term are dropped, and their senders repeat
+ * If the transfer fails, this leader appends them. If it succeeds, those with a term are dropped, and their senders repeat
  * them (rules 15 and 16). etcd and earlier releases send no term and repeat nothing, so theirs go to the next leader.
  */
 export class ForwardedProposals {
@@ -36,8 +37,8 @@ export class ForwardedProposals {
   readonly #clock: Clock;
   readonly #electionMs: number;
   readonly #held: Fifo<HeldProposal> = new Fifo();
-  /** The hand-over that this member runs, or during which its last leadership has ended. */
-  #handOver: { readonly term: Term; readonly startedMs: number } | undefined;
+  /** The leadership transfer that this member runs, or during which its last leadership has ended. */
+  #transfer: { readonly term: Term; readonly startedMs: number } | undefined;
   /** Proposals that do not fit are dropped. */
   readonly memory: MemoryBudget;
 
@@ -60,10 +61,10 @@ export class ForwardedProposals {
   take(message: Message): boolean {
     if (message.type !== MessageType.prop) return false;
     const node = this.#node;
-    // This comes before `isAllowed`, which can append an entry or start a hand-over.
+    // This comes before `isAllowed`, which can append an entry or start a leadership transfer.
     if (message.term !== 0 && message.term !== node.term) return true;
     if (node.role !== "leader") {
-      if (message.term !== 0 || !this.#hasJustHandedOver()) return true;
+      if (message.term !== 0 || !this.#hasJustTransferred()) return true;
       if (node.isTransferring) this.#hold(message);
       else node.adopt(message);
       return true;
@@ -72,7 +73,7 @@ export class ForwardedProposals {
       if (node.lastIndex - node.applied > unappliedMax) return true;
       if (!message.entries.every((entry) => this.#isAllowed(entry, message.from))) return true;
     }
-    // The removal of this leader may just have started a hand-over.
+    // The removal of this leader may just have started a leadership transfer.
     if (node.isTransferring) this.#hold(message);
     return node.isTransferring;
   }
@@ -83,21 +84,21 @@ export class ForwardedProposals {
   }
 
   /** Later, the sender may have failed the write. It would then overwrite the client's next one. */
-  #hasJustHandedOver(): boolean {
-    if (this.#handOver?.term !== this.#node.term - 1 || !this.#node.wasTransferred) return false;
-    return this.#clock.nowMs() - this.#handOver.startedMs <= this.#electionMs;
+  #hasJustTransferred(): boolean {
+    if (this.#transfer?.term !== this.#node.term - 1 || !this.#node.wasTransferred) return false;
+    return this.#clock.nowMs() - this.#transfer.startedMs <= this.#electionMs;
   }
 
   /**
-   * Call this in each turn. After a hand-over, it passes some of the proposals to Raft.
+   * Call this in each turn. After a leadership transfer, it passes some of the proposals to Raft.
    *
    * @returns whether others must follow in the next turn.
    */
   release(): boolean {
     const node = this.#node;
     if (node.role === "leader") {
-      if (!node.isTransferring) this.#handOver = undefined;
-      else if (this.#handOver?.term !== node.term) this.#handOver = { term: node.term, startedMs: this.#clock.nowMs() };
+      if (!node.isTransferring) this.#transfer = undefined;
+      else if (this.#transfer?.term !== node.term) this.#transfer = { term: node.term, startedMs: this.#clock.nowMs() };
     }
     let left = releasedBytesMax;
     while (left > 0 && !node.isTransferring) {

@@ -172,7 +172,7 @@ test("a member refuses the 65th promotion that waits for a leader", async () => 
 test("a leader with a slow disk finds a learner that was just added at another member", async () => {
   const { cluster, leader, watched } = await startBeforeLag();
   const slow = cluster.node("m3").running;
-  await cluster.settle(leader.leadership.handOverTo(slow.id));
+  await cluster.settle(leader.leadership.transferTo(slow.id));
   await cluster.clock.advance(6000);
   watched.syncMs = 50;
   const { id } = await cluster.settle(leader.changes.add(["http://learner:1"], true));

@@ -111,7 +111,7 @@ export class MembershipChanges {
     const check: ChangeCheck = () => rule(viewOf(this.#context), id);
     if (check()?.reason === "LAST_VOTER" && isPromotionNear(viewOf(this.#context))) await this.#catchUp(caller);
     refuseChange(check());
-    if (id === this.#context.lead) await this.#counted(() => this.#parts.leadership.handOverFrom(id));
+    if (id === this.#context.lead) await this.#counted(() => this.#parts.leadership.transferFrom(id));
     const isInForce = (): boolean => this.#context.membership.isRemoved(id);
     await this.#parts.queue.propose({ type: ConfChangeType.removeNode, nodeId: id, check, isInForce }, caller);
   }

@@ -164,13 +164,13 @@ export function checkLastVoter(view: ReconfigurationView, id: MemberId): ChangeR
   const [only, second] = voters(view.members);
   if (only?.id !== id || second !== undefined) return undefined;
   const learners = view.members.filter(({ isLearner }) => isLearner);
-  const heir = learners.find((learner) => isReachable(view, learner.id)) ?? learners[0];
+  const successor = learners.find((learner) => isReachable(view, learner.id)) ?? learners[0];
   const advice =
-    heir === undefined
+    successor === undefined
       ? "To move the cluster, add and start another member first. To end it, stop this process."
-      : isReachable(view, heir.id)
-        ? `Give member ${label(heir)} a vote first: ${memberCommand(view, "promote", heir)}.`
-        : notRunning(view, heir).explanation;
+      : isReachable(view, successor.id)
+        ? `Give member ${label(successor)} a vote first: ${memberCommand(view, "promote", successor)}.`
+        : notRunning(view, successor).explanation;
   return {
     code: "notEnoughStarted",
     reason: "LAST_VOTER",

@@ -21,7 +21,7 @@ export const changesMax = 64;
 export interface ChangeParts {
   readonly queue: ChangeQueue;
   readonly requests: Pick<Requests, "proposeExtension" | "whenLinearizable">;
-  readonly leadership: Pick<Leadership, "beginHandOver" | "handOverFrom" | "untilChange">;
+  readonly leadership: Pick<Leadership, "beginTransfer" | "transferFrom" | "untilChange">;
 }
 
 /** Who asks for a change. Empty if this member asks. */

@@ -18,7 +18,7 @@ export class ForwardedChanges {
   /** For each sender, its last refused change. */
   readonly #refused: Map<MemberId, { readonly id: bigint; isReporting: boolean }> = new Map();
   /** For each sender, the last removal for which this member has begun a leadership transfer. */
-  readonly #handedOver: Map<MemberId, bigint> = new Map();
+  readonly #transferredFor: Map<MemberId, bigint> = new Map();
 
   constructor(context: MemberContext, parts: ChangeParts) {
     this.#context = context;
@@ -43,7 +43,7 @@ export class ForwardedChanges {
     if (this.#refused.get(sender)?.id === change.id) return false;
     const refusal = this.#check(change);
     if (refusal === undefined) {
-      this.#handOverBefore(change, sender);
+      this.#transferBefore(change, sender);
       return !this.#maybeAppendAsExtra(change);
     }
     this.#log.log("warn", "ignored a change of members that another member has proposed", {
@@ -69,10 +69,10 @@ export class ForwardedChanges {
    * Each removal gets one transfer. Otherwise two members that are both to be removed could pass the leadership back
    * and forth for ever.
    */
-  #handOverBefore({ id, type, nodeId }: ConfChange, sender: MemberId): void {
+  #transferBefore({ id, type, nodeId }: ConfChange, sender: MemberId): void {
     if (type !== ConfChangeType.removeNode || nodeId !== this.#context.localId) return;
-    if (this.#handedOver.get(sender) === id) return;
-    if (this.#parts.leadership.beginHandOver() !== undefined) this.#handedOver.set(sender, id);
+    if (this.#transferredFor.get(sender) === id) return;
+    if (this.#parts.leadership.beginTransfer() !== undefined) this.#transferredFor.set(sender, id);
   }
 
   #check(change: ConfChange): ChangeRefusal | undefined {

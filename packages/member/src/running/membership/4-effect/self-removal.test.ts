@@ -5,8 +5,8 @@ import { MemoryCluster } from "../../../testing/cluster.ts";
 
 // A leader commits its own removal only if nobody takes over.
 beforeEach(() => {
-  vi.spyOn(Leadership.prototype, "beginHandOver").mockReturnValue(undefined);
-  vi.spyOn(Leadership.prototype, "handOverFrom").mockResolvedValue();
+  vi.spyOn(Leadership.prototype, "beginTransfer").mockReturnValue(undefined);
+  vi.spyOn(Leadership.prototype, "transferFrom").mockResolvedValue();
 });
 afterEach(() => void vi.restoreAllMocks());
 

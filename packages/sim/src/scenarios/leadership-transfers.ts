@@ -1,4 +1,4 @@
-/** Hand-overs with slow disks: L06 to L08. */
+/** Leadership transfers with slow disks: L06 to L08. */
 import { expectServed } from "./load.ts";
 import type { Scenario } from "./scenario-cluster.ts";
 
@@ -21,7 +21,7 @@ const neededDisk = (variant: string, leaderMs: number, followerMs?: number): Sce
 
 const stoppingLeader: Scenario = {
   id: "L07",
-  title: "a stopping leader of an idle cluster hands over to the follower whose disk is fast",
+  title: "a stopping leader of an idle cluster transfers the leadership to the follower whose disk is fast",
   members: 3,
   run: async (cluster) => {
     for (const slowAt of [0, 1]) {
@@ -29,7 +29,7 @@ const stoppingLeader: Scenario = {
       await cluster.converged();
       const [slow, fast] = [followers[slowAt], followers[1 - slowAt]] as [string, string];
       cluster.node(slow).disk.faults.slowUs = 2_200_000;
-      await cluster.member(leader).handOver();
+      await cluster.member(leader).transferVoteAndLeadership();
       cluster.expect(cluster.leaderNow() === fast, "L07", `${cluster.leaderNow()} leads`);
       cluster.node(slow).disk.faults.slowUs = 0;
       await cluster.wait(5000);
@@ -39,21 +39,21 @@ const stoppingLeader: Scenario = {
 
 const unappliedChange: Scenario = {
   id: "L08",
-  title: "a hand-over to a voter that has not applied a membership change yet takes no election timeout",
+  title: "a leadership transfer to a voter that has not applied a membership change yet takes no election timeout",
   members: 3,
   run: async (cluster) => {
-    const [leader, heir] = await cluster.readyForChanges();
-    cluster.member(heir).holdEntries(true);
+    const [leader, transferee] = await cluster.readyForChanges();
+    cluster.member(transferee).holdEntries(true);
     await cluster.member(leader).changes.add(["http://new:2380"], true);
-    cluster.attempt(cluster.member(leader).leadership.handOverTo(cluster.id(heir)));
+    cluster.attempt(cluster.member(leader).leadership.transferTo(cluster.id(transferee)));
     await cluster.wait(150);
-    cluster.expect(cluster.leaderNow() === leader, "script", "the heir has campaigned");
-    cluster.member(heir).holdEntries(false);
+    cluster.expect(cluster.leaderNow() === leader, "script", "the transferee has campaigned");
+    cluster.member(transferee).holdEntries(false);
     await cluster.anotherLeader(leader, 500);
   },
 };
 
-export const handOverScenarios: readonly Scenario[] = [
+export const leadershipTransferScenarios: readonly Scenario[] = [
   neededDisk("", 2200),
   neededDisk("b", 1500, 1500),
   neededDisk("c", 2200, 1200),

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { DiskBypass } from "./disk-bypass.ts";
-import { chooseHeir } from "./heir.ts";
+import { chooseTransferee } from "./transferee.ts";
 
 const leaving = { kind: "leaving", index: 5 };
 const overdueDisk = { kind: "overdue-disk", isBypassed: true };
@@ -19,7 +19,7 @@ test.each([
   ["nobody for a slow disk, if one of three is unfit", overdueDisk, [{}, unfit], undefined],
   ["nobody for a slow disk, if one of four is unfit", overdueDisk, [{}, {}, unfit], undefined],
   ["a voter for a slow disk, if one of five is unfit", overdueDisk, [unfit, {}, {}, {}], 2n],
-])("a hand-over chooses %s", (_, cause, voters, heir) => {
+])("a leadership transfer chooses %s", (_, cause, voters, transferee) => {
   const others = voters.map((voter, i) => ({
     id: BigInt(i + 1),
     match: 5,
@@ -27,7 +27,7 @@ test.each([
     hasFailed: false,
     ...voter,
   }));
-  expect(chooseHeir(cause, others)).toBe(heir);
+  expect(chooseTransferee(cause, others)).toBe(transferee);
 });
 
 const timing = { electionMs: 1000, heartbeatMs: 100 };

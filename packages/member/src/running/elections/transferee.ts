@@ -2,7 +2,7 @@
 import type { LogIndex, MemberId } from "@quorate/base";
 
 /** A voter other than the leader. */
-export interface PossibleHeir {
+export interface PossibleTransferee {
   readonly id: MemberId;
   /** The last index that the voter has stored. */
   readonly match: LogIndex;
@@ -12,14 +12,14 @@ export interface PossibleHeir {
   readonly hasFailed: boolean;
 }
 
-export type HandOverCause =
+export type TransferCause =
   /** The leader stops or loses its vote. The transferee must have stored the entry at `index`. */
   | { readonly kind: "leaving"; readonly index: LogIndex }
   /** `isBypassed`: a quorum commits fast enough without the leader's disk. */
   | { readonly kind: "overdue-disk"; readonly isBypassed: boolean };
 
 /** Returns the transferee, or undefined if no transfer should start. Of equal voters, the first one wins. */
-export function chooseHeir(cause: HandOverCause, others: readonly PossibleHeir[]): MemberId | undefined {
+export function chooseTransferee(cause: TransferCause, others: readonly PossibleTransferee[]): MemberId | undefined {
   const fit = others.filter(({ isUnfit, match }) => !isUnfit && (cause.kind !== "leaving" || match >= cause.index));
   // A vote needs an fsync. If the transferee needs the vote of a slow disk, each election times out before that arrives.
   if (cause.kind === "overdue-disk" && !(cause.isBypassed && 2 * fit.length > others.length + 1)) return undefined;
