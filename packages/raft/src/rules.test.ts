@@ -71,7 +71,7 @@ test("rule 3: a committed change has no effect, and blocks the next one, until i
   expect(node.raw.proposeConfChange(change("addNode", 5))).toMatchObject({ replaced: "changePending" });
 });
 
-test("rule 4: a committed change ends a campaign after a rival's hint, and also blocks a transfer", () => {
+test("rule 4: a committed change ends a campaign after another candidate's hint, and also blocks a transfer", () => {
   const node = new Script();
   node.hear(2, "app", { ...append(2), entries: [newEntry(EntryType.confChange, 2, 2, emptyBytes)] }).raw.campaign();
   expect(node.hear(3, "vote", { commit: 2, rejectHint: 1 }).raw.role).toBe("candidate");

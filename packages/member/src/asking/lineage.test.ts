@@ -2,7 +2,7 @@ import { type MemberId, noMember, utf8Encode } from "@quorate/base";
 import { EntryType, newEntry } from "@quorate/raft";
 import { Lineage } from "@quorate/state";
 import { expect, test } from "vitest";
-import { type LogSummary, lastCommonRevision, partingIndex, relationOf } from "./lineage.ts";
+import { type LogSummary, lastCommonRevision, forkPointIndex, relationOf } from "./lineage.ts";
 
 /** @param text entries such as `2a`: a term, and data if there is any. Those before `|` are committed and applied. */
 function log(text: string, { leads = false, knownFrom = 1 } = {}): LogSummary {
@@ -74,7 +74,7 @@ test.each([
   ["has the recovery, and installs a snapshot", [drilled[0], drilled[1], installing(4, 20)], 21],
   ["has forgotten the recovery, but has the mark of the next term", [elected(4, 18, 20, 3)], 21],
 ])("a recovered log shares only what is proven with one that %s", (_, spans, index) => {
-  expect([partingIndex({ spans }, { spans: drilled }), partingIndex({ spans: drilled }, { spans })]).toEqual([
+  expect([forkPointIndex({ spans }, { spans: drilled }), forkPointIndex({ spans: drilled }, { spans })]).toEqual([
     index,
     index,
   ]);

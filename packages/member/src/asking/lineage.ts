@@ -97,7 +97,7 @@ const maybeSame = (a: Span, b: Span): boolean =>
  * After a recovery, two branches count the same terms. So a term that follows a recovery of only one log needs equal marks.
  * A term has no mark yet just after its election, or while a member installs a snapshot of it.
  */
-export function partingIndex(a: Pick<Handshake, "spans">, b: Pick<Handshake, "spans">): LogIndex {
+export function forkPointIndex(a: Pick<Handshake, "spans">, b: Pick<Handshake, "spans">): LogIndex {
   let end = 0;
   let isInDoubt = false;
   const terms = new Set([...a.spans, ...b.spans].map(({ term }) => term));

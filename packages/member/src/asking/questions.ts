@@ -82,7 +82,7 @@ interface Questions {
   handshake: [Handshake, { handshake: Handshake }];
   newDisk: [AboutMember, { floor: Floor | undefined }];
   emptyStart: [AboutMember, Nothing];
-  rival: [InCluster<{ urls: Urls }>, Nothing];
+  conflictingPeer: [InCluster<{ urls: Urls }>, Nothing];
   /** The response is undefined if the asked machine runs no member. */
   find: [Applicant, ApplicantStatus | undefined];
   rejoin: [Applicant, JoinDecision];
@@ -120,7 +120,7 @@ const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, 
   handshake: [handshakeSchema, object({ handshake: handshakeSchema })],
   newDisk: [object(aboutMember), object({ floor: maybe(object({ term: count, log: positionSchema })) })],
   emptyStart: [object(aboutMember), nothing],
-  rival: [object({ clusterId: id64, urls: strings }), nothing],
+  conflictingPeer: [object({ clusterId: id64, urls: strings }), nothing],
   find: [
     applicantSchema,
     v.union([

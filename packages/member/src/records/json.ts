@@ -16,6 +16,7 @@ const jsonNames: ReadonlyMap<string, string> = new Map([
   ["bootstrap", "found"],
   ["bootstrapIndex", "foundedAt"],
   ["branch", "side"],
+  ["conflictingPeer", "rival"],
   ["divergedMembers", "opposites"],
   ["divergentWrites", "stake"],
   ["evictedPeers", "givenUp"],

@@ -43,7 +43,7 @@ const keys = {
   plain,
   once,
   twice,
-  rival: revoking(plain),
+  competing: revoking(plain),
   single: saved(withRevocation(plain, certificateRevocation(certificates.first))),
   noMember: saved(withRevocation(plain, certificateRevocation(member))),
   trust,
@@ -59,7 +59,7 @@ test.each([
   ["once", "first sibling"],
   ["sign", "first sibling"],
   ["twice", "first sibling second newer"],
-  ["rival", "first sibling second third newer"],
+  ["competing", "first sibling second third newer"],
   ["lateDrop", "first sibling second third newer"],
 ])("the key %s revokes the certificates [%s]", (key, expected) => {
   const refused = Object.keys(certificates).filter((name) =>
@@ -83,7 +83,7 @@ test.each([
   ["trust", "once", "takes it"],
   ["sign", "drop", "takes it"],
   ["once", "plain", "lacks the revocation"],
-  ["once", "rival", "lacks the revocation"],
+  ["once", "competing", "lacks the revocation"],
   ["late", "once", "lacks the revocation"],
   ["late", "drop", "lacks the revocation"],
   ["once", "drop", "shares no generation"],

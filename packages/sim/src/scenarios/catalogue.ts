@@ -11,7 +11,7 @@ import { leavingScenarios } from "./leaving.ts";
 import { partitionScenarios } from "./partitions.ts";
 import { pendingChangeScenarios } from "./pending-changes.ts";
 import { readScenarios } from "./reads.ts";
-import { rivalChangeScenarios } from "./rival-changes.ts";
+import { competingChangeScenarios } from "./competing-changes.ts";
 import { slowJoinScenarios } from "./slow-joins.ts";
 import { snapshotScenarios } from "./snapshots.ts";
 import { timelineScenarios } from "./timelines.ts";
@@ -19,7 +19,7 @@ import type { Scenario } from "./scenario-cluster.ts";
 
 /** All scenarios of the fault catalogue that the simulator plays. */
 export const catalogue: readonly Scenario[] = [
-  ...rivalChangeScenarios,
+  ...competingChangeScenarios,
   ...pendingChangeScenarios,
   ...leavingScenarios,
   ...learnerScenarios,

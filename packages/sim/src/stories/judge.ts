@@ -8,7 +8,7 @@ import type { Site } from "./site.ts";
 interface Write {
   readonly key: string;
   /** Earlier writes that its timeline lacked. A timeline with one of them may lack this write in turn. */
-  readonly rivals: readonly string[];
+  readonly conflictingKeys: readonly string[];
   /** Why a cluster may serve without it. */
   excuse: string | undefined;
 }
@@ -127,8 +127,9 @@ export class Judge {
       this.#ledger.checkCluster(member, cluster);
       const lacking = this.#writes.filter((write) => !holds(member, write.key));
       for (const write of lacking)
-        if (!write.rivals.some((rival) => holds(member, rival))) this.#onLoss(write, cluster);
-      this.#writes.push({ key, rivals: lacking.map((write) => write.key), excuse: undefined });
+        if (!write.conflictingKeys.some((conflictingKey) => holds(member, conflictingKey)))
+          this.#onLoss(write, cluster);
+      this.#writes.push({ key, conflictingKeys: lacking.map((write) => write.key), excuse: undefined });
       for (const other of clusters) {
         const haveMet = cluster.some((a) => other.some((b) => a.isUp && b.isUp && (a.calls(b) || b.calls(a))));
         check(!haveMet, "split", () => `${namesOf(cluster)} and ${namesOf(other)} have met, and both take writes`);

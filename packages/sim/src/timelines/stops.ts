@@ -11,8 +11,8 @@ import { areOneTimeline } from "./timeline-tree.ts";
 const travelMaxUs = 12_000_000;
 
 /** Returns the machines that have had a directory of another timeline while this member could hear of it. */
-function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
-  const isRival = ({ owner, last, applied }: DataFacts): boolean =>
+function conflictingPeersOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
+  const isConflicting = ({ owner, last, applied }: DataFacts): boolean =>
     owner !== undefined &&
     (owner.clusterId !== node.data.owner?.clusterId ||
       !areOneTimeline(applied, node.data.applied) ||
@@ -21,16 +21,17 @@ function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
       (last?.origin.lossReason !== undefined && !last.contains(node.data.applied ?? last)));
   return nodes.filter(
     ({ data, formerData }) =>
-      isRival(data) || formerData.some((former) => former.untilUs > node.bootUs - travelMaxUs && isRival(former.data)),
+      isConflicting(data) ||
+      formerData.some((former) => former.untilUs > node.bootUs - travelMaxUs && isConflicting(former.data)),
   );
 }
 
 /** Whether another cluster has run a member with its name and URL, but another ID, and it has no writes or is alone. */
-function isClaimedByName({ clusterId, stateMachine, options }: Member, { member: rival }: SimNode): boolean {
-  if (rival === undefined || rival.clusterId === clusterId) return false;
+function isClaimedByName({ clusterId, stateMachine, options }: Member, { member: peer }: SimNode): boolean {
+  if (peer === undefined || peer.clusterId === clusterId) return false;
   const voters = stateMachine.membership.list().filter(({ isLearner }) => !isLearner);
   if (stateMachine.store.revision > 1 && voters.length > 1) return false;
-  const started = rival.stateMachine.membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
+  const started = peer.stateMachine.membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
   return started.some(
     ({ id, name, peerUrls }) =>
       stateMachine.membership.get(id) === undefined &&
@@ -48,11 +49,11 @@ function ranksHigh({ last, applied }: DataFacts): boolean {
 
 const hasWrites = ({ applied }: DataFacts): boolean => (applied?.revision ?? 1) > 1;
 
-/** Whether a rival with writes lists one of its members, and no directory of its own cluster has applied a write. */
-function losesToWrites({ clusterId, stateMachine }: Member, rival: SimNode, nodes: readonly SimNode[]): boolean {
+/** Whether `peer` has writes and lists one of its members, and no directory of its own cluster has applied a write. */
+function losesToWrites({ clusterId, stateMachine }: Member, peer: SimNode, nodes: readonly SimNode[]): boolean {
   if (nodes.some(({ data }) => data.owner?.clusterId === clusterId && hasWrites(data))) return false;
-  const listed = rival.member?.stateMachine.membership.list() ?? [];
-  return hasWrites(rival.data) && listed.some(({ id }) => stateMachine.membership.get(id) !== undefined);
+  const listed = peer.member?.stateMachine.membership.list() ?? [];
+  return hasWrites(peer.data) && listed.some(({ id }) => stateMachine.membership.get(id) !== undefined);
 }
 
 /** Whether faults have given the member a reason to stay out of its cluster. */
@@ -61,18 +62,20 @@ function mayStayOut(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   if (data.hasStayedOut || isLaterDisk(data)) return true;
   if (data.last?.origin.wasForced === true && data.forcedOut.length === 0) return true;
   if (nodes.some((other) => other.data.forcedOut.includes(member.id))) return true;
-  const rivals = rivalsOf(node, nodes);
-  if (rivals.length === 0) return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
+  const conflictingPeers = conflictingPeersOf(node, nodes);
+  if (conflictingPeers.length === 0)
+    return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
-  if (rivals.some((rival) => isClaimedByName(member, rival) || losesToWrites(member, rival, nodes))) return true;
+  if (conflictingPeers.some((peer) => isClaimedByName(member, peer) || losesToWrites(member, peer, nodes))) return true;
   const voters = member.stateMachine.membership.list().filter(({ isLearner }) => !isLearner);
-  const isVoter = (rival: SimNode): boolean => voters.some(({ id }) => id === rival.data.owner?.id);
-  if (rivals.some((rival) => isVoter(rival) && ranksHigh(rival.data))) return true;
-  const listsIt = (rival: SimNode): boolean => rival.member?.stateMachine.membership.get(member.id) !== undefined;
+  const isVoter = (peer: SimNode): boolean => voters.some(({ id }) => id === peer.data.owner?.id);
+  if (conflictingPeers.some((peer) => isVoter(peer) && ranksHigh(peer.data))) return true;
+  const listsIt = (peer: SimNode): boolean => peer.member?.stateMachine.membership.get(member.id) !== undefined;
   const isSoleVoter = voters.length === 1 && voters[0]?.id === member.id;
-  if (isSoleVoter && !ranksHigh(data) && rivals.some((rival) => listsIt(rival) && ranksHigh(rival.data))) return true;
+  if (isSoleVoter && !ranksHigh(data) && conflictingPeers.some((peer) => listsIt(peer) && ranksHigh(peer.data)))
+    return true;
   const lost = voters.filter(({ id, peerUrls }) =>
-    rivals.some((rival) => rival.data.owner?.id === id || network.hostAt(peerUrls) === rival),
+    conflictingPeers.some((peer) => peer.data.owner?.id === id || network.hostAt(peerUrls) === peer),
   );
   // A member that has no entry of a leader yet can take any cluster with its ID for its own.
   return lost.length > voters.length / 2 || (data.applied?.term ?? 0) <= 1;

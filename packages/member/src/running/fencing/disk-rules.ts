@@ -16,7 +16,12 @@ import { noMember } from "@quorate/base";
 import { isAlone, isBlank, isEmpty } from "../../asking/handshake.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";
 import type { EmptyFields, Only } from "../handshake/fields.ts";
-import { areOneCluster, isBootstrapBlockedBy, isClaimedBy, type Rival } from "../handshake/rival.ts";
+import {
+  areOneCluster,
+  isBootstrapBlockedBy,
+  isClaimedBy,
+  type ConflictingPeer,
+} from "../handshake/conflicting-peer.ts";
 
 /**
  * Rule `moved`: a peer knows a later copy of this disk at other URLs.
@@ -42,13 +47,13 @@ export const wasReplaced = (own: Only<"id" | "voters">, { about }: Only<"about">
 /** Rule `rejoin`: the peer has a leader, and its cluster knew this member with other data. */
 export function canRejoinAt(
   own: Only<"id" | "voters" | EmptyFields>,
-  rival: Rival<Only<"about" | "lead" | "hasWrites">>,
+  peer: ConflictingPeer<Only<"about" | "lead" | "hasWrites">>,
 ): boolean {
-  const { handshake, conflict } = rival;
+  const { handshake, conflict } = peer;
   const isLost = conflict.isOwnDiskLost && handshake.about?.isPublished === true;
   const isEmptyFork =
     isEmpty(own) && !conflict.isOtherCluster && conflict.forkedAt !== undefined && !conflict.isForcedOut;
-  return handshake.lead !== noMember && (isLost || isEmptyFork || isClaimedBy(own, rival));
+  return handshake.lead !== noMember && (isLost || isEmptyFork || isClaimedBy(own, peer));
 }
 
 /**
@@ -56,12 +61,12 @@ export function canRejoinAt(
  */
 export function isDiskLost(
   own: Only<"id" | "voters" | EmptyFields>,
-  rival: Rival<Only<"about" | "voters" | EmptyFields>>,
-  allies: readonly Only<"lastTerm">[],
+  peer: ConflictingPeer<Only<"about" | "voters" | EmptyFields>>,
+  branchPeers: readonly Only<"lastTerm">[],
 ): boolean {
-  const { conflict } = rival;
+  const { conflict } = peer;
   const isSameLog = conflict.isRelated && !conflict.isOtherDiskLost;
   if (conflict.isOwnDiskLost && !conflict.isOtherCluster && (isEmpty(own) || isSameLog)) return true;
-  if (isEmpty(own) && isClaimedBy(own, rival) && areOneCluster(own, rival)) return true;
-  return isBootstrapBlockedBy(own, rival) && allies.every(isBlank);
+  if (isEmpty(own) && isClaimedBy(own, peer) && areOneCluster(own, peer)) return true;
+  return isBootstrapBlockedBy(own, peer) && branchPeers.every(isBlank);
 }

@@ -1,7 +1,7 @@
 /** Tells from two handshakes whether their logs have diverged, and where. Nothing here decides who goes on. */
 import type { LogIndex } from "@quorate/base";
 import { isBlank } from "../../asking/handshake.ts";
-import { areBootstrappedApart, differAt, type LogSummary, partingIndex, relationOf } from "../../asking/lineage.ts";
+import { areBootstrappedApart, differAt, type LogSummary, forkPointIndex, relationOf } from "../../asking/lineage.ts";
 import type { EntryPosition } from "../../data-dir/identity-file.ts";
 import type { DroppedLog } from "../../options.ts";
 import type { Only } from "./fields.ts";
@@ -24,14 +24,14 @@ export const isRecovered = ({ bootstrapIndex }: Only<"bootstrapIndex">, at: LogI
   bootstrapIndex > 1 && bootstrapIndex >= at;
 
 /** Returns the fork point: the first entry that one log has and the other one may lack. */
-export const partingOf = (a: Only<"clusterId" | "spans">, b: Only<"clusterId" | "spans">): LogIndex =>
-  a.clusterId === b.clusterId ? partingIndex(a, b) : 1;
+export const forkPointOf = (a: Only<"clusterId" | "spans">, b: Only<"clusterId" | "spans">): LogIndex =>
+  a.clusterId === b.clusterId ? forkPointIndex(a, b) : 1;
 
 /** Tells whether `one` has a client write at or after its fork point with `other`. */
 export const hasDivergentWrites = (
   one: Only<"clusterId" | "spans" | "writtenAt">,
   other: Only<"clusterId" | "spans">,
-): boolean => one.branch.writtenAt >= partingOf(one, other);
+): boolean => one.branch.writtenAt >= forkPointOf(one, other);
 
 /** Tells whether the operator who has dropped `log` has seen all writes of the member. */
 export const covers = (
@@ -40,7 +40,7 @@ export const covers = (
 ): boolean =>
   log.clusterId === member.clusterId &&
   member.bootstrapIndex <= log.bootstrapIndex &&
-  (log.absent.includes(member.id) || partingIndex(log, member) > member.branch.writtenAt);
+  (log.absent.includes(member.id) || forkPointIndex(log, member) > member.branch.writtenAt);
 
 /** Tells whether a recovery has evicted `other`, or would replace writes in its log that the command has not seen. */
 function leavesBehind(recovered: Log, other: Log, at: LogIndex): boolean {
@@ -55,7 +55,7 @@ function leavesBehind(recovered: Log, other: Log, at: LogIndex): boolean {
 export function partedByRecovery(a: Log, b: Log): LogIndex | undefined {
   if (a.clusterId !== b.clusterId || isBlank(a) || isBlank(b) || Math.max(a.bootstrapIndex, b.bootstrapIndex) <= 1)
     return undefined;
-  const at = partingIndex(a, b);
+  const at = forkPointIndex(a, b);
   // Between members with etcd's flags, `--force-new-cluster` does not count as a recovery.
   const counts = (one: Log): boolean =>
     isRecovered(one, at) && (runsStart(a) || runsStart(b) || (one.branch.recovery?.at ?? 0) >= at);

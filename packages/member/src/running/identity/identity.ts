@@ -125,9 +125,10 @@ export class Identity {
     this.pause = new Pause(context.clock);
     this.branches = new BranchWatch(context, own, {
       onStop,
-      onResume: (ally) => {
+      onResume: (branchPeer) => {
         // Members that resume together could otherwise elect one of themselves, before they have heard their leader.
-        if (ally !== undefined && showsQuorum(ally)) this.pause.begin(ally.term - 1, context.machines.deadlines.lastMs);
+        if (branchPeer !== undefined && showsQuorum(branchPeer))
+          this.pause.begin(branchPeer.term - 1, context.machines.deadlines.lastMs);
         this.#onLifted();
       },
     });

@@ -48,7 +48,7 @@ const senders: { readonly [Kind in MemberKind]: Senders<Kind> } = {
   handshake: "anyone",
   newDisk: "anyone",
   emptyStart: "anyone",
-  rival: "anyone",
+  conflictingPeer: "anyone",
   // The terms of admission decide, and they accept any certificate of an announced machine.
   rejoin: "anyone",
   // A caller without the rights of a member gets no keys.
@@ -84,7 +84,7 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
     if (clusterId === context.clusterId) context.identity.onEmptyStart(id);
     return {};
   },
-  rival: async (request, { context }) => {
+  conflictingPeer: async (request, { context }) => {
     const urls = checkedPeerUrls(request.urls);
     if (request.clusterId === context.clusterId && urls !== undefined) await context.identity.greet(urls);
     return {};

@@ -17,8 +17,8 @@ const quorum = { lead: 4n };
 const more = { revision: 20 };
 const less = { revision: 3 };
 
-/** By default, the rival is the voter 2 after a fork, and has no quorum. */
-const rival = ({
+/** By default, the conflicting peer is the voter 2 after a fork, and has no quorum. */
+const conflictingPeer = ({
   id = 2n,
   about = {},
   conflict = {},
@@ -35,19 +35,19 @@ const rival = ({
 });
 const unknown = { standing: "unknown", claim: "none", isPublished: false };
 const apart = { isOtherCluster: true };
-const stranger = (fields) => rival({ id: 4n, voters: [1n, 4n, 5n], known: unknown, ...fields });
+const stranger = (fields) => conflictingPeer({ id: 4n, voters: [1n, 4n, 5n], known: unknown, ...fields });
 const neighbour = (fields) =>
   stranger({ voters: [9n, 4n, 5n], conflict: apart, about: { ...unknown, claim: "started" }, ...fields });
-const witness = (fields) => rival({ conflict: { forkedAt: undefined, isOwnDiskLost: true }, ...fields });
+const witness = (fields) => conflictingPeer({ conflict: { forkedAt: undefined, isOwnDiskLost: true }, ...fields });
 const remover = (hasCommonPast) =>
-  rival({ about: { ...unknown, standing: "removed" }, conflict: { isForcedOut: true, hasCommonPast } });
+  conflictingPeer({ about: { ...unknown, standing: "removed" }, conflict: { isForcedOut: true, hasCommonPast } });
 const single = (fields) =>
-  rival({ voters: [2n], lead: 2n, about: unknown, conflict: apart, known: { claim: "awaited" }, ...fields });
+  conflictingPeer({ voters: [2n], lead: 2n, about: unknown, conflict: apart, known: { claim: "awaited" }, ...fields });
 const initial = (fields) => stranger({ conflict: apart, about: { claim: "awaited", isPublished: false }, ...fields });
 const knowsCopyAt = (url, copyGeneration = 1) => ({
-  allies: [handshake(2n, { about: { disk: { ...disk, copyGeneration }, peerUrls: [url] } })],
+  branchPeers: [handshake(2n, { about: { disk: { ...disk, copyGeneration }, peerUrls: [url] } })],
 });
-const knowsRemoval = { allies: [handshake(2n, { about: { standing: "removed", peerUrls: [] } })] };
+const knowsRemoval = { branchPeers: [handshake(2n, { about: { standing: "removed", peerUrls: [] } })] };
 const led = { hasLeader: true };
 const rejoin = { mayRejoin: true };
 
@@ -78,7 +78,7 @@ test.each([
     "lacks the writes of its cluster, and is claimed by a stray",
     unwritten,
     [stranger()],
-    { allies: [handshake(2n)] },
+    { branchPeers: [handshake(2n)] },
     "stay",
   ],
   ["is called because of a typo", alone, [neighbour({ ...quorum, ...more, about: unknown })], led, "stay"],
@@ -97,7 +97,7 @@ test.each([
   ["has the old address of an unrelated cluster", {}, [neighbour({ ...quorum, ...more })], led, "stay"],
   ["is told of a higher quorum", {}, [stranger({ ...quorum, ...more, about: unknown })], led, "outranked"],
   [
-    "restarts next to the rival that has won",
+    "restarts next to the conflicting peer that has won",
     {},
     [stranger({ ...more, about: unknown, hasWon: true })],
     {},
@@ -105,23 +105,23 @@ test.each([
   ],
   ["claims a member that runs alone", {}, [single({ ...more, known: {} })], led, "stay"],
   ["would bootstrap next to a member with data", empty, [single()], {}, "stay fenced"],
-  ["is late for a cluster with a stray", empty, [single()], { allies: [handshake(3n)] }, "stay"],
+  ["is late for a cluster with a stray", empty, [single()], { branchPeers: [handshake(3n)] }, "stay"],
   ["has bootstrapped next to a member with data", unwritten, [single()], led, "outranked fenced"],
   ["awaits a member that has started alone", {}, [single(unwritten)], led, "stay"],
   ["is alone with data, and awaited by an empty cluster", alone, [initial({ ...quorum, ...unwritten })], led, "stay"],
   ["is alone, and awaited by a cluster with data", { ...alone, ...unwritten }, [initial()], led, "outranked fenced"],
-  ["has lost one voter to a fork", {}, [rival()], {}, "stay"],
-  ["has lost two voters to a fork", {}, [rival(), rival({ id: 3n })], {}, "outnumbered"],
-  ["has two empty voters", {}, [rival(empty), rival({ id: 3n, ...empty })], {}, "stay"],
-])("the decision for a member that %s", (...[, fields, rivals, facts, expected]) => {
+  ["has lost one voter to a fork", {}, [conflictingPeer()], {}, "stay"],
+  ["has lost two voters to a fork", {}, [conflictingPeer(), conflictingPeer({ id: 3n })], {}, "outnumbered"],
+  ["has two empty voters", {}, [conflictingPeer(empty), conflictingPeer({ id: 3n, ...empty })], {}, "stay"],
+])("the decision for a member that %s", (...[, fields, conflictingPeers, facts, expected]) => {
   const own = handshake(1n, fields);
   const { kind, rule, fencedBy } = decideSplitBrain({
     kind: "conflict",
     own,
     voters: own.voters,
     storedUrls: ["here"],
-    allies: [],
-    rivals,
+    branchPeers: [],
+    conflictingPeers,
     ...facts,
   });
   expect(`${rule ?? kind}${fencedBy === undefined ? "" : " fenced"}`).toBe(expected);

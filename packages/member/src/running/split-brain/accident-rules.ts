@@ -17,7 +17,7 @@ import { type MemberId, noMember } from "@quorate/base";
 import { isAlone, isEmpty } from "../../asking/handshake.ts";
 import type { Conflict } from "../handshake/conflict.ts";
 import type { EmptyFields, Only } from "../handshake/fields.ts";
-import { areOneCluster, isClaimedBy, type Rival } from "../handshake/rival.ts";
+import { areOneCluster, isClaimedBy, type ConflictingPeer } from "../handshake/conflicting-peer.ts";
 
 type Fork = Pick<Conflict, "forkedAt">;
 type RankFields = "hasWrites" | "bootstrapIndex" | "spans" | "revision" | "voters";
@@ -68,34 +68,37 @@ function hasQuorumWithout(leaving: readonly MemberId[], { id, lead, voters }: On
 }
 
 /** @param removed voters of other branches that this timeline has removed. They stop when they meet this timeline. */
-export const compareRival = (
+export const compareWithPeer = (
   own: Only<"id" | EmptyFields | RankFields>,
-  rival: Rival<Only<"id" | "lead" | "about" | RankFields>>,
+  peer: ConflictingPeer<Only<"id" | "lead" | "about" | RankFields>>,
   removed: readonly MemberId[],
 ): Comparison => ({
-  isOneCluster: areOneCluster(own, rival),
-  claimsMember: isClaimedBy(own, rival),
-  hasQuorum: hasQuorumWithout([own.id, ...removed], rival.handshake),
-  ranksHigher: isOutranked(own, rival.handshake, rival.conflict),
+  isOneCluster: areOneCluster(own, peer),
+  claimsMember: isClaimedBy(own, peer),
+  hasQuorum: hasQuorumWithout([own.id, ...removed], peer.handshake),
+  ranksHigher: isOutranked(own, peer.handshake, peer.conflict),
 });
 
 type Own = Only<"id" | "voters" | "hasWrites">;
-type Allies = readonly Only<"hasWrites">[];
+type BranchPeers = readonly Only<"hasWrites">[];
 
 /** Tells whether this member must yield to a conflicting peer that claims it, or has removed it. */
-function isWeaker(own: Own, { isOneCluster, hasQuorum, ranksHigher }: Comparison, allies: Allies): boolean {
-  if (!own.hasWrites) return !allies.some(({ hasWrites }) => hasWrites);
+function isWeaker(own: Own, { isOneCluster, hasQuorum, ranksHigher }: Comparison, branchPeers: BranchPeers): boolean {
+  if (!own.hasWrites) return !branchPeers.some(({ hasWrites }) => hasWrites);
   if (isAlone(own)) return hasQuorum || ranksHigher;
   return isOneCluster && hasQuorum && ranksHigher;
 }
 
 /** Rule `forced-out`: the peer has removed this member after the fork, and shares its past or is stronger. */
-export const isForcedOutBy = (own: Own, rival: Pick<Rival, "conflict"> & Comparison, allies: Allies): boolean =>
-  rival.conflict.isForcedOut && (rival.conflict.hasCommonPast || isWeaker(own, rival, allies));
+export const isForcedOutBy = (
+  own: Own,
+  peer: Pick<ConflictingPeer, "conflict"> & Comparison,
+  branchPeers: BranchPeers,
+): boolean => peer.conflict.isForcedOut && (peer.conflict.hasCommonPast || isWeaker(own, peer, branchPeers));
 
 /** Rule `claimed`: a stronger peer counts this member as one of its own. */
-export const yieldsToClaim = (own: Own, rival: Comparison, allies: Allies): boolean =>
-  rival.claimsMember && isWeaker(own, rival, allies);
+export const yieldsToClaim = (own: Own, peer: Comparison, branchPeers: BranchPeers): boolean =>
+  peer.claimsMember && isWeaker(own, peer, branchPeers);
 
 /**
  * For rule `outnumbered`: tells whether a conflicting peer counts as a voter against this member. An empty peer has no
@@ -103,7 +106,7 @@ export const yieldsToClaim = (own: Own, rival: Comparison, allies: Allies): bool
  */
 export function isVoterAgainst(
   own: Only<EmptyFields>,
-  { handshake, conflict }: Rival<Only<"id" | "about" | EmptyFields>>,
+  { handshake, conflict }: ConflictingPeer<Only<"id" | "about" | EmptyFields>>,
   voters: readonly MemberId[],
 ): boolean {
   if (!voters.includes(handshake.id) || isEmpty(handshake)) return false;
@@ -114,19 +117,19 @@ export function isVoterAgainst(
 /** Rule `outranked`: both branches could take writes, and the branch of this member ranks lower. */
 export function losesByRank(
   own: Only<"id" | "voters" | EmptyFields>,
-  rival: Rival<Only<"id" | "voters" | "about" | "hasWrites">> & Comparison,
+  peer: ConflictingPeer<Only<"id" | "voters" | "about" | "hasWrites">> & Comparison,
   hasLeader: boolean,
 ): boolean {
-  const { handshake, conflict, known, hasWon } = rival;
+  const { handshake, conflict, known, hasWon } = peer;
   if (isEmpty(own) || conflict.forkedAt === undefined) return false;
   // In the next two cases the peer stops, by `forced-out` or by `claimed`, so this member stays.
   if (known.standing === "removed" && conflict.hasCommonPast) return false;
   if (isAlone(handshake) && known.claim === "started" && handshake.about?.standing === "unknown") return false;
-  const awaitsRival = known.claim === "awaited" && handshake.about?.claim === "none";
+  const awaitsPeer = known.claim === "awaited" && handshake.about?.claim === "none";
   const isAwaited = handshake.about?.claim === "awaited" && isAlone(own);
   // The only voter needs nobody for a write, so it does not wait until the conflicting peer has its quorum.
-  const isUrgent = ((hasLeader || awaitsRival) && rival.hasQuorum) || hasWon || (isAwaited && handshake.hasWrites);
-  return (rival.isOneCluster || isAwaited || awaitsRival) && isUrgent && rival.ranksHigher;
+  const isUrgent = ((hasLeader || awaitsPeer) && peer.hasQuorum) || hasWon || (isAwaited && handshake.hasWrites);
+  return (peer.isOneCluster || isAwaited || awaitsPeer) && isUrgent && peer.ranksHigher;
 }
 
 /**
@@ -135,6 +138,6 @@ export function losesByRank(
  */
 export const isStray = (
   own: Own & Only<"bootstrapIndex">,
-  { conflict, isOneCluster }: Pick<Rival, "conflict"> & Comparison,
+  { conflict, isOneCluster }: Pick<ConflictingPeer, "conflict"> & Comparison,
   isClaimed: boolean,
 ): boolean => isOneCluster && !isIntended(own, conflict) && (!own.hasWrites || (isAlone(own) && isClaimed));

@@ -8,15 +8,16 @@ import type { DivergedMember } from "../../asking/reports.ts";
 import { adviseOther, adviseSelf } from "../../data-dir/own-machine.ts";
 import type { CoreContext } from "../core-context.ts";
 import { lostDataText, nameWithId, ownRecover, wayBack } from "../fencing/advice.ts";
-import type { Rival } from "../handshake/rival.ts";
+import type { ConflictingPeer } from "../handshake/conflicting-peer.ts";
 import { keysAfter, keysText, writesText } from "./divergent-writes.ts";
 import type { ConflictExit } from "./facts.ts";
 
-const rivalNames = (rivals: readonly Rival[]): string =>
-  rivals.map(({ handshake }) => nameWithId(handshake.id, handshake.name)).join(", ");
+const peerNames = (conflictingPeers: readonly ConflictingPeer[]): string =>
+  conflictingPeers.map(({ handshake }) => nameWithId(handshake.id, handshake.name)).join(", ");
 
 /** Names the peers so that a singular verb can follow: "m1", or "Each of m1, m2". */
-const eachRival = (rivals: readonly Rival[]): string => `${rivals.length > 1 ? "Each of " : ""}${rivalNames(rivals)}`;
+const eachPeer = (conflictingPeers: readonly ConflictingPeer[]): string =>
+  `${conflictingPeers.length > 1 ? "Each of " : ""}${peerNames(conflictingPeers)}`;
 
 /** Says which writes of this member the timeline of `other` lacks. */
 function ownWrites(context: CoreContext, own: Handshake, other: Handshake, forkedAt: LogIndex | undefined): string {
@@ -43,7 +44,7 @@ function prevails(handshake: Handshake, other: Handshake): boolean {
   return "replace" in remedy && remedy.replace.every((replaced) => replaced.handshake !== handshake);
 }
 
-function causeOf(own: Handshake, { handshake, conflict }: Pick<Rival, "handshake" | "conflict">): string {
+function causeOf(own: Handshake, { handshake, conflict }: Pick<ConflictingPeer, "handshake" | "conflict">): string {
   if (conflict.isOtherCluster) return "another cluster with the same member IDs";
   if (conflict.isOtherDiskLost) return "another timeline, on a new disk: it was wiped or restored from a backup";
   if (isBlank(own) || isBlank(handshake))
@@ -52,9 +53,13 @@ function causeOf(own: Handshake, { handshake, conflict }: Pick<Rival, "handshake
 }
 
 /** Says why the branch that goes on does not count a member. */
-export function goingOnText({ membership, options }: CoreContext, own: Handshake, rivals: readonly Rival[]): string {
-  const [{ handshake, conflict }] = rivals as [Rival];
-  const names = eachRival(rivals);
+export function goingOnText(
+  { membership, options }: CoreContext,
+  own: Handshake,
+  conflictingPeers: readonly ConflictingPeer[],
+): string {
+  const [{ handshake, conflict }] = conflictingPeers as [ConflictingPeer];
+  const names = eachPeer(conflictingPeers);
   const keep = `It may hold the last copy of writes up to its revision ${handshake.revision}, so keep its data directory.`;
   if (membership.isRemoved(handshake.id))
     return `${names} was removed, and has called from the old cluster. Keep it stopped. ${keep}`;
@@ -75,15 +80,19 @@ export function goingOnText({ membership, options }: CoreContext, own: Handshake
   );
 }
 
-/** Says what is wrong between this member and `rivals`, and what to do. */
-export function conflictText(context: CoreContext, own: Handshake, rivals: readonly Rival[]): string {
-  const [{ handshake, conflict }] = rivals as [Rival];
-  const names = rivalNames(rivals);
+/** Says what is wrong between this member and `conflictingPeers`, and what to do. */
+export function conflictText(
+  context: CoreContext,
+  own: Handshake,
+  conflictingPeers: readonly ConflictingPeer[],
+): string {
+  const [{ handshake, conflict }] = conflictingPeers as [ConflictingPeer];
+  const names = peerNames(conflictingPeers);
   const { options } = context;
   const writes = (): string => ownWrites(context, own, handshake, conflict.forkedAt);
   if (conflict.isForcedOut) {
     return (
-      `${eachRival(rivals)} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
+      `${eachPeer(conflictingPeers)} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
       `To join that cluster, ${adviseSelf(options, "move-away", "add")}.`
     );
   }
@@ -96,8 +105,8 @@ export function conflictText(context: CoreContext, own: Handshake, rivals: reado
     const now = isBlank(own) ? " This directory is a restored backup, and a backup cannot repair one member." : related;
     return `${lost}${now} ${writes()} ${back} If this directory is the one to keep, stop ${names} for good, and ${again}.`;
   }
-  if (isEmpty(handshake)) return goingOnText(context, own, rivals);
-  const cause = causeOf(own, rivals[0] as Rival);
+  if (isEmpty(handshake)) return goingOnText(context, own, conflictingPeers);
+  const cause = causeOf(own, conflictingPeers[0] as ConflictingPeer);
   const other = prevails(own, handshake)
     ? "The other branch holds no write."
     : `To go on with the data of the other branch, ${adviseSelf(options, ...wayBack(options, isEmpty(own)))}.`;
@@ -105,12 +114,12 @@ export function conflictText(context: CoreContext, own: Handshake, rivals: reado
   const how: OperatorAction[] = run
     ? ["start", { clause: "recover it", run }]
     : ["force", { clause: "add new members" }];
-  return `${eachRival(rivals)} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other branch, ${adviseSelf(options, ...how)}.`;
+  return `${eachPeer(conflictingPeers)} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other branch, ${adviseSelf(options, ...how)}.`;
 }
 
-export function exitText(context: CoreContext, own: Handshake, { rule, rivals }: ConflictExit): string {
-  const [{ handshake, conflict }] = rivals;
-  const names = eachRival(rivals);
+export function exitText(context: CoreContext, own: Handshake, { rule, conflictingPeers }: ConflictExit): string {
+  const [{ handshake, conflict }] = conflictingPeers;
+  const names = eachPeer(conflictingPeers);
   if (rule === "outranked" && handshake.about?.claim !== "started") {
     return (
       `${names} runs another cluster, at revision ${handshake.revision}, and both clusters count the same machine as a member. Only one of ` +
@@ -118,14 +127,14 @@ export function exitText(context: CoreContext, own: Handshake, { rule, rivals }:
       `${adviseSelf(context.options, "move-away", "join")}. To go on with this data, stop the other branch for good, and start again.`
     );
   }
-  const text = conflictText(context, own, rivals);
+  const text = conflictText(context, own, conflictingPeers);
   if (rule !== "claimed" || handshake.about?.standing === "member") return text;
   return `${names} has a member with this name and peer URL, but with another ID. If this is a new cluster on purpose, stop all members of the old one. ${text}`;
 }
 
-export function blockedBootstrapText(context: CoreContext, rival: Rival): string {
+export function blockedBootstrapText(context: CoreContext, peer: ConflictingPeer): string {
   return (
-    `${rivalNames([rival])} in --initial-cluster has the data of another cluster, so this empty member bootstraps no second one. To add ` +
+    `${peerNames([peer])} in --initial-cluster has the data of another cluster, so this empty member bootstraps no second one. To add ` +
     `it to that cluster, stop it, ${adviseSelf(context.options, "move-away", "join")}. For a new, empty cluster, start all members with empty directories.`
   );
 }

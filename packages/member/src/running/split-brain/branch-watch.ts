@@ -50,8 +50,8 @@ export interface Arrival {
 
 export interface BranchListener {
   onStop(reason: SelfStop): void;
-  /** This member may vote again. @param ally the branch peer whose handshake has ended a stop, if there was a stop. */
-  onResume(ally: Handshake | undefined): void;
+  /** This member may vote again. @param branchPeer the peer whose handshake has ended a stop, if there was a stop. */
+  onResume(branchPeer: Handshake | undefined): void;
 }
 
 const addressOf = ({ peerUrls }: Handshake): string => peerUrls.join();
@@ -191,7 +191,7 @@ export class BranchWatch {
     for (const [url, dueMs] of this.#dueMs) if (dueMs !== Number.POSITIVE_INFINITY) this.#dueMs.delete(url);
   }
 
-  #allyUrls(): string[] {
+  #branchPeerUrls(): string[] {
     const { localId, membership } = this.#context;
     return membership.list().flatMap(({ id, peerUrls }) => (id === localId ? [] : peerUrls));
   }
@@ -204,7 +204,7 @@ export class BranchWatch {
     for (const [address, { divergentWrites }] of this.#diverged)
       if (divergentWrites === undefined && !this.isStopped && !this.#sightings.has(address)) this.#forget(address);
     if (this.isIdle) return this.#asked.clear();
-    const urls = new Set([...this.diverged.flatMap(({ handshake }) => handshake.peerUrls), ...this.#allyUrls()]);
+    const urls = new Set([...this.diverged.flatMap(({ handshake }) => handshake.peerUrls), ...this.#branchPeerUrls()]);
     const due = [...urls].filter((url) => clock.nowMs() >= (this.#dueMs.get(url) ?? 0));
     for (const url of due) this.#ask(url).catch((error: unknown) => this.#context.fail(error));
     if (clock.nowMs() - this.#warnedMs < warnMs || ![...urls].every((url) => this.#asked.has(url))) return;
@@ -242,7 +242,7 @@ export class BranchWatch {
       remembered: this.diverged.map(
         ({ handshake }) => this.#sightings.get(addressOf(handshake))?.handshake ?? handshake,
       ),
-      hasAskedAllies: this.#allyUrls().every((url) => this.#asked.has(url)),
+      hasAskedBranchPeers: this.#branchPeerUrls().every((url) => this.#asked.has(url)),
     });
     const hasAbstained = this.#isAbstaining;
     this.#isAbstaining = decision.kind === "abstain";
@@ -256,16 +256,18 @@ export class BranchWatch {
       case "join":
         return this.#join(own, decision.other);
       case "resume":
-        return this.#resume(own, decision.ally);
+        return this.#resume(own, decision.branchPeer);
     }
   }
 
-  #resume(own: Handshake, ally: Handshake): void {
+  #resume(own: Handshake, branchPeer: Handshake): void {
     invariant(this.isStopped, "a member resumes although it has not stopped");
-    invariant(!haveDiverged(own, ally), "a member resumes on the word of another branch");
-    this.#context.logger.log("warn", "the branch of this member goes on, so it serves again", { with: ally.name });
+    invariant(!haveDiverged(own, branchPeer), "a member resumes on the word of another branch");
+    this.#context.logger.log("warn", "the branch of this member goes on, so it serves again", {
+      with: branchPeer.name,
+    });
     this.#save(false);
-    this.#listener.onResume(ally);
+    this.#listener.onResume(branchPeer);
   }
 
   /** Stops serving in favour of the branch of `other`. The member restarts, which closes all client connections. */

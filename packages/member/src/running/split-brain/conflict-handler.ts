@@ -7,7 +7,7 @@ import { hasDivergentWrites, runsStart } from "../handshake/divergence.ts";
 import type { Handshakes } from "../handshake/handshakes.ts";
 import type { OwnHandshake } from "../handshake/own-handshake.ts";
 import type { PeerState } from "../handshake/peer-state.ts";
-import { isBootstrapBlockedBy, type Rival } from "../handshake/rival.ts";
+import { isBootstrapBlockedBy, type ConflictingPeer } from "../handshake/conflicting-peer.ts";
 import type { SelfStop } from "../stop-reason.ts";
 import { blockedBootstrapText, conflictText, exitText, goingOnText } from "./advice.ts";
 import { decideSplitBrain, isRecoverySplit } from "./decide.ts";
@@ -60,14 +60,14 @@ export class ConflictHandler {
     if (decision.fencedBy !== undefined) this.#lostDisk.fence(decision.fencedBy.handshake.peerUrls);
     switch (decision.kind) {
       case "stay":
-        return this.#warnOfRivals(facts);
+        return this.#warnOfConflictingPeers(facts);
       case "moved":
         return this.#end(movedText(facts.own, decision.witness), false);
       case "replaced":
         return this.#end(replacedText(this.#context, decision.witness), true);
       case "rejoin":
         invariant(!facts.own.hasWrites, "--rejoin would discard a write");
-        return this.#lostDisk.rejoin(decision.rival.handshake.peerUrls);
+        return this.#lostDisk.rejoin(decision.peer.handshake.peerUrls);
       case "exit":
         return this.#exit(facts, decision);
     }
@@ -80,10 +80,10 @@ export class ConflictHandler {
     return {
       kind: "conflict",
       own,
-      allies: reachable.flatMap(({ handshake, conflict }) => (conflict === undefined ? (handshake ?? []) : [])),
-      rivals: this.#rivals(reachable).map((rival) => ({
-        ...rival,
-        removedVoters: rival.handshake.voters.filter((id) => membership.isRemoved(id)),
+      branchPeers: reachable.flatMap(({ handshake, conflict }) => (conflict === undefined ? (handshake ?? []) : [])),
+      conflictingPeers: this.#conflictingPeers(reachable).map((peer) => ({
+        ...peer,
+        removedVoters: peer.handshake.voters.filter((id) => membership.isRemoved(id)),
       })),
       storedUrls: membership.get(localId)?.peerUrls ?? [],
       voters: own.voters.length > 0 ? own.voters : [localId, ...this.#handshakes.urls.keys()],
@@ -94,7 +94,7 @@ export class ConflictHandler {
     };
   }
 
-  #rivals(peers: readonly PeerState[]): Rival[] {
+  #conflictingPeers(peers: readonly PeerState[]): ConflictingPeer[] {
     return peers.flatMap((peer) => {
       const { handshake, conflict } = peer;
       if (handshake === undefined || conflict === undefined) return [];
@@ -103,9 +103,9 @@ export class ConflictHandler {
     });
   }
 
-  #exit({ own, allies, hasLeader }: ConflictFacts, exit: ConflictExit): void {
+  #exit({ own, branchPeers, hasLeader }: ConflictFacts, exit: ConflictExit): void {
     const { clusterId, machines, options } = this.#context;
-    const [{ handshake }] = exit.rivals;
+    const [{ handshake }] = exit.conflictingPeers;
     invariant(!isRecoverySplit(own, handshake), "a rule for accidents decides after a recovery");
     const losesWrites = exit.isFinal && runsStart(own) && hasDivergentWrites(own, handshake);
     invariant(!losesWrites, "a final exit lets quorate start quarantine divergent writes");
@@ -118,8 +118,8 @@ export class ConflictHandler {
     // Tell the branch peers first. They have a quorum without this member, and the conflicting peer may not call them.
     this.#isLeaving = true;
     const request = { clusterId, urls: handshake.peerUrls };
-    const told = allies.map(({ id }) =>
-      machines.ask(this.#handshakes.urlsOf(id), "rival", request, { onceMs: 2 * options.heartbeatMs }),
+    const told = branchPeers.map(({ id }) =>
+      machines.ask(this.#handshakes.urlsOf(id), "conflictingPeer", request, { onceMs: 2 * options.heartbeatMs }),
     );
     Promise.all(told).then(end, (error: unknown) => this.#context.fail(error));
   }
@@ -128,25 +128,26 @@ export class ConflictHandler {
     this.#listener.onStop({ kind: "conflict", message, isFinal });
   }
 
-  #warnOfRivals({ own, voters, rivals, hasLeader: isLed }: ConflictFacts): void {
+  #warnOfConflictingPeers({ own, voters, conflictingPeers, hasLeader: isLed }: ConflictFacts): void {
     const { localId, options } = this.#context;
     const { isFenced } = this.#lostDisk;
     // `BranchWatch` warns of the conflicts that a recovery has caused.
-    const isAccidental = ({ handshake }: Rival): boolean => !isRecoverySplit(own, handshake);
+    const isAccidental = ({ handshake }: ConflictingPeer): boolean => !isRecoverySplit(own, handshake);
     // A conflicting peer that has stopped decides nothing, but is still worth a warning.
-    const known = this.#rivals(this.#handshakes.all()).filter(isAccidental);
+    const known = this.#conflictingPeers(this.#handshakes.all()).filter(isAccidental);
     const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
-    const hasLeader = isLed || rivals.some((one) => isFenced && one.handshake.lead !== noMember && isAccidental(one));
+    const hasLeader =
+      isLed || conflictingPeers.some((one) => isFenced && one.handshake.lead !== noMember && isAccidental(one));
     const waiting = hasLeader ? "" : ` ${noQuorumText(this.#context, missing, { own, peers: this.#handshakes.all() })}`;
-    for (const rival of known) {
-      const { disk, id } = rival.handshake;
-      const message = rival.conflict.isOwnDiskLost
+    for (const peer of known) {
+      const { disk, id } = peer.handshake;
+      const message = peer.conflict.isOwnDiskLost
         ? "another member knows another disk for this member"
         : "fenced a member with another disk or timeline";
       this.#warn(`${disk.name} ${hasLeader} ${missing.length}`, message, id, () => {
-        if (rival.conflict.isOtherCluster && isBootstrapBlockedBy(own, rival))
-          return blockedBootstrapText(this.#context, rival);
-        return `${(!isLed || isFenced ? conflictText : goingOnText)(this.#context, own, [rival])}${waiting}`;
+        if (peer.conflict.isOtherCluster && isBootstrapBlockedBy(own, peer))
+          return blockedBootstrapText(this.#context, peer);
+        return `${(!isLed || isFenced ? conflictText : goingOnText)(this.#context, own, [peer])}${waiting}`;
       });
     }
     if (!isFenced || known.length > 0) return;

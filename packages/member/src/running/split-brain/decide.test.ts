@@ -129,19 +129,25 @@ test.each([
 
 test.each([
   ["has no divergent writes", oldHandshake(1), written(), {}, "join"],
-  ["has not heard its members yet", oldHandshake(1), written(), { hasAskedAllies: false }, "abstain"],
-  ["serves, and has not heard its members yet", oldHandshake(1, quorum), written(), { hasAskedAllies: false }, "stop"],
-  ["meets a drill before its members", oldHandshake(1, quorum), drill, { hasAskedAllies: false }, "stay"],
+  ["has not heard its members yet", oldHandshake(1), written(), { hasAskedBranchPeers: false }, "abstain"],
+  [
+    "serves, and has not heard its members yet",
+    oldHandshake(1, quorum),
+    written(),
+    { hasAskedBranchPeers: false },
+    "stop",
+  ],
+  ["meets a drill before its members", oldHandshake(1, quorum), drill, { hasAskedBranchPeers: false }, "stay"],
   ["cannot join a branch without a quorum", oldHandshake(1), written(), { isConfirmed: false }, "stop"],
-  ["lags behind a serving branch", oldHandshake(1), drill, { allies: [aheadHandshake(2, quorum)] }, "stay"],
-  ["lags behind a branch in an election", oldHandshake(1), drill, { allies: [aheadHandshake(2)] }, "stay"],
-  ["lags behind a branch that must stop", oldHandshake(1), written(), { allies: [aheadHandshake(2)] }, "stop"],
-  ["has missed the removal", aheadHandshake(2, { to: 12 }), written(), { allies: [removing()] }, "stay"],
+  ["lags behind a serving branch", oldHandshake(1), drill, { branchPeers: [aheadHandshake(2, quorum)] }, "stay"],
+  ["lags behind a branch in an election", oldHandshake(1), drill, { branchPeers: [aheadHandshake(2)] }, "stay"],
+  ["lags behind a branch that must stop", oldHandshake(1), written(), { branchPeers: [aheadHandshake(2)] }, "stop"],
+  ["has missed the removal", aheadHandshake(2, { to: 12 }), written(), { branchPeers: [removing()] }, "stay"],
   [
     "was dropped, unlike another one",
     aheadHandshake(1),
     kept(),
-    { allies: [aheadHandshake(2, { to: 21 })], hasAskedAllies: false },
+    { branchPeers: [aheadHandshake(2, { to: 21 })], hasAskedBranchPeers: false },
     "join",
   ],
   ["goes on", written(), aheadHandshake(1), {}, "stay"],
@@ -151,29 +157,35 @@ test.each([
     "has stopped, but its branch goes on",
     aheadHandshake(1, stopped),
     recoveredHandshake(4, stopped),
-    { allies: [aheadHandshake(2, quorum)] },
+    { branchPeers: [aheadHandshake(2, quorum)] },
     "resume",
   ],
   [
     "has stopped, and its branch has no quorum",
     aheadHandshake(1, stopped),
     recoveredHandshake(4, stopped),
-    { allies: [aheadHandshake(2)] },
+    { branchPeers: [aheadHandshake(2)] },
     "stay",
   ],
   [
     "has stopped before its branch",
     aheadHandshake(1, stopped),
     written(),
-    { allies: [aheadHandshake(2, quorum)] },
+    { branchPeers: [aheadHandshake(2, quorum)] },
     "stay",
   ],
-  ["has stopped for a removed member", aheadHandshake(2, stopped), written(), { allies: [removing()] }, "resume"],
-])("the step of a member that %s", (...[, own, handshake, { isConfirmed = true, allies = [], ...more }, expected]) => {
-  const heard = [{ handshake, isConfirmed }, ...allies.map((ally) => ({ handshake: ally, isConfirmed: false }))];
-  const facts = { kind: "branches", own, heard, remembered: [handshake], hasAskedAllies: true, ...more };
-  expect(decideSplitBrain(facts).kind).toBe(expected);
-});
+  ["has stopped for a removed member", aheadHandshake(2, stopped), written(), { branchPeers: [removing()] }, "resume"],
+])(
+  "the step of a member that %s",
+  (...[, own, handshake, { isConfirmed = true, branchPeers = [], ...more }, expected]) => {
+    const heard = [
+      { handshake, isConfirmed },
+      ...branchPeers.map((branchPeer) => ({ handshake: branchPeer, isConfirmed: false })),
+    ];
+    const facts = { kind: "branches", own, heard, remembered: [handshake], hasAskedBranchPeers: true, ...more };
+    expect(decideSplitBrain(facts).kind).toBe(expected);
+  },
+);
 
 const anyHandshake = (n, other, makers) =>
   fc
@@ -207,7 +219,7 @@ test("of two branches after a recovery, exactly one goes on, and no member leave
           own,
           heard,
           remembered: [handshake],
-          hasAskedAllies: true,
+          hasAskedBranchPeers: true,
         });
         if (kind === "join") expect(own.branch.writtenAt <= 10 || handshake.branch.drops.length > 0).toBe(true);
         return { leaves: kind !== "stay", served: own.lead !== 0n && !own.branch.isStopped };
@@ -237,14 +249,21 @@ test("of two serving branches after an accident, exactly one stops", () => {
       return oldHandshake(at + 1, { spans, revision, lead: id, voters: [id, ...partners], about });
     });
     const stops = handshakes.map((own, at) => {
-      const rival = {
+      const conflictingPeer = {
         handshake: handshakes[1 - at],
         conflict: conflictOf(own, handshakes[1 - at]),
         known: own.about,
         hasWon: false,
         removedVoters: own.about.standing === "removed" ? [handshakes[1 - at].id] : [],
       };
-      const facts = { kind: "conflict", own, voters: own.voters, hasLeader: true, allies: [], rivals: [rival] };
+      const facts = {
+        kind: "conflict",
+        own,
+        voters: own.voters,
+        hasLeader: true,
+        branchPeers: [],
+        conflictingPeers: [conflictingPeer],
+      };
       return decideSplitBrain(facts).kind === "exit";
     });
     expect(stops[0]).toBe(!stops[1]);

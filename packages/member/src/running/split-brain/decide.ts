@@ -77,10 +77,10 @@
 import type { LogIndex } from "@quorate/base";
 import { byNewestLog, type Handshake, isEmpty, showsQuorum } from "../../asking/handshake.ts";
 import { canRejoinAt, hasMoved, isDiskLost, wasReplaced } from "../fencing/disk-rules.ts";
-import { hasDivergentWrites, haveDiverged, listsMember, partingOf, runsStart } from "../handshake/divergence.ts";
-import type { Rival } from "../handshake/rival.ts";
+import { hasDivergentWrites, haveDiverged, listsMember, forkPointOf, runsStart } from "../handshake/divergence.ts";
+import type { ConflictingPeer } from "../handshake/conflicting-peer.ts";
 import {
-  compareRival,
+  compareWithPeer,
   type Comparison,
   isForcedOutBy,
   isStray,
@@ -120,38 +120,38 @@ export function decideSplitBrain(facts: ConflictFacts | BranchFacts): ConflictDe
 
 // Parts D and A: disks and accidents
 
-type ComparedRival = Rival & Comparison;
+type ComparedPeer = ConflictingPeer & Comparison;
 
 function decideConflict(facts: ConflictFacts): ConflictDecision {
-  const { own, allies } = facts;
-  const accidental = facts.rivals.filter(({ handshake }) => !isRecoverySplit(own, handshake));
+  const { own, branchPeers } = facts;
+  const accidental = facts.conflictingPeers.filter(({ handshake }) => !isRecoverySplit(own, handshake));
   const removed = accidental.flatMap((one) => (one.conflict.hasCommonPast ? one.removedVoters : []));
-  const rivals = accidental.map((rival) => ({ ...rival, ...compareRival(own, rival, removed) }));
-  const step = conflictStep(facts, rivals);
-  const isStrayFor = (rival: ComparedRival): boolean =>
-    step.kind === "exit" && step.rivals.includes(rival) && isStray(own, rival, step.rule === "claimed");
-  return { ...step, fencedBy: rivals.find((rival) => isDiskLost(own, rival, allies) || isStrayFor(rival)) };
+  const conflictingPeers = accidental.map((peer) => ({ ...peer, ...compareWithPeer(own, peer, removed) }));
+  const step = conflictStep(facts, conflictingPeers);
+  const isStrayFor = (peer: ComparedPeer): boolean =>
+    step.kind === "exit" && step.conflictingPeers.includes(peer) && isStray(own, peer, step.rule === "claimed");
+  return { ...step, fencedBy: conflictingPeers.find((peer) => isDiskLost(own, peer, branchPeers) || isStrayFor(peer)) };
 }
 
-function conflictStep(facts: ConflictFacts, rivals: readonly ComparedRival[]): ConflictStep {
-  const { own, allies, storedUrls, voters, hasLeader, mayRejoin, mayHaveSuccessor } = facts;
-  const exit = (rule: ExitRule, [first, ...more]: readonly Rival[]): ConflictStep | undefined => {
+function conflictStep(facts: ConflictFacts, conflictingPeers: readonly ComparedPeer[]): ConflictStep {
+  const { own, branchPeers, storedUrls, voters, hasLeader, mayRejoin, mayHaveSuccessor } = facts;
+  const exit = (rule: ExitRule, [first, ...more]: readonly ConflictingPeer[]): ConflictStep | undefined => {
     if (first === undefined) return undefined;
     const isFinal = rule === "forced-out" && !(runsStart(own) && hasDivergentWrites(own, first.handshake));
-    return { kind: "exit", rule, rivals: [first, ...more], isFinal };
+    return { kind: "exit", rule, conflictingPeers: [first, ...more], isFinal };
   };
 
-  const mover = allies.find((ally) => hasMoved(own, ally, storedUrls));
+  const mover = branchPeers.find((branchPeer) => hasMoved(own, branchPeer, storedUrls));
   if (mover !== undefined) return { kind: "moved", witness: mover };
-  const remover = allies.find((ally) => wasReplaced(own, ally));
+  const remover = branchPeers.find((branchPeer) => wasReplaced(own, branchPeer));
   if (remover !== undefined) return { kind: "replaced", witness: remover };
-  const host = rivals.find((rival) => mayRejoin && canRejoinAt(own, rival));
-  if (host !== undefined) return { kind: "rejoin", rival: host };
+  const host = conflictingPeers.find((peer) => mayRejoin && canRejoinAt(own, peer));
+  if (host !== undefined) return { kind: "rejoin", peer: host };
 
-  const forcing = rivals.filter((rival) => !mayHaveSuccessor && isForcedOutBy(own, rival, allies));
-  const claiming = rivals.filter((rival) => yieldsToClaim(own, rival, allies));
-  const against = rivals.filter((rival) => isVoterAgainst(own, rival, voters));
-  const higher = rivals.filter((rival) => losesByRank(own, rival, hasLeader));
+  const forcing = conflictingPeers.filter((peer) => !mayHaveSuccessor && isForcedOutBy(own, peer, branchPeers));
+  const claiming = conflictingPeers.filter((peer) => yieldsToClaim(own, peer, branchPeers));
+  const against = conflictingPeers.filter((peer) => isVoterAgainst(own, peer, voters));
+  const higher = conflictingPeers.filter((peer) => losesByRank(own, peer, hasLeader));
   const stay = { kind: "stay" } as const;
   return (
     exit("forced-out", forcing) ??
@@ -189,7 +189,7 @@ const recoveryRules: readonly Row[] = [
 /** Returns the row of R for a pair, in either order. Undefined if none fits. Commands use it to foresee what members do. */
 export function rulingOf(a: Handshake, b: Handshake): Ruling | undefined {
   if (!haveDiverged(a, b)) return undefined;
-  const at = partingOf(a, b);
+  const at = forkPointOf(a, b);
   const [roleOfA, roleOfB] = rolesOf(a, b, at);
   for (const { rule, roles, loses, outcome } of recoveryRules) {
     const loser = onlyOne(a, b, (one, other) => roles.includes(one === a ? roleOfA : roleOfB) && loses(one, other, at));
@@ -215,7 +215,9 @@ function decideBranch(facts: BranchFacts): BranchDecision {
   const steps = facts.heard.map((other) => stepAgainst(facts, speaker, other));
   const first = (kind: BranchDecision["kind"]): BranchDecision | undefined => steps.find((step) => step.kind === kind);
   if (!facts.own.branch.isStopped) return first("join") ?? first("stop") ?? first("abstain") ?? { kind: "stay" };
-  return first("join") ?? (goesOn(speaker, facts.remembered) ? { kind: "resume", ally: speaker } : { kind: "stay" });
+  return (
+    first("join") ?? (goesOn(speaker, facts.remembered) ? { kind: "resume", branchPeer: speaker } : { kind: "stay" })
+  );
 }
 
 /**
@@ -223,16 +225,16 @@ function decideBranch(facts: BranchFacts): BranchDecision {
  * deciding writes, removal or choice.
  */
 function speakerOf({ own, heard }: Pick<BranchFacts, "own" | "heard">): Handshake {
-  const allies = heard
+  const branchPeers = heard
     .map(({ handshake }) => handshake)
     .filter((one) => !haveDiverged(own, one) && listsMember(one, own));
   const order = (a: Handshake, b: Handshake): number =>
     byNewestLog(a, b) || Number(a.branch.isStopped) - Number(b.branch.isStopped) || b.applied - a.applied;
-  return [own, ...allies].toSorted(order)[0] ?? own;
+  return [own, ...branchPeers].toSorted(order)[0] ?? own;
 }
 
 function stepAgainst(
-  { own, hasAskedAllies }: Pick<BranchFacts, "own" | "hasAskedAllies">,
+  { own, hasAskedBranchPeers }: Pick<BranchFacts, "own" | "hasAskedBranchPeers">,
   speaker: Handshake,
   { handshake: other, isConfirmed }: BranchFacts["heard"][number],
 ): BranchDecision {
@@ -244,10 +246,10 @@ function stepAgainst(
   const outcome = ruling.outcome === "joins" ? ofSpeaker.outcome : ruling.outcome;
   if (outcome === "waits") return { kind: "stay" };
   if (outcome === "stops") return { kind: "stop", other };
-  if (isConfirmed && (hasAskedAllies || wasDropped)) return { kind: "join", other };
+  if (isConfirmed && (hasAskedBranchPeers || wasDropped)) return { kind: "join", other };
   // This member cannot join yet. If the other branch has divergent writes, a write here would fork them for good.
   if (!wasDropped && !hasDivergentWrites(other, own)) return { kind: "stay" };
-  return hasAskedAllies || showsQuorum(own) ? { kind: "stop", other } : { kind: "abstain" };
+  return hasAskedBranchPeers || showsQuorum(own) ? { kind: "stop", other } : { kind: "abstain" };
 }
 
 function goesOn(speaker: Handshake, remembered: readonly Handshake[]): boolean {

@@ -21,7 +21,7 @@ const revoke = (id) => [RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id }
 const numbers = (count) => Array.from({ length: count }, (_, at) => String(at));
 
 /** Starts a cluster with a leased key. `divergentWrites` compares its leader with a member that was recovered at this moment. */
-async function parting() {
+async function forkedCluster() {
   const cluster = await MemoryCluster.start(3);
   const leader = cluster.leader();
   const propose = ([kind, body]) => leader.whenProposed(kind, body, anonymous).catch(() => undefined);
@@ -53,7 +53,7 @@ test.each([
   ["requests without an effect", [del("none"), revoke(2n), grant(1n)], 0, []],
   ["a compaction", [[RequestKind.compaction, encodeCompactionRequest({ revision: 2 })]], 0, []],
 ])("the divergent writes after %s", async (_, requests, count, keys) => {
-  const { cluster, propose, divergentWrites } = await parting();
+  const { cluster, propose, divergentWrites } = await forkedCluster();
   for (const request of requests) await cluster.settle(propose(request));
   expect(await divergentWrites()).toEqual({
     count,
@@ -65,7 +65,7 @@ test.each([
 });
 
 test("the checksum of the access changes with a role, and not with a key", async () => {
-  const { cluster, propose, divergentWrites } = await parting();
+  const { cluster, propose, divergentWrites } = await forkedCluster();
   const { access } = await divergentWrites();
   await cluster.settle(propose(put("a")));
   expect((await divergentWrites()).access).toBe(access);
@@ -74,13 +74,13 @@ test("the checksum of the access changes with a role, and not with a key", async
 });
 
 test("the expiry of a lease is no divergent write", async () => {
-  const { cluster, leader, divergentWrites } = await parting();
+  const { cluster, leader, divergentWrites } = await forkedCluster();
   await cluster.clock.until(() => leader.stateMachine.leases.size === 0, 10_000);
   expect(await divergentWrites()).toMatchObject({ count: 0 });
 });
 
 test("writes that are only in the log count as divergent", async () => {
-  const { cluster, leader, propose, divergentWrites } = await parting();
+  const { cluster, leader, propose, divergentWrites } = await forkedCluster();
   cluster.isolate(cluster.nameOf(leader));
   const open = [put("a"), txn("b"), del("c"), grant(2n)].map(propose);
   await cluster.clock.advance(100);

@@ -10,7 +10,7 @@ import type { DivergentWrites } from "../../asking/branch.ts";
 import { isWriteEntry } from "../../data-dir/client-entries.ts";
 import { readOnlyTablesOf, rowsOf } from "../../data-dir/database.ts";
 import type { CoreContext } from "../core-context.ts";
-import { hasDivergentWrites, partingOf } from "../handshake/divergence.ts";
+import { hasDivergentWrites, forkPointOf } from "../handshake/divergence.ts";
 
 const shown = { keys: 10, keyBytes: 100, rows: 1000 } as const;
 
@@ -100,7 +100,7 @@ export function divergentWritesOf(context: CoreContext, own: Handshake, other: H
   const access = accessSum(context);
   if (!hasDivergentWrites(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false, access };
   const { node } = context;
-  const at = partingOf(own, other);
+  const at = forkPointOf(own, other);
   const common = commonRevision(own, other, at);
   const unapplied = node.entriesAfter(Math.max(own.applied, node.firstIndex - 1, at - 1)).filter(isWriteEntry);
   const listed = keysAfter(context, common, unapplied);

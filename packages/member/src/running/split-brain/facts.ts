@@ -1,15 +1,15 @@
 /** What goes into `decideSplitBrain`, and what comes out. The names of the rules are those of the table in `decide.ts`. */
 import type { MemberId } from "@quorate/base";
 import type { Handshake } from "../../asking/handshake.ts";
-import type { Rival } from "../handshake/rival.ts";
+import type { ConflictingPeer } from "../handshake/conflicting-peer.ts";
 
 /** The last handshakes of the reachable members. `ConflictHandler` collects them when one shows a conflict. */
 export interface ConflictFacts {
   readonly kind: "conflict";
   readonly own: Handshake;
-  readonly allies: readonly Handshake[];
+  readonly branchPeers: readonly Handshake[];
   /** The conflicting peers. `removedVoters` are the voters of a peer that this member's timeline has removed. */
-  readonly rivals: readonly (Rival & { readonly removedVoters: readonly MemberId[] })[];
+  readonly conflictingPeers: readonly (ConflictingPeer & { readonly removedVoters: readonly MemberId[] })[];
   /** The peer URLs that this directory records for this member. */
   readonly storedUrls: readonly string[];
   /**
@@ -28,7 +28,7 @@ export type ExitRule = "forced-out" | "claimed" | "outnumbered" | "outranked";
 export interface ConflictExit {
   readonly kind: "exit";
   readonly rule: ExitRule;
-  readonly rivals: readonly [Rival, ...Rival[]];
+  readonly conflictingPeers: readonly [ConflictingPeer, ...ConflictingPeer[]];
   /** The member was removed, so a supervisor must not start it again. */
   readonly isFinal: boolean;
 }
@@ -36,11 +36,11 @@ export interface ConflictExit {
 export type ConflictStep =
   | { readonly kind: "stay" }
   | { readonly kind: "moved" | "replaced"; readonly witness: Handshake }
-  | { readonly kind: "rejoin"; readonly rival: Rival }
+  | { readonly kind: "rejoin"; readonly peer: ConflictingPeer }
   | ConflictExit;
 
 /** `fencedBy`: this conflicting peer has shown that the directory must take no part in Raft, also after a restart. */
-export type ConflictDecision = ConflictStep & { readonly fencedBy: Rival | undefined };
+export type ConflictDecision = ConflictStep & { readonly fencedBy: ConflictingPeer | undefined };
 
 /** The reports of both branches. `BranchWatch` collects them after this member has met a recovered or restored one. */
 export interface BranchFacts {
@@ -51,13 +51,13 @@ export interface BranchFacts {
   /** The last handshakes of all members of other branches that still matter, also of those that are off. */
   readonly remembered: readonly Handshake[];
   /** Whether each branch peer has answered, or has failed to, since the other branch was met. */
-  readonly hasAskedAllies: boolean;
+  readonly hasAskedBranchPeers: boolean;
 }
 
 export type BranchDecision =
   | { readonly kind: "stay" | "abstain" }
   | { readonly kind: "stop" | "join"; readonly other: Handshake }
-  | { readonly kind: "resume"; readonly ally: Handshake };
+  | { readonly kind: "resume"; readonly branchPeer: Handshake };
 
 export type RecoveryRule =
   | "dropped"

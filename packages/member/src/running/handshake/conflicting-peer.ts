@@ -17,7 +17,7 @@ import type { Conflict } from "./conflict.ts";
 import type { EmptyFields, Only } from "./fields.ts";
 
 /** A conflicting peer. `Part` has the fields of its handshake that a rule reads. */
-export interface Rival<Part = Handshake> {
+export interface ConflictingPeer<Part = Handshake> {
   readonly handshake: Part;
   readonly conflict: Conflict;
   /** What this member knows about the peer. */
@@ -27,7 +27,10 @@ export interface Rival<Part = Handshake> {
 }
 
 /** Tells whether two timelines are versions of one cluster. Otherwise they have only used the same address. */
-export const areOneCluster = (own: Only<"voters">, { handshake, conflict }: Rival<Only<"about" | "voters">>): boolean =>
+export const areOneCluster = (
+  own: Only<"voters">,
+  { handshake, conflict }: ConflictingPeer<Only<"about" | "voters">>,
+): boolean =>
   !conflict.isOtherCluster ||
   handshake.about?.standing === "member" ||
   handshake.voters.some((id) => own.voters.includes(id));
@@ -35,7 +38,7 @@ export const areOneCluster = (own: Only<"voters">, { handshake, conflict }: Riva
 /** Tells whether a conflicting peer claims this member, although this member's timeline has never contained the peer. */
 export function isClaimedBy(
   own: Only<"id" | "voters" | EmptyFields>,
-  { handshake, conflict, known, hasWon }: Rival<Only<"about" | "hasWrites">>,
+  { handshake, conflict, known, hasWon }: ConflictingPeer<Only<"about" | "hasWrites">>,
 ): boolean {
   // An earlier claim still counts, because the peer may since have been rolled back and forgotten it. A member with a
   // blank log is exempt, because it is joining.
@@ -53,5 +56,5 @@ export function isClaimedBy(
 /** Tells whether an empty initial member would bootstrap a second cluster next to the data of a member in its list. */
 export const isBootstrapBlockedBy = (
   own: Only<EmptyFields>,
-  { handshake, conflict, known }: Rival<Only<EmptyFields>>,
+  { handshake, conflict, known }: ConflictingPeer<Only<EmptyFields>>,
 ): boolean => isEmpty(own) && known.claim === "awaited" && !isEmpty(handshake) && conflict.forkedAt !== undefined;

@@ -7,7 +7,7 @@ import type { Scenario, ScenarioCluster } from "./scenario-cluster.ts";
  * The schedule of the bug in single-server changes that Ongaro published in 2015: a leader appends a change that no
  * other member gets, the next leader commits another change, and the first leader returns.
  */
-async function rivalLeaders(
+async function competingLeaders(
   cluster: ScenarioCluster,
   first: (at: Member) => Promise<unknown>,
   second: (at: Member) => Promise<unknown>,
@@ -46,7 +46,7 @@ const addAndRemove: Scenario = {
   members: 4,
   options: withoutStrictChecks,
   run: (cluster) =>
-    rivalLeaders(
+    competingLeaders(
       cluster,
       (at) => at.changes.add(peerUrlsOf("m5"), false),
       (at) =>
@@ -59,11 +59,11 @@ const addAndRemove: Scenario = {
 
 const addAndAdd: Scenario = {
   id: "M02",
-  title: "a committed log contains at most one of two additions by rival leaders",
+  title: "a committed log contains at most one of two additions by competing leaders",
   members: 4,
   options: withoutStrictChecks,
   run: (cluster) =>
-    rivalLeaders(
+    competingLeaders(
       cluster,
       (at) => at.changes.add(peerUrlsOf("m5"), true),
       (at) => at.changes.add(peerUrlsOf("m6"), true),
@@ -72,13 +72,13 @@ const addAndAdd: Scenario = {
 
 const removeAndRemove: Scenario = {
   id: "M03",
-  title: "two removals by rival leaders never lead to two leaders",
+  title: "two removals by competing leaders never lead to two leaders",
   members: 5,
   options: withoutStrictChecks,
   run: (cluster) => {
     const victim = (at: Member, index: number): bigint =>
       at.stateMachine.membership.list().filter(({ id }) => id !== at.id)[index]?.id ?? at.id;
-    return rivalLeaders(
+    return competingLeaders(
       cluster,
       (at) => at.changes.remove(victim(at, 0) as Member["id"]),
       (at) => at.changes.remove(victim(at, 1) as Member["id"]),
@@ -144,7 +144,7 @@ const judgedAtApply: Scenario = {
   },
 };
 
-export const rivalChangeScenarios: readonly Scenario[] = [
+export const competingChangeScenarios: readonly Scenario[] = [
   addAndRemove,
   addAndAdd,
   removeAndRemove,
