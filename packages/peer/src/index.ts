@@ -1,4 +1,4 @@
-export { type ApplicantRoutes, listenAsApplicant } from "./serving/applicant.ts";
+export { type JoinerRoutes, listenAsJoiner } from "./serving/joiner.ts";
 export type { PeerTraffic } from "./context.ts";
 export type { DialSettings } from "./dialing/dialer.ts";
 export { type PeerAnswer, type PeerBinaryAnswer, type PeerHost } from "./host.ts";

@@ -31,6 +31,7 @@ test.each([
   [{ newDisk: member }, { floor: { term: 3, log: { term: 2, index: 9 } } }],
   [{ emptyStart: member }, {}],
   [{ rival: { clusterId: "c1", urls: ["http://a:1"] } }, {}],
+  [{ applicant: {} }, { token: "a.1" }],
   [{ votes: { ...member, badge: "a.1", phase: "new" } }, { areSettled: true }],
   [{ space: member }, { space: { isBusy: true, hasRoom: false } }],
   [{ limits: {} }, { learnersMax: 1 }],
@@ -39,6 +40,12 @@ test.each([
   const parsed = requestOf(request);
   expect(toJson({ [parsed.kind]: parsed.request })).toBe(JSON.stringify(request));
   expect(toJson(responseOf(parsed.kind, response))).toBe(JSON.stringify(response));
+});
+
+test("the joiner in the request for a report is called applicant in JSON", () => {
+  const joiner = { name: "m4", peerUrls: ["http://a:1"] };
+  expect(toJson({ report: { joiner } })).toBe(JSON.stringify({ report: { applicant: joiner } }));
+  expect(requestOf({ report: { applicant: joiner } }).request).toMatchObject({ joiner });
 });
 
 test("the handshake of 0.1.0 gets defaults for the fields of later releases", () => {

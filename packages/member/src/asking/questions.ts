@@ -31,12 +31,12 @@ import {
   replySchema,
 } from "./orders.ts";
 import {
-  type Applicant,
-  applicantSchema,
+  type JoinerInfo,
+  joinerSchema,
   type JoinDecision,
   decisionSchema,
-  type ApplicantStatus,
-  applicantStatusSchema,
+  type JoinerStatus,
+  joinerStatusSchema,
 } from "./rejoin-messages.ts";
 import {
   type MemberReport,
@@ -84,10 +84,10 @@ interface Questions {
   emptyStart: [AboutMember, Nothing];
   conflictingPeer: [InCluster<{ urls: Urls }>, Nothing];
   /** The response is undefined if the asked machine runs no member. */
-  find: [Applicant, ApplicantStatus | undefined];
-  rejoin: [Applicant, JoinDecision];
+  find: [JoinerInfo, JoinerStatus | undefined];
+  rejoin: [JoinerInfo, JoinDecision];
   report: [ReportRequest, WaitingReport | MemberReport];
-  applicant: [Nothing, { token: unknown }];
+  joiner: [Nothing, { token: unknown }];
   reach: [InCluster<{ urls: Urls; token: string }>, Reach];
   /** `call` is undefined if only a later release knows it. */
   operation: [InCluster<{ call: OperationCall | undefined; request: string }>, ForwardedAnswer];
@@ -122,18 +122,18 @@ const schemas: { readonly [Kind in QuestionKind]: [JsonSchema<RequestOf<Kind>>, 
   emptyStart: [object(aboutMember), nothing],
   conflictingPeer: [object({ clusterId: id64, urls: strings }), nothing],
   find: [
-    applicantSchema,
+    joinerSchema,
     v.union([
       v.pipe(
         object({ kind: v.literal("waiting") }),
         v.transform(() => undefined),
       ),
-      applicantStatusSchema,
+      joinerStatusSchema,
     ]),
   ],
-  rejoin: [applicantSchema, decisionSchema],
+  rejoin: [joinerSchema, decisionSchema],
   report: [reportRequestSchema, reportSchema],
-  applicant: [nothing, object({ token: maybe(v.unknown()) })],
+  joiner: [nothing, object({ token: maybe(v.unknown()) })],
   reach: [object({ clusterId: id64, urls: strings, token: v.string() }), object({ why: v.string(), isLate: boolean })],
   operation: [
     object({

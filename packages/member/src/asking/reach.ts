@@ -9,7 +9,7 @@ export const reached: Reach = { why: "", isLate: false };
 /** Tells whether the machine with `token` answers at each of `urls`. */
 export async function reach(machines: Machines, urls: readonly string[], token: string): Promise<Reach> {
   const results = urls.map(async (url): Promise<Reach> => {
-    const result = await machines.ask([url], "applicant", {}, { over: "new" });
+    const result = await machines.ask([url], "joiner", {}, { over: "new" });
     if (result.kind === "answer" && result.value.token === token) return reached;
     const isOther = result.kind === "answer" || result.kind === "foreign";
     const why = isOther ? "another program answers there" : whyUnanswered(result).slice(0, 120);

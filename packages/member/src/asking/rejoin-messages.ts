@@ -17,7 +17,7 @@ interface StartApplication {
 }
 
 /** A joiner: a machine without a usable log that asks a cluster for its member ID. */
-export interface Applicant {
+export interface JoinerInfo {
   readonly name: string;
   readonly peerUrls: readonly string[];
   /**
@@ -28,7 +28,7 @@ export interface Applicant {
 }
 
 /** What one member knows about a joiner, without asking a quorum. */
-export interface ApplicantStatus {
+export interface JoinerStatus {
   /**
    * `lost`: it has run in this cluster. `awaited`: it is a member that never published. `removed`: an operator has
    * removed its former member.
@@ -51,7 +51,7 @@ export type JoinDecision =
       readonly members: readonly MemberRecord[];
     };
 
-export const applicantSchema: JsonSchema<Applicant> = object({
+export const joinerSchema: JsonSchema<JoinerInfo> = object({
   name: v.string(),
   peerUrls: strings,
   start: maybe(
@@ -66,7 +66,7 @@ export const applicantSchema: JsonSchema<Applicant> = object({
   isStandby: boolean,
 });
 
-export const applicantStatusSchema: JsonSchema<ApplicantStatus> = object({
+export const joinerStatusSchema: JsonSchema<JoinerStatus> = object({
   state: v.picklist(["absent", "awaited", "lost", "removed"]),
   clusterId: id64,
   id: memberId,

@@ -16,10 +16,10 @@ import {
 import { type Handshake, handshakeSchema } from "./handshake.ts";
 import { type Reservation, reservationSchema } from "./init-plan.ts";
 import {
-  type Applicant,
-  applicantSchema,
-  type ApplicantStatus,
-  applicantStatusSchema,
+  type JoinerInfo,
+  joinerSchema,
+  type JoinerStatus,
+  joinerStatusSchema,
   membersSchema,
 } from "./rejoin-messages.ts";
 import { type DivergentWrites, divergentWritesSchema } from "./branch.ts";
@@ -69,7 +69,7 @@ export interface MemberReport {
   /** The member from which a running `quorate recover` continues, or 0. */
   readonly recoversFrom: MemberId;
   /** What it knows about the joiner in the question. */
-  readonly finding: ApplicantStatus | undefined;
+  readonly finding: JoinerStatus | undefined;
   /** Why the member accepts no orders from the caller. The report then names no keys. */
   readonly refusal?: string | undefined;
   /** Its writes that the member `against` in the question lacks, if they are of different timelines. */
@@ -93,7 +93,7 @@ export type Report =
 export type At<One extends Report = Report> = One & { readonly url: string; readonly aliases?: readonly string[] };
 
 export interface ReportRequest {
-  readonly applicant?: Applicant;
+  readonly joiner?: JoinerInfo;
   /** The peer URLs of the asking member, so that the other one can ask back. */
   readonly from?: readonly string[];
   /** A member with a leader first lets a quorum confirm it. */
@@ -112,7 +112,7 @@ export const callersMax = 16;
 export const confirmMs = ({ firstMs }: Deadlines): number => firstMs / 2;
 
 export const reportRequestSchema: JsonSchema<ReportRequest> = object({
-  applicant: v.exactOptional(applicantSchema),
+  joiner: v.exactOptional(joinerSchema),
   from: v.exactOptional(strings),
   confirm: boolean,
   trust: boolean,
@@ -129,7 +129,7 @@ const memberReportSchema: JsonSchema<MemberReport> = object({
   isConfirmed: boolean,
   isPendingVoter: boolean,
   recoversFrom: memberId,
-  finding: maybe(applicantStatusSchema),
+  finding: maybe(joinerStatusSchema),
   refusal: maybe(v.string()),
   divergentWrites: maybe(divergentWritesSchema),
   divergedMembers: listOrEmpty(divergedMemberSchema),

@@ -3,7 +3,7 @@ import { forAnyShell } from "@quorate/api";
 import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
 import type { Handshake } from "../asking/handshake.ts";
 import { clusterOf } from "../asking/init-plan.ts";
-import type { Applicant, JoinDecision } from "../asking/rejoin-messages.ts";
+import type { JoinerInfo, JoinDecision } from "../asking/rejoin-messages.ts";
 import { ofKind } from "../asking/reports.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
@@ -83,8 +83,8 @@ async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<
   return { line, rejoin, peerUrls, initial, seedPeers, memory };
 }
 
-async function askLeader(applicant: Applicant, { machines }: StartPorts, urls: Urls): Promise<JoinDecision> {
-  const result = await machines.ask(urls, "rejoin", applicant, { workMs: decideMs });
+async function askLeader(joiner: JoinerInfo, { machines }: StartPorts, urls: Urls): Promise<JoinDecision> {
+  const result = await machines.ask(urls, "rejoin", joiner, { workMs: decideMs });
   if (result.kind === "answer") return result.value;
   const why = result.kind === "foreign" ? "it does not know this request" : whyUnanswered(result);
   return { kind: "wait", reason: `${urls.join(",")} has not decided (${why})` };
@@ -134,7 +134,7 @@ async function act(
     }
     case "ask-leader": {
       if (facts.line === "start") assertLeavesNoWrite(facts, action.urls);
-      const decision = await askLeader(machine.applicant, ports, action.urls);
+      const decision = await askLeader(machine.joiner, ports, action.urls);
       if (decision.kind === "absent") {
         if (facts.line !== "start") return await act(options, ports, { ...facts, rejoin: "declined" }, machine);
         return { kind: "wait", reason: waitingText(options, { kind: "operator" }, []) };

@@ -1,6 +1,6 @@
 /** Decides what a member without a log does. A member with a log starts as the one that its log names. */
 import { invariant, type MemberId } from "@quorate/base";
-import type { ApplicantStatus } from "../asking/rejoin-messages.ts";
+import type { JoinerStatus } from "../asking/rejoin-messages.ts";
 import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-verdict.ts";
 import type { RemoteCluster, RemoteMember } from "../options.ts";
 import { noMemory, type StartMemory } from "../data-dir/start-memory.ts";
@@ -13,7 +13,7 @@ export interface SeedPeerAnswer {
   /** Its list of members. Undefined if it has not answered. */
   readonly cluster: RemoteCluster | undefined;
   /** What it knows about this member. Only `--rejoin` asks, and only Quorate answers. */
-  readonly finding: ApplicantStatus | undefined;
+  readonly finding: JoinerStatus | undefined;
   /**
    * Whether the peer has the same `--initial-cluster-token`. IDs do not show that once all first members are replaced.
    */

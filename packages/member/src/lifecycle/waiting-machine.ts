@@ -6,7 +6,7 @@ import type { OrderReply } from "../asking/orders.ts";
 import { isOfOtherService } from "../asking/other-pods.ts";
 import { type ParsedRequest, parseRequest } from "../asking/questions.ts";
 import { reach, unreachableError } from "../asking/reach.ts";
-import type { Applicant } from "../asking/rejoin-messages.ts";
+import type { JoinerInfo } from "../asking/rejoin-messages.ts";
 import { type At, callersMax, clustersIn, type IdleCondition, type WaitingReport } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
 import type { EndedMark } from "../data-dir/ended-mark.ts";
@@ -85,7 +85,7 @@ export class WaitingMachine implements WaitingHost {
     return this.#token;
   }
 
-  get applicant(): Applicant {
+  get joiner(): JoinerInfo {
     const { name, advertisePeerUrls: peerUrls, reserve } = this.#options;
     const { peers } = this.#ports;
     const start = peers && {
@@ -141,7 +141,7 @@ export class WaitingMachine implements WaitingHost {
     this.#seedPeers = listed.filter((url) => !this.#misleading.includes(url));
     const initialMembers = this.reservations?.reservation?.initialMembers.flatMap(({ peerUrls }) => peerUrls) ?? [];
     const urls = [...listed, ...this.#callers, ...initialMembers];
-    const reports = await survey(this.#ports.machines, urls, { applicant: this.applicant, trust: true });
+    const reports = await survey(this.#ports.machines, urls, { joiner: this.joiner, trust: true });
     const ofOtherServices = reports.filter((one) =>
       isOfOtherService(this.#options.advertisePeerUrls, peers.hosts ?? [], one),
     );

@@ -24,6 +24,7 @@ const jsonNames: ReadonlyMap<string, string> = new Map([
   ["initialMembers", "founders"],
   ["isAwaitedInitialMember", "isAwaitedFounder"],
   ["isQuorumDisconnected", "isDeserted"],
+  ["joiner", "applicant"],
   ["removedMembers", "disowned"],
   ["reservation", "pledge"],
   ["runId", "badge"],

@@ -2,7 +2,7 @@
 import type { RequestListener } from "node:http";
 import type { Logger, Scheduler } from "@quorate/base";
 import { backupPath, type WaitingHost } from "@quorate/member";
-import { type ApplicantRoutes, identityPath, listenAsApplicant } from "@quorate/peer";
+import { type JoinerRoutes, identityPath, listenAsJoiner } from "@quorate/peer";
 import { ConnectionBudget } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
 import { gatewayPath } from "../gateway/gateway.ts";
@@ -37,7 +37,7 @@ export async function openWaitingPorts(
   { config, logger, scheduler, tls }: WaitingParts,
   host: WaitingHost,
 ): Promise<{ close(): Promise<void> }> {
-  const routes: ApplicantRoutes = new Map([
+  const routes: JoinerRoutes = new Map([
     [identityPath, async (body: Buffer) => ({ status: 200, body: await host.answer(body.toString()) })],
     [backupPath, (body: Buffer) => host.receive(body)],
   ]);
@@ -54,7 +54,7 @@ export async function openWaitingPorts(
   const clients = new ExtraListener({ ...shared, tls: tls.client, endpoint: "client", whyNoGrpc: () => host.reason });
   const metrics = new ExtraListener({ ...shared, tls: tls.metrics, endpoint: "metrics" });
   const peerUrls = config.listenPeerUrls.map((url) => url.text);
-  const peers = await listenAsApplicant(peerUrls, routes, { clock: scheduler.clock, logger, tls: tls.peer });
+  const peers = await listenAsJoiner(peerUrls, routes, { clock: scheduler.clock, logger, tls: tls.peer });
   const close = (): Promise<void> => {
     clients.close();
     metrics.close();

@@ -58,8 +58,8 @@ export class RejoinWatch {
   async #ask(): Promise<void> {
     const { clock, clusterId, localId, machines, options } = this.#context;
     const others = [...options.initialCluster].filter(([name]) => name !== options.name);
-    const applicant = { name: options.name, peerUrls: options.advertisePeerUrls };
-    const answers = await Promise.all(others.map(([, urls]) => machines.ask(urls, "find", applicant)));
+    const joiner = { name: options.name, peerUrls: options.advertisePeerUrls };
+    const answers = await Promise.all(others.map(([, urls]) => machines.ask(urls, "find", joiner)));
     const findings = answers.map((answer) => (answer.kind === "answer" ? answer.value : undefined));
     this.#askAtMs = clock.nowMs() + pauseMs;
     const states = findings.flatMap((finding) => finding?.state ?? []);

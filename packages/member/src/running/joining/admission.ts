@@ -6,7 +6,7 @@
 import { ctlAdvice } from "@quorate/api";
 import { textOfBytes, utf8Encode } from "@quorate/base";
 import type { MemberRecord, StateMachine } from "@quorate/state";
-import type { Applicant } from "../../asking/rejoin-messages.ts";
+import type { JoinerInfo } from "../../asking/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
 import { type Profile, profileOf } from "../../records/profiles.ts";
 import { labels, removals } from "../membership/advice.ts";
@@ -84,9 +84,9 @@ const isGuarded = ({ hasUsers, members }: Terms): boolean =>
  * - `announced`: the cluster waits for a machine at these URLs.
  * - `own-urls`, `own-name`: a member that has run has these URLs, or only this name.
  */
-export type ApplicantMatch = "announced" | "own-urls" | "own-name" | "none";
+export type JoinerMatch = "announced" | "own-urls" | "own-name" | "none";
 
-export function whyNotAdmitted(terms: Terms, caller: PeerCaller, match: ApplicantMatch): string | undefined {
+export function whyNotAdmitted(terms: Terms, caller: PeerCaller, match: JoinerMatch): string | undefined {
   if (match === "announced") return undefined;
   const isKnown = match === "own-urls" || (match === "own-name" && caller.kind !== "anonymous");
   if (isKnown || !isGuarded(terms)) return whyDistrusted(terms, caller);
@@ -96,20 +96,20 @@ export function whyNotAdmitted(terms: Terms, caller: PeerCaller, match: Applican
 /** @param old the member that the machine replaces. */
 export function announcementAdvice(
   view: ReconfigurationView,
-  applicant: Applicant,
+  joiner: JoinerInfo,
   old: MemberRecord | undefined,
 ): string {
   const { endpoint } = view;
   const members = view.members.filter(({ id }) => id !== old?.id);
   // A dead voter under another name would make `member add` fail with "unhealthy cluster".
   const isBlocked =
-    checkAdd({ ...view, members, nowMs: Number.POSITIVE_INFINITY }, applicant.isStandby === true) !== undefined;
+    checkAdd({ ...view, members, nowMs: Number.POSITIVE_INFINITY }, joiner.isStandby === true) !== undefined;
   const missing = isBlocked ? voters(members).filter(({ id }) => !isReachable(view, id)) : [];
   const leaving = old === undefined ? missing : [old, ...missing];
   const words = [
-    applicant.name,
-    `--peer-urls=${applicant.peerUrls.join()}`,
-    ...(applicant.isStandby === true ? ["--learner"] : []),
+    joiner.name,
+    `--peer-urls=${joiner.peerUrls.join()}`,
+    ...(joiner.isStandby === true ? ["--learner"] : []),
   ];
   const addition = ctlAdvice(endpoint === undefined ? [] : [endpoint], "member", "add", ...words);
   const steps = `run ${leaving.length === 0 ? "" : `${removals(view, leaving)}, and then `}${addition} with the rights of root`;

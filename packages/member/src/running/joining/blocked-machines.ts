@@ -1,5 +1,5 @@
 import type { Clock } from "@quorate/base";
-import type { Applicant, ApplicantStatus } from "../../asking/rejoin-messages.ts";
+import type { JoinerInfo, JoinerStatus } from "../../asking/rejoin-messages.ts";
 import { callersMax } from "../../asking/reports.ts";
 
 /** How long a blocked machine stays listed. A machine that a supervisor restarts asks again much sooner. */
@@ -15,9 +15,9 @@ export class BlockedMachines {
     this.#clock = clock;
   }
 
-  onAsked(applicant: Applicant, { state }: Pick<ApplicantStatus, "state">): void {
-    const name = applicant.name.slice(0, textMax);
-    const reason = applicant.start?.obstacle?.slice(0, textMax);
+  onAsked(joiner: JoinerInfo, { state }: Pick<JoinerStatus, "state">): void {
+    const name = joiner.name.slice(0, textMax);
+    const reason = joiner.start?.obstacle?.slice(0, textMax);
     this.#all = this.#all.filter((one) => one.name !== name);
     // A machine that an operator has removed would stay out anyway.
     if (reason === undefined || state === "removed") return;

@@ -16,7 +16,7 @@
 import { memberText, shellWord } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { Applicant, JoinDecision, ApplicantStatus } from "../../asking/rejoin-messages.ts";
+import type { JoinerInfo, JoinDecision, JoinerStatus } from "../../asking/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
 import { runningOperation } from "../../records/operation-store.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
@@ -29,7 +29,7 @@ import { labelsOf } from "../fencing/advice.ts";
 import { hasPublished } from "../handshake/own-handshake.ts";
 import type { Requests } from "../requests/requests.ts";
 import { allKnowSpares } from "../membership/2-decision/capacity.ts";
-import { announcementAdvice, type ApplicantMatch, termsOf, whyNotAdmitted } from "./admission.ts";
+import { announcementAdvice, type JoinerMatch, termsOf, whyNotAdmitted } from "./admission.ts";
 import { memberCommand } from "../membership/advice.ts";
 import { missedAnnouncement } from "./announcement.ts";
 import type { MembershipChanges } from "../membership/1-request/changes.ts";
@@ -71,7 +71,7 @@ export class Replacement {
   }
 
   /** Returns the member at the URLs of the joiner, or else the only one that has run under its name. */
-  #memberOf({ name, peerUrls, start }: Applicant): MemberRecord | undefined {
+  #memberOf({ name, peerUrls, start }: JoinerInfo): MemberRecord | undefined {
     const { membership, storage } = this.#context;
     const members = membership.list();
     const named = members.filter(
@@ -82,55 +82,55 @@ export class Replacement {
   }
 
   /** Returns the role that an interrupted replacement has promised. */
-  #promisedRole(applicant: Applicant): string | undefined {
-    return this.#context.storage.stateMachine.extension.get(replacingKey(applicant));
+  #promisedRole(joiner: JoinerInfo): string | undefined {
+    return this.#context.storage.stateMachine.extension.get(replacingKey(joiner));
   }
 
-  #stateOf(applicant: Applicant, member: MemberRecord | undefined): ApplicantStatus["state"] {
+  #stateOf(joiner: JoinerInfo, member: MemberRecord | undefined): JoinerStatus["state"] {
     const { clusterId, membership, storage } = this.#context;
-    const { former } = applicant.start ?? {};
-    if (member?.peerUrls.some((url) => applicant.peerUrls.includes(url)) === true)
+    const { former } = joiner.start ?? {};
+    if (member?.peerUrls.some((url) => joiner.peerUrls.includes(url)) === true)
       return hasPublished(storage.stateMachine, member.id) || member.id === former?.id ? "lost" : "awaited";
-    if (member === undefined && this.#promisedRole(applicant) !== undefined) return "lost";
-    if (former !== undefined && applicant.start?.rejoinsRemoved !== true) {
+    if (member === undefined && this.#promisedRole(joiner) !== undefined) return "lost";
+    if (former !== undefined && joiner.start?.rejoinsRemoved !== true) {
       const wasGivenUp = storage.stateMachine.extension.get(forcedKey(former.id)) !== undefined;
-      const isForeign = former.clusterId !== clusterId && applicant.start?.isLeaving !== true;
+      const isForeign = former.clusterId !== clusterId && joiner.start?.isLeaving !== true;
       if (isForeign || (membership.isRemoved(former.id) && !wasGivenUp)) return "removed";
     }
     return member === undefined ? "absent" : "lost";
   }
 
-  find(applicant: Applicant): ApplicantStatus {
+  find(joiner: JoinerInfo): JoinerStatus {
     const { clusterId, lead, localId } = this.#context;
-    const member = this.#memberOf(applicant);
-    const state = this.#stateOf(applicant, member);
+    const member = this.#memberOf(joiner);
+    const state = this.#stateOf(joiner, member);
     return { state, clusterId, id: member?.id ?? noMember, hasLeader: lead !== noMember, isLeader: lead === localId };
   }
 
   /** @throws KvError if the cluster has no quorum, or refuses a step. The joiner then asks again. */
-  async decide(applicant: Applicant, caller: PeerCaller): Promise<JoinDecision> {
+  async decide(joiner: JoinerInfo, caller: PeerCaller): Promise<JoinDecision> {
     if (this.#isBusy) return { kind: "wait", reason: "another member is being replaced" };
     this.#isBusy = true;
     try {
       await this.#leadership.underThisLeader(() => this.#requests.whenLinearizable());
-      const { state } = this.find(applicant);
-      const { start, peerUrls } = applicant;
+      const { state } = this.find(joiner);
+      const { start, peerUrls } = joiner;
       if (state === "removed" || (state === "absent" && start === undefined)) return { kind: "absent" };
-      const old = this.#memberOf(applicant);
+      const old = this.#memberOf(joiner);
       const reason =
-        (start && (this.#whyOtherUrls(applicant) ?? this.#whyNotYet(applicant, old))) ??
-        this.#whyNotAdmitted(applicant, old, caller);
+        (start && (this.#whyOtherUrls(joiner) ?? this.#whyNotYet(joiner, old))) ??
+        this.#whyNotAdmitted(joiner, old, caller);
       if (reason !== undefined) return { kind: "wait", reason };
       if (start !== undefined) await checkPeer(this.#context, peerUrls, start.token);
       if (state === "lost" && old !== undefined) {
-        const obstacle = (await this.#whyRunning(old)) ?? this.#whyNotGone(applicant, old) ?? this.#whyNoSlot(old.id);
+        const obstacle = (await this.#whyRunning(old)) ?? this.#whyNotGone(joiner, old) ?? this.#whyNoSlot(old.id);
         if (obstacle !== undefined) return obstacle;
         this.isReplacing = true;
-        await this.#remove(applicant, old);
+        await this.#remove(joiner, old);
       }
-      const { id } = state === "lost" || old === undefined ? await this.#add(applicant) : old;
-      this.#added.set(applicant.name, { id, atMs: this.#context.clock.nowMs() });
-      if (this.#promisedRole(applicant) !== undefined) await this.#promise(applicant, "");
+      const { id } = state === "lost" || old === undefined ? await this.#add(joiner) : old;
+      this.#added.set(joiner.name, { id, atMs: this.#context.clock.nowMs() });
+      if (this.#promisedRole(joiner) !== undefined) await this.#promise(joiner, "");
       return { kind: "join", clusterId: this.#context.clusterId, id, members: this.#context.membership.list() };
     } finally {
       this.#isBusy = false;
@@ -138,35 +138,35 @@ export class Replacement {
     }
   }
 
-  #matchOf(applicant: Applicant, old: MemberRecord | undefined): ApplicantMatch {
-    if (old === undefined) return this.#promisedRole(applicant) === undefined ? "none" : "announced";
-    if (this.#stateOf(applicant, old) === "awaited") return "announced";
-    return applicant.peerUrls.every((url) => old.peerUrls.includes(url)) ? "own-urls" : "own-name";
+  #matchOf(joiner: JoinerInfo, old: MemberRecord | undefined): JoinerMatch {
+    if (old === undefined) return this.#promisedRole(joiner) === undefined ? "none" : "announced";
+    if (this.#stateOf(joiner, old) === "awaited") return "announced";
+    return joiner.peerUrls.every((url) => old.peerUrls.includes(url)) ? "own-urls" : "own-name";
   }
 
-  #whyNotAdmitted(applicant: Applicant, old: MemberRecord | undefined, caller: PeerCaller): string | undefined {
-    const why = whyNotAdmitted(termsOf(this.#context.storage.stateMachine), caller, this.#matchOf(applicant, old));
+  #whyNotAdmitted(joiner: JoinerInfo, old: MemberRecord | undefined, caller: PeerCaller): string | undefined {
+    const why = whyNotAdmitted(termsOf(this.#context.storage.stateMachine), caller, this.#matchOf(joiner, old));
     if (why === undefined) return undefined;
-    return `${why}. ${announcementAdvice(viewOf(this.#context), applicant, old)}`;
+    return `${why}. ${announcementAdvice(viewOf(this.#context), joiner, old)}`;
   }
 
   /**
    * Returns why a joiner must wait if it was announced at other URLs. If it joined as an additional member, the
    * announced member would never start, and the operation would fail.
    */
-  #whyOtherUrls(applicant: Applicant): string | undefined {
+  #whyOtherUrls(joiner: JoinerInfo): string | undefined {
     const { membership, storage } = this.#context;
     const edits = runningOperation(storage.stateMachine.extension)?.plan?.edits ?? [];
-    const urls = missedAnnouncement(applicant, edits, membership.list())?.join();
+    const urls = missedAnnouncement(joiner, edits, membership.list())?.join();
     if (urls === undefined) return undefined;
-    return `${applicant.name} was announced at ${urls}, but this machine has the peer URL ${applicant.peerUrls.join()}. Restart it with --initial-advertise-peer-urls ${shellWord(urls)}, or undo the addition, and announce the URL that it has`;
+    return `${joiner.name} was announced at ${urls}, but this machine has the peer URL ${joiner.peerUrls.join()}. Restart it with --initial-advertise-peer-urls ${shellWord(urls)}, or undo the addition, and announce the URL that it has`;
   }
 
   /**
    * Returns why a joiner with `quorate start` must wait: its URL or name is taken, or another joiner goes first.
    * Addresses pass from machine to machine, so only the name identifies a machine.
    */
-  #whyNotYet({ name, start }: Applicant, old: MemberRecord | undefined): string | undefined {
+  #whyNotYet({ name, start }: JoinerInfo, old: MemberRecord | undefined): string | undefined {
     const { clock, membership } = this.#context;
     if (old !== undefined && old.name !== "" && old.name !== name) {
       const remove = memberCommand(viewOf(this.#context), "remove", old);
@@ -204,7 +204,7 @@ export class Replacement {
   /**
    * Makes a joiner at another URL wait for `replace-after`. It shares only the name with `old`, which may be rebooting.
    */
-  #whyNotGone({ start, peerUrls }: Applicant, old: MemberRecord): JoinDecision | undefined {
+  #whyNotGone({ start, peerUrls }: JoinerInfo, old: MemberRecord): JoinDecision | undefined {
     const { clock, identity, storage } = this.#context;
     if (start === undefined || start.former?.id === old.id || old.peerUrls.some((url) => peerUrls.includes(url)))
       return undefined;
@@ -239,43 +239,43 @@ export class Replacement {
     return isLearner && !isPendingVoter(stateMachine, id) ? "learner" : "voter";
   }
 
-  async #remove(applicant: Applicant, old: MemberRecord): Promise<void> {
+  async #remove(joiner: JoinerInfo, old: MemberRecord): Promise<void> {
     const { logger, membership } = this.#context;
-    await this.#promise(applicant, this.#roleOf(old), old);
-    logger.log("warn", `${applicant.start ? "" : "--rejoin: "}replacing a member whose data is lost`, {
+    await this.#promise(joiner, this.#roleOf(old), old);
+    logger.log("warn", `${joiner.start ? "" : "--rejoin: "}replacing a member whose data is lost`, {
       "member-id": hexId(old.id),
     });
     try {
       await this.#changes.remove(old.id);
     } catch (error) {
       // Withdraw the recorded role. Otherwise the joiner could return after an operator has removed it.
-      if (!membership.isRemoved(old.id)) await this.#promise(applicant, "", old);
+      if (!membership.isRemoved(old.id)) await this.#promise(joiner, "", old);
       throw error;
     }
   }
 
-  #promise(applicant: Applicant, role: FormerRole | "", old?: MemberRecord): Promise<void> {
-    const keys = [replacingKey(applicant), ...(old === undefined ? [] : [replacedKey(old.id)])];
+  #promise(joiner: JoinerInfo, role: FormerRole | "", old?: MemberRecord): Promise<void> {
+    const keys = [replacingKey(joiner), ...(old === undefined ? [] : [replacedKey(old.id)])];
     return this.#requests.proposeExtension(keys.map((key) => ({ key, value: role })));
   }
 
   /** Adds the joiner in its role. Next to members of etcd or of an earlier release, a voter may get its vote at once. */
-  async #add(applicant: Applicant): Promise<MemberRecord> {
-    const former = this.#promisedRole(applicant);
+  async #add(joiner: JoinerInfo): Promise<MemberRecord> {
+    const former = this.#promisedRole(joiner);
     const role = decideJoiningRole({
       former,
       isSuccessor: this.isReplacing,
-      isUnderPolicy: applicant.start !== undefined && allKnowSpares(this.#context),
-      isStandby: applicant.isStandby === true,
+      isUnderPolicy: joiner.start !== undefined && allKnowSpares(this.#context),
+      isStandby: joiner.isStandby === true,
     });
     if (role === "spare") {
-      const spare = await this.#changes.addSpare(applicant.peerUrls);
+      const spare = await this.#changes.addSpare(joiner.peerUrls);
       if (former === "demoted") await this.#requests.proposeExtension([pinRow(spare.id, "learner")]);
       return spare;
     }
     const isLearner = role === "learner";
     if (!isLearner && this.#changes.whyNoPending() === undefined)
-      return await this.#changes.addPending(applicant.peerUrls);
-    return await this.#changes.add(applicant.peerUrls, isLearner);
+      return await this.#changes.addPending(joiner.peerUrls);
+    return await this.#changes.add(joiner.peerUrls, isLearner);
   }
 }

@@ -55,7 +55,7 @@ const senders: { readonly [Kind in MemberKind]: Senders<Kind> } = {
   report: "anyone",
   // These change nothing.
   find: "anyone",
-  applicant: "anyone",
+  joiner: "anyone",
   space: "anyone",
   limits: "anyone",
   token: "anyone",
@@ -89,10 +89,10 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
     if (request.clusterId === context.clusterId && urls !== undefined) await context.identity.greet(urls);
     return {};
   },
-  find: (applicant, { replacement }) => replacement.find(applicant),
-  rejoin: (applicant, { replacement }, caller) => replacement.decide(applicant, caller),
+  find: (joiner, { replacement }) => replacement.find(joiner),
+  rejoin: (joiner, { replacement }, caller) => replacement.decide(joiner, caller),
   report: async (request, { blocked, context, recovery, replacement, commandLine }, caller) => {
-    const { against, applicant, confirm, from, met, trust } = request;
+    const { against, joiner, confirm, from, met, trust } = request;
     const { branches } = context.identity;
     if (against !== undefined && met !== undefined) branches.meet(against);
     for (const other of met?.slice(0, passedMax) ?? []) branches.meet(other, { isPassedOn: true });
@@ -102,12 +102,12 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
     if (handshake === undefined) return undefined;
     const { connected, recoversFrom } = recovery;
     const members = context.membership.list();
-    const finding = applicant && replacement.find(applicant);
-    if (applicant !== undefined && finding !== undefined) blocked.onAsked(applicant, finding);
+    const finding = joiner && replacement.find(joiner);
+    if (joiner !== undefined && finding !== undefined) blocked.onAsked(joiner, finding);
     const refusal = caller.kind === "client" ? whyDistrusted(termsOf(context.storage.stateMachine), caller) : undefined;
     const divergentWrites =
       against && haveDiverged(handshake, against) ? divergentWritesOf(context, handshake, against) : undefined;
-    const isForCommand = met === undefined && applicant === undefined && from === undefined;
+    const isForCommand = met === undefined && joiner === undefined && from === undefined;
     return {
       kind: "member",
       handshake,
@@ -130,7 +130,7 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
   pause: ({ runId, term }, { recovery }) => recovery.pause(runId, term),
   stop: ({ kept }, { recovery }) => recovery.stopFor(kept),
   drop: ({ runId, logs }, { recovery }) => recovery.drop(runId, logs),
-  applicant: (_request, { context }) => ({ token: context.identity.runId }),
+  joiner: (_request, { context }) => ({ token: context.identity.runId }),
   operation: ({ clusterId, call, request }, { context, operations }) =>
     clusterId === context.clusterId && call !== undefined ? operations.answer(call, fromHex(request)) : {},
   leave: async ({ clusterId, id }, { context }) => {

@@ -6,7 +6,7 @@ import { identityBytesMax } from "../queries/identity-call.ts";
 import { listen, type Listening, type ListenOptions } from "./listener.ts";
 
 /** The answers by path. */
-export type ApplicantRoutes = ReadonlyMap<string, (body: Buffer) => Promise<PeerBinaryAnswer>>;
+export type JoinerRoutes = ReadonlyMap<string, (body: Buffer) => Promise<PeerBinaryAnswer>>;
 
 /**
  * Members ask for a refused stream ten times a second, each time over a new connection. With TLS, a small machine would
@@ -26,9 +26,9 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer> {
 }
 
 /** Members that still call an earlier member at these URLs get the status 503, so they do not take it for etcd. */
-export function listenAsApplicant(
+export function listenAsJoiner(
   urls: readonly string[],
-  routes: ApplicantRoutes,
+  routes: JoinerRoutes,
   options: Pick<ListenOptions, "clock" | "logger" | "tls">,
 ): Promise<Listening> {
   const handler: ListenOptions["handler"] = (request, response) => {
