@@ -21,7 +21,7 @@ import { covers, hasDivergentWrites, haveDiverged, runsStart, shareMachine } fro
 import type { OwnHandshake } from "../handshake/own-handshake.ts";
 import type { SelfStop } from "../stop-reason.ts";
 import { choiceText, droppedText } from "./advice.ts";
-import { decideSplitBrain, branchOutcomeOf, rulingOf } from "./decide.ts";
+import { decideSplitBrain, branchOutcomeOf, decisionOf } from "./decide.ts";
 
 /** A handshake decides only for this number of election timeouts. */
 const freshElections = 3;
@@ -58,10 +58,10 @@ const addressOf = ({ peerUrls }: Handshake): string => peerUrls.join();
 
 /** Tells whether this member must keep watching `other`. A peer that can join this branch does so automatically. */
 function matters(own: Handshake, other: Handshake): boolean {
-  const ruling = rulingOf(own, other);
-  if (ruling === undefined)
+  const decision = decisionOf(own, other);
+  if (decision === undefined)
     return own.branch.isStopped && own.clusterId !== other.clusterId && shareMachine(own, other);
-  return ruling.loser === own || ruling.outcome !== "joins";
+  return decision.loser === own || decision.outcome !== "joins";
 }
 
 export class BranchWatch {
@@ -113,7 +113,7 @@ export class BranchWatch {
     if (this.isIdle) return undefined;
     const own = this.#own.for();
     const shown = this.diverged.filter(({ divergentWrites }) => divergentWrites !== undefined || this.isStopped);
-    const waits = this.isStopped || shown.some(({ handshake }) => rulingOf(own, handshake)?.outcome !== "joins");
+    const waits = this.isStopped || shown.some(({ handshake }) => decisionOf(own, handshake)?.outcome !== "joins");
     return waits ? choiceText(this.#context, own, shown) : undefined;
   }
 
@@ -122,9 +122,9 @@ export class BranchWatch {
     if (!this.isRunning || handshake.runId === this.#own.runId) return false;
     this.#own.onMet(handshake);
     const own = this.#own.for();
-    const ruling = rulingOf(own, handshake);
+    const decision = decisionOf(own, handshake);
     // A handshake that was passed on may be of an earlier process, so it proves nothing about this member's branch.
-    if (ruling === undefined && (this.isIdle || arrival.isPassedOn === true)) return false;
+    if (decision === undefined && (this.isIdle || arrival.isPassedOn === true)) return false;
     if (this.#sight(handshake, arrival)) {
       if (matters(own, handshake))
         this.#remember({
@@ -134,7 +134,7 @@ export class BranchWatch {
       else this.#forget(addressOf(handshake));
       this.#review(own);
     }
-    return ruling !== undefined && ruling.rule !== "apart";
+    return decision !== undefined && decision.rule !== "apart";
   }
 
   /** @returns false if the handshake is not used, for example because a later one of this machine is known. */

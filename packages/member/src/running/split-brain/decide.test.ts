@@ -11,7 +11,7 @@ import {
   span,
 } from "../../testing/handshakes.ts";
 import { conflictOf } from "../handshake/conflict.ts";
-import { decideSplitBrain, rulingOf } from "./decide.ts";
+import { decideSplitBrain, decisionOf } from "./decide.ts";
 
 const quorum = { lead: 2n };
 const stopped = { lead: 0n, branch: { isStopped: true } };
@@ -122,9 +122,9 @@ test.each([
     undefined,
   ],
   ["a restored cluster with etcd's flags", oldHandshake(1), restoredHandshake(2, { branch: flags }), undefined],
-])("the ruling for %s", (_, a, b, expected) => {
-  for (const ruling of [rulingOf(a, b), rulingOf(b, a)])
-    expect(ruling && `${ruling.loser.name} ${ruling.outcome}: ${ruling.rule}`).toBe(expected);
+])("the decision for %s", (_, a, b, expected) => {
+  for (const decision of [decisionOf(a, b), decisionOf(b, a)])
+    expect(decision && `${decision.loser.name} ${decision.outcome}: ${decision.rule}`).toBe(expected);
 });
 
 test.each([
@@ -224,7 +224,7 @@ test("of two branches after a recovery, exactly one goes on, and no member leave
         if (kind === "join") expect(own.branch.writtenAt <= 10 || handshake.branch.drops.length > 0).toBe(true);
         return { leaves: kind !== "stay", served: own.lead !== 0n && !own.branch.isStopped };
       });
-      expect(rulingOf(a, b)).toEqual(rulingOf(b, a) ?? "a ruling");
+      expect(decisionOf(a, b)).toEqual(decisionOf(b, a) ?? "a decision");
       expect(ofA.leaves && ofB.leaves).toBe(false);
       if (ofA.served && ofB.served) expect(ofA.leaves).toBe(!ofB.leaves);
     },

@@ -109,7 +109,7 @@ import type {
   ConflictFacts,
   ConflictStep,
   ExitRule,
-  Ruling,
+  PairDecision,
 } from "./facts.ts";
 
 export function decideSplitBrain(facts: ConflictFacts): ConflictDecision;
@@ -165,7 +165,7 @@ function conflictStep(facts: ConflictFacts, conflictingPeers: readonly ComparedP
 
 // Part R: the loser of a pair after a recovery
 
-interface Row extends Omit<Ruling, "loser"> {
+interface Row extends Omit<PairDecision, "loser"> {
   /** The roles that the loser may have. */
   readonly roles: readonly BranchRole[];
   readonly loses: (one: Handshake, other: Handshake, at: LogIndex) => boolean;
@@ -187,7 +187,7 @@ const recoveryRules: readonly Row[] = [
 ];
 
 /** Returns the row of R for a pair, in either order. Undefined if none fits. Commands use it to foresee what members do. */
-export function rulingOf(a: Handshake, b: Handshake): Ruling | undefined {
+export function decisionOf(a: Handshake, b: Handshake): PairDecision | undefined {
   if (!haveDiverged(a, b)) return undefined;
   const at = forkPointOf(a, b);
   const [roleOfA, roleOfB] = rolesOf(a, b, at);
@@ -200,13 +200,13 @@ export function rulingOf(a: Handshake, b: Handshake): Ruling | undefined {
 }
 
 /** Returns what R demands of `own`. Undefined if it goes on. */
-export function branchOutcomeOf(own: Handshake, other: Handshake): Ruling["outcome"] | undefined {
-  const ruling = rulingOf(own, other);
-  return ruling?.loser === own ? ruling.outcome : undefined;
+export function branchOutcomeOf(own: Handshake, other: Handshake): PairDecision["outcome"] | undefined {
+  const decision = decisionOf(own, other);
+  return decision?.loser === own ? decision.outcome : undefined;
 }
 
 /** Tells whether R decides for a pair, and not A. */
-export const isRecoverySplit = (a: Handshake, b: Handshake): boolean => (rulingOf(a, b)?.rule ?? "apart") !== "apart";
+export const isRecoverySplit = (a: Handshake, b: Handshake): boolean => (decisionOf(a, b)?.rule ?? "apart") !== "apart";
 
 // Part S: the step of this member
 
@@ -238,12 +238,12 @@ function stepAgainst(
   speaker: Handshake,
   { handshake: other, isConfirmed }: BranchFacts["heard"][number],
 ): BranchDecision {
-  const ruling = rulingOf(own, other);
-  if (ruling?.loser !== own) return { kind: "stay" };
-  const wasDropped = ruling.rule === "dropped";
-  const ofSpeaker = wasDropped ? ruling : (rulingOf(speaker, other) ?? ruling);
+  const decision = decisionOf(own, other);
+  if (decision?.loser !== own) return { kind: "stay" };
+  const wasDropped = decision.rule === "dropped";
+  const ofSpeaker = wasDropped ? decision : (decisionOf(speaker, other) ?? decision);
   if (ofSpeaker.loser === other) return { kind: "stay" };
-  const outcome = ruling.outcome === "joins" ? ofSpeaker.outcome : ruling.outcome;
+  const outcome = decision.outcome === "joins" ? ofSpeaker.outcome : decision.outcome;
   if (outcome === "waits") return { kind: "stay" };
   if (outcome === "stops") return { kind: "stop", other };
   if (isConfirmed && (hasAskedBranchPeers || wasDropped)) return { kind: "join", other };
@@ -253,8 +253,8 @@ function stepAgainst(
 }
 
 function goesOn(speaker: Handshake, remembered: readonly Handshake[]): boolean {
-  const rulings = remembered.flatMap((other) => rulingOf(speaker, other) ?? []);
-  if (speaker.branch.isStopped || rulings.some(({ loser }) => loser === speaker)) return false;
+  const decisions = remembered.flatMap((other) => decisionOf(speaker, other) ?? []);
+  if (speaker.branch.isStopped || decisions.some(({ loser }) => loser === speaker)) return false;
   // The branch may need this member for its quorum.
-  return showsQuorum(speaker) || (rulings.length > 0 && rulings.every(({ rule }) => rule === "removed"));
+  return showsQuorum(speaker) || (decisions.length > 0 && decisions.every(({ rule }) => rule === "removed"));
 }

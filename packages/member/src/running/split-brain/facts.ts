@@ -72,7 +72,7 @@ export type RecoveryRule =
   | "apart";
 
 /** The row of part R that fits a pair of members. */
-export interface Ruling {
+export interface PairDecision {
   readonly rule: RecoveryRule;
   /** One of the two handshakes. */
   readonly loser: Handshake;
