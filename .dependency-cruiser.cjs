@@ -36,7 +36,7 @@ below.crash.push("sim"); // For the model of the store.
 
 /** The folders and files of `member` and `server`, from the bottom. Each imports only from the lines before its own. */
 const rooms = {
-  "packages/member/src": ["options", "records", "data-dir", "asking", "running inspection", "lifecycle", "index"],
+  "packages/member/src": ["options", "records", "data-dir", "peer-rpc", "running inspection", "lifecycle", "index"],
   "packages/member/src/running": [
     "core-context raft-config stop-reason",
     "handshake",
@@ -62,7 +62,7 @@ const rooms = {
     "flags",
     "network",
     "http",
-    "audit auth tls disk traffic upkeep gateway discovery",
+    "audit auth tls disk traffic background-jobs gateway discovery",
     "status",
     "metrics",
     "calls",

@@ -96,7 +96,7 @@ const confined = [
   {
     text: /\bdirectory\.(identity|members|versions|runsAs)\(/,
     among: /^packages\/(?!sim\/)/,
-    within: /\/member\/src\/asking\/machines\.ts$/,
+    within: /\/member\/src\/peer-rpc\/machines\.ts$/,
     comment: "ask other machines through Machines, whose deadlines grow",
   },
   {

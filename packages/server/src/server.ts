@@ -42,8 +42,8 @@ import { StallHandler } from "./status/stall-handler.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
 import type { TlsPolicies } from "./tls/policies.ts";
 import { PortAccess } from "./tls/port-access.ts";
-import type { Repeated } from "./upkeep/repeat.ts";
-import { startUpkeep } from "./upkeep/upkeep.ts";
+import type { Repeated } from "./background-jobs/repeat.ts";
+import { startBackgroundJobs } from "./background-jobs/background-jobs.ts";
 
 /** Time for the clients of a removed member to receive their last responses. It fails their open calls after 1 s. */
 const removedGraceMs = 1500;
@@ -70,7 +70,7 @@ export class QuorateServer {
   readonly #gateway: JsonGateway | undefined;
   readonly #passwords: Passwords;
   readonly #audit: AuditOutput | undefined;
-  #upkeep: Repeated | undefined;
+  #backgroundJobs: Repeated | undefined;
   #hasServed = false;
   #isRemoved = false;
   #peerPort: number | undefined;
@@ -302,7 +302,7 @@ export class QuorateServer {
     server.#status.start();
     server.#slowness.start();
     server.member.start();
-    server.#upkeep = startUpkeep(server.member, config, { clock: ports.clock, logger, dial });
+    server.#backgroundJobs = startBackgroundJobs(server.member, config, { clock: ports.clock, logger, dial });
     overrides.onStarted?.();
     return server;
   }
@@ -398,7 +398,7 @@ export class QuorateServer {
   async #close(): Promise<void> {
     const facts = { name: this.config.name, "data-dir": this.config.dataDir };
     this.#logger.log("info", "closing etcd server", facts);
-    this.#upkeep?.stop();
+    this.#backgroundJobs?.stop();
     this.#slowness.stop();
     this.#status.stop();
     const clients = this.#listeners.close(Math.min(this.member.requestTimeoutMs, shutdownLimits.graceMs));

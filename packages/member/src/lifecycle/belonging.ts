@@ -16,8 +16,8 @@
  * The price is that a machine with outdated `--peers` may wait next to its own cluster, until an operator corrects the
  * flag.
  */
-import { clusterOf, type Reservation } from "../asking/init-plan.ts";
-import { type At, ofKind } from "../asking/reports.ts";
+import { clusterOf, type Reservation } from "../peer-rpc/init-plan.ts";
+import { type At, ofKind } from "../peer-rpc/reports.ts";
 import type { RemoteMember } from "../options.ts";
 
 /** A machine that looks for its cluster. A command has only seed peers. */

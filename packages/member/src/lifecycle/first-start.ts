@@ -1,10 +1,10 @@
 /** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
 import { forAnyShell } from "@quorate/api";
 import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
-import type { Handshake } from "../asking/handshake.ts";
-import { clusterOf } from "../asking/init-plan.ts";
-import type { JoinerInfo, JoinDecision } from "../asking/rejoin-messages.ts";
-import { ofKind } from "../asking/reports.ts";
+import type { Handshake } from "../peer-rpc/handshake.ts";
+import { clusterOf } from "../peer-rpc/init-plan.ts";
+import type { JoinerInfo, JoinDecision } from "../peer-rpc/rejoin-messages.ts";
+import { ofKind } from "../peer-rpc/reports.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
 import { noMemory, readStartMemory, writeStartMemory } from "../data-dir/start-memory.ts";

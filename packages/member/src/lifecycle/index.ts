@@ -1,4 +1,4 @@
-export { backupPath } from "../asking/init-plan.ts";
+export { backupPath } from "../peer-rpc/init-plan.ts";
 export { checkDescription } from "./bootstrap.ts";
 export { findCluster, type InitBackup, initCluster, type InitResult } from "./init.ts";
 export { LifecycleError, type ToolPorts } from "./tool.ts";

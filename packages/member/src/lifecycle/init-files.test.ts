@@ -4,7 +4,7 @@ import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { hasWal, logStart, readWal } from "@quorate/wal";
 import { expect, test } from "vitest";
 import { bootstrapDirectory, storeReservation } from "./init-files.ts";
-import { clusterOf } from "../asking/init-plan.ts";
+import { clusterOf } from "../peer-rpc/init-plan.ts";
 
 async function bootstrap(disk, { id = 1n, walDir } = {}) {
   const initialMembers = [{ name: "m1", zone: "", peerUrls: ["http://m1:2380"], token: "t" }];

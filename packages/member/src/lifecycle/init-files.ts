@@ -7,7 +7,7 @@
  * ```
  */
 import type { Disk, MemberId } from "@quorate/base";
-import { clusterOf, type Reservation, reservationSchema } from "../asking/init-plan.ts";
+import { clusterOf, type Reservation, reservationSchema } from "../peer-rpc/init-plan.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { readCheckedJson, writeCheckedJson } from "../data-dir/checked-json.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";

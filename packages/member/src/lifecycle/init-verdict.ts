@@ -1,6 +1,6 @@
 /** Decides from the reports of all machines what `quorate init` does. */
 import { toleranceOf } from "@quorate/api";
-import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "../asking/reports.ts";
+import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "../peer-rpc/reports.ts";
 import { votersDefault } from "../records/settings.ts";
 import { largestOdd, spread } from "../records/spreading.ts";
 import { allSeedPeers, isAtOneOf, formerCluster, withoutNeighbours } from "./belonging.ts";

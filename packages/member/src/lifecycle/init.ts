@@ -7,10 +7,10 @@ import {
   type InitPlan,
   chunkBytesMax,
   chunkHeadBytes,
-} from "../asking/init-plan.ts";
-import { done, type OrderReply } from "../asking/orders.ts";
-import { type At, isLed, ofKind, type WaitingReport } from "../asking/reports.ts";
-import { survey } from "../asking/survey.ts";
+} from "../peer-rpc/init-plan.ts";
+import { done, type OrderReply } from "../peer-rpc/orders.ts";
+import { type At, isLed, ofKind, type WaitingReport } from "../peer-rpc/reports.ts";
+import { survey } from "../peer-rpc/survey.ts";
 import type { Sha256 } from "../options.ts";
 import { allSeedPeers } from "./belonging.ts";
 import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";

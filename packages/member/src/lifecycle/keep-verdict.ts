@@ -1,9 +1,9 @@
 /** Decides from the reports of all machines what `quorate recover --keep` does. */
 import { fenceKindOf } from "@quorate/api";
 import { compareIds, hexId, type MemberId } from "@quorate/base";
-import { byNewestLog, type Handshake, isEmpty } from "../asking/handshake.ts";
-import { type At, ofKind, type DivergedMember } from "../asking/reports.ts";
-import type { Branch } from "../asking/branch.ts";
+import { byNewestLog, type Handshake, isEmpty } from "../peer-rpc/handshake.ts";
+import { type At, ofKind, type DivergedMember } from "../peer-rpc/reports.ts";
+import type { Branch } from "../peer-rpc/branch.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
 import { covers, haveDiverged, listsMember, shareMachine } from "../running/handshake/divergence.ts";
 import { isRecoverySplit } from "../running/split-brain/decide.ts";

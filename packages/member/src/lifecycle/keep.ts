@@ -11,11 +11,11 @@
  * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be retried.
  */
 import { invariant, sleepOn, type Timer } from "@quorate/base";
-import { byNewestLog, type Handshake } from "../asking/handshake.ts";
-import type { OrderReply } from "../asking/orders.ts";
-import { type At, ofKind } from "../asking/reports.ts";
-import type { DivergentWrites } from "../asking/branch.ts";
-import { askReport, survey } from "../asking/survey.ts";
+import { byNewestLog, type Handshake } from "../peer-rpc/handshake.ts";
+import type { OrderReply } from "../peer-rpc/orders.ts";
+import { type At, ofKind } from "../peer-rpc/reports.ts";
+import type { DivergentWrites } from "../peer-rpc/branch.ts";
+import { askReport, survey } from "../peer-rpc/survey.ts";
 import type { RemoteMember } from "../options.ts";
 import { covers, haveDiverged, runsStart } from "../running/handshake/divergence.ts";
 import { decideKeep, type KeepPlan, type KeepVerdict, type LeavingMember } from "./keep-verdict.ts";

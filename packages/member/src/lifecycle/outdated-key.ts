@@ -1,6 +1,6 @@
 /** Keeps a machine from serving while its copy of the cluster key accepts credentials that the cluster refuses. */
 import { type MemberId, sleepOn } from "@quorate/base";
-import { type At, ofKind } from "../asking/reports.ts";
+import { type At, ofKind } from "../peer-rpc/reports.ts";
 import type { Storage } from "../data-dir/storage.ts";
 import type { KeyTrust, MemberOptions, MemberPorts } from "../options.ts";
 import { type StartPorts, startPortsOf } from "./start-ports.ts";

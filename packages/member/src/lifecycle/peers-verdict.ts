@@ -14,10 +14,10 @@
  * has a `Need`, which `waiting-text.ts` explains.
  */
 import { isLoopbackUrl, type MemberId } from "@quorate/base";
-import type { Handshake } from "../asking/handshake.ts";
-import { clusterOf, type Reservation } from "../asking/init-plan.ts";
-import { isUnlistedLoopback } from "../asking/reach.ts";
-import { type At, clustersIn, type IdleCondition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
+import type { Handshake } from "../peer-rpc/handshake.ts";
+import { clusterOf, type Reservation } from "../peer-rpc/init-plan.ts";
+import { isUnlistedLoopback } from "../peer-rpc/reach.ts";
+import { type At, clustersIn, type IdleCondition, isLed, ofKind, type SeenCluster } from "../peer-rpc/reports.ts";
 import type { KeyTrust, RemoteCluster } from "../options.ts";
 import { hasDivergentWrites, haveDiverged } from "../running/handshake/divergence.ts";
 import { branchOutcomeOf } from "../running/split-brain/decide.ts";

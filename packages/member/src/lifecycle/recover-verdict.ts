@@ -1,10 +1,10 @@
 /** Decides from the reports of all machines what `quorate recover` does. `remedyFor` chooses the way. */
 import { connectionFaultOf, quorumOf, ranked, remedyFor, withoutMissing } from "@quorate/api";
 import { compareIds, type MemberId, noMember } from "@quorate/base";
-import { handshakeHolder, type HandshakeHolder } from "../asking/handshake-holders.ts";
-import { byNewestLog } from "../asking/handshake.ts";
-import { relationOf } from "../asking/lineage.ts";
-import { type At, type MemberReport, ofKind, type WaitingReport } from "../asking/reports.ts";
+import { handshakeHolder, type HandshakeHolder } from "../peer-rpc/handshake-holders.ts";
+import { byNewestLog } from "../peer-rpc/handshake.ts";
+import { relationOf } from "../peer-rpc/lineage.ts";
+import { type At, type MemberReport, ofKind, type WaitingReport } from "../peer-rpc/reports.ts";
 import type { DroppedLog, RemoteMember } from "../options.ts";
 import { haveDiverged } from "../running/handshake/divergence.ts";
 import { isRecoverySplit, branchOutcomeOf } from "../running/split-brain/decide.ts";

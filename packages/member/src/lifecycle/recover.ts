@@ -11,10 +11,10 @@
  */
 import { memberText } from "@quorate/api";
 import { compareIds, invariant, sleepOn } from "@quorate/base";
-import { isEmpty } from "../asking/handshake.ts";
-import type { OrderReply } from "../asking/orders.ts";
-import { type At, ofKind } from "../asking/reports.ts";
-import { survey } from "../asking/survey.ts";
+import { isEmpty } from "../peer-rpc/handshake.ts";
+import type { OrderReply } from "../peer-rpc/orders.ts";
+import { type At, ofKind } from "../peer-rpc/reports.ts";
+import { survey } from "../peer-rpc/survey.ts";
 import { allSeedPeers, withoutNeighbours } from "./belonging.ts";
 import { decideRecovery, type RecoverVerdict, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
 import { serves, whenAll } from "./serving.ts";

@@ -1,8 +1,8 @@
 /** An empty machine's part of `quorate init`. `init-plan.ts` has the protocol. */
 import { DiskError, diskReserveBytesMin, invariant, toHex } from "@quorate/base";
-import { type InitPlan, chunkHeadBytes, type Reservation } from "../asking/init-plan.ts";
-import { done, type OrderReply } from "../asking/orders.ts";
-import { reach } from "../asking/reach.ts";
+import { type InitPlan, chunkHeadBytes, type Reservation } from "../peer-rpc/init-plan.ts";
+import { done, type OrderReply } from "../peer-rpc/orders.ts";
+import { reach } from "../peer-rpc/reach.ts";
 import { diskErrorText } from "../data-dir/disk-error-text.ts";
 import { removeOwn } from "../data-dir/removing.ts";
 import type { MemberOptions, PeersPort, Sha256 } from "../options.ts";

@@ -1,7 +1,7 @@
 /** Waits until a bootstrapped or recovered cluster serves. */
 import { sleepOn } from "@quorate/base";
-import { type At, isLed, type Report } from "../asking/reports.ts";
-import { askReport } from "../asking/survey.ts";
+import { type At, isLed, type Report } from "../peer-rpc/reports.ts";
+import { askReport } from "../peer-rpc/survey.ts";
 import type { LifecycleTool } from "./tool.ts";
 
 const pollMs = 100;

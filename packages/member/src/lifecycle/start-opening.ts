@@ -1,8 +1,8 @@
 /** Opens the data directory in each start mode. Without a member there, the machine first waits to join or bootstrap. */
 import { type Disk, DiskError, type FileLock, hexId, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
-import { handshakeSchema } from "../asking/handshake.ts";
-import type { Reservation } from "../asking/init-plan.ts";
+import { handshakeSchema } from "../peer-rpc/handshake.ts";
+import type { Reservation } from "../peer-rpc/init-plan.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { holdsClientWrite } from "../data-dir/client-entries.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";

@@ -1,6 +1,6 @@
 /** What the steps of one start share. */
 import { deadlinesFor } from "@quorate/base";
-import { Machines } from "../asking/machines.ts";
+import { Machines } from "../peer-rpc/machines.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 
 export interface StartPorts extends MemberPorts {

@@ -1,6 +1,6 @@
 /** Decides what a member without a log does. A member with a log starts as the one that its log names. */
 import { invariant, type MemberId } from "@quorate/base";
-import type { JoinerStatus } from "../asking/rejoin-messages.ts";
+import type { JoinerStatus } from "../peer-rpc/rejoin-messages.ts";
 import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-verdict.ts";
 import type { RemoteCluster, RemoteMember } from "../options.ts";
 import { noMemory, type StartMemory } from "../data-dir/start-memory.ts";

@@ -1,8 +1,8 @@
 /** What `quorate init` and `quorate recover` share. */
 import { type Clock, deadlinesFor, type Random, whyUnanswered } from "@quorate/base";
-import { Machines } from "../asking/machines.ts";
-import type { OrderReply } from "../asking/orders.ts";
-import type { OrderKind, RequestOf } from "../asking/questions.ts";
+import { Machines } from "../peer-rpc/machines.ts";
+import type { OrderReply } from "../peer-rpc/orders.ts";
+import type { OrderKind, RequestOf } from "../peer-rpc/questions.ts";
 import type { ClusterDirectory } from "../options.ts";
 
 export interface ToolPorts {

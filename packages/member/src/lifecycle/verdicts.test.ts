@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { clusterOf } from "../asking/init-plan.ts";
-import { unknownBranch } from "../asking/branch.ts";
+import { clusterOf } from "../peer-rpc/init-plan.ts";
+import { unknownBranch } from "../peer-rpc/branch.ts";
 import { decideOnSeedPeer } from "../running/seed-peers/verdict.ts";
 import {
   aheadHandshake,

@@ -1,14 +1,14 @@
 /** A machine that runs no member yet. It answers on its ports, and with `quorate start` it obeys `quorate init`. */
 import { hexId, sleepOn } from "@quorate/base";
-import { type Handshake, handshakeSchema } from "../asking/handshake.ts";
-import { clusterOf } from "../asking/init-plan.ts";
-import type { OrderReply } from "../asking/orders.ts";
-import { isOfOtherService } from "../asking/other-pods.ts";
-import { type ParsedRequest, parseRequest } from "../asking/questions.ts";
-import { reach, unreachableError } from "../asking/reach.ts";
-import type { JoinerInfo } from "../asking/rejoin-messages.ts";
-import { type At, callersMax, clustersIn, type IdleCondition, type WaitingReport } from "../asking/reports.ts";
-import { survey } from "../asking/survey.ts";
+import { type Handshake, handshakeSchema } from "../peer-rpc/handshake.ts";
+import { clusterOf } from "../peer-rpc/init-plan.ts";
+import type { OrderReply } from "../peer-rpc/orders.ts";
+import { isOfOtherService } from "../peer-rpc/other-pods.ts";
+import { type ParsedRequest, parseRequest } from "../peer-rpc/questions.ts";
+import { reach, unreachableError } from "../peer-rpc/reach.ts";
+import type { JoinerInfo } from "../peer-rpc/rejoin-messages.ts";
+import { type At, callersMax, clustersIn, type IdleCondition, type WaitingReport } from "../peer-rpc/reports.ts";
+import { survey } from "../peer-rpc/survey.ts";
 import type { EndedMark } from "../data-dir/ended-mark.ts";
 import { whyNoQuarantine } from "../data-dir/removing.ts";
 import type { LeaseAnswer, MemberOptions, PeersPort, RemoteMember, WaitingHost } from "../options.ts";

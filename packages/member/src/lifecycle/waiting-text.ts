@@ -1,12 +1,12 @@
 /** Tells an operator what a machine with `quorate start` waits for. */
 import { podAt, shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
-import { loopbackAdvice } from "../asking/reach.ts";
+import { loopbackAdvice } from "../peer-rpc/reach.ts";
 import type { MemberOptions } from "../options.ts";
 import { formerCluster } from "./belonging.ts";
 import { outdatedKeyText } from "./outdated-key.ts";
 import type { Need } from "./peers-verdict.ts";
-import { type At, ofKind, type SeenCluster } from "../asking/reports.ts";
+import { type At, ofKind, type SeenCluster } from "../peer-rpc/reports.ts";
 
 export const clustersText = (clusters: readonly SeenCluster[]): string =>
   clusters.map(({ clusterId, urls }) => `${hexId(clusterId)} at ${urls.join(", ")}`).join(", and ");

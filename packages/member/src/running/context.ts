@@ -9,8 +9,8 @@ import {
 } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { ClusterMembership } from "@quorate/state";
-import { LeftUrls } from "../asking/left-urls.ts";
-import { Machines } from "../asking/machines.ts";
+import { LeftUrls } from "../peer-rpc/left-urls.ts";
+import { Machines } from "../peer-rpc/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 import type { RequestIds } from "../records/ids.ts";

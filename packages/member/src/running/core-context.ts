@@ -1,8 +1,8 @@
 import type { Clock, ClusterId, Logger, MemberId, Scheduler } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { ClusterMembership } from "@quorate/state";
-import type { LeftUrls } from "../asking/left-urls.ts";
-import type { Machines } from "../asking/machines.ts";
+import type { LeftUrls } from "../peer-rpc/left-urls.ts";
+import type { Machines } from "../peer-rpc/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, PeerLink } from "../options.ts";
 import type { RequestIds } from "../records/ids.ts";

@@ -17,7 +17,7 @@ import {
 import type { Message, MessageChannel, RaftStatus } from "@quorate/raft";
 import { encodeMemberJson, type ApplyResult, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
-import type { LeftUrls } from "../asking/left-urls.ts";
+import type { LeftUrls } from "../peer-rpc/left-urls.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { MemberOptions, MemberPorts, PeerCaller, PeerLink } from "../options.ts";
 import { shutdownLimits } from "./policy/shutdown-limits.ts";

@@ -1,5 +1,5 @@
 import { DiskError } from "@quorate/base";
-import type { Handshake } from "../asking/handshake.ts";
+import type { Handshake } from "../peer-rpc/handshake.ts";
 import { writeEndedMark } from "../data-dir/ended-mark.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";

@@ -1,6 +1,6 @@
 import { deadlinesFor, type MemberId, newScheduler, noMember, silentLogger } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
-import { Machines } from "../asking/machines.ts";
+import { Machines } from "../peer-rpc/machines.ts";
 import type { MemberContext } from "../running/context.ts";
 
 /** The fields of a context that a test needs. Their values may be partial too. */

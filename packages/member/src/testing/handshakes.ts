@@ -1,7 +1,7 @@
 /** Handshakes of members whose timelines part after entry 10. */
 import type { Span } from "@quorate/state";
-import type { Handshake } from "../asking/handshake.ts";
-import { type Branch, unknownBranch } from "../asking/branch.ts";
+import type { Handshake } from "../peer-rpc/handshake.ts";
+import { type Branch, unknownBranch } from "../peer-rpc/branch.ts";
 
 type Changes = Partial<
   Omit<Handshake, "branch"> & { branch: Partial<Branch>; to: number; wallMs: number; survivors: bigint[] }

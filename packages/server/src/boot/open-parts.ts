@@ -23,7 +23,7 @@ import { createPeerQueries } from "../network/peer-queries.ts";
 import { SlownessMeter } from "../status/slowness-meter.ts";
 import { openTlsPolicies, type TlsPolicies } from "../tls/policies.ts";
 import { PortAccess } from "../tls/port-access.ts";
-import { checkInitialData, defragmentAtStart } from "../upkeep/upkeep.ts";
+import { checkInitialData, defragmentAtStart } from "../background-jobs/background-jobs.ts";
 import { warnOfMode, warnOfNoFlock } from "./directory-warnings.ts";
 import { hasWalFiles, memberOptions } from "./member-options.ts";
 import type { ServerOverrides } from "./overrides.ts";

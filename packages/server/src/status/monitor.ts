@@ -17,7 +17,7 @@ import {
 } from "@quorate/api";
 import { deadlinesFor, errorText, type Logger, type LogIndex, type MemberId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { type Repeated, repeat } from "../upkeep/repeat.ts";
+import { type Repeated, repeat } from "../background-jobs/repeat.ts";
 import { LocalView, viewIn, type ViewParts } from "./local-view.ts";
 import { type PeerViewAnswer, PeerViews, type PostStatus } from "./peer-views.ts";
 import { ToleranceLog } from "./tolerance-log.ts";

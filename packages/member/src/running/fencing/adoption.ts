@@ -4,7 +4,7 @@
  * comes from a member with a quorum, or from the other voters.
  */
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import { type Handshake, isEmpty } from "../../asking/handshake.ts";
+import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
 import type { Floor } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { CopyWait } from "./copy-wait.ts";

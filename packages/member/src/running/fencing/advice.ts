@@ -1,8 +1,8 @@
 /** What a member tells its operator about a disk that is lost or older. No advice destroys the last copy of a write. */
 import { type OperatorAction, fenceKindOf, lastResortText, recoverCommand, remedyFor, shellWord } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
-import { handshakeHolder } from "../../asking/handshake-holders.ts";
-import type { Handshake } from "../../asking/handshake.ts";
+import { handshakeHolder } from "../../peer-rpc/handshake-holders.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
 import { adviseSelf } from "../../data-dir/own-machine.ts";
 import type { MemberOptions } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";

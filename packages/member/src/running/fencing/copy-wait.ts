@@ -16,7 +16,7 @@
 import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import type { Floor } from "../../data-dir/identity-file.ts";
-import { type Handshake, isEmpty } from "../../asking/handshake.ts";
+import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
 import { endsBefore } from "../handshake/divergence.ts";
 import { higherFloor, noFloor } from "./vote-floor.ts";
 

@@ -13,7 +13,7 @@
  * The price is availability: m2 and m3 are a majority, but the cluster waits for m1.
  */
 import { noMember } from "@quorate/base";
-import { isAlone, isBlank, isEmpty } from "../../asking/handshake.ts";
+import { isAlone, isBlank, isEmpty } from "../../peer-rpc/handshake.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";
 import type { EmptyFields, Only } from "../handshake/fields.ts";
 import {

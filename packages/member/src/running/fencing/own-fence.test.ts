@@ -4,7 +4,7 @@ import { type Message, MessageType, newMessage } from "@quorate/raft";
 import { describe, expect, test } from "vitest";
 import type { DiskRecord, Floor } from "../../data-dir/identity-file.ts";
 import { partialContext } from "../../testing/context.ts";
-import type { Handshake } from "../../asking/handshake.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
 import { OwnFence } from "./own-fence.ts";
 
 const m1 = 1n as MemberId;

@@ -28,7 +28,7 @@ import {
 } from "../../data-dir/identity-file.ts";
 import type { PeerLink } from "../../options.ts";
 import { belowFloorText, copyWaitText, labelsOf } from "./advice.ts";
-import { type Handshake, isAlone } from "../../asking/handshake.ts";
+import { type Handshake, isAlone } from "../../peer-rpc/handshake.ts";
 import { CopyWait } from "./copy-wait.ts";
 import { endsBefore } from "../handshake/divergence.ts";
 import { isFromLeader } from "../handshake/gate.ts";

@@ -16,7 +16,7 @@
  */
 import type { MemberId, Term } from "@quorate/base";
 import type { Floor, EntryPosition } from "../../data-dir/identity-file.ts";
-import type { Handshake } from "../../asking/handshake.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
 import { endsBefore } from "../handshake/divergence.ts";
 
 /** Returns a floor with the higher term and the later log position of `a` and `b`. */

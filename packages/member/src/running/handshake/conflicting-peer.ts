@@ -12,7 +12,7 @@
  *
  * The price is that a wiped machine with a new name and a new ID counts as a separate cluster, and keeps serving.
  */
-import { type Handshake, isBlank, isEmpty, type Knowledge } from "../../asking/handshake.ts";
+import { type Handshake, isBlank, isEmpty, type Knowledge } from "../../peer-rpc/handshake.ts";
 import type { Conflict } from "./conflict.ts";
 import type { EmptyFields, Only } from "./fields.ts";
 

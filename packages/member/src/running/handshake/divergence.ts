@@ -1,7 +1,7 @@
 /** Tells from two handshakes whether their logs have diverged, and where. Nothing here decides who goes on. */
 import type { LogIndex } from "@quorate/base";
-import { isBlank } from "../../asking/handshake.ts";
-import { areBootstrappedApart, differAt, type LogSummary, forkPointIndex, relationOf } from "../../asking/lineage.ts";
+import { isBlank } from "../../peer-rpc/handshake.ts";
+import { areBootstrappedApart, differAt, type LogSummary, forkPointIndex, relationOf } from "../../peer-rpc/lineage.ts";
 import type { EntryPosition } from "../../data-dir/identity-file.ts";
 import type { DroppedLog } from "../../options.ts";
 import type { Only } from "./fields.ts";

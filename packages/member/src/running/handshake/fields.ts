@@ -1,5 +1,5 @@
-import type { Branch } from "../../asking/branch.ts";
-import type { Handshake } from "../../asking/handshake.ts";
+import type { Branch } from "../../peer-rpc/branch.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
 
 /**
  * A handshake with only these fields. A name may also be that of a field in `branch`. A rule declares its arguments with

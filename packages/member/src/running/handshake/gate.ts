@@ -2,7 +2,7 @@ import { hexId, LogLimit, type MemberId, noMember, type Term } from "@quorate/ba
 import { entryMemory, type Message, MessageType } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
 import type { PeerState } from "./peer-state.ts";
-import { memberOfRunId } from "../../asking/handshake.ts";
+import { memberOfRunId } from "../../peer-rpc/handshake.ts";
 import type { Handshakes } from "./handshakes.ts";
 
 /** What happens to a message. A held one is offered again later, or dropped. */

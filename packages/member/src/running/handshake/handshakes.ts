@@ -14,8 +14,8 @@
  * unchecked.
  */
 import { hexId, type MemberId, noMember, retryPauseMs } from "@quorate/base";
-import type { Handshake } from "../../asking/handshake.ts";
-import type { Heard, How } from "../../asking/machines.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
+import type { Heard, How } from "../../peer-rpc/machines.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";
 import type { PeerLink } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";

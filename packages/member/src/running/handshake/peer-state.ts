@@ -1,6 +1,6 @@
 import type { LogIndex, MemberId, Term } from "@quorate/base";
 import { supersedes } from "../../data-dir/identity-file.ts";
-import type { Handshake } from "../../asking/handshake.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
 import type { Conflict } from "./conflict.ts";
 
 /** Number of earlier processes that are remembered. */

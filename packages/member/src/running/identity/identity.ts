@@ -10,7 +10,7 @@ import {
   type Wait,
 } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import { type Handshake, isEmpty, showsQuorum } from "../../asking/handshake.ts";
+import { type Handshake, isEmpty, showsQuorum } from "../../peer-rpc/handshake.ts";
 import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { Adoption } from "../fencing/adoption.ts";

@@ -6,7 +6,7 @@
 import { ctlAdvice } from "@quorate/api";
 import { textOfBytes, utf8Encode } from "@quorate/base";
 import type { MemberRecord, StateMachine } from "@quorate/state";
-import type { JoinerInfo } from "../../asking/rejoin-messages.ts";
+import type { JoinerInfo } from "../../peer-rpc/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
 import { type Profile, profileOf } from "../../records/profiles.ts";
 import { labels, removals } from "../membership/advice.ts";

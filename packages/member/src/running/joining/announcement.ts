@@ -1,7 +1,7 @@
 /** Finds the member that an operator has announced for a machine which comes with other peer URLs. */
 import { isAddition, type MemberEdit } from "@quorate/api";
 import type { MemberRecord } from "@quorate/state";
-import type { JoinerInfo } from "../../asking/rejoin-messages.ts";
+import type { JoinerInfo } from "../../peer-rpc/rejoin-messages.ts";
 
 /**
  * Returns the announced URLs. Undefined if the machine has them, or was not announced.

@@ -1,6 +1,6 @@
 import type { Clock } from "@quorate/base";
-import type { JoinerInfo, JoinerStatus } from "../../asking/rejoin-messages.ts";
-import { callersMax } from "../../asking/reports.ts";
+import type { JoinerInfo, JoinerStatus } from "../../peer-rpc/rejoin-messages.ts";
+import { callersMax } from "../../peer-rpc/reports.ts";
 
 /** How long a blocked machine stays listed. A machine that a supervisor restarts asks again much sooner. */
 const rememberedMs = 3_600_000;

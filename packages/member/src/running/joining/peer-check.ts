@@ -2,8 +2,8 @@
 import { memberText } from "@quorate/api";
 import { answered } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { Reach } from "../../asking/questions.ts";
-import { reach, unreachableError } from "../../asking/reach.ts";
+import type { Reach } from "../../peer-rpc/questions.ts";
+import { reach, unreachableError } from "../../peer-rpc/reach.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { MemberContext } from "../context.ts";
 import { badUrls, toChangeError } from "../membership/2-decision/change-refusals.ts";

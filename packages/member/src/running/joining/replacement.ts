@@ -16,7 +16,7 @@
 import { memberText, shellWord } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { JoinerInfo, JoinDecision, JoinerStatus } from "../../asking/rejoin-messages.ts";
+import type { JoinerInfo, JoinDecision, JoinerStatus } from "../../peer-rpc/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
 import { runningOperation } from "../../records/operation-store.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";

@@ -26,7 +26,7 @@ import { keyWork } from "@quorate/mvcc";
 import type { MemberRecord, StateMachine } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
-import { lacksLeases, leasePaths } from "../../asking/lease-paths.ts";
+import { lacksLeases, leasePaths } from "../../peer-rpc/lease-paths.ts";
 import { decodeTimeToLive, encodeTimeToLive, type LeaseTimeToLive, unknownLease } from "./lease-time-to-live.ts";
 import type { Lessor } from "./lessor.ts";
 import { answerBatch, RenewalBatches } from "./renewal-batches.ts";

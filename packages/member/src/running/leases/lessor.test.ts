@@ -4,7 +4,7 @@ import { largestMapIn, TurnCounter, VirtualClock, VisitedEntries } from "@quorat
 import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { describe, expect, test, vi } from "vitest";
 import { LeaseClock } from "./lease-clock.ts";
-import { leasePaths } from "../../asking/lease-paths.ts";
+import { leasePaths } from "../../peer-rpc/lease-paths.ts";
 import type { Member } from "../member.ts";
 import { PendingProposals, type Waiter } from "../requests/pending-proposals.ts";
 import { MemoryCluster } from "../../testing/cluster.ts";

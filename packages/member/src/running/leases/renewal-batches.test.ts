@@ -1,6 +1,6 @@
 import { toLeaseId } from "@quorate/base";
 import { expect, test, vi } from "vitest";
-import { leasePaths } from "../../asking/lease-paths.ts";
+import { leasePaths } from "../../peer-rpc/lease-paths.ts";
 import { MemoryCluster } from "../../testing/cluster.ts";
 import type { Member } from "../member.ts";
 

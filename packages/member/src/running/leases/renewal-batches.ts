@@ -11,7 +11,7 @@
 import { KvError } from "@quorate/api";
 import { type LeaseId, type MemberId, toLeaseId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import { leasePaths } from "../../asking/lease-paths.ts";
+import { leasePaths } from "../../peer-rpc/lease-paths.ts";
 import type { LeaseAnswer } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";

@@ -2,7 +2,7 @@ import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest, encodePutRequest, le
 import { concatBytes, utf8Decode, utf8Encode } from "@quorate/base";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
-import { leasePaths } from "../../asking/lease-paths.ts";
+import { leasePaths } from "../../peer-rpc/lease-paths.ts";
 import { startBeforeLag } from "../../testing/lagging.ts";
 
 /** Returns a leader with the leases 1 and 2 whose fsync takes 300 ms, and writes that a follower acknowledges earlier. */

@@ -9,8 +9,8 @@ import {
   type QuestionKind,
   type RequestOf,
   type ResponseOf,
-} from "../../asking/questions.ts";
-import { reach } from "../../asking/reach.ts";
+} from "../../peer-rpc/questions.ts";
+import { reach } from "../../peer-rpc/reach.ts";
 import type { PeerCaller } from "../../options.ts";
 import { toJson } from "../../records/json.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";

@@ -20,7 +20,7 @@ import {
   type Plan,
 } from "@quorate/api";
 import { AbortError, fromHex, noMember, type Signal, toHex } from "@quorate/base";
-import type { ForwardedAnswer, OperationCall } from "../../asking/questions.ts";
+import type { ForwardedAnswer, OperationCall } from "../../peer-rpc/questions.ts";
 import { allOperations, findOperation, runningOperation, storedOperations } from "../../records/operation-store.ts";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";

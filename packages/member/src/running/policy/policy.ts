@@ -15,7 +15,7 @@ import {
   survivesLess,
 } from "@quorate/api";
 import { invariant, type MemberId } from "@quorate/base";
-import type { RunPhase } from "../../asking/questions.ts";
+import type { RunPhase } from "../../peer-rpc/questions.ts";
 import type { Requests } from "../requests/requests.ts";
 import type { MemberContext } from "../context.ts";
 import type { Replacement } from "../joining/replacement.ts";

@@ -1,6 +1,6 @@
 import { isByPolicy, type Operation, quorumOf } from "@quorate/api";
 import { type MemberId, sleepOn, type Timer } from "@quorate/base";
-import type { RunPhase } from "../../asking/questions.ts";
+import type { RunPhase } from "../../peer-rpc/questions.ts";
 import { storedOperations } from "../../records/operation-store.ts";
 import { isSpare } from "../../records/spares.ts";
 import type { MemberContext } from "../context.ts";

@@ -1,8 +1,8 @@
 /** The part of a member in `quorate recover`. `recover.ts` has the protocol. */
 import { type LogIndex, type MemberId, noMember, sleepOn, type Term } from "@quorate/base";
-import type { Handshake } from "../../asking/handshake.ts";
-import { done, type OrderReply, type Seen } from "../../asking/orders.ts";
-import { confirmMs } from "../../asking/reports.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
+import { done, type OrderReply, type Seen } from "../../peer-rpc/orders.ts";
+import { confirmMs } from "../../peer-rpc/reports.ts";
 import type { DroppedLog, RecoverySettings } from "../../options.ts";
 import { dropsRow } from "../../records/recoveries.ts";
 import type { MemberContext } from "../context.ts";

@@ -3,7 +3,7 @@ import { emptyBytes, hexId, LogLimit, type MemberId } from "@quorate/base";
 import { type MemberRecord, parseVersion } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { type Feature, features } from "../../records/features.ts";
-import { lacksLeases, leasePaths } from "../../asking/lease-paths.ts";
+import { lacksLeases, leasePaths } from "../../peer-rpc/lease-paths.ts";
 
 /** Why a member keeps the cluster from using a feature. */
 interface Obstacle {

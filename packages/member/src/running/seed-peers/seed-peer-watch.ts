@@ -3,9 +3,9 @@
  * It learns where they have moved, or that the cluster has gone on without it.
  */
 import { hexId, isLoopbackUrl, type MemberId, noMember, RepeatFilter } from "@quorate/base";
-import { isUnlistedLoopback, loopbackAdvice } from "../../asking/reach.ts";
-import { type At, callersMax } from "../../asking/reports.ts";
-import { askReport } from "../../asking/survey.ts";
+import { isUnlistedLoopback, loopbackAdvice } from "../../peer-rpc/reach.ts";
+import { type At, callersMax } from "../../peer-rpc/reports.ts";
+import { askReport } from "../../peer-rpc/survey.ts";
 import type { PeersPort } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
 import type { SelfStop } from "../stop-reason.ts";

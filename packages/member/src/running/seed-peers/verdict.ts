@@ -1,6 +1,6 @@
 /** Decides what a running member with `quorate start` learns from a seed peer that is of no other branch. */
-import type { Handshake } from "../../asking/handshake.ts";
-import type { MemberReport } from "../../asking/reports.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
+import type { MemberReport } from "../../peer-rpc/reports.ts";
 import { conflictOf } from "../handshake/conflict.ts";
 
 export interface SeedPeerFacts {

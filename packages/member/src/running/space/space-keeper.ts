@@ -1,7 +1,7 @@
 import { AlarmAction, AlarmType, encodeAlarmRequest, KvError, nameOrId } from "@quorate/api";
 import { errorText, freeSpaceOf, InvariantError, RepeatFilter } from "@quorate/base";
 import { anonymous, type MemberRecord, RequestKind } from "@quorate/state";
-import type { SpaceReport } from "../../asking/questions.ts";
+import type { SpaceReport } from "../../peer-rpc/questions.ts";
 import type { MemberPorts } from "../../options.ts";
 import { compactsNearQuota } from "../../records/settings.ts";
 import type { MemberContext } from "../context.ts";

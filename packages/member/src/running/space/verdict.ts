@@ -1,6 +1,6 @@
 /** The decisions of `--auto-defrag` and `compact-near-quota`. */
 import { diskReserveBytes, diskReserveBytesMin } from "@quorate/base";
-import type { SpaceReport } from "../../asking/questions.ts";
+import type { SpaceReport } from "../../peer-rpc/questions.ts";
 
 export interface SpaceFacts {
   readonly sizeBytes: number;

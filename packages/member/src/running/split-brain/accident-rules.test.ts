@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { unknownBranch } from "../../asking/branch.ts";
+import { unknownBranch } from "../../peer-rpc/branch.ts";
 import { isOutranked } from "./accident-rules.ts";
 import { decideSplitBrain } from "./decide.ts";
 

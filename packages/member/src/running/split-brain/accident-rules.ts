@@ -14,7 +14,7 @@
  * The price is that the serving branch lacks an acknowledged write. An operator must salvage it from the files of m1.
  */
 import { type MemberId, noMember } from "@quorate/base";
-import { isAlone, isEmpty } from "../../asking/handshake.ts";
+import { isAlone, isEmpty } from "../../peer-rpc/handshake.ts";
 import type { Conflict } from "../handshake/conflict.ts";
 import type { EmptyFields, Only } from "../handshake/fields.ts";
 import { areOneCluster, isClaimedBy, type ConflictingPeer } from "../handshake/conflicting-peer.ts";

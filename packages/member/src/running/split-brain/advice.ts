@@ -1,10 +1,10 @@
 /** Explains a decision of `decide.ts` to the operator. No advice destroys the last copy of a write. */
 import { type OperatorAction, remedyFor, shellWord, withoutMissing } from "@quorate/api";
 import { type LogIndex, noMember } from "@quorate/base";
-import { handshakeHolder } from "../../asking/handshake-holders.ts";
-import { byNewestLog, type Handshake, isBlank, isEmpty } from "../../asking/handshake.ts";
-import { lastCommonRevision } from "../../asking/lineage.ts";
-import type { DivergedMember } from "../../asking/reports.ts";
+import { handshakeHolder } from "../../peer-rpc/handshake-holders.ts";
+import { byNewestLog, type Handshake, isBlank, isEmpty } from "../../peer-rpc/handshake.ts";
+import { lastCommonRevision } from "../../peer-rpc/lineage.ts";
+import type { DivergedMember } from "../../peer-rpc/reports.ts";
 import { adviseOther, adviseSelf } from "../../data-dir/own-machine.ts";
 import type { CoreContext } from "../core-context.ts";
 import { lostDataText, nameWithId, ownRecover, wayBack } from "../fencing/advice.ts";

@@ -1,7 +1,7 @@
 /** The limits and the pace of the watch. The stories test its decisions. */
 import { silentLogger } from "@quorate/base";
 import { expect, test } from "vitest";
-import type { Handshake } from "../../asking/handshake.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
 import { aheadHandshake, recoveredHandshake } from "../../testing/handshakes.ts";
 import { BranchWatch } from "./branch-watch.ts";
 

@@ -10,10 +10,10 @@
  * A member passes the handshakes of another branch on to its own members, because they may not reach that branch.
  */
 import { invariant, noMember } from "@quorate/base";
-import { byNewestLog, type Handshake } from "../../asking/handshake.ts";
-import { type DivergedMember, divergedMemberSchema } from "../../asking/reports.ts";
-import type { DivergentWrites } from "../../asking/branch.ts";
-import { askReport } from "../../asking/survey.ts";
+import { byNewestLog, type Handshake } from "../../peer-rpc/handshake.ts";
+import { type DivergedMember, divergedMemberSchema } from "../../peer-rpc/reports.ts";
+import type { DivergentWrites } from "../../peer-rpc/branch.ts";
+import { askReport } from "../../peer-rpc/survey.ts";
 import { fromJson, toJson } from "../../records/json.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import type { CoreContext } from "../core-context.ts";

@@ -75,7 +75,7 @@
  * | `stray`     | it exits by A, no operator has asked for its timeline, and it has no writes or is alone and claimed |
  */
 import type { LogIndex } from "@quorate/base";
-import { byNewestLog, type Handshake, isEmpty, showsQuorum } from "../../asking/handshake.ts";
+import { byNewestLog, type Handshake, isEmpty, showsQuorum } from "../../peer-rpc/handshake.ts";
 import { canRejoinAt, hasMoved, isDiskLost, wasReplaced } from "../fencing/disk-rules.ts";
 import { hasDivergentWrites, haveDiverged, listsMember, forkPointOf, runsStart } from "../handshake/divergence.ts";
 import type { ConflictingPeer } from "../handshake/conflicting-peer.ts";

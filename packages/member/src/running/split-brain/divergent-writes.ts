@@ -4,9 +4,9 @@ import { crc32cUpdate, emptyBytes, type LogIndex, utf8Decode } from "@quorate/ba
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
 import type { Entry } from "@quorate/raft";
 import { isByOperator, parseRaftRequest, RequestKind } from "@quorate/state";
-import type { Handshake } from "../../asking/handshake.ts";
-import { lastCommonRevision } from "../../asking/lineage.ts";
-import type { DivergentWrites } from "../../asking/branch.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
+import { lastCommonRevision } from "../../peer-rpc/lineage.ts";
+import type { DivergentWrites } from "../../peer-rpc/branch.ts";
 import { isWriteEntry } from "../../data-dir/client-entries.ts";
 import { readOnlyTablesOf, rowsOf } from "../../data-dir/database.ts";
 import type { CoreContext } from "../core-context.ts";

@@ -1,6 +1,6 @@
 /** What goes into `decideSplitBrain`, and what comes out. The names of the rules are those of the table in `decide.ts`. */
 import type { MemberId } from "@quorate/base";
-import type { Handshake } from "../../asking/handshake.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
 import type { ConflictingPeer } from "../handshake/conflicting-peer.ts";
 
 /** The last handshakes of the reachable members. `ConflictHandler` collects them when one shows a conflict. */

@@ -17,7 +17,7 @@
  */
 import { type LogIndex, noMember } from "@quorate/base";
 import { isByOperator } from "@quorate/state";
-import { type Handshake, showsQuorum } from "../../asking/handshake.ts";
+import { type Handshake, showsQuorum } from "../../peer-rpc/handshake.ts";
 import type { DropRecord } from "../../records/recoveries.ts";
 import { covers, isRecovered, partedByRecovery, runsStart, shareMachine } from "../handshake/divergence.ts";
 import type { Only } from "../handshake/fields.ts";

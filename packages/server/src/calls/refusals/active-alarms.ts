@@ -2,7 +2,7 @@
 import { AlarmType, ctlAdvice, type Explained } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import { isSpare, type Member } from "@quorate/member";
-import { corruptionAdvice } from "../../upkeep/corruption-check.ts";
+import { corruptionAdvice } from "../../background-jobs/corruption-check.ts";
 import { adviceHere, endpointsOf, nameOf, presentVoters, type View } from "./members.ts";
 
 /** Clients can raise a thousand alarms. */

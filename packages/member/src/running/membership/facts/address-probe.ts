@@ -1,5 +1,5 @@
 import { hexId, type MemberId, type Unanswered, type Wait, whyUnanswered } from "@quorate/base";
-import type { Handshake } from "../../../asking/handshake.ts";
+import type { Handshake } from "../../../peer-rpc/handshake.ts";
 import type { MemberContext } from "../../context.ts";
 import { knownDisk } from "../../handshake/own-handshake.ts";
 import { label } from "../advice.ts";

@@ -67,7 +67,7 @@ export async function defragmentAtStart(storage: Storage, logger: Logger, thresh
 }
 
 /** Starts the regular work that the configuration asks for. */
-export function startUpkeep(
+export function startBackgroundJobs(
   member: Member,
   config: ServerConfig,
   { clock, logger, dial }: { readonly clock: Clock; readonly logger: Logger; readonly dial: DialSettings },
