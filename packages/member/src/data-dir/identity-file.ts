@@ -24,7 +24,7 @@ import { memberKey, type ExtensionRow, type StateMachine } from "@quorate/state"
 import type { MemberOptions, StoragePorts } from "../options.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
 import { removeOwn } from "./removing.ts";
-import { noMemory, readStartMemory, writeStartMemory } from "./start-memory.ts";
+import { emptyWitnessFile, readWitnessFile, writeWitnessFile } from "./witness-file.ts";
 
 /** Names one data directory of a member. */
 export interface Incarnation {
@@ -189,7 +189,7 @@ export class IdentityFile {
     const file = new IdentityFile(options, ports, facts.walDir, record, isFirstRun);
     if (found.isNew || record.copy !== undefined || record !== found.record) await file.save({});
     else file.renew();
-    await writeStartMemory(options, ports.disk, noMemory);
+    await writeWitnessFile(options, ports.disk, emptyWitnessFile);
     return file;
   }
 
@@ -277,7 +277,7 @@ function findRecord(
   // Only the log and the database were copied.
   if (published !== undefined) return { record: { disk: published, peers: {}, copy: copyCauses.files }, isNew: true };
   // A bootstrap clears the witnesses. If some are left, an operator has put this log here, and it is not fenced.
-  const { hasLostData, witnesses } = readStartMemory(options, disk);
+  const { hasLostData, witnesses } = readWitnessFile(options, disk);
   const loss =
     isBlank && hasLostData && witnesses.length === 0 ? { contacts: [], isFenced: true, isDiscarded: false } : undefined;
   return { record: { disk: { name: hexId(random.u64()), generation: 0 }, peers: {}, loss }, isNew: true };

@@ -2,7 +2,7 @@
 import type { Disk } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
 import type { MemberOptions } from "../options.ts";
-import { readEndedMark } from "./ended-mark.ts";
+import { readRemovalMarker } from "./removal-marker.ts";
 import { pathsOf } from "./opening.ts";
 import { unfinishedRestore } from "./removing.ts";
 
@@ -16,7 +16,7 @@ export function missingVolume(directories: Pick<MemberOptions, "dataDir" | "walD
     if (exists(`${dataDir}/member`)) return undefined;
     return `${walDir} has a log, but ${dataDir} has no member; mount its volume, or move --wal-dir away and keep it if the data directory is lost`;
   }
-  if (!exists(snapDir) || disk.list(snapDir).length === 0 || readEndedMark(disk, dataDir) !== undefined)
+  if (!exists(snapDir) || disk.list(snapDir).length === 0 || readRemovalMarker(disk, dataDir) !== undefined)
     return undefined;
   return `${snapDir} has files, but ${walDir} has no log; mount its volume, or move --data-dir away if the log is lost`;
 }

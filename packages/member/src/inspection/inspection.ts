@@ -19,7 +19,7 @@ import { type DiskRecord, inspectIdentity } from "../data-dir/identity-file.ts";
 import { loggedSnapshot } from "../data-dir/logged-snapshot.ts";
 import type { OfflinePorts } from "../data-dir/offline.ts";
 import { replayMembership } from "../data-dir/older-members.ts";
-import { readEndedMark } from "../data-dir/ended-mark.ts";
+import { readRemovalMarker } from "../data-dir/removal-marker.ts";
 import { type DatabaseFacts, readDatabaseFacts } from "./database-facts.ts";
 import { logContentOf, type LogContent } from "./log-facts.ts";
 
@@ -156,6 +156,6 @@ export async function inspectDirectory(
     identity: readable(await attempt(() => inspectIdentity(disk, dataDir, walDir))),
     ...membersOf(database, unapplied, records?.commit ?? 0),
     hasWrites: database?.hasWrites === true || unapplied.some(isClientEntry),
-    isEnded: readable(await attempt(() => readEndedMark(disk, dataDir))) !== undefined,
+    isEnded: readable(await attempt(() => readRemovalMarker(disk, dataDir))) !== undefined,
   };
 }

@@ -1,6 +1,6 @@
 import { listSegments } from "@quorate/wal";
 import { expect, test } from "vitest";
-import { writeEndedMark } from "../data-dir/ended-mark.ts";
+import { writeRemovalMarker } from "../data-dir/removal-marker.ts";
 import { missingVolume } from "../data-dir/missing-volume.ts";
 import { MemoryCluster } from "../testing/cluster.ts";
 import { storedMember } from "./stored-member.ts";
@@ -36,7 +36,7 @@ test.each([
     (disk) => {
       for (const path of [walDir, "/data/member/snap"]) disk.removeTree(path);
       const own = { name: "m1", peerUrls: ["http://m1:2380"] };
-      return writeEndedMark(disk, "/data", { former: { clusterId: 1n, id: 1n }, seedPeers: [], own });
+      return writeRemovalMarker(disk, "/data", { former: { clusterId: 1n, id: 1n }, seedPeers: [], own });
     },
   ],
 ])("a directory with %s tells the name and the URL of its member", async (_, overrides, damage) => {

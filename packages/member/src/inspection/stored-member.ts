@@ -5,7 +5,7 @@ import { type Disk, InvariantError, type MemberId, runAtOnce, silentLogger } fro
 import { decodeV2Store, type MemberRecord, ClusterMembership } from "@quorate/state";
 import { readMetadata, Snapshotter } from "@quorate/wal";
 import { readOnlyTablesOf } from "../data-dir/database.ts";
-import { readEndedMark } from "../data-dir/ended-mark.ts";
+import { readRemovalMarker } from "../data-dir/removal-marker.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
 import { pathsOf } from "../data-dir/opening.ts";
 import type { MemberOptions } from "../options.ts";
@@ -70,7 +70,7 @@ export async function storedMember(
   const applied = among(await unlessDamaged(() => membersIn(databasePath, ports)), logged);
   if (applied?.name) return applied;
   // The lists of a removed member no longer have it.
-  const ended = await unlessDamaged(() => readEndedMark(disk, directories.dataDir));
+  const ended = await unlessDamaged(() => readRemovalMarker(disk, directories.dataDir));
   if (ended?.own !== undefined) return { ...ended.own, otherUrls: ended.seedPeers };
   const inspection = await unlessDamaged(() => inspectDirectory(directories.dataDir, walDir, ports));
   const id = logged ?? (inspection && memberIdOfDirectory(inspection));

@@ -7,7 +7,7 @@ import type { JoinerInfo, JoinDecision } from "../peer-rpc/rejoin-messages.ts";
 import { ofKind } from "../peer-rpc/reports.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
-import { noMemory, readStartMemory, writeStartMemory } from "../data-dir/start-memory.ts";
+import { emptyWitnessFile, readWitnessFile, writeWitnessFile } from "../data-dir/witness-file.ts";
 import type { MemberOptions, RemoteCluster } from "../options.ts";
 import { memberIdFor } from "../records/ids.ts";
 import { hasDivergentWrites, haveDiverged } from "../running/handshake/divergence.ts";
@@ -68,7 +68,7 @@ async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<
   const { initialCluster, initialClusterToken: token, name } = options;
   const line = ports.joiner === undefined ? options.initialClusterState : "join";
   const rejoin = options.rejoin === true ? "on" : "off";
-  const memory = readStartMemory(options, ports.disk);
+  const memory = readWitnessFile(options, ports.disk);
   const listed = [...initialCluster].flatMap(([other, urls]) => (other === name ? [] : [urls]));
   // Earlier witnesses are asked only after a loss of data. Otherwise only the members in `--initial-cluster` matter.
   const all = new Map([...(memory.hasLostData ? memory.witnesses : []), ...listed].map((urls) => [urls.join(), urls]));
@@ -119,7 +119,7 @@ async function act(
   const line = facts.line === "start" ? "quorate start" : "--rejoin";
   if (machine.reservations !== undefined)
     machine.reservations.isApplying = action.kind === "ask-leader" || action.kind === "enter";
-  await writeStartMemory(options, ports.disk, memory);
+  await writeWitnessFile(options, ports.disk, memory);
   switch (action.kind) {
     case "bootstrap":
       return await planNew(options, ports);
@@ -211,7 +211,7 @@ export async function findJoinPlan(
     if (machine.directory.hasChanged()) throw new DirectoryChanged();
     const result = await act(options, ports, facts, machine);
     if (machine.directory.hasChanged()) throw new DirectoryChanged();
-    if (result.kind === "join") await writeStartMemory(options, disk, noMemory);
+    if (result.kind === "join") await writeWitnessFile(options, disk, emptyWitnessFile);
     if (result.kind !== "wait") return result;
     const reason = forAnyShell(result.reason);
     const isRepeated = reason === machine.reason && clock.nowMs() - warnedMs < warnMs;

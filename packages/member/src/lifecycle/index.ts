@@ -5,7 +5,7 @@ export { LifecycleError, type ToolPorts } from "./tool.ts";
 export type { RecoveryPlan } from "./recover-verdict.ts";
 export { planRecovery, recoverCluster } from "./recover.ts";
 export { KeyWait } from "./outdated-key.ts";
-export { checkRunsOnce } from "./runs-once.ts";
+export { checkNoDuplicateMember } from "./duplicate-member-check.ts";
 export { openMember } from "./start-opening.ts";
 export { DirectoryChanged } from "./waiting-machine.ts";
 export { type Choice, joinsByItself, keepBranch } from "./keep.ts";

@@ -5,13 +5,13 @@ import { handshakeSchema } from "../peer-rpc/handshake.ts";
 import type { Reservation } from "../peer-rpc/init-plan.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { holdsClientWrite } from "../data-dir/client-entries.ts";
-import { readEndedMark } from "../data-dir/ended-mark.ts";
+import { readRemovalMarker } from "../data-dir/removal-marker.ts";
 import type { BootstrapPlan } from "../data-dir/first-log.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";
 import { missingVolume } from "../data-dir/missing-volume.ts";
 import { isDamage, pathsOf, prepareDirectory, toBootError } from "../data-dir/opening.ts";
 import { discard, quarantine, unfinishedRestore } from "../data-dir/removing.ts";
-import { writeStartMemory } from "../data-dir/start-memory.ts";
+import { writeWitnessFile } from "../data-dir/witness-file.ts";
 import { Storage } from "../data-dir/storage.ts";
 import { storedMember } from "../inspection/stored-member.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
@@ -44,8 +44,8 @@ function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | unde
   const { dataDir, restored, trustCopy } = options;
   const { walDir, snapDir } = pathsOf(options);
   if (options.leaving !== undefined) return leavingDirectory(options.leaving);
-  const mark = readEndedMark(disk, dataDir);
-  if (mark !== undefined) return { condition: "ended", text: "its cluster has gone on without it", ...mark };
+  const marker = readRemovalMarker(disk, dataDir);
+  if (marker !== undefined) return { condition: "ended", text: "its cluster has gone on without it", ...marker };
   if (isHalfBootstrapped(options, disk)) return emptyDirectory;
   const unmounted = missingVolume(options, disk);
   if (unmounted !== undefined) throw new BootError(unmounted);
@@ -125,7 +125,7 @@ async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promis
   });
   await discard(disk, options);
   await prepareDirectory(options, ports);
-  if (loss.contacts.length > 0) await writeStartMemory(options, disk, { witnesses: loss.contacts, hasLostData: true });
+  if (loss.contacts.length > 0) await writeWitnessFile(options, disk, { witnesses: loss.contacts, hasLostData: true });
   return emptyDirectory;
 }
 

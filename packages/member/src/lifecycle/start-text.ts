@@ -2,7 +2,7 @@
 import { shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
-import { startMemoryPath } from "../data-dir/start-memory.ts";
+import { witnessFilePath } from "../data-dir/witness-file.ts";
 import type { Obstacle } from "./start-verdict.ts";
 
 export function obstacleText(options: MemberOptions, obstacle: Obstacle): string {
@@ -38,7 +38,7 @@ export function obstacleText(options: MemberOptions, obstacle: Obstacle): string
       return (
         `${other} had the data of a cluster at an earlier start, and does not answer now. This empty member bootstraps no second ` +
         "cluster. Start that member; this one can then enter its cluster with --rejoin or 'quorate join'. If that data is " +
-        `gone for good and you want a new, empty cluster, remove ${startMemoryPath(options.dataDir)}`
+        `gone for good and you want a new, empty cluster, remove ${witnessFilePath(options.dataDir)}`
       );
   }
 }

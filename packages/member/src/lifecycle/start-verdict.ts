@@ -3,7 +3,7 @@ import { invariant, type MemberId } from "@quorate/base";
 import type { JoinerStatus } from "../peer-rpc/rejoin-messages.ts";
 import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-verdict.ts";
 import type { RemoteCluster, RemoteMember } from "../options.ts";
-import { noMemory, type StartMemory } from "../data-dir/start-memory.ts";
+import { emptyWitnessFile, type WitnessFile } from "../data-dir/witness-file.ts";
 
 export type Urls = readonly string[];
 
@@ -29,7 +29,7 @@ export interface StartFacts {
   /** The IDs that the command line would bootstrap. */
   readonly initial: { readonly clusterId: bigint; readonly self: MemberId; readonly ids: readonly MemberId[] };
   readonly seedPeers: readonly SeedPeerAnswer[];
-  readonly memory: StartMemory;
+  readonly memory: WitnessFile;
 }
 
 /** Why an empty directory bootstraps nothing. */
@@ -58,7 +58,7 @@ export type StartAction =
 
 export interface StartVerdict {
   readonly action: StartAction;
-  readonly memory: StartMemory;
+  readonly memory: WitnessFile;
 }
 
 export const hasRun = ({ clientUrls }: RemoteMember): boolean => clientUrls.length > 0;
@@ -99,7 +99,7 @@ function deciderOf(seedPeers: readonly SeedPeerAnswer[]): SeedPeerAnswer | undef
   return best.find(({ finding }) => finding?.isLeader) ?? best[0];
 }
 
-function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostData }: StartMemory): StartAction {
+function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostData }: WitnessFile): StartAction {
   const { line, rejoin, seedPeers, initial } = facts;
   const first = (kind: Obstacle["kind"]): Obstacle | undefined => obstacles.find((one) => one.kind === kind);
   if (line === "join") return { kind: "apply" };
@@ -133,7 +133,7 @@ export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin
 /** `docs/reference/fencing.md` has these rules as a table. */
 export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
   // `quorate start` never decides to bootstrap, so it needs no witnesses.
-  if (facts.line === "start") return { action: decideWithPeers(facts), memory: noMemory };
+  if (facts.line === "start") return { action: decideWithPeers(facts), memory: emptyWitnessFile };
   const obstacles = facts.seedPeers.flatMap((peer) => obstacleAt(peer, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.
   const witnesses = obstacles.flatMap((one) =>

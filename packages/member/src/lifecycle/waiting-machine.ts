@@ -9,7 +9,7 @@ import { reach, unreachableError } from "../peer-rpc/reach.ts";
 import type { JoinerInfo } from "../peer-rpc/rejoin-messages.ts";
 import { type At, callersMax, clustersIn, type IdleCondition, type WaitingReport } from "../peer-rpc/reports.ts";
 import { survey } from "../peer-rpc/survey.ts";
-import type { EndedMark } from "../data-dir/ended-mark.ts";
+import type { RemovalMarker } from "../data-dir/removal-marker.ts";
 import { whyNoQuarantine } from "../data-dir/removing.ts";
 import type { LeaseAnswer, MemberOptions, PeersPort, RemoteMember, WaitingHost } from "../options.ts";
 import { fromJson, toJson } from "../records/json.ts";
@@ -19,7 +19,7 @@ import type { PeersFacts } from "./peers-verdict.ts";
 import { Reservations } from "./reservations.ts";
 import type { StartPorts } from "./start-ports.ts";
 
-export interface IdleDirectory extends Partial<EndedMark> {
+export interface IdleDirectory extends Partial<RemovalMarker> {
   readonly condition: IdleCondition;
   /** Describes the condition to the operator. */
   readonly text: string;

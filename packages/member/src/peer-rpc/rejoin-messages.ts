@@ -2,7 +2,7 @@
 import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import * as v from "valibot";
-import { type FormerMember, formerMemberSchema } from "../data-dir/ended-mark.ts";
+import { type FormerMember, formerMemberSchema } from "../data-dir/removal-marker.ts";
 import { boolean, id64, type JsonSchema, maybe, memberId, object, strings } from "../records/json.ts";
 
 interface StartApplication {

@@ -1,6 +1,6 @@
 import { DiskError } from "@quorate/base";
 import type { Handshake } from "../peer-rpc/handshake.ts";
-import { writeEndedMark } from "../data-dir/ended-mark.ts";
+import { writeRemovalMarker } from "../data-dir/removal-marker.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { toJson } from "../records/json.ts";
@@ -44,7 +44,7 @@ export function stayingUp(
     logger.log("warn", "the cluster has gone on without this member; its files are kept", { "data-dir": dataDir });
     const { stateMachine, remotes } = storage;
     const seedPeers = [...stateMachine.membership.list(), ...remotes].flatMap(({ peerUrls }) => peerUrls);
-    writeEndedMark(disk, dataDir, {
+    writeRemovalMarker(disk, dataDir, {
       former,
       seedPeers,
       handshake: toJson(lastHandshake()),

@@ -1,7 +1,7 @@
 /** The steps of a start before the member runs: addresses, TLS, discovery, the data directory and its checks. */
 import { newScheduler, silentLogger } from "@quorate/base";
 import {
-  checkRunsOnce,
+  checkNoDuplicateMember,
   KeyWait,
   type ClusterDirectory,
   type MemberOptions,
@@ -117,7 +117,7 @@ export async function openServerParts(
     // This process has just run the member, and the lost ones would only delay it.
     if (options.isRecovering !== true) {
       await keyWait.look();
-      await checkRunsOnce(options, quiet, storage);
+      await checkNoDuplicateMember(options, quiet, storage);
     }
     await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
     if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);

@@ -24,7 +24,7 @@ export interface FormerMember {
 
 export const formerMemberSchema: JsonSchema<FormerMember> = object({ clusterId: id64, id: memberId });
 
-export interface EndedMark {
+export interface RemovalMarker {
   readonly former: FormerMember;
   /** The peer URLs of the members that the removed member knew. `--peers` may not have them. */
   readonly seedPeers: readonly string[];
@@ -34,20 +34,20 @@ export interface EndedMark {
   readonly own?: { readonly name: string; readonly peerUrls: readonly string[] } | undefined;
 }
 
-const endedMarkSchema: JsonSchema<EndedMark> = object({
+const removalMarkerSchema: JsonSchema<RemovalMarker> = object({
   own: maybe(object({ name: v.string(), peerUrls: strings })),
   former: formerMemberSchema,
   seedPeers: strings,
   handshake: maybe(v.string()),
 });
 
-const endedMarkIn = (dataDir: string): string => `${dataDir}/member/ended`;
+const removalMarkerIn = (dataDir: string): string => `${dataDir}/member/ended`;
 
-export function readEndedMark(disk: Disk, dataDir: string): EndedMark | undefined {
-  const json = readCheckedJson(disk, endedMarkIn(dataDir));
-  return json === undefined ? undefined : fromJsonValue(endedMarkSchema, json);
+export function readRemovalMarker(disk: Disk, dataDir: string): RemovalMarker | undefined {
+  const json = readCheckedJson(disk, removalMarkerIn(dataDir));
+  return json === undefined ? undefined : fromJsonValue(removalMarkerSchema, json);
 }
 
-export async function writeEndedMark(disk: Disk, dataDir: string, mark: EndedMark): Promise<void> {
-  await writeCheckedJson(disk, endedMarkIn(dataDir), true, () => toJsonValue(mark));
+export async function writeRemovalMarker(disk: Disk, dataDir: string, marker: RemovalMarker): Promise<void> {
+  await writeCheckedJson(disk, removalMarkerIn(dataDir), true, () => toJsonValue(marker));
 }

@@ -2,7 +2,7 @@ import { answered, brokenOff, silentLogger, sleepOn, timedOut } from "@quorate/b
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { MemoryCluster } from "../testing/cluster.ts";
-import { asksAgain, checkRunsOnce } from "./runs-once.ts";
+import { asksAgain, checkNoDuplicateMember } from "./duplicate-member-check.ts";
 
 const paused = timedOut(1000, true);
 const off = timedOut(1000, false);
@@ -40,7 +40,7 @@ test.each([
     stateMachine: { membership: { get: () => members[0], list: () => members } },
   };
   const startedMs = clock.nowMs();
-  const check = checkRunsOnce({ advertisePeerUrls: [url], seedPeers: peers && "m2" }, ports, storage);
+  const check = checkNoDuplicateMember({ advertisePeerUrls: [url], seedPeers: peers && "m2" }, ports, storage);
   expect(await clock.finish(check.then(() => `started after ${clock.nowMs() - startedMs} ms`, String))).toMatch(
     outcome,
   );
@@ -54,7 +54,9 @@ test("a refused copy stays out while its original is down, until it starts with 
     const { options, storage } = await cluster.boot("m1");
     const closed = async () => ({ kind: "closed" });
     const directory = { members: closed, runsAs: doesOriginalRun ? async () => answered(true) : closed };
-    await cluster.settle(checkRunsOnce({ ...options, trustCopy }, { clock: cluster.clock, directory }, storage));
+    await cluster.settle(
+      checkNoDuplicateMember({ ...options, trustCopy }, { clock: cluster.clock, directory }, storage),
+    );
   }
   await expect(restart(true)).rejects.toThrow("already runs at");
   await expect(restart(true, true)).rejects.toThrow("already runs at");

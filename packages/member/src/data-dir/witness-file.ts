@@ -9,29 +9,29 @@ import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
 import { removeOwn } from "./removing.ts";
 
 /** What an empty directory has learned. It is stored before the member acts on it. */
-export interface StartMemory {
+export interface WitnessFile {
   /** The peer URLs of the seed peers whose last answer has kept this directory from bootstrapping a cluster. */
   readonly witnesses: readonly (readonly string[])[];
   /** A seed peer has known another disk for this member. */
   readonly hasLostData: boolean;
 }
 
-export const startMemoryPath = (dataDir: string): string => `${dataDir}/member/witnesses`;
+export const witnessFilePath = (dataDir: string): string => `${dataDir}/member/witnesses`;
 
-export const noMemory: StartMemory = { witnesses: [], hasLostData: false };
+export const emptyWitnessFile: WitnessFile = { witnesses: [], hasLostData: false };
 
 /** Reads the witness file. It is ignored after a change of `--initial-cluster-token`, which asks for another cluster. */
-export function readStartMemory({ dataDir, initialClusterToken }: MemberOptions, disk: Disk): StartMemory {
-  const stored = readCheckedJson(disk, startMemoryPath(dataDir)) as (StartMemory & { token: string }) | undefined;
-  if (stored === undefined || stored.token !== initialClusterToken) return noMemory;
+export function readWitnessFile({ dataDir, initialClusterToken }: MemberOptions, disk: Disk): WitnessFile {
+  const stored = readCheckedJson(disk, witnessFilePath(dataDir)) as (WitnessFile & { token: string }) | undefined;
+  if (stored === undefined || stored.token !== initialClusterToken) return emptyWitnessFile;
   return { witnesses: stored.witnesses, hasLostData: stored.hasLostData };
 }
 
-export async function writeStartMemory(options: MemberOptions, disk: Disk, memory: StartMemory): Promise<void> {
+export async function writeWitnessFile(options: MemberOptions, disk: Disk, memory: WitnessFile): Promise<void> {
   const { dataDir, initialClusterToken: token, unsafeNoFsync } = options;
-  const path = startMemoryPath(dataDir);
+  const path = witnessFilePath(dataDir);
   if (memory.witnesses.length > 0 || memory.hasLostData) {
-    const isStored = JSON.stringify(readStartMemory(options, disk)) === JSON.stringify(memory);
+    const isStored = JSON.stringify(readWitnessFile(options, disk)) === JSON.stringify(memory);
     if (!isStored) await writeCheckedJson(disk, path, !unsafeNoFsync, () => ({ ...memory, token }));
   } else if (disk.info(path) !== undefined) {
     removeOwn(disk, path);

@@ -109,7 +109,11 @@ async function refuseIfRunning(
 }
 
 /** @throws BootError if this member runs elsewhere, or has done so at an earlier start of this directory. */
-export async function checkRunsOnce(options: MemberOptions, ports: MemberPorts, storage: Storage): Promise<void> {
+export async function checkNoDuplicateMember(
+  options: MemberOptions,
+  ports: MemberPorts,
+  storage: Storage,
+): Promise<void> {
   await refuseIfRunning(options, ports, storage);
   const { refusedFor } = storage.identity.record;
   if (refusedFor === undefined) return;
