@@ -3,7 +3,7 @@ import {
   type Disk,
   invariant,
   InvariantError,
-  LongStep,
+  ProgressLog,
   type MemorySizes,
   parentDirectory,
   type Signal,
@@ -99,7 +99,7 @@ export class Backend {
       readOnly && options.lockWaitMs === undefined
         ? { file: disk.open(path, "read"), lock: undefined }
         : await openLocked(disk, path, options);
-    const step = new LongStep(options.clock, options.logger, "opening the database", "pages");
+    const step = new ProgressLog(options.clock, options.logger, "opening the database", "pages");
     try {
       // A killed process may have written or renamed the file without an fsync. Make that durable before using it.
       if (!readOnly && !isNew && options.noSync !== true) {

@@ -1,4 +1,4 @@
-import { budgets, type Clock, CorruptError, equalBytes, type LongStep, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, CorruptError, equalBytes, type ProgressLog, TurnBudget } from "@quorate/base";
 import { decodeBucket, type Page, pageMemory } from "./page.ts";
 import { PageRuns } from "./page-runs.ts";
 import type { PageStore } from "./store.ts";
@@ -9,7 +9,7 @@ const pagesPerStep = 20_000;
 
 interface SearchOptions extends Pick<BackendOptions, "isFlat" | "firstReader" | "checked"> {
   /** Receives the progress. */
-  readonly step?: LongStep;
+  readonly step?: ProgressLog;
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Finds credentials of a cluster key that can do more than the operator may think. */
-import { enablingWords, limitingWords } from "@quorate/api";
+import { enableAuthCommands, limitUserCommands } from "@quorate/api";
 import type { RuleContext } from "./rule-context.ts";
 import { counted, type Finding, warning } from "./finding.ts";
 import type { Observation, ObservedMember } from "./observation.ts";
@@ -80,11 +80,11 @@ export function rightsFindings(c: RuleContext): Finding[] {
   const line = (all: readonly string[][]): string => all.map((words) => c.ctl(words)).join("; ");
   const limits = users.slice(0, usersShownMax).map((user) => ({
     text: `Give ${JSON.stringify(user)} a role. Replace the prefix by that of its keys.`,
-    command: line(limitingWords(user)),
+    command: line(limitUserCommands(user)),
   }));
   const enable = {
     text: "Turn authentication on. Clients without a role then lose their access.",
-    command: line(enablingWords),
+    command: line(enableAuthCommands),
     onlyIf: "all clients have their roles",
   };
   return [
@@ -99,7 +99,9 @@ export function rightsFindings(c: RuleContext): Finding[] {
 /** A cluster that only administrators use needs no action, so it gets a note instead of a finding. */
 export function rightsNotes(observation: Observation): string[] {
   if (unlimitedUsers(observation)?.length !== 0) return [];
-  const commands = [...limitingWords("NAME"), ...enablingWords].map((words) => `quoratectl ${words.join(" ")}`);
+  const commands = [...limitUserCommands("NAME"), ...enableAuthCommands].map(
+    (words) => `quoratectl ${words.join(" ")}`,
+  );
   return [
     "All credentials have all rights, because authentication is off.",
     `To limit a user, run \`${commands.join("; ")}\`.`,

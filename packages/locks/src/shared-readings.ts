@@ -1,4 +1,4 @@
-import { type SharedRun, SharedRuns, type Steps, textOfBytes } from "@quorate/base";
+import { type CoalescedRun, Coalescer, type Steps, textOfBytes } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { mapKeyOf } from "@quorate/platform";
 
@@ -11,7 +11,7 @@ import { mapKeyOf } from "@quorate/platform";
 export class SharedReadings<Question, Answer> {
   readonly #member: Member;
   readonly #read: (prefix: Uint8Array, questions: readonly Question[]) => Steps<(question: Question) => Answer>;
-  readonly #runs: SharedRuns<(question: Question) => Answer, Question>;
+  readonly #runs: Coalescer<(question: Question) => Answer, Question>;
 
   /** @param read reads a queue once, at the newest revision. Returns a function that answers each of the questions. */
   constructor(
@@ -20,7 +20,7 @@ export class SharedReadings<Question, Answer> {
   ) {
     this.#member = member;
     this.#read = read;
-    this.#runs = new SharedRuns(member.scheduler, "parallel");
+    this.#runs = new Coalescer(member.scheduler, "parallel");
   }
 
   /**
@@ -30,7 +30,7 @@ export class SharedReadings<Question, Answer> {
    * @throws KvError if the member cannot read the current revision.
    */
   async ask(prefix: Uint8Array, question: Question): Promise<Answer> {
-    const read: SharedRun<(question: Question) => Answer, Question> = async (callers) => {
+    const read: CoalescedRun<(question: Question) => Answer, Question> = async (callers) => {
       await this.#member.whenLinearizable();
       const questions = [...callers].map((caller) => caller.question);
       return await this.#member.scheduler.clients.run(this.#read(prefix, questions));

@@ -1,5 +1,5 @@
 /** `quorateutl cluster-key issue`, for a client and for a member. `path` is always that of the cluster key. */
-import { enablingWords, limitingWords, shellCommand } from "@quorate/api";
+import { enableAuthCommands, limitUserCommands, shellCommand } from "@quorate/api";
 import { isHost, realPath } from "@quorate/platform";
 import {
   clientCredentials,
@@ -63,12 +63,15 @@ function rightsLines(c: UtlContext, path: string, user: string): string[] {
   const limits =
     user === ""
       ? ["Add a user with a password and a role for this client."]
-      : [`To limit them to the keys that begin with ${user}/, give the user a role:`, ...lines(limitingWords(user))];
+      : [
+          `To limit them to the keys that begin with ${user}/, give the user a role:`,
+          ...lines(limitUserCommands(user)),
+        ];
   return [
     "\nThey have all rights until authentication is on.",
     ...limits,
     "When all clients have their roles, turn authentication on:",
-    ...lines(enablingWords),
+    ...lines(enableAuthCommands),
   ];
 }
 

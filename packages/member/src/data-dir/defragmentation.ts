@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import type { Backend } from "@quorate/backend";
-import { AbortError, SharedRuns, type Timer } from "@quorate/base";
+import { AbortError, Coalescer, type Timer } from "@quorate/base";
 import type { StoragePorts } from "../options.ts";
 
 /** The storage whose database is defragmented. */
@@ -22,12 +22,12 @@ const compactionWaitMs = 1000;
 export class Defragmentation {
   readonly #storage: DefragmentedStorage;
   readonly #ports: StoragePorts;
-  readonly #runs: SharedRuns<void>;
+  readonly #runs: Coalescer<void>;
 
   constructor(storage: DefragmentedStorage, ports: StoragePorts) {
     this.#storage = storage;
     this.#ports = ports;
-    this.#runs = new SharedRuns(ports.scheduler);
+    this.#runs = new Coalescer(ports.scheduler);
   }
 
   get isRunning(): boolean {

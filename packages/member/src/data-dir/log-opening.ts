@@ -1,5 +1,13 @@
 import { decodeMetadata, encodeMetadata } from "@quorate/api";
-import { type ClusterId, type Disk, DiskError, hexId, LongStep, type MemberId, parentDirectory } from "@quorate/base";
+import {
+  type ClusterId,
+  type Disk,
+  DiskError,
+  hexId,
+  ProgressLog,
+  type MemberId,
+  parentDirectory,
+} from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { logStart, Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
 import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
@@ -93,7 +101,7 @@ async function withProgress<T>(
   what: string,
   read: (onRead: (doneBytes: number, allBytes: number) => void) => T | Promise<T>,
 ): Promise<T> {
-  const step = new LongStep(clock, logger, what, "bytes");
+  const step = new ProgressLog(clock, logger, what, "bytes");
   try {
     return await read((done, all) => step.progress(done, all));
   } finally {

@@ -1,6 +1,14 @@
 /** Work on the database of a stopped member: hash, defragmentation, and migration to another storage version. */
 import { Backend, type BackendOptions } from "@quorate/backend";
-import { type Clock, type Disk, InvariantError, type Logger, LongStep, silentLogger, utf8Encode } from "@quorate/base";
+import {
+  type Clock,
+  type Disk,
+  InvariantError,
+  type Logger,
+  ProgressLog,
+  silentLogger,
+  utf8Encode,
+} from "@quorate/base";
 import { type KvHash, MvccStore } from "@quorate/mvcc";
 import { EntryType } from "@quorate/raft";
 import {
@@ -66,7 +74,7 @@ export async function hashOfFile(
   ports: OfflinePorts,
 ): Promise<KvHash | "compacted" | "future"> {
   const backend = await openOffline(path, true, ports);
-  const progress = new LongStep(ports.clock, ports.logger, "hashing the keys", "revisions");
+  const progress = new ProgressLog(ports.clock, ports.logger, "hashing the keys", "revisions");
   try {
     const meta = utf8Encode("meta");
     const readOnlyMeta = {

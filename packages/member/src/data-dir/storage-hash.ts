@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import type { Backend, Bucket } from "@quorate/backend";
-import { crc32cUpdate, type Lane, type Scheduler, SharedRuns, type Steps, utf8Decode } from "@quorate/base";
+import { crc32cUpdate, type Lane, type Scheduler, Coalescer, type Steps, utf8Decode } from "@quorate/base";
 import type { HashJob, KvHash, MvccStore } from "@quorate/mvcc";
 import { extensionBucketName } from "@quorate/state";
 
@@ -74,14 +74,14 @@ export interface HashedStorage {
 export class StorageHashes {
   readonly #storage: HashedStorage;
   readonly #lane: Lane;
-  readonly #databases: SharedRuns<number>;
-  readonly #rows: SharedRuns<KvHash>;
+  readonly #databases: Coalescer<number>;
+  readonly #rows: Coalescer<KvHash>;
 
   constructor(storage: HashedStorage, scheduler: Scheduler) {
     this.#storage = storage;
     this.#lane = scheduler.clients;
-    this.#databases = new SharedRuns(scheduler);
-    this.#rows = new SharedRuns(scheduler);
+    this.#databases = new Coalescer(scheduler);
+    this.#rows = new Coalescer(scheduler);
   }
 
   /** Hashes the whole database. Rejects with `KvError` if the member stops. */

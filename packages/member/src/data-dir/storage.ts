@@ -6,7 +6,7 @@ import {
   type DatabaseSink,
   type LogIndex,
   type MemberId,
-  SharedRuns,
+  Coalescer,
   type Term,
 } from "@quorate/base";
 import { ChangeFeed } from "@quorate/mvcc";
@@ -45,7 +45,7 @@ export class Storage {
   readonly #databasePath: string;
   readonly #replaced: ReplacedDatabases;
   readonly #hashes: StorageHashes;
-  readonly #compactions: SharedRuns<void>;
+  readonly #compactions: Coalescer<void>;
   #state: State;
   /** Index of the last Raft snapshot that the log names. A start needs it. */
   #namedSnapshot: LogIndex;
@@ -79,7 +79,7 @@ export class Storage {
     this.#connect(parts.state);
     this.defragmentation = new Defragmentation(this, parts.ports);
     this.#hashes = new StorageHashes(this, parts.ports.scheduler);
-    this.#compactions = new SharedRuns(parts.ports.scheduler);
+    this.#compactions = new Coalescer(parts.ports.scheduler);
   }
 
   /** Opens or creates all files. A start calls `openMember`, which has the steps. */

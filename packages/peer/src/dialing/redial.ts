@@ -1,4 +1,4 @@
-import { type Clock, retryPauseMs } from "@quorate/base";
+import { type Clock, backoffMs } from "@quorate/base";
 
 /** The longest pause, as a multiple of the shortest. */
 const growthMax = 20;
@@ -18,7 +18,7 @@ export class Redial {
   /** The time until the next attempt is due. */
   get waitMs(): number {
     const failingMs = this.#firstMs === undefined ? 0 : this.#attemptMs - this.#firstMs;
-    const pauseMs = retryPauseMs(failingMs, this.#leastMs, growthMax * this.#leastMs);
+    const pauseMs = backoffMs(failingMs, this.#leastMs, growthMax * this.#leastMs);
     return Math.max(0, this.#attemptMs + pauseMs - this.#clock.nowMs());
   }
 

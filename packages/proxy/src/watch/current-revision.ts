@@ -7,7 +7,7 @@ import {
   newResponseHeader,
   type ResponseHeader,
 } from "@quorate/api";
-import { SharedRuns } from "@quorate/base";
+import { Coalescer } from "@quorate/base";
 import { requireLeader } from "@quorate/client";
 import type { ProxyContext } from "../context.ts";
 
@@ -24,11 +24,11 @@ export interface Reading {
 /** Reads the newest revision of the cluster. Requests that come together share a read. */
 export class CurrentRevision {
   readonly #context: ProxyContext;
-  readonly #reads: SharedRuns<Reading>;
+  readonly #reads: Coalescer<Reading>;
 
   constructor(context: ProxyContext) {
     this.#context = context;
-    this.#reads = new SharedRuns(context.scheduler);
+    this.#reads = new Coalescer(context.scheduler);
   }
 
   /**

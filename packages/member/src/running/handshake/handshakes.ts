@@ -13,7 +13,7 @@
  * asked again; a healthy cluster exchanges nothing. Members of etcd have no handshakes, so their messages pass
  * unchecked.
  */
-import { hexId, type MemberId, noMember, retryPauseMs } from "@quorate/base";
+import { hexId, type MemberId, noMember, backoffMs } from "@quorate/base";
 import type { Handshake } from "../../peer-rpc/handshake.ts";
 import type { Heard, How } from "../../peer-rpc/machines.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";
@@ -116,7 +116,7 @@ export class Handshakes {
     const sinceMs = this.#link.activeSince(peer.id);
     const closedMs = sinceMs === 0 ? nowMs - (peer.closedSinceMs ?? nowMs) : 0;
     // A process with an old directory listens for two election timeouts, so several calls must fall into that time.
-    const pauseMs = retryPauseMs(closedMs, repeatHeartbeats * options.heartbeatMs, options.electionMs / 2);
+    const pauseMs = backoffMs(closedMs, repeatHeartbeats * options.heartbeatMs, options.electionMs / 2);
     if (nowMs - peer.askedMs < pauseMs) return false;
     if (!this.urls.has(peer.id)) return peer.isFenced;
     if (sinceMs === 0 || peer.answeredMs < sinceMs || peer.isFenced) return true;

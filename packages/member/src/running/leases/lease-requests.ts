@@ -18,7 +18,7 @@ import {
   type MemberId,
   noMember,
   PartMeter,
-  SharedRuns,
+  Coalescer,
   type Signal,
   type Steps,
 } from "@quorate/base";
@@ -96,8 +96,8 @@ export class LeaseRequests {
    * The lists for clients. Clients can request lists and cancel these requests much faster than the lists are built, so
    * equal requests share one.
    */
-  readonly #keys: SharedRuns<readonly Uint8Array[]>;
-  readonly #leases: SharedRuns<readonly Uint8Array[]>;
+  readonly #keys: Coalescer<readonly Uint8Array[]>;
+  readonly #leases: Coalescer<readonly Uint8Array[]>;
 
   constructor(
     context: MemberContext,
@@ -114,8 +114,8 @@ export class LeaseRequests {
     const canSucceed = (): boolean => context.lead !== noMember || lessor.isPrimary || !requests.isServing;
     this.#retries = new Retries(context.scheduler, canSucceed);
     this.#batches = new RenewalBatches(context, leadership);
-    this.#keys = new SharedRuns(context.scheduler);
-    this.#leases = new SharedRuns(context.scheduler);
+    this.#keys = new Coalescer(context.scheduler);
+    this.#leases = new Coalescer(context.scheduler);
   }
 
   /**

@@ -7,7 +7,7 @@ export interface RunCaller<Result, Question = undefined> {
 }
 
 /** One run. It gets the callers that still wait for it. */
-export type SharedRun<Result, Question = undefined> = (
+export type CoalescedRun<Result, Question = undefined> = (
   callers: ReadonlySet<RunCaller<Result, Question>>,
 ) => Promise<Result>;
 
@@ -15,7 +15,7 @@ export type SharedRun<Result, Question = undefined> = (
  * Runs expensive work for many callers. A run starts after all its callers have come, so its result is new enough for each
  * of them. Callers with the same key that come meanwhile share the next run.
  */
-export class SharedRuns<Result, Question = undefined> {
+export class Coalescer<Result, Question = undefined> {
   readonly #lane: Lane;
   readonly #isSerial: boolean;
   /** The callers of the runs that have not started, by key. */
@@ -39,12 +39,12 @@ export class SharedRuns<Result, Question = undefined> {
   }
 
   /** @param run used if this caller is the first one of its run. */
-  ask(key: string, run: SharedRun<Result, Question>, question?: Question): Promise<Result> {
+  ask(key: string, run: CoalescedRun<Result, Question>, question?: Question): Promise<Result> {
     return new Promise((resolve, reject) => this.join(key, run, { question: question as Question, resolve, reject }));
   }
 
   /** Like `ask`. @returns a function that ends the wait, and frees its memory. */
-  join(key: string, run: SharedRun<Result, Question>, caller: RunCaller<Result, Question>): () => void {
+  join(key: string, run: CoalescedRun<Result, Question>, caller: RunCaller<Result, Question>): () => void {
     const waiting = this.#waiting.get(key);
     const callers = (waiting ?? new Set()).add(caller);
     if (waiting === undefined) {
@@ -59,7 +59,11 @@ export class SharedRuns<Result, Question = undefined> {
     return () => callers.delete(caller);
   }
 
-  async #run(key: string, run: SharedRun<Result, Question>, callers: Set<RunCaller<Result, Question>>): Promise<void> {
+  async #run(
+    key: string,
+    run: CoalescedRun<Result, Question>,
+    callers: Set<RunCaller<Result, Question>>,
+  ): Promise<void> {
     this.#waiting.delete(key);
     let settle: (caller: RunCaller<Result, Question>) => void;
     try {

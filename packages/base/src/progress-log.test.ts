@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { type LogFields, LongStep } from "./index.ts";
+import { type LogFields, ProgressLog } from "./index.ts";
 import { VirtualClock } from "./testing/index.ts";
 
-function start(clock: VirtualClock): { readonly step: LongStep; readonly lines: (readonly [string, LogFields])[] } {
+function start(clock: VirtualClock): { readonly step: ProgressLog; readonly lines: (readonly [string, LogFields])[] } {
   const lines: (readonly [string, LogFields])[] = [];
   const logger = {
     log: (_level: string, message: string, fields: LogFields = {}) => void lines.push([message, fields]),
   };
-  return { step: new LongStep(clock, logger, "reading the log", "bytes"), lines };
+  return { step: new ProgressLog(clock, logger, "reading the log", "bytes"), lines };
 }
 
 test("a step of less than a second logs nothing", async () => {

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { newScheduler } from "./scheduler.ts";
-import { SharedRuns } from "./shared-runs.ts";
+import { Coalescer } from "./coalescing.ts";
 import { TurnCounter, VirtualClock } from "./testing/index.ts";
 
 test("any number of equal requests for a hash cause one run at a time, and each run starts after its requests", async () => {
   const clock = new VirtualClock();
-  const runs = new SharedRuns<number>(newScheduler(clock));
+  const runs = new Coalescer<number>(newScheduler(clock));
   let started = 0;
   const run = async (): Promise<number> => {
     const number = ++started;
@@ -25,7 +25,7 @@ test.each([
   ["parallel", 1000],
 ] as const)("%s runs with three keys of one second each end after %i ms", async (order, wantedMs) => {
   const clock = new VirtualClock();
-  const runs = new SharedRuns<void>(newScheduler(clock), order);
+  const runs = new Coalescer<void>(newScheduler(clock), order);
   const all = Promise.all(["a", "b", "c"].map((key) => runs.ask(key, () => clock.sleep(1000))));
   expect([runs.isFull("c", 2), runs.isFull("d", 2)]).toEqual([false, order === "serial"]);
   await clock.finish(all);
@@ -34,7 +34,7 @@ test.each([
 
 test("thousands of callers that wait for one result continue in several turns", async () => {
   const clock = new VirtualClock();
-  const runs = new SharedRuns<void>(newScheduler(clock));
+  const runs = new Coalescer<void>(newScheduler(clock));
   const turns = new TurnCounter(clock);
   const wait = async (): Promise<void> => {
     await runs.ask("", () => clock.sleep(1000));
@@ -46,7 +46,7 @@ test("thousands of callers that wait for one result continue in several turns", 
 
 test("all callers of a run get its error, and a failed run does not stop the next one", async () => {
   const clock = new VirtualClock();
-  const runs = new SharedRuns<void>(newScheduler(clock));
+  const runs = new Coalescer<void>(newScheduler(clock));
   const failing = Array.from({ length: 100 }, () => runs.ask("a", () => Promise.reject(new Error("the disk is full"))));
   const outcomes = await clock.finish(Promise.allSettled([...failing, runs.ask("b", () => Promise.resolve())]));
   const texts = outcomes.map((one) => (one.status === "rejected" ? String(one.reason) : "done"));
@@ -55,7 +55,7 @@ test("all callers of a run get its error, and a failed run does not stop the nex
 
 test("a caller that has left is not among the callers of its run, and gets no result", async () => {
   const clock = new VirtualClock();
-  const runs = new SharedRuns<string, string>(newScheduler(clock));
+  const runs = new Coalescer<string, string>(newScheduler(clock));
   const results: string[] = [];
   const join = (question: string): (() => void) =>
     runs.join("", (callers) => Promise.resolve([...callers].map((caller) => caller.question).join()), {

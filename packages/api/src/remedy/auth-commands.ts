@@ -1,7 +1,7 @@
 /** The arguments of `quoratectl` that limit the users of certificates. `cluster-key issue` and doctor print them. */
 
 /** Lets a user read and write only the keys that begin with its name and a slash. */
-export const limitingWords = (user: string): string[][] => [
+export const limitUserCommands = (user: string): string[][] => [
   ["user", "add", user, "--no-password"],
   ["role", "add", user],
   ["role", "grant-permission", user, "readwrite", `${user}/`, "--prefix"],
@@ -9,7 +9,7 @@ export const limitingWords = (user: string): string[][] => [
 ];
 
 /** Turns authentication on. */
-export const enablingWords: readonly string[][] = [
+export const enableAuthCommands: readonly string[][] = [
   ["user", "add", "root", "--no-password"],
   ["auth", "enable"],
 ];

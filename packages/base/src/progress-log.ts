@@ -8,7 +8,7 @@ const linesEveryMs = 1000;
  *
  * A timer writes the line while the step waits for the disk. `progress` writes it while the step blocks the event loop.
  */
-export class LongStep {
+export class ProgressLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #what: string;
