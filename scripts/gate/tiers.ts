@@ -20,7 +20,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/library/etcd3.test.ts",
     "tests/mutants/",
     "tests/releases/exports.test.ts",
-    "tests/robustness/",
+    "tests/documents/",
     "tests/support/node-warnings.test.ts",
   ],
   gate: [
