@@ -31,11 +31,6 @@ export function isPipe(path: string): boolean {
   }
 }
 
-/** Returns the time of the last change in milliseconds since 1970. @throws the system's error. */
-export function modifiedAtMs(path: string): number {
-  return statSync(path).mtimeMs;
-}
-
 /** Returns the absolute path without symbolic links. @throws the system's error. */
 export function realPath(path: string): string {
   return realpathSync(path);

@@ -10,7 +10,6 @@ import type { FlagValues } from "./values.ts";
 import { zoneOfNode } from "./verify-own.ts";
 
 const defaultQuotaBytes = 2 * 1024 * 1024 * 1024;
-const connTimeoutMsMin = 5000;
 
 function startFailure(flag: string, message: string): FlagFailure {
   return new FlagFailure({ stage: "start", flag, message });
@@ -167,20 +166,14 @@ export function buildConfig(v: FlagValues): ServerConfig {
     quotaBackendBytes: orElse(v.number("quota-backend-bytes"), defaultQuotaBytes),
     backendBatchIntervalMs: orElse(v.number("backend-batch-interval"), 100),
     backendBatchLimit: orElse(v.number("backend-batch-limit"), 10_000),
-    backendBboltFreelistType: v.string("backend-bbolt-freelist-type"),
     maxTxnOps: v.number("max-txn-ops"),
     maxRequestBytes: v.number("max-request-bytes"),
     maxConcurrentStreams: orElse(v.number("max-concurrent-streams"), 4_294_967_295),
     grpcKeepaliveMinTimeMs: v.number("grpc-keepalive-min-time"),
     grpcKeepaliveIntervalMs: v.number("grpc-keepalive-interval"),
     grpcKeepaliveTimeoutMs: v.number("grpc-keepalive-timeout"),
-    socketReusePort: v.bool("socket-reuse-port"),
-    socketReuseAddress: v.bool("socket-reuse-address"),
-    raftReadTimeoutMs: Math.max(v.number("raft-read-timeout"), connTimeoutMsMin),
-    raftWriteTimeoutMs: Math.max(v.number("raft-write-timeout"), connTimeoutMsMin),
     enableGrpcGateway: v.bool("enable-grpc-gateway"),
     enableV2: v.bool("enable-v2"),
-    memoryMlock: v.bool("memory-mlock"),
     autoCompaction: autoCompaction(v),
     discovery: discovery(v),
     clientTls: tls(v, "client"),
@@ -194,19 +187,10 @@ export function buildConfig(v: FlagValues): ServerConfig {
     hostWhitelist: v.strings("host-whitelist"),
     authToken: authToken(v),
     bcryptCost: cost >= 4 && cost <= 31 ? cost : 10,
-    enablePprof: v.bool("enable-pprof") || v.string("log-level").toLowerCase() === "debug",
-    metrics: v.string("metrics"),
     log: log(v),
     warningApplyDurationMs: v.number("warning-apply-duration"),
     hasExtensiveMetrics: v.string("metrics") === "extensive",
     warningUnaryRequestDurationMs: orElse(v.number("warning-unary-request-duration"), 300),
-    tracing: {
-      enabled: v.bool("enable-distributed-tracing"),
-      address: v.string("distributed-tracing-address"),
-      serviceName: v.string("distributed-tracing-service-name"),
-      instanceId: v.string("distributed-tracing-instance-id"),
-      samplesPerMillion: v.number("distributed-tracing-sampling-rate"),
-    },
     corruptCheckTimeMs: v.number("corrupt-check-time"),
     compactHashCheckTimeMs: v.number("compact-hash-check-time"),
     compactionBatchLimit: orElse(v.number("compaction-batch-limit"), 1000),

@@ -44,12 +44,12 @@ socket-options: {reuse-port: true}
       heartbeatIntervalMs: 200,
       watchProgressNotifyIntervalMs: 5000,
       preVote: false,
-      socketReusePort: true,
       cipherSuites: ["TLS_RSA_WITH_AES_128_CBC_SHA", "TLS_RSA_WITH_AES_256_CBC_SHA"],
     });
     expect(command.config.log.outputs).toEqual(["stderr", "x y"]);
     expect(command.config.peerTls).toMatchObject({ certFile: "c", allowedCommonNames: ["a", "b"] });
     expect(command.notices.map((notice) => notice.fields["key"])).toContain("someday");
+    expect(JSON.stringify(command.notices)).toContain("socket-reuse-port");
   });
 
   test("a configuration file can limit the common names of clients", () => {

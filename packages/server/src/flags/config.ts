@@ -47,14 +47,6 @@ export interface DiscoveryConfig {
   readonly password: string;
 }
 
-export interface TracingConfig {
-  readonly enabled: boolean;
-  readonly address: string;
-  readonly serviceName: string;
-  readonly instanceId: string;
-  readonly samplesPerMillion: number;
-}
-
 export interface LogConfig {
   readonly level: "debug" | "info" | "warn" | "error" | "panic" | "fatal";
   readonly format: "json" | "console";
@@ -110,20 +102,14 @@ export interface ServerConfig {
   readonly quotaBackendBytes: number;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
-  readonly backendBboltFreelistType: string;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
   readonly grpcKeepaliveMinTimeMs: number;
   readonly grpcKeepaliveIntervalMs: number;
   readonly grpcKeepaliveTimeoutMs: number;
-  readonly socketReusePort: boolean;
-  readonly socketReuseAddress: boolean;
-  readonly raftReadTimeoutMs: number;
-  readonly raftWriteTimeoutMs: number;
   readonly enableGrpcGateway: boolean;
   readonly enableV2: boolean;
-  readonly memoryMlock: boolean;
   readonly autoCompaction: AutoCompaction;
   readonly discovery: DiscoveryConfig;
   readonly clientTls: TlsConfig;
@@ -138,13 +124,10 @@ export interface ServerConfig {
   readonly hostWhitelist: readonly string[];
   readonly authToken: AuthToken;
   readonly bcryptCost: number;
-  readonly enablePprof: boolean;
-  readonly metrics: string;
   readonly log: LogConfig;
   readonly warningApplyDurationMs: number;
   readonly hasExtensiveMetrics: boolean;
   readonly warningUnaryRequestDurationMs: number;
-  readonly tracing: TracingConfig;
   readonly corruptCheckTimeMs: number;
   readonly compactHashCheckTimeMs: number;
   readonly compactionBatchLimit: number;

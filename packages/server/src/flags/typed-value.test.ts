@@ -109,8 +109,8 @@ describe("the configuration file", () => {
   });
 
   test("keys of a configuration file can have any case, and the spelling in lower case wins, as in etcd", () => {
-    const f = "Data-Dir: d\nname: a\nNAME: b\nSocket-Options: {Reuse-Port: true}";
-    expect(config(fromFile, {}, { f })).toMatchObject({ dataDir: "d", name: "a", socketReusePort: true });
+    const f = "Data-Dir: d\nname: a\nNAME: b\nPeer-Transport-Security: {Auto-TLS: true}";
+    expect(config(fromFile, {}, { f })).toMatchObject({ dataDir: "d", name: "a", peerTls: { autoTls: true } });
     expect(warnings(fromFile, {}, { f })).toContain("has both NAME and name");
   });
 
