@@ -30,7 +30,7 @@ test.each([
 });
 
 test.each([1000, 5000])(
-  "a member serves again 3 s after a notice, unless it was removed (election timeout %i ms)",
+  "a member serves again 2 s after its drain, unless it was removed (election timeout %i ms)",
   async (electionMs) => {
     const { clock, drain, events } = draining({ electionMs });
     await drain.begin();
@@ -40,7 +40,7 @@ test.each([1000, 5000])(
     drain.stop();
     await clock.advance(10_000);
     expect([events, drain.refusal]).toEqual([
-      ["pause 0", "resume 3000", "pause 60000"],
+      ["pause 0", "resume 2000", "pause 60000"],
       "this member is being removed",
     ]);
   },
@@ -52,5 +52,17 @@ test.each([1000, 10_000, 59_000])("a removal that is retried every %i ms drains 
     await drain.begin();
     await clock.advance(ms);
   }
-  expect(events).toEqual(["pause 0", "resume 3000"]);
+  expect(events).toEqual(["pause 0", "resume 2000"]);
+});
+
+test.each([
+  [false, ["pause 0", "resume 3000"]],
+  [true, ["pause 0"]],
+])("a slow drain leaves 2 s for the commit, unless the member stops during it: %s", async (stops, expected) => {
+  const { clock, drain, events } = draining({ leftMs: 60_000 });
+  const drained = drain.begin();
+  if (stops) drain.stop();
+  await clock.finish(drained);
+  await clock.advance(10_000);
+  expect(events).toEqual(expected);
 });

@@ -5,8 +5,11 @@ import type { OpenStreams } from "../calls/open-streams.ts";
 import type { ClientListeners } from "./client-listeners.ts";
 
 const pollMs = 5;
-/** How long the clients are kept away: one second for their open calls, and two for the commit of the removal. */
-const awayMs = 3000;
+/**
+ * How long the clients are kept away after the drain, for the commit of the removal. Go's client reconnects after about
+ * 1, 2.6 and 5 s. So if the removal fails, a client with one endpoint is back before its usual deadline.
+ */
+const commitMs = 2000;
 /** A notice that follows the last one within this time is ignored. A tool may retry a removal that the leader refuses. */
 const retryWindowMs = 60_000;
 
@@ -23,7 +26,7 @@ interface DrainParts {
 export class RemovalDrain {
   readonly #member: Member;
   readonly #parts: DrainParts;
-  /** Runs while the clients are kept away. */
+  #isAway = false;
   #timer: Timer | undefined;
   #drained: Promise<void> = Promise.resolve();
   #noticeMs = Number.NEGATIVE_INFINITY;
@@ -36,7 +39,7 @@ export class RemovalDrain {
 
   /** Why this member serves no clients. Undefined if no removal keeps it from that. */
   get refusal(): string | undefined {
-    return this.#timer === undefined ? undefined : "this member is being removed";
+    return this.#isAway ? "this member is being removed" : undefined;
   }
 
   /** Drains the clients. Resolves when their calls have ended, or after `drainLimitMs`. */
@@ -45,8 +48,10 @@ export class RemovalDrain {
     const isRetry = clock.nowMs() - this.#noticeMs < retryWindowMs;
     this.#noticeMs = clock.nowMs();
     if (this.#isStopped || isRetry) return this.#drained;
-    this.#drained = this.#drain();
-    this.#timer = clock.startTimer(awayMs, () => this.#serveAgain());
+    this.#isAway = true;
+    this.#drained = this.#drain().then(() => {
+      if (!this.#isStopped) this.#timer = clock.startTimer(commitMs, () => this.#serveAgain());
+    });
     return this.#drained;
   }
 
@@ -65,7 +70,7 @@ export class RemovalDrain {
   }
 
   #serveAgain(): void {
-    this.#timer = undefined;
+    this.#isAway = false;
     this.#parts.logger.log("warn", "serving clients again, because the removal of this member has not arrived");
     this.#parts.listeners.resume();
   }
