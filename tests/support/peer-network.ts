@@ -6,7 +6,6 @@ import type { Scope } from "./scope.ts";
 import { openerOf } from "./sockets.ts";
 
 const tlsHandshake = 0x16;
-const withoutSender = ["GET /raft/probing", "POST /leases"];
 
 /** A connection between two members, with both its sockets. */
 interface Link {
@@ -114,12 +113,13 @@ export class PeerNetwork {
       if (bytes[0] === tlsHandshake) link.from = this.#senderOf(incoming);
     });
     incoming.on("data", (bytes) => {
-      // The search for a sender blocks all relays, and members without a quorum open many connections.
       if (this.#isAllCut) return;
       // Raft's requests name their sender in a header, and those about identities in the body.
       link.from ||= /(?:^x-peerurls: |"peerUrls":\[")([^,"\r]+)/im.exec(bytes.toString("latin1"))?.[1] ?? "";
-      if (link.from === "" && process.platform === "linux" && withoutSender.some((start) => bytes.includes(start)))
-        link.from = this.#senderOf(incoming);
+      // The search for a sender blocks all relays. etcd opens many connections for leases, so these get it only in a cut.
+      const needsSender = (): boolean =>
+        bytes.includes("GET /raft/probing") || (this.#cutOff !== undefined && bytes.includes("POST /leases"));
+      if (link.from === "" && process.platform === "linux" && needsSender()) link.from = this.#senderOf(incoming);
       if (!this.#isCut(link)) inward(() => pass(bytes, incoming, outgoing));
     });
     outgoing.on("data", (bytes) => {
