@@ -7,7 +7,7 @@ export const etcdVersion = "3.6.14";
 export const etcdVersionLine = "3.6";
 
 /** The version of Quorate. */
-export const quorateVersion = "0.8.0";
+export const quorateVersion = "0.9.0";
 
 /** The build replaces this name by a text. */
 declare const SOURCE_COMMIT: string | undefined;
