@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { encodeStatusResponse, MaintenanceMethods, Status } from "@quorate/api";
 import { failed, fakeConnect } from "@quorate/client/testing";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { runCtl } from "./ctl/main.ts";
 import { FakeIo } from "./testing/fake-io.ts";
 import { quorateutl, Scratch } from "./testing/utl.ts";
@@ -36,6 +36,9 @@ test.each([
   [["--dial-timeout=1s", "--command-timeout=1s"], 2],
   [["--dial-timeout=7s"], 7],
 ])("quoratectl doctor %j gives a member up to %i s, looks three times, and ends with 1", async (args, seconds) => {
+  // Doctor shortens its pauses by the time that it has waited for an answer.
+  const now = vi.spyOn(Date, "now").mockReturnValue(Date.now());
+  onTestFinished(() => now.mockRestore());
   const { code, out, ms } = await quoratectl(args);
   expect([code, ms]).toEqual([1, 4000]);
   expect(out).toContain(
