@@ -24,8 +24,6 @@ export interface Clock {
    * this first. Undefined if the clock starts a turn for each event.
    */
   turnNow?(): void;
-  /** Tells whether the process was frozen in the last few seconds. Input that has queued up then arrives at once. */
-  wasFrozen?(): boolean;
   /** The value of `nowMs` at the start of the current turn. Undefined if the clock does not measure turns. */
   readonly turnStartedMs?: number | undefined;
   /** How long a turn may last, while that is longer than usual. All budgets of a turn grow with it. */

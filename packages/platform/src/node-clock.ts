@@ -1,11 +1,6 @@
 import { performance } from "node:perf_hooks";
 import { type Clock, type Timer, timerMsMax } from "@quorate/base";
 
-/** A timer that is this late shows that the process was frozen. */
-const frozenMs = 1000;
-/** The time in which a process works off the input that has queued up while it was frozen. */
-const backlogMs = 5000;
-
 /** The running timers. */
 class Timers {
   readonly #running: Set<NodeTimer> = new Set();
@@ -19,10 +14,6 @@ class Timers {
 
   delete(timer: NodeTimer): void {
     this.#running.delete(timer);
-  }
-
-  isAnyDue(atMs: number): boolean {
-    return this.#earliestMs <= atMs && [...this.#running].some(({ dueMs }) => dueMs <= atMs);
   }
 
   /** Fires all timers that are due, in the order of their times. */
@@ -88,7 +79,6 @@ export class NodeClock implements Clock {
   #runs: (() => void)[] = [];
   #spare: (() => void)[] = [];
   #requestedMs = 0;
-  #resumedMs = Number.NEGATIVE_INFINITY;
   readonly #timers: Timers = new Timers();
   #turnMs: number | undefined;
   /**
@@ -116,19 +106,12 @@ export class NodeClock implements Clock {
   startTimer(delayMs: number, fire: () => void): Timer {
     const measured = (): void => {
       const startedMs = performance.now();
-      if (startedMs - timer.dueMs >= frozenMs) this.#resumedMs = startedMs;
       this.onTimer?.(startedMs - timer.dueMs);
       fire();
       this.onTurn?.(performance.now() - startedMs);
     };
     const timer = new NodeTimer(delayMs, measured, this.#timers);
     return timer;
-  }
-
-  wasFrozen(): boolean {
-    const nowMs = performance.now();
-    // Node may read the sockets before it fires the late timers.
-    return nowMs - this.#resumedMs < backlogMs || this.#timers.isAnyDue(nowMs - frozenMs);
   }
 
   nextTurn(run: () => void): void {

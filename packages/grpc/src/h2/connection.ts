@@ -112,6 +112,7 @@ export abstract class Http2Connection implements FrameSink, SenderOwner, Flushab
     if (this.state === "closing") this.#drop(chunk.length);
     if (this.state === "closing" || this.state === "closed") return;
     this.hasNewData = true;
+    this.guard.onReceived();
     this.bytesRead += chunk.length;
     this.chunk += 1;
     try {

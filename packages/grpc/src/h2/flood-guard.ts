@@ -15,6 +15,10 @@ export interface FloodLimits {
 
 /** Maximum number of received frames that a peer may still answer. */
 const answersMax = 50_000;
+/** A connection that delivers nothing for this long may have stalled. */
+const stallMs = 1000;
+/** Maximum number of calls that may have timed out during a stall. */
+const backlogMax = 50_000;
 
 export const defaultFloodLimits: FloodLimits = { idleFramesMax: 1000, windowMs: 30_000, rapidResetsMax: 64 };
 
@@ -25,12 +29,25 @@ export class FloodGuard {
   #idleSinceMs: number;
   #resets = 0;
   #resetsSinceMs: number;
+  #receivedMs: number;
 
   constructor(limits: FloodLimits, clock: Clock) {
     this.#limits = limits;
     this.#clock = clock;
     this.#idleSinceMs = clock.nowMs();
     this.#resetsSinceMs = this.#idleSinceMs;
+    this.#receivedMs = this.#idleSinceMs;
+  }
+
+  /**
+   * Call this when data arrives. If this process was frozen or the network was down, the calls that have timed out
+   * meanwhile arrive together with their resets. So a stall permits one more reset for each of its milliseconds.
+   */
+  onReceived(): void {
+    const nowMs = this.#clock.nowMs();
+    const silentMs = nowMs - this.#receivedMs;
+    this.#receivedMs = nowMs;
+    if (silentMs >= stallMs) this.#resets = Math.max(this.#resets - Math.floor(silentMs), -backlogMax);
   }
 
   /** Call this when a call advances. */
@@ -59,8 +76,7 @@ export class FloodGuard {
     this.#resets += 1;
     if (this.#resets <= this.#limits.rapidResetsMax) return false;
     const nowMs = this.#clock.nowMs();
-    // A call that has timed out while this process was frozen arrives together with its reset.
-    if (nowMs - this.#resetsSinceMs <= this.#limits.windowMs && this.#clock.wasFrozen?.() !== true) return true;
+    if (nowMs - this.#resetsSinceMs <= this.#limits.windowMs) return true;
     this.#resetsSinceMs = nowMs;
     this.#resets = 1;
     return false;

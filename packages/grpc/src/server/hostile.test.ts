@@ -107,19 +107,27 @@ describe("floods", () => {
     expectClosed(setup, peer, ErrorCode.enhanceYourCalm);
   });
 
-  test("a client whose calls have timed out while the server was frozen keeps its connection", () => {
+  test.each([
+    [999, 0],
+    [1000, 1000],
+    [5000, 5000],
+  ])("after a stall of %i ms, a client may reset %i more calls, however slowly they are read", (stallMs, more) => {
     const setup = new ServerSetup();
     const peer = setup.open();
-    const timedOut = (first: number) =>
-      Array.from({ length: 200 }, (_, i) => first + 2 * i).flatMap((id) => [
-        peer.request(id, "/test.Echo/Say"),
-        frame(FrameType.rstStream, 0, id, uint32(ErrorCode.cancel)),
-      ]);
-    setup.clock.wasFrozen = () => true;
-    peer.send(...timedOut(1));
+    let id = -1;
+    const sendTimedOut = (length: number) => {
+      for (let i = 0; i < length; i++) {
+        id += 2;
+        peer.send(peer.request(id, "/test.Echo/Say"), frame(FrameType.rstStream, 0, id, uint32(ErrorCode.cancel)));
+      }
+    };
+    setup.clock.advanceSync(stallMs);
+    for (let part = 0; part < 10; part++) {
+      sendTimedOut(more / 10 + 1);
+      setup.clock.advanceSync(900);
+    }
     expect(peer.goAwayCode(peer.receive())).toBe(-1);
-    setup.clock.wasFrozen = () => false;
-    peer.send(...timedOut(1001));
+    sendTimedOut(55);
     expectClosed(setup, peer, ErrorCode.enhanceYourCalm);
   });
 
@@ -129,7 +137,7 @@ describe("floods", () => {
     for (let i = 0; i < 300; i++) {
       const id = 1 + 2 * i;
       peer.send(peer.request(id, "/test.Echo/Say"), frame(FrameType.rstStream, 0, id, uint32(ErrorCode.cancel)));
-      setup.clock.advanceSync(1000);
+      setup.clock.advanceSync(500);
     }
     expect(peer.goAwayCode(peer.receive())).toBe(-1);
     expect(peer.socket.destroyed).toBe(false);
