@@ -22,7 +22,8 @@ function after(phases, groups = version2) {
   });
   const cpu = new CpuShortage((path) => files()[path] ?? "");
   cpu.update(0);
-  for (const { seconds = 10, ran, waited, throttled = 0 } of phases) {
+  for (const { seconds = 10, ran, waited, throttled = 0, frozenMs = 0 } of phases) {
+    ms.now += frozenMs;
     for (let step = 0; step < 10 * seconds; step++) {
       for (const [name, more] of Object.entries({ now: 100, ran, waited, throttled })) ms[name] += more;
       cpu.update(ms.now);
@@ -47,6 +48,16 @@ test.each([
 ])("after %s, a shortage is acute: %s, and lasting: %s", (_, isAcute, isLasting, phases) => {
   const cpu = after(phases);
   expect([cpu.isAcute, cpu.lasting !== undefined]).toEqual([isAcute, isLasting]);
+});
+
+test.each([
+  ["ten seconds on a calm host", false, calm],
+  ["ten seconds on a busy host", true, starved],
+  ["a freeze of 4 s and 3 s on a busy host", true, { ...starved, frozenMs: 4000, seconds: 3 }],
+  ["a freeze of 5 s and 9 s on a busy host", false, { ...starved, frozenMs: 5000, seconds: 9 }],
+  ["a freeze of 5 s and 11 s on a busy host", true, { ...starved, frozenMs: 5000, seconds: 11 }],
+])("after %s, a thread wants long turns: %s", (_, expected, phase) => {
+  expect(after([starved, phase]).wantsLongTurns).toBe(expected);
 });
 
 test.each([10, 30, 50, 80])("both versions of cgroups show an exhausted limit of %i percent of a core", (ran) => {

@@ -20,6 +20,10 @@ const throttledShareMin = 0.1;
 /** Turns adapt to the last second. A finding needs ten seconds, so that a short burst of another program is none. */
 const windowMs = { acute: 1000, lasting: 10_000 } as const;
 const sampleMs = windowMs.acute / 2;
+/** After a freeze of this length, the peers have closed their streams, and their new connections have queued up. */
+const freezeMs = 5000;
+/** Node accepts one connection per turn. So turns stay short for this time after a freeze. */
+const reconnectMs = 10_000;
 
 /** Returns the evidence of a shortage, or undefined. */
 function shortageIn({ spanMs, ranMs, waitedMs, throttledMs }: ThreadTimes): string | undefined {
@@ -35,12 +39,15 @@ type CpuSample = Omit<ThreadTimes, "spanMs"> & { readonly atMs: number };
 export class CpuShortage {
   /** Whether the thread has lacked CPU in the last second. */
   isAcute = false;
+  /** Whether the thread should batch more work in longer turns. */
+  wantsLongTurns = false;
   /** The evidence, if it has lacked CPU in the last ten seconds. */
   lasting: string | undefined;
   readonly #read: (path: string) => string;
   readonly #samples: CpuSample[] = [];
   /** The cgroups' count at the last sample, if that has read it. */
   #groupsMs: number | undefined;
+  #resumedMs = Number.NEGATIVE_INFINITY;
 
   constructor(read: (path: string) => string = readOrEmpty) {
     this.#read = read;
@@ -56,6 +63,8 @@ export class CpuShortage {
     const now = { ...totals, atMs, throttledMs: throttledMs ?? 0 };
     if (this.#samples.push(now) > 1 + windowMs.lasting / sampleMs) this.#samples.shift();
     this.isAcute = this.#judge(now, windowMs.acute) !== undefined;
+    if (last !== undefined && atMs - last.atMs >= freezeMs) this.#resumedMs = atMs;
+    this.wantsLongTurns = this.isAcute && atMs - this.#resumedMs >= reconnectMs;
     this.lasting = this.#judge(now, windowMs.lasting);
   }
 

@@ -73,7 +73,7 @@ export async function openServerParts(
   clock.onTurn = (ms) => {
     metrics.loop.onTurn(ms);
     cpu.update(clock.nowMs());
-    clock.longTurnMs = cpu.isAcute ? heartbeatMs : undefined;
+    clock.longTurnMs = cpu.wantsLongTurns ? heartbeatMs : undefined;
   };
   const slowness = new SlownessMeter({ clock, random, disk, logger, cpu, heartbeatMs, cpuMs: usedCpuMs });
   clock.onTimer = (lateMs) => {
