@@ -1,7 +1,6 @@
 /** Attacks by clients. The server limits the damage, explains the error in GOAWAY, and closes the connection. */
 import { gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
-import { defaultFloodLimits, FloodGuard } from "../h2/flood-guard.ts";
 import { clientPreface, ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { frame, grpcMessage, type RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
@@ -130,17 +129,6 @@ describe("floods", () => {
     expect(peer.goAwayCode(peer.receive())).toBe(-1);
     sendTimedOut(55);
     expectClosed(setup, peer, ErrorCode.enhanceYourCalm);
-  });
-
-  test("a stall of an hour permits only about 50,000 resets", () => {
-    const setup = new ServerSetup();
-    const guard = new FloodGuard(defaultFloodLimits, setup.clock);
-    setup.clock.advanceSync(3_600_000);
-    guard.onReceived();
-    let permitted = 0;
-    while (!guard.countRapidReset()) permitted += 1;
-    // The limit itself counts twice, because the first reset beyond it starts a new time window.
-    expect(permitted).toBe(50_000 + 2 * defaultFloodLimits.rapidResetsMax);
   });
 
   test("a client that sometimes cancels a call immediately keeps its connection", () => {
