@@ -1,151 +1,27 @@
 import { getEventListeners } from "node:events";
 import {
-  decodeWatchRequest,
   encodeAuthenticateResponse,
   encodeKeyValue,
-  encodeStatusResponse,
   encodeWatchResponse,
-  type Event,
   EventType,
-  MaintenanceMethods,
   newKeyValue,
-  newResponseHeader,
-  newWatchResponse,
   Status,
-  type WatchCreateRequest,
-  type WatchResponse,
 } from "@quorate/api";
 import { expect, test } from "vitest";
 import { Client } from "../client.ts";
-import { failed, fakeConnect, type FakeServerStream } from "../testing/index.ts";
+import { failed, fakeConnect } from "../testing/index.ts";
+import { answer, collect, inNetwork, listenersOf, lost, refusal, track } from "../testing/test-network.ts";
 import {
-  answer,
-  collect,
-  inNetwork,
-  listenersOf,
-  lost,
-  refusal,
-  type TestNetwork,
-  track,
-} from "../testing/test-network.ts";
-import type { Failure } from "../transport.ts";
+  fakeCluster,
+  key,
+  put,
+  revisions,
+  type ServedStream,
+  serveWatches,
+  settle,
+  watching,
+} from "../testing/watch-steps.ts";
 import { CompactedError } from "./watch-stream.ts";
-import type { WatchBatch, WatchOptions, WatchRequest } from "./watcher.ts";
-
-const key = Buffer.from("k");
-
-/** A put at a revision. Its value is the revision as text, padded to `size`. */
-function put(revision: number, size = 0): Event {
-  const value = Buffer.from(String(revision).padEnd(size));
-  const kv = encodeKeyValue({ ...newKeyValue(), key, value, modRevision: revision, createRevision: revision });
-  return { type: EventType.PUT, kv, prevKv: undefined };
-}
-
-/** The server's side of a stream, controlled by the test. */
-class ServedStream {
-  readonly endpoint: string;
-  readonly metadata: FakeServerStream["metadata"];
-  readonly creates: WatchCreateRequest[] = [];
-  readonly cancels: number[] = [];
-  progressRequests = 0;
-  cancelled = false;
-  readonly #stream: FakeServerStream;
-
-  /** @param createsAt answers each create request at this revision. */
-  constructor(stream: FakeServerStream, createsAt?: number) {
-    this.#stream = stream;
-    this.endpoint = stream.endpoint;
-    this.metadata = stream.metadata;
-    stream.onCancel(() => {
-      this.cancelled = true;
-    });
-    stream.onMessage((message) => {
-      const request = decodeWatchRequest(message);
-      if (request.createRequest !== undefined) this.creates.push(request.createRequest);
-      if (request.createRequest !== undefined && createsAt !== undefined)
-        this.created(this.creates.length - 1, createsAt);
-      if (request.cancelRequest !== undefined) this.cancels.push(request.cancelRequest.watchId);
-      if (request.progressRequest !== undefined) this.progressRequests += 1;
-    });
-  }
-
-  send(response: Partial<WatchResponse>, revision: number): void {
-    const header = { ...newResponseHeader(), revision };
-    this.#stream.write(encodeWatchResponse({ ...newWatchResponse(), header, ...response }));
-  }
-
-  created(watchId: number, revision: number): void {
-    this.send({ created: true, watchId }, revision);
-  }
-
-  events(watchId: number, events: Event[], revision: number, fragment = false): void {
-    this.send({ watchId, events, fragment }, revision);
-  }
-
-  lose(message = "connection lost", status = 14): void {
-    this.#stream.fail(status, message);
-  }
-}
-
-interface FakeCluster {
-  readonly client: Client;
-  readonly streams: ServedStream[];
-  readonly pauses: number[];
-}
-
-/** @param refuse returns the error for streams that cannot be opened. */
-function fakeCluster(
-  endpoints: readonly string[],
-  refuse?: (endpoint: string, count: number) => Failure | undefined,
-): FakeCluster {
-  const streams: ServedStream[] = [];
-  const pauses: number[] = [];
-  let count = 0;
-  const connect = fakeConnect({
-    unary: ({ path, endpoint }) => {
-      expect(path).toBe(MaintenanceMethods.status);
-      return { ok: true, message: encodeStatusResponse({ version: endpoint.startsWith("old") ? "3.5.7" : "3.5.8" }) };
-    },
-    stream: (stream) => {
-      count += 1;
-      const refusal = refuse?.(stream.endpoint, count);
-      if (refusal === undefined) streams.push(new ServedStream(stream));
-      return refusal;
-    },
-  });
-  let nowMs = 0;
-  const pause = async (ms: number): Promise<void> => {
-    pauses.push(ms);
-    nowMs += ms;
-  };
-  return {
-    client: new Client({ followMembers: false, endpoints, connect, pause, nowMs: () => nowMs }),
-    streams,
-    pauses,
-  };
-}
-
-/** Waits until everything that was sent has arrived. */
-async function settle(): Promise<void> {
-  for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
-}
-
-/** Starts a watch that the server has created with the id 0. */
-async function watching(
-  { client, streams }: FakeCluster,
-  request: WatchRequest = { key },
-  options: WatchOptions = {},
-): Promise<{ watch: AsyncIterableIterator<WatchBatch, undefined>; served: ServedStream }> {
-  const watch = client.watch(request, options);
-  await settle();
-  const served = streams.at(-1) as ServedStream;
-  served.created(0, 10);
-  await settle();
-  return { watch, served };
-}
-
-const revisions = (batch: IteratorResult<WatchBatch, undefined>): number[] | undefined =>
-  batch.value?.events.map((event) => event.kv.modRevision);
 
 test("a watch delivers events in the order of the server, with decoded pairs", async () => {
   const { watch, served } = await watching(fakeCluster(["a:1"]), { key, prevKv: true });
@@ -391,115 +267,6 @@ test("an aborted watch rejects, is cancelled at the server, and removes its list
   await other.return?.();
 });
 
-test("a requested progress notification reaches every watch", async () => {
-  const one = fakeCluster(["a:1"]);
-  one.client.requestProgress();
-  expect(one.streams).toEqual([]);
-  const { watch, served } = await watching(one);
-  one.client.requestProgress();
-  await settle();
-  expect(served.progressRequests).toBe(1);
-  served.send({ watchId: -1 }, 15);
-  expect((await watch.next()).value).toMatchObject({ header: { revision: 15 }, events: [] });
-});
-
-/** Starts a watch from revision 3 after these progress requests, which are still without an answer. */
-async function watchingHistory(requests: number) {
-  const one = fakeCluster(["a:1"]);
-  const { watch: first, served } = await watching(one);
-  for (let i = 0; i < requests; i++) one.client.requestProgress();
-  await settle();
-  const old = one.client.watch({ key, startRevision: 3 });
-  await settle();
-  served.created(1, 15);
-  return { ...one, first, old, served };
-}
-
-test.each([14, 15])(
-  "a progress notification of revision %i that is older than a watch does not skip its history",
-  async (revision) => {
-    const { first, old, served } = await watchingHistory(2);
-    served.send({ watchId: -1 }, revision);
-    served.send({ watchId: -1 }, revision);
-    served.events(1, [put(3), put(12)], 15);
-    expect(revisions(await old.next())).toEqual([3, 12]);
-    expect((await first.next()).value).toMatchObject({ header: { revision }, events: [] });
-    expect(served.progressRequests).toBe(2);
-  },
-);
-
-test("a progress notification above the revision of a watch's creation holds for that watch", async () => {
-  const { old, served } = await watchingHistory(5);
-  served.send({ watchId: -1 }, 16);
-  expect((await old.next()).value).toMatchObject({ header: { revision: 16 }, events: [] });
-});
-
-test("each watch gets one requested progress notification although the member has dropped earlier requests", async () => {
-  const { client, first, old, served } = await watchingHistory(3);
-  client.requestProgress();
-  await settle();
-  for (let answered = 3; answered < served.progressRequests; answered++) {
-    served.send({ watchId: -1 }, 15);
-    await settle();
-  }
-  for (const id of [0, 1]) served.events(id, [put(16)], 16);
-  for (const watch of [first, old]) {
-    expect([revisions(await watch.next()), revisions(await watch.next())]).toEqual([[], [16]]);
-  }
-});
-
-/** Requests progress twice without an answer, while a watch from revision 11 was created at revision 10. */
-async function heldUp(revisionNow: number) {
-  const served: ServedStream[] = [];
-  const header = { ...newResponseHeader(), revision: revisionNow };
-  const connect = fakeConnect({
-    unary: () => ({ ok: true, message: encodeStatusResponse({ header, version: "3.6.0" }) }),
-    stream: (stream) => void served.push(new ServedStream(stream)),
-  });
-  let nowMs = 0;
-  const client = new Client({ followMembers: false, endpoints: ["a:1"], connect, nowMs: () => nowMs });
-  const started = await watching({ client, streams: served, pauses: [] }, { key, startRevision: 11 });
-  for (; nowMs <= 100; nowMs += 100) {
-    client.requestProgress();
-    await settle();
-  }
-  return { ...started, starts: () => started.served.creates.map(({ startRevision }) => startRevision) };
-}
-
-test("a watch from the next revision that holds up progress requests is created again without a start revision", async () => {
-  const { watch, served, starts } = await heldUp(10);
-  expect([served.cancels, starts()]).toEqual([[0], [11, 0]]);
-  served.created(1, 10);
-  served.events(1, [put(11)], 11);
-  expect(revisions(await watch.next())).toEqual([11]);
-});
-
-test("a watch that is created again without a start revision misses no write in between", async () => {
-  const { watch, served, starts } = await heldUp(10);
-  served.created(1, 11);
-  served.events(1, [put(12)], 12);
-  await settle();
-  expect([served.cancels, starts()]).toEqual([
-    [0, 1],
-    [11, 0, 11],
-  ]);
-  served.created(2, 12);
-  served.events(2, [put(11), put(12)], 12);
-  expect(revisions(await watch.next())).toEqual([11, 12]);
-});
-
-test("a watch whose start the member has reached is not created again when progress requests get no answer", async () => {
-  expect((await heldUp(11)).starts()).toEqual([11]);
-});
-
-test("a member that notifies of progress before it has sent all events is not asked for it", async () => {
-  const one = fakeCluster(["old:1"]);
-  const { served } = await watching(one);
-  for (let i = 0; i < 2; i++) one.client.requestProgress();
-  await settle();
-  expect(served.progressRequests).toBe(0);
-});
-
 test("closing the client ends the loops over its watches", async () => {
   const one = fakeCluster(["a:1"]);
   const { watch, served } = await watching(one);
@@ -548,20 +315,6 @@ test("a watch with joinsBatches joins unread events, but not across a progress n
   expect(batches.map(revisions)).toEqual([[11, 12, 13], [], [21, 22]]);
   expect(batches.map(({ value }) => value?.header.revision)).toEqual([13, 20, 22]);
 });
-
-/** Starts servers with this version, and returns their streams. Each creates its watches at revision 10 unless `isManual`. */
-function serveWatches(net: TestNetwork, { hosts = "a", version = "3.6.0", isManual = false } = {}): ServedStream[] {
-  const streams: ServedStream[] = [];
-  const header = { ...newResponseHeader(), revision: 10 };
-  for (const host of hosts.split(" ")) {
-    net.servers.set(host, {
-      unary: () => answer(encodeStatusResponse({ header, version })),
-      stream: (stream) => void streams.push(new ServedStream(stream, isManual ? undefined : 10)),
-    });
-  }
-  net.time.random = () => 0;
-  return streams;
-}
 
 test(
   "the leader timeout of a watch starts again with each outage",
@@ -752,79 +505,6 @@ test(
     streams[0]?.created(0, 10);
     streams[0]?.send({ created: true, canceled: true, cancelReason: "etcdserver: invalid auth token" }, 10);
     await expect(second.next()).rejects.toMatchObject({ code: "invalidAuthToken" });
-  }),
-);
-
-test.each([
-  ["2.6.30", 0],
-  ["3.3.30", 0],
-  ["3.4.24", 0],
-  ["3.4.25", 2],
-  ["3.5.7", 0],
-  ["3.5.8", 2],
-  ["3.6.0-rc.1", 2],
-  ["4.0.0", 2],
-])(
-  "a member of version %s gets %i of two progress requests, and is asked for its version once",
-  inNetwork(async (net, version, count) => {
-    const streams = serveWatches(net, { version });
-    const client = net.client();
-    client.watch({ key });
-    client.requestProgress();
-    expect(net.calls).toEqual([]);
-    net.on("Maintenance/Status", lost, 1);
-    for (const _ of [0, 1, 2]) {
-      await net.sleep(100);
-      client.requestProgress();
-    }
-    await net.sleep(1);
-    expect([streams[0]?.progressRequests, net.calls.length]).toEqual([count, 2]);
-  }),
-);
-
-test(
-  "the version of a member does not count for the next stream",
-  inNetwork(async (net) => {
-    const streams = serveWatches(net);
-    const client = net.client();
-    client.watch({ key });
-    await net.sleep(1);
-    net.on("Maintenance/Status", (call) => net.sleep(100).then(call.forward), 1);
-    net.on("Maintenance/Status", answer(encodeStatusResponse({ version: "3.5.0" })));
-    client.requestProgress();
-    streams[0]?.lose();
-    await net.sleep(200);
-    client.requestProgress();
-    await net.sleep(1);
-    expect(streams.map(({ progressRequests }) => progressRequests)).toEqual([0, 0]);
-  }),
-);
-
-test(
-  "a watch from a future revision is created again only after 50 ms without progress, and only on that stream",
-  inNetwork(async (net) => {
-    const streams = serveWatches(net);
-    const client = net.client();
-    client.watch({ key, startRevision: 12 });
-    const startsAfter = async (ms: number): Promise<unknown> => {
-      await net.sleep(ms - 1);
-      client.requestProgress();
-      await net.sleep(1);
-      return streams.at(-1)?.creates.map(({ startRevision }) => startRevision);
-    };
-    expect([await startsAfter(100), await startsAfter(49)]).toEqual([[12], [12]]);
-    streams[0]?.send({ watchId: -1 }, 10);
-    net.on("Maintenance/Status", lost, 1);
-    expect([await startsAfter(100), await startsAfter(50), await startsAfter(49)]).toEqual([[12], [12], [12]]);
-    expect(await startsAfter(1)).toEqual([12, 0]);
-    for (const startRevision of [10, 11]) client.watch({ key, startRevision });
-    expect(await startsAfter(2)).toEqual([12, 0, 10, 0]);
-    streams[0]?.events(2, [put(20)], 20);
-    streams[0]?.lose();
-    expect([await startsAfter(100), await startsAfter(50)]).toEqual([
-      [12, 21, 11],
-      [12, 21, 11, 0, 0, 0],
-    ]);
   }),
 );
 
