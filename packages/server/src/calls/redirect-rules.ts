@@ -40,26 +40,31 @@ export const followsRedirects = (call: Call): boolean => isEtcdGoClient(call) &&
 export const isMovableStream = (call: Call): boolean =>
   call.path === LeaseMethods.leaseKeepAlive && isEtcdGoClient(call);
 
+export interface OutageTimes {
+  readonly nowMs: number;
+  /** When the member last had a leader. */
+  readonly ledMs: number;
+  readonly requestTimeoutMs: number;
+}
+
 /**
  * Returns how long a call waits before it is redirected. Go's client gives up after 100 attempts, so these must last until
- * its deadline if no member can serve. The upper limit is for clients that do have another member.
+ * its deadline if no member can serve. The upper limit is for clients that do have another member. It grows with the
+ * outage up to the request timeout, which is what an attempt takes with etcd.
  */
-export function holdMs({ path, deadlineMs = Number.POSITIVE_INFINITY }: Call, nowMs: number): number {
+export function holdMs({ path, deadlineMs = Number.POSITIVE_INFINITY }: Call, outage: OutageTimes): number {
+  const { nowMs, ledMs, requestTimeoutMs } = outage;
   // The attempts of a keep-alive stream have no limit.
   const shareMs = path === LeaseMethods.leaseKeepAlive ? 0 : (deadlineMs - nowMs) / 25;
-  return Math.max(100, Math.min(shareMs, 1000));
+  const limitMs = Math.max(1000, Math.min((nowMs - ledMs) / 4, requestTimeoutMs));
+  return Math.max(100, Math.min(shareMs, limitMs));
 }
 
 /**
  * A tool that has just connected to a member without a leader gets the usual answers. If the quorum is lost, it would
  * otherwise print a misleading text for each attempt.
- *
- * @param ledMs when the member last had a leader.
  */
-export function isEstablished(
-  openedMs: number,
-  { nowMs, ledMs, requestTimeoutMs }: Readonly<Record<"nowMs" | "ledMs" | "requestTimeoutMs", number>>,
-): boolean {
+export function isEstablished(openedMs: number, { nowMs, ledMs, requestTimeoutMs }: OutageTimes): boolean {
   return openedMs <= ledMs || nowMs - openedMs > requestTimeoutMs;
 }
 

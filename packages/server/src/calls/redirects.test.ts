@@ -55,20 +55,34 @@ test.each([
   expect(needsQuorum({ message }, methodOf(path), 128)).toBe(expected);
 });
 
+const outageOf = (nowMs, requestTimeoutMs = 7000) => ({ nowMs, ledMs: 0, requestTimeoutMs });
+
 test.each([
-  [KVMethods.range, 1000, 100],
-  [KVMethods.range, 5000, 200],
-  [KVMethods.range, 60_000, 1000],
-  [KVMethods.range, undefined, 1000],
-  [LeaseMethods.leaseKeepAlive, undefined, 100],
-])("%s with a deadline of %s ms waits for %i ms before its redirect", (path, deadlineMs, expected) => {
-  expect(holdMs({ path, deadlineMs }, 0)).toBe(expected);
+  [KVMethods.range, 1000, 0, 100],
+  [KVMethods.range, 5000, 0, 200],
+  [KVMethods.range, 5000, 60_000, 200],
+  [KVMethods.range, 60_000, 0, 1000],
+  [KVMethods.range, 60_000, 60_000, 2400],
+  [KVMethods.range, Infinity, 4000, 1000],
+  [KVMethods.range, Infinity, 12_000, 3000],
+  [KVMethods.range, Infinity, 600_000, 7000],
+  [KVMethods.range, Infinity, 600_000, 15_000, 15_000],
+  [LeaseMethods.leaseKeepAlive, Infinity, 600_000, 100],
+])("%s with %d ms left, after an outage of %i ms, waits for %i ms", (path, leftMs, nowMs, expected, timeoutMs) => {
+  expect(holdMs({ path, deadlineMs: nowMs + leftMs }, outageOf(nowMs, timeoutMs))).toBe(expected);
 });
 
-test.each([5000, 10_000, 30_000])("the 100 attempts of Go's client outlast a deadline of %i ms", (deadlineMs) => {
+test.each([
+  [5000, 5000],
+  [10_000, 10_000],
+  [30_000, 30_000],
+  [300_000, 280_000],
+  [undefined, 600_000],
+])("with a deadline of %s ms, the 100 attempts of Go's client outlast %i ms", (deadlineMs, expected) => {
+  const call = { path: KVMethods.range, deadlineMs };
   let nowMs = 0;
-  for (let attempt = 0; attempt < 100; attempt++) nowMs += holdMs({ path: KVMethods.range, deadlineMs }, nowMs);
-  expect(nowMs).toBeGreaterThan(deadlineMs);
+  for (let attempt = 0; attempt < 100; attempt++) nowMs += holdMs(call, outageOf(nowMs));
+  expect(nowMs).toBeGreaterThan(expected);
 });
 
 async function atFollower() {
@@ -97,6 +111,22 @@ test("an isolated member redirects a new write without a deadline after 1 s, and
   await cluster.clock.advance(1000);
   for (const call of [...waiting, begin(put)]) await served.answerTo(call);
   expect(member.stateMachine.store.revision).toBe(1 + 3);
+});
+
+test("after a long outage, a member holds a call for the request timeout, but not beyond its own shutdown", async () => {
+  const { cluster, member, served, begin, cut } = await atFollower();
+  await cut();
+  await cluster.clock.advance(30_000);
+  const first = begin(put);
+  await cluster.clock.advance(member.requestTimeoutMs - 1);
+  const second = begin(put);
+  expect(first.answer).toBeUndefined();
+  await cluster.clock.advance(2);
+  expect([first.answer?.message, second.answer]).toEqual([redirect, undefined]);
+  served.streams.close();
+  await cluster.clock.advance(1);
+  expect(second.answer?.message).toBe(redirect);
+  await served.streams.whenWorkIsOver();
 });
 
 test("an isolated member sends a waiting write on only if it has never proposed it", async () => {

@@ -10,6 +10,7 @@ import {
   isEtcdGoClient,
   isMovableStream,
   needsQuorum,
+  type OutageTimes,
   RedirectError,
 } from "./redirect-rules.ts";
 
@@ -22,7 +23,7 @@ const logTexts = {
 /** Redirects the calls of etcd's Go client to the other members while this one is isolated. Their connections stay open. */
 export class Redirects {
   readonly #member: Member;
-  readonly #streams: Pick<OpenStreams, "endSome">;
+  readonly #streams: Pick<OpenStreams, "endSome" | "onClose">;
   readonly #logger: Logger;
   readonly #error: RedirectError = new RedirectError();
   /** For each call in `hold`, the function that ends its wait. */
@@ -30,7 +31,7 @@ export class Redirects {
   #logged: Member["isolation"]["state"] = "connected";
   #nextSweepMs = 0;
 
-  constructor(member: Member, streams: Pick<OpenStreams, "endSome">, logger: Logger) {
+  constructor(member: Member, streams: Pick<OpenStreams, "endSome" | "onClose">, logger: Logger) {
     this.#member = member;
     this.#streams = streams;
     this.#logger = logger;
@@ -54,11 +55,13 @@ export class Redirects {
   }
 
   #errorIfEstablished({ peer: { openedMs } }: Call): RedirectError | undefined {
+    return openedMs !== undefined && isEstablished(openedMs, this.#outage) ? this.#error : undefined;
+  }
+
+  get #outage(): OutageTimes {
     const { isolation, clock, lead, requestTimeoutMs } = this.#member;
-    if (openedMs === undefined) return undefined;
     const nowMs = clock.nowMs();
-    const ledMs = lead === noMember ? isolation.ledMs : nowMs;
-    return isEstablished(openedMs, { nowMs, ledMs, requestTimeoutMs }) ? this.#error : undefined;
+    return { nowMs, ledMs: lead === noMember ? isolation.ledMs : nowMs, requestTimeoutMs };
   }
 
   /** Tells whether a new call must pass `hold` first. */
@@ -66,18 +69,22 @@ export class Redirects {
     return this.errorFor(call) !== undefined && needsQuorum(call, method, this.#member.options.txnOpsMax);
   }
 
-  /** Resolves as soon as the isolation ends. Rejects with the redirect if that takes longer than `holdMs`. */
+  /**
+   * Resolves as soon as the isolation ends. Rejects with the redirect after `holdMs`, or when the server stops. The client
+   * would not retry a write whose connection closes.
+   */
   async hold(call: Call): Promise<void> {
-    const { clock } = this.#member;
-    await new Promise<void>((resolve) => {
-      const release = (): void => {
-        this.#held.delete(release);
-        timer.cancel();
-        resolve();
-      };
-      const timer = clock.startTimer(holdMs(call, clock.nowMs()), release);
-      this.#held.add(release);
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => {
+      release = resolve;
     });
+    const timer = this.#member.clock.startTimer(holdMs(call, this.#outage), release);
+    const onOver = this.#streams.onClose(release);
+    this.#held.add(release);
+    await released;
+    this.#held.delete(release);
+    timer.cancel();
+    onOver();
     const error = this.errorFor(call);
     if (error !== undefined) throw error;
   }
