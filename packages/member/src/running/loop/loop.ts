@@ -236,7 +236,8 @@ export class Loop {
 
   #askReads(): void {
     const { context, requests } = this.#parts;
-    requests.reads.ask(context.lead, (readContext) => context.node.readIndex(readContext));
+    const { lead, link, node } = context;
+    requests.reads.ask(lead, link.activeSince(lead), (readContext) => node.readIndex(readContext));
   }
 
   #handle(ready: Ready): void {

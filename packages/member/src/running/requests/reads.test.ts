@@ -3,6 +3,7 @@ import { type MemberId, newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import type { RequestIds } from "../../records/ids.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import { LinearizableReads, type ReadWaiter } from "./reads.ts";
 
 const leader = 1n as MemberId;
@@ -36,7 +37,7 @@ function slowReads() {
   };
   const confirm = (applied = 5): void => {
     let context: Uint8Array = new Uint8Array(0);
-    reads.ask(leader, (passed) => {
+    reads.ask(leader, 1, (passed) => {
       context = passed;
     });
     reads.onConfirmed([{ index: 5, context }], applied);
@@ -91,7 +92,7 @@ test("reads that wait for a later turn fail when the member stops", () => {
 test("thousands of reads that wait for a lost leader fail over several turns", () => {
   const { reads, clock, failed, add } = slowReads();
   add(50);
-  reads.ask(leader, () => undefined);
+  reads.ask(leader, 1, () => undefined);
   add(50, 50);
   reads.onLeadChanged(2n as MemberId);
   expect(failed).toEqual([]);
@@ -105,11 +106,11 @@ test("thousands of reads that wait for a lost leader fail over several turns", (
 test("a read index counts as failed after a change of the leader, and as slow after a late answer or a timeout", () => {
   const { reads, clock, add, confirm } = slowReads();
   add(1);
-  reads.ask(leader, () => undefined);
+  reads.ask(leader, 1, () => undefined);
   reads.onLeadChanged(2n as MemberId);
   expect([reads.failed, reads.slow]).toEqual([1, 0]);
   add(1);
-  reads.ask(leader, () => undefined);
+  reads.ask(leader, 1, () => undefined);
   reads.onConfirmed([{ index: 5, context: new Uint8Array(8) }], 5);
   expect([reads.failed, reads.slow]).toEqual([1, 1]);
   clock.spend(2_000);
@@ -137,4 +138,33 @@ test("thousands of reads that continue after a promise do so in several turns", 
     clock.runTurns();
     expect(done).toBe(5000);
   }
+});
+
+test.each([
+  [[1, 1, 1], 1],
+  [[0, 0, 0], 1],
+  [[1, 0, 0], 1],
+  [[0, 2, 2], 2],
+  [[1, 0, 2, 2], 2],
+  [[1, 2, 3], 3],
+])("while the leader is connected since %j in successive turns, a read makes %i requests", (turns, expected) => {
+  const { reads, add } = slowReads();
+  add(1);
+  let requests = 0;
+  for (const connectedMs of turns) reads.ask(leader, connectedMs, () => (requests += 1));
+  expect(requests).toBe(expected);
+});
+
+test("a follower repeats a lost read within a heartbeat after its leader has reconnected", async () => {
+  const cluster = await MemoryCluster.start(3);
+  const member = cluster.up().find(({ isLeader }) => !isLeader);
+  cluster.isolate(cluster.nameOf(member));
+  let isAnswered = false;
+  const read = member.whenLinearizable().then(() => (isAnswered = true));
+  await cluster.clock.advance(50);
+  expect(isAnswered).toBe(false);
+  cluster.heal();
+  await cluster.clock.advance(member.options.heartbeatMs + 10);
+  expect(isAnswered).toBe(true);
+  await read;
 });

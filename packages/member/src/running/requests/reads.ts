@@ -33,6 +33,8 @@ interface Batch {
   /** Serial numbers of the requests. Each retry has its own. */
   readonly contexts: Set<number>;
   requestedMs: number;
+  /** Since when the leader was connected at the last request, or 0. */
+  connectedMs: number;
 }
 
 const retryMs = 500;
@@ -83,11 +85,12 @@ export class LinearizableReads {
   }
 
   /**
-   * Requests the read index of the next batch, or repeats a request whose answer is late.
+   * Requests the read index of the next batch, or repeats a request whose answer is late or was lost with a connection.
    *
+   * @param connectedMs since when the leader is connected, or 0.
    * @param ask passes the context of a request to Raft.
    */
-  ask(lead: MemberId, ask: (context: Uint8Array) => void): void {
+  ask(lead: MemberId, connectedMs: number, ask: (context: Uint8Array) => void): void {
     const now = this.#clock.nowMs();
     if (this.#requested === undefined) {
       if (this.#next.length === 0) return;
@@ -99,13 +102,16 @@ export class LinearizableReads {
         lead: noMember,
         contexts: new Set(),
         requestedMs: Number.NEGATIVE_INFINITY,
+        connectedMs,
       };
     }
     const batch = this.#requested;
-    if (now - batch.requestedMs < retryMs && batch.lead !== noMember) return;
+    const hasReconnected = connectedMs !== 0 && connectedMs !== batch.connectedMs;
+    if (now - batch.requestedMs < retryMs && batch.lead !== noMember && !hasReconnected) return;
     if (lead === noMember) return;
     batch.lead = lead;
     batch.requestedMs = now;
+    batch.connectedMs = connectedMs;
     const serial = this.#ids.nextSerial();
     batch.contexts.add(serial);
     ask(this.#context(serial));
