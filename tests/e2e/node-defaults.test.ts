@@ -17,16 +17,16 @@ const probe = `
   };
   process.on("SIGWINCH", () => console.error("alive", net.getDefaultAutoSelectFamilyAttemptTimeout()));`;
 
-function start(name: "quorate" | "quoratectl", args: readonly string[]): Program {
+function start(name: "quorate" | "quoratectl", args: readonly string[], launcher = name): Program {
   const scope = scopeOfTest();
   const cwd = scope.dir();
   writeFileSync(join(cwd, "probe.mjs"), probe);
-  const env = { NODE_OPTIONS: `--import=${pathToFileURL(join(cwd, "probe.mjs")).href}` };
+  const env = { _: launcher, NODE_OPTIONS: `--import=${pathToFileURL(join(cwd, "probe.mjs")).href}` };
   return scope.spawn({ name, command: ownBinary(name), args, cwd, env });
 }
 
 test.runIf(isPosix)(
-  "commands without a terminal ignore SIGHUP, SIGUSR1 and SIGUSR2, ask for the largest backlog, and wait 500 ms for an address",
+  "commands ignore SIGUSR1, SIGUSR2 and SIGHUP (quoratectl only under nohup), ask for the largest backlog, and wait 500 ms for an address",
   async () => {
     const ports = await freePorts(4);
     const [client, peer, proxy, gateway] = ports.map((port) => `127.0.0.1:${port}`);
@@ -42,7 +42,7 @@ test.runIf(isPosix)(
       member,
       start("quorate", ["grpc-proxy", "start", `--listen-addr=${proxy}`, `--endpoints=${client}`]),
       start("quorate", ["gateway", "start", `--listen-addr=${gateway}`, `--endpoints=${client}`]),
-      start("quoratectl", ["lock", "held", `--endpoints=${client}`]),
+      start("quoratectl", ["lock", "held", `--endpoints=${client}`], "/usr/bin/nohup"),
     ];
     for (const program of programs) {
       await program.waitForOutput(/ready to|started gRPC proxy|held\//);
@@ -52,5 +52,10 @@ test.runIf(isPosix)(
     const output = programs.map((program) => program.output).join("");
     expect(output).not.toMatch(/debugger|inspector/i);
     for (const port of ports) expect(output).toContain(`listens ${port} 2147483647`);
+
+    const plain = start("quoratectl", ["lock", "plain", `--endpoints=${client}`]);
+    await plain.waitForOutput(/plain\//);
+    plain.signal("SIGHUP");
+    expect(await plain.waitForExit()).toMatchObject({ signal: "SIGHUP" });
   },
 );

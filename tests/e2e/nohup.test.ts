@@ -17,7 +17,7 @@ function isRunning(pid: number): boolean {
 }
 
 /** Runs a job in the background of a new terminal, and closes that when the job has printed `ready`. */
-async function hangUp(job: string, ready: RegExp): Promise<number> {
+async function hangUp(job: string, ready: RegExp, shell = "/bin/sh"): Promise<number> {
   const scope = scopeOfTest();
   const args = ["-qc", `: >out; ${job} >>out & echo "job $!."; tail -f out`, "/dev/null"];
   const terminal = scope.spawn({
@@ -25,7 +25,7 @@ async function hangUp(job: string, ready: RegExp): Promise<number> {
     command: script,
     args,
     cwd: scope.dir(),
-    env: { SHELL: "/bin/sh" },
+    env: { SHELL: shell },
   });
   const pid = Number((await terminal.waitForOutput(/job (\d+)\./))[1]);
   scope.defer(async () => {
@@ -47,11 +47,14 @@ test.runIf(script)("a cluster and the holder of a lock outlive their terminal on
 
   const lasting = [
     await hangUp(`nohup ${dev}`, /The cluster is ready/),
-    await hangUp(`nohup ${lock} a -- nohup sh -c 'echo holding; sleep 100'`, /holding/),
+    await hangUp(`nohup ${lock} a -- nohup sh -c 'echo holding; sleep 100'`, /holding/, "/bin/bash"),
+    await hangUp(`nohup sh -c "trap 'kill \\$!' TERM; ${lock} b & wait"`, /b\//),
   ];
-  const plainLock = await hangUp(`${lock} held`, /held\//);
-  await waitFor("the end of the lock", () => !isRunning(plainLock));
+  const ending = [await hangUp(`${lock} held`, /held\//)];
+  for (const shell of ["/bin/sh", "/bin/bash"])
+    ending.push(await hangUp(`${lock} in${shell} </dev/null 2>/dev/null`, /sh\//, shell));
+  await waitFor("the end of the locks", () => !ending.some(isRunning));
   await pause(1000);
-  expect(lasting.map(isRunning)).toEqual([true, true]);
+  expect(lasting.map(isRunning)).toEqual([true, true, true]);
   expect((await runProgram(ownBinary("quoratectl"), [endpoints, "endpoint", "health"])).code).toBe(0);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { looksLikeNohup } from "./ignored-signals.ts";
+import { hasEvidenceOfNohup, looksLikeNohup } from "./ignored-signals.ts";
 
 test.each([
   ["linux", [], true],
@@ -12,4 +12,19 @@ test.each([
   ["win32", [], false],
 ])("on %s with a terminal at the descriptors %j, SIGHUP is ignored: %s", (platform, terminals, expected) => {
   expect(looksLikeNohup((descriptor) => terminals.includes(descriptor), platform)).toBe(expected);
+});
+
+const statusWith = (ignored) => `SigBlk:\t0000000000000001\nSigIgn:\t${ignored}\nSigCgt:\t0000000000010001\n`;
+
+test.each([
+  ["/usr/bin/nohup", "", true],
+  ["nohup", "", true],
+  ["/usr/bin/quoratectl", "", false],
+  ["/opt/nohup/job.sh", "", false],
+  ["./without-nohup", "", false],
+  ["", statusWith("0000000000000001"), true],
+  ["", statusWith("000000000000100f"), true],
+  ["", statusWith("0000000000001006"), false],
+])("the launcher %j and the parent's status %j are evidence of nohup: %s", (launcher, status, expected) => {
+  expect(hasEvidenceOfNohup(launcher, status)).toBe(expected);
 });
