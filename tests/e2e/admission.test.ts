@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { freePorts, ownBinary, runProgram, Scope, serverCommand } from "../support/index.ts";
+import { freePorts, ownBinary, pause, runProgram, Scope, serverCommand } from "../support/index.ts";
 
 const certificates = new Certificates();
 const cwd = certificates.folder;
@@ -263,6 +263,25 @@ test("with one CA and users, only root and the members can forward an operation 
   for (const name of ["node-1", "node-2"]) expect((await recover(name)).stdout).toContain(cluster.name);
   expect(await recover("root", "--yes")).toMatchObject({ code: 0 });
   await succeed(cluster.ctl("put a 1"));
+});
+
+test("with one CA and users, a follower forwards an operation after its alternative names have changed", async () => {
+  const issue = (names) => certificates.certificate("nameless", { subject: "/O=tests", names });
+  issue("IP:127.0.0.1,DNS:a");
+  const cluster = await found("start", kinds["one CA"]);
+  const follower = await machine({ ...kinds["one CA"], peer: asPeer("nameless") });
+  const process = follower.start(cluster.peerUrl, "--standby");
+  expect(await endingOf(process)).toBe("joins");
+  await enableUsers(cluster);
+  const plan = `quoratectl --endpoints=${follower.clientUrl} ${cluster.root} member plan --add m9=https://127.0.0.1:1`;
+  await succeed(plan);
+  issue("IP:127.0.0.1,DNS:a,DNS:b");
+  // The open connection still shows the old certificate. A restart of the leader replaces it.
+  await pause(2000);
+  await succeed(plan);
+  await cluster.process.stop();
+  cluster.start(cluster.peerUrl);
+  await expect.poll(() => run(plan), { timeout: 30_000, interval: 500 }).toMatchObject({ code: 0 });
 });
 
 test.skipIf(serverCommand("etcd-3.6") === undefined).each([

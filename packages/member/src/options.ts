@@ -99,8 +99,8 @@ export interface MemberOptions {
   readonly startFlags?: readonly string[];
   /** Its client port requires certificates. */
   readonly requiresCertificates?: boolean;
-  /** The names in its certificates for the peer port, as `PeerCaller` has them. */
-  readonly certificateNames?: readonly string[] | undefined;
+  /** Returns the names in its certificates for the peer port, as `PeerCaller` has them. A renewal can change them. */
+  readonly certificateNames?: (() => readonly string[]) | undefined;
   /** Set with `--cluster-key`. The file can change while the machine runs. */
   readonly clusterKey?: { readonly file: string; trust(): KeyTrust } | undefined;
   /** What this member is while it has no vote. Undefined with etcd's flags, where the policy leaves it alone. */

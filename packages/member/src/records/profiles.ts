@@ -29,7 +29,8 @@ const profileSchema: JsonSchema<Profile> = object({
 
 /** Returns the row with the profile of this member. */
 export function profileRow(localId: MemberId, options: MemberOptions): ExtensionRow {
-  const { zone = "", reserve, requiresCertificates, certificateNames } = options;
+  const { zone = "", reserve, requiresCertificates } = options;
+  const certificateNames = options.certificateNames?.();
   const profile: Profile = { zone, features: ownFeatures, reserve, requiresCertificates, certificateNames };
   return { key: memberKey(profileKind, localId), value: toJson(profile) };
 }

@@ -21,9 +21,13 @@ const areRelated = (a: X509Certificate, b: X509Certificate): boolean =>
 const certificatesIn = (policy: TlsPolicy | undefined, path: string): X509Certificate[] =>
   policy?.material().certificates.flatMap(({ file, certificate }) => (file === path ? certificate : [])) ?? [];
 
+/** A certificate without any name has a new fingerprint after each renewal. */
+const publishedNamesMax = 16;
+
 export class PortAccess {
   readonly #config: ServerConfig;
   readonly #tls: TlsPolicies;
+  #publishedNames: readonly string[] = [];
 
   constructor(config: ServerConfig, tls: TlsPolicies) {
     this.#config = config;
@@ -36,12 +40,17 @@ export class PortAccess {
 
   get #ownNames(): string[] {
     const { certFile, clientCertFile } = this.#config.peerTls;
-    return [certFile, clientCertFile].flatMap((path) => certificatesIn(this.#tls.peer, path).slice(0, 1).map(nameOf));
+    const paths = [certFile, clientCertFile].filter((path) => path !== "");
+    return paths.flatMap((path) => certificatesIn(this.#tls.peer, path).slice(0, 1).map(nameOf));
   }
 
-  /** What the member publishes. */
+  /** What the member publishes. Its earlier names stay, because open connections still show the old certificate. */
   get terms(): Pick<MemberOptions, "requiresCertificates" | "certificateNames"> {
-    return { requiresCertificates: this.#requiresCertificates, certificateNames: this.#ownNames };
+    const certificateNames = (): readonly string[] => {
+      this.#publishedNames = [...new Set([...this.#ownNames, ...this.#publishedNames])].slice(0, publishedNamesMax);
+      return this.#publishedNames;
+    };
+    return { requiresCertificates: this.#requiresCertificates, certificateNames };
   }
 
   /** Returns the CAs that only the peer port trusts. Undefined if no certificate of a client opens that port. */

@@ -5,14 +5,19 @@ import { diskRows, publishedDisk, supersedes } from "../../data-dir/identity-fil
 import type { Requests } from "../requests/requests.ts";
 import { profileRow } from "../../records/profiles.ts";
 
+/** The profile depends on the files of certificates, so it is not built at each tick. */
+const profileRefreshMs = 1000;
+
 /**
  * Restores the extension state, which is the bucket `quorate`. A member loses that state when it runs as etcd, or gets
- * a snapshot from etcd. It then publishes its rows again, and the other members send theirs.
+ * a snapshot from etcd. It then publishes its rows again, and the other members send theirs. It also publishes its
+ * profile again when that changes.
  */
 export class ExtensionStateKeeper {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "proposeExtension">;
-  readonly #profile: ExtensionRow;
+  #profile: ExtensionRow;
+  #nextProfileMs = 0;
   #isProposing = false;
 
   constructor(context: MemberContext, requests: Pick<Requests, "proposeExtension">) {
@@ -31,7 +36,11 @@ export class ExtensionStateKeeper {
 
   /** Call this at each tick after this member has published its attributes. */
   onTick(): void {
-    const { localId, membership, storage } = this.#context;
+    const { clock, localId, membership, options, storage } = this.#context;
+    if (clock.nowMs() >= this.#nextProfileMs) {
+      this.#nextProfileMs = clock.nowMs() + profileRefreshMs;
+      this.#profile = profileRow(localId, options);
+    }
     const { extension } = storage.stateMachine;
     if (extension.askers.size > 0 && extension.askers.delete(hexId(localId))) extension.onAsked();
     const { disk } = storage.identity.record;
