@@ -1,6 +1,8 @@
 import { once } from "node:events";
 import { createServer, get } from "node:https";
+import { createServer as createTcpServer } from "node:net";
 import { Certificates } from "@quorate/platform/testing";
+import { httpRequest } from "@smithy/credential-provider-imds";
 import { expect, onTestFinished, test } from "vitest";
 import { S3Access } from "./s3-access.ts";
 
@@ -27,4 +29,11 @@ test("a server of S3 may have a certificate for *.minio, and its connection is r
   };
   expect([await isReused("s3.minio"), await isReused("s3.minio")]).toEqual([false, true]);
   await expect(isReused("a.s3.minio")).rejects.toThrow("a.s3.minio");
+});
+
+test("a request for the credentials of a role fails, and does not hang, if the answer breaks off", async () => {
+  const server = createTcpServer((socket) => socket.resume().end("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{"));
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  await expect(httpRequest({ hostname: "127.0.0.1", port: server.address().port })).rejects.toThrow();
 });

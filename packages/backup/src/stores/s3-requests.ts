@@ -122,11 +122,14 @@ export class S3Requests {
       request.on("error", reject).end(body);
     });
     this.#hasAnswered = true;
+    // A proxy that refuses the tunnel has shown no certificate, so its codes must not count as those of the server.
+    const isFromProxy = url.protocol === "https:" && !("encrypted" in response.socket);
     // A proxy or a login page can answer with 200 in place of the server.
     const { etag = "", "content-type": type = "" } = response.headers;
     const isForeign = etag === "" && (method === "PUT" || (method === "GET" && type.startsWith("text/html")));
     if ((response.statusCode ?? 0) < 300 && !isForeign) return response;
-    const document = await documentOf(response);
+    const told = await documentOf(response);
+    const document = isFromProxy ? undefined : told;
     const refusal = this.#refusal(response, document);
     const isRenewed =
       endedCredentials.includes(fieldOf(document, "Code")) && (await this.#access.maybeRenew(credentials));

@@ -1,0 +1,61 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { noMark, pathOf, timelineName } from "../format/names.ts";
+import { readRecord } from "../format/records.ts";
+import { BackupTarget } from "../target.ts";
+import { parseLocation } from "./location.ts";
+import { S3Store } from "./s3.ts";
+import { concatChunks, namesIn } from "./store.ts";
+
+const errorOf = (code) => `<Error><Code>${code}</Code><Message>Please use virtual hosted style</Message></Error>`;
+const listingOf = (names) =>
+  `<ListBucketResult><Name>b</Name>${names
+    .map((name) =>
+      name.endsWith("/")
+        ? `<CommonPrefixes><Prefix>${name}</Prefix></CommonPrefixes>`
+        : `<Contents><Key>${name}</Key></Contents>`,
+    )
+    .join("")}</ListBucketResult>`;
+
+/** Returns the store s3://b/p behind a proxy, which answers each request itself. So no host name is resolved. */
+async function storeWith(answer, endpoint = "http://localhost:9") {
+  const asked = [];
+  const proxy = createServer((request, response) => {
+    const url = new URL(request.url);
+    asked.push(url.host + url.pathname);
+    const [status, body] = answer(url);
+    response.writeHead(status, { etag: '"1"' }).end(body);
+  });
+  proxy.on("connect", (_, socket) => socket.on("error", () => undefined).end(answer()));
+  onTestFinished(() => proxy.close().closeAllConnections());
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const address = `127.0.0.1:${proxy.address().port}`;
+  const location = parseLocation("s3://b/p", {
+    AWS_ACCESS_KEY_ID: "id",
+    AWS_SECRET_ACCESS_KEY: "secret",
+    AWS_ENDPOINT_URL: endpoint,
+    HTTP_PROXY: address,
+    HTTPS_PROXY: address,
+  });
+  // The signal skips the pauses between attempts.
+  return { store: new S3Store(location, { signal: AbortSignal.abort() }), asked };
+}
+
+describe("a proxy that opens no tunnel", () => {
+  const responseOf = (status, body = "") =>
+    `HTTP/1.1 ${status} X\r\nETag: "1"\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+
+  test.each([
+    ["201", responseOf(201)],
+    ["100 and then 200", `HTTP/1.1 100 Continue\r\n\r\n${responseOf(200)}`],
+  ])("a proxy cannot confirm an upload to an https bucket with the status %s", async (_, response) => {
+    const { store } = await storeWith(() => response, "https://localhost:9");
+    await expect(store.write("f", [Buffer.from("x")])).rejects.toThrow("through the proxy");
+  });
+
+  test("a proxy cannot declare a file of an https bucket missing", async () => {
+    const { store } = await storeWith(() => responseOf(404, errorOf("NoSuchKey")), "https://localhost:9");
+    await expect(readRecord(store, "agent.json")).rejects.toThrow(/404.*through the proxy.*not one of S3/);
+  });
+});
