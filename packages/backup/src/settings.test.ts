@@ -123,6 +123,10 @@ endpoint_url = http://minio:9000
 [profile split]
 endpoint_url = http://all
 services = own
+[profile virtual]
+endpoint_url = https://oss/base/
+s3 =
+  addressing_style = virtual
 [services own]
 s3 =
   endpoint_url = http://only-s3
@@ -135,6 +139,9 @@ test.each([
   [{ AWS_PROFILE: "minio", AWS_ENDPOINT_URL: "http://h", AWS_REGION: "r" }, "http://h/b", "r"],
   [{ AWS_PROFILE: "minio", AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: "true" }, "https://b.s3.home.amazonaws.com", "home"],
   [{ AWS_PROFILE: "split" }, "http://only-s3/b", "us-east-1"],
+  [{ AWS_PROFILE: "virtual" }, "https://b.oss/base", "us-east-1"],
+  [{ AWS_PROFILE: "virtual", AWS_ENDPOINT_URL: "http://127.0.0.1:9" }, "http://127.0.0.1:9/b", "us-east-1"],
+  [{ AWS_PROFILE: "virtual", AWS_ENDPOINT_URL: "http://[::1]:9" }, "http://[::1]:9/b", "us-east-1"],
   [{ AWS_PROFILE: "keys" }, "http://next-to-keys/b", "us-east-1"],
   [{ AWS_CONFIG_FILE: "~/missing" }, "https://b.s3.us-east-1.amazonaws.com", "us-east-1"],
 ])("with AWS's files and %j, s3://b is %s in %s", async (variables, bucketUrl, region) => {

@@ -31,6 +31,7 @@ async function readProfile(variables: Variables): Promise<AwsProfile> {
     endpoint: ignoresEndpoint?.toLowerCase() === "true" ? undefined : endpoint,
     region: profile["region"],
     caFile: profile["ca_bundle"],
+    addressingStyle: profile["s3.addressing_style"],
   };
 }
 

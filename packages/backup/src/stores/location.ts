@@ -6,7 +6,7 @@ import { type Proxies, readProxies } from "./proxies.ts";
 export type Variables = Readonly<Record<string, string | undefined>>;
 
 /** From AWS's files. The variables outrank each of these. */
-export type AwsProfile = Partial<Readonly<Record<"endpoint" | "region" | "caFile", string | undefined>>>;
+export type AwsProfile = Partial<Readonly<Record<"endpoint" | "region" | "caFile" | "addressingStyle", string | undefined>>>;
 
 /** The result returns the first of some variables that is not empty. */
 export const firstVariable =
@@ -25,6 +25,8 @@ export interface S3Location {
   readonly name: string;
   /** Without a slash at its end. */
   readonly bucketUrl: string;
+  /** Has the bucket in the host if that is possible. It is for a server that refuses the bucket in the path. */
+  readonly virtualUrl: string;
   /** Empty, or with a slash at its end. */
   readonly prefix: string;
   readonly region: string;
@@ -39,14 +41,9 @@ export type TargetLocation = { readonly kind: "folder"; readonly name: string } 
 
 const forms = "A target is a folder, or s3://bucket/prefix. For a server other than AWS, also set AWS_ENDPOINT_URL.";
 
-function bucketUrlOf(bucket: string, region: string, endpoint: string): string {
-  if (endpoint === "") {
-    const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
-    // AWS's certificate does not cover names with dots.
-    return /^[a-z\d-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
-  }
-  if (/^https?:\/\/[^?#@\s]+$/i.test(endpoint) && URL.canParse(endpoint))
-    return `${endpoint.replace(/\/+$/, "")}/${bucket}`;
+function serverUrlOf(region: string, endpoint: string): string {
+  if (endpoint === "") return `https://s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+  if (/^https?:\/\/[^?#@\s]+$/i.test(endpoint) && URL.canParse(endpoint)) return endpoint.replace(/\/+$/, "");
   throw new BackupError(
     "AWS_ENDPOINT_URL, or endpoint_url in the profile, is not the URL of a server",
     "Write it like https://s3.example.com:9000.",
@@ -69,14 +66,17 @@ function s3Location(name: string, variables: Variables, profile: AwsProfile): S3
       "Set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a profile or a role, set none of them.",
     );
   };
+  const endpoint = first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") || (profile.endpoint ?? "");
+  const server = serverUrlOf(region, endpoint);
+  const pathUrl = `${server}/${bucket}`;
+  // A wildcard certificate does not cover names with dots, and an IP address has no subdomains.
+  const inHost = server.replace("://", `://${bucket}.`);
+  const virtualUrl = /^[a-z\d-]+$/.test(bucket) && URL.canParse(inHost) ? inHost : pathUrl;
   return {
     kind: "s3",
     name,
-    bucketUrl: bucketUrlOf(
-      bucket,
-      region,
-      first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") || (profile.endpoint ?? ""),
-    ),
+    bucketUrl: endpoint === "" || profile.addressingStyle === "virtual" ? virtualUrl : pathUrl,
+    virtualUrl,
     prefix: path.map((part) => part && `${part}/`).join(""),
     region,
     credentials:

@@ -38,6 +38,8 @@ const endedCredentials: readonly string[] = [
   "InvalidAccessKeyId",
   "TokenRefreshRequired",
 ];
+/** The codes with which Alibaba's OSS and Tencent's COS refuse the bucket in the path. */
+const pathStyleRefusals: readonly string[] = ["SecondLevelDomainForbidden", "PathStyleDomainForbidden"];
 
 class Refusal extends StoreError {
   retryAfterMs = 0;
@@ -82,9 +84,11 @@ export class S3Requests {
   readonly #retryWindow: RetryWindow;
   /** Before the first answer, a failure may come from a typo, so requests give up sooner. */
   #hasAnswered = false;
+  #bucketUrl: string;
 
   constructor(location: S3Location, retryWindow: RetryWindow) {
     this.#location = location;
+    this.#bucketUrl = location.bucketUrl;
     this.#access = new S3Access(location);
     this.#retryWindow = retryWindow;
   }
@@ -92,7 +96,8 @@ export class S3Requests {
   /** Makes one attempt. The caller must read the response, and pass errors to the result of `retries`. */
   async open({ method, path, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
     const { AwsV4Signer } = await import("../backup-libraries.ts");
-    const { bucketUrl, prefix, region } = this.#location;
+    const { virtualUrl, prefix, region } = this.#location;
+    const bucketUrl = this.#bucketUrl;
     const credentials = await this.#access.credentials();
     const agents = await this.#access.agents();
     const url = new URL([bucketUrl, ...(path === undefined ? [] : (prefix + path).split("/").map(encoded))].join("/"));
@@ -131,8 +136,12 @@ export class S3Requests {
     const told = await documentOf(response);
     const document = isFromProxy ? undefined : told;
     const refusal = this.#refusal(response, document);
-    const isRenewed =
-      endedCredentials.includes(fieldOf(document, "Code")) && (await this.#access.maybeRenew(credentials));
+    const code = fieldOf(document, "Code");
+    if (pathStyleRefusals.includes(code) && bucketUrl !== virtualUrl) {
+      this.#bucketUrl = virtualUrl;
+      throw new StoreError("away", refusal.message);
+    }
+    const isRenewed = endedCredentials.includes(code) && (await this.#access.maybeRenew(credentials));
     throw isRenewed ? new StoreError("away", refusal.message) : refusal;
   }
 

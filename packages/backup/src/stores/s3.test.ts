@@ -59,3 +59,34 @@ describe("a proxy that opens no tunnel", () => {
     await expect(readRecord(store, "agent.json")).rejects.toThrow(/404.*through the proxy.*not one of S3/);
   });
 });
+
+describe("the bucket in the host", () => {
+  const refusing = (code) => (url) =>
+    url.hostname === "b.localhost" ? [200, listingOf(["p/f"])] : [403, errorOf(code)];
+
+  test.each(["SecondLevelDomainForbidden", "PathStyleDomainForbidden"])(
+    "after the refusal %s, running and later requests name the bucket in the host",
+    async (code) => {
+      const { store, asked } = await storeWith(refusing(code));
+      expect(await Promise.all([namesIn(store, ""), namesIn(store, "")])).toEqual([["f"], ["f"]]);
+      asked.length = 0;
+      await store.write("f", [Buffer.from("x")]);
+      expect(asked).toEqual(["b.localhost:9/p/f"]);
+    },
+  );
+
+  test.each([
+    ["has another code", refusing("AccessDenied"), "http://localhost:9", ["localhost:9/b"]],
+    ["comes from an IP address", refusing("PathStyleDomainForbidden"), "http://127.0.0.1:9", ["127.0.0.1:9/b"]],
+    [
+      "comes again",
+      () => [403, errorOf("PathStyleDomainForbidden")],
+      "http://localhost:9",
+      ["localhost:9/b", "b.localhost:9/"],
+    ],
+  ])("a refusal of the bucket in the path is final if it %s", async (_, answer, endpoint, expected) => {
+    const { store, asked } = await storeWith(answer, endpoint);
+    await expect(namesIn(store, "")).rejects.toMatchObject({ failure: "refused" });
+    expect(asked).toEqual(expected);
+  });
+});
