@@ -74,11 +74,13 @@ export class BackupTarget {
   async timelines(options: ListingOptions = {}): Promise<Timeline[]> {
     const names = await namesIn(this.store, "");
     const folders = names.sort().flatMap((name) => parseTimelineName(name) ?? []);
-    if (folders.length > 0 || names.includes(formatFile)) await this.#checkFormat(names.includes(formatFile));
     const timelines: Timeline[] = [];
     for (const folder of folders)
       timelines.push(await this.timeline({ ...folder, notes: notesOf(folder.name, names) }, options));
-    return timelines.filter(({ segments }) => segments.length > 0).sort((a, b) => a.number - b.number);
+    // SeaweedFS still lists a folder whose files were deleted.
+    const filled = timelines.filter(({ segments }) => segments.length > 0);
+    if (filled.length > 0 || names.includes(formatFile)) await this.#checkFormat(names.includes(formatFile));
+    return filled.sort((a, b) => a.number - b.number);
   }
 
   /** Like `timelines`. @throws BackupError if there is none. */

@@ -90,3 +90,43 @@ describe("the bucket in the host", () => {
     expect(asked).toEqual(expected);
   });
 });
+
+describe("listings", () => {
+  /** Lists the direct children of a prefix, and denies each download. */
+  const listing = (names) => (url) => {
+    const prefix = url.searchParams.get("prefix");
+    if (prefix === null) return [403, errorOf("AccessDenied")];
+    const isChild = (name) => name.startsWith(prefix) && !/\/./.test(name.slice(prefix.length));
+    return [200, listingOf(names.filter((name) => isChild(name) && !(name === prefix && name.endsWith("/"))))];
+  };
+
+  test.each([
+    ["agent.json", [], "missing"],
+    ["agent.json", ["p/agent.json.old"], "missing"],
+    ["agent.json", ["p/agent.json"], "refused"],
+    ["timeline/segment", ["p/timeline/other"], "missing"],
+    ["timeline/segment", ["p/timeline/segment"], "refused"],
+  ])("a denied download of %s from a bucket that lists %j counts as %s", async (path, names, failure) => {
+    const { store } = await storeWith(listing(names));
+    await expect(concatChunks(store.read(path))).rejects.toMatchObject({ failure });
+  });
+
+  test("a denied download does not count as missing if the listing is denied too", async () => {
+    const { store } = await storeWith(() => [403, errorOf("AccessDenied")]);
+    await expect(readRecord(store, "agent.json")).rejects.toMatchObject({ failure: "refused" });
+  });
+
+  const timeline = timelineName(1, "a");
+
+  test("a target is new if its server still lists the emptied folder of a timeline", async () => {
+    const { store } = await storeWith(listing([`p/${timeline}/`]));
+    expect(await new BackupTarget(store).timelines()).toEqual([]);
+  });
+
+  test("a target with segments but without its format file is refused", async () => {
+    const facts = { kind: "events", first: 1, firstMs: 1, last: 1, lastMs: 1, mark: noMark };
+    const segment = pathOf({ ...facts, timeline, isEncrypted: false }, new Uint8Array(32));
+    const { store } = await storeWith(listing([`p/${timeline}/`, `p/${segment}`]));
+    await expect(new BackupTarget(store).timelines()).rejects.toThrow("quorate-backup.json in s3://b/p is missing");
+  });
+});

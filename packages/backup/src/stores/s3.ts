@@ -38,8 +38,12 @@ export class S3Store implements ObjectStore {
     this.#requests = new S3Requests(location, retryWindow);
   }
 
-  async *pages(folder: string): AsyncGenerator<string[], void> {
-    const prefix = this.#prefix + (folder && `${folder}/`);
+  pages(folder: string): AsyncGenerator<string[], void> {
+    return this.#namesAfter(this.#prefix + (folder && `${folder}/`));
+  }
+
+  /** Yields the rest of each name that starts with `prefix`, up to the next slash. */
+  async *#namesAfter(prefix: string): AsyncGenerator<string[], void> {
     for (let token = ""; ; ) {
       const query = { "list-type": "2", delimiter: "/", prefix, ...(token !== "" && { "continuation-token": token }) };
       const { document } = await this.#requests.call({ method: "GET", query }, "Name");
@@ -69,9 +73,17 @@ export class S3Store implements ObjectStore {
         }
         return;
       } catch (error) {
+        // Older Ceph refuses to read a missing file if the policy allows listings only below a prefix.
+        if (error instanceof StoreError && error.failure === "refused" && !(await this.#isListed(path)))
+          throw new StoreError("missing", `${this.name} has no file ${path}`);
         await backOff(error);
       }
     }
+  }
+
+  async #isListed(path: string): Promise<boolean> {
+    for await (const page of this.#namesAfter(this.#prefix + path)) if (page.includes("")) return true;
+    return false;
   }
 
   async makeFolder(): Promise<void> {
