@@ -3,7 +3,6 @@
  * in Node's threads.
  */
 import * as fs from "node:fs";
-import { dirname } from "node:path";
 import { performance } from "node:perf_hooks";
 import {
   type Disk,
@@ -20,6 +19,7 @@ import { lockPath } from "./locks/lock.ts";
 import { isLockSocket, onRenamed } from "./locks/sockets.ts";
 import { residentBytes } from "./process-facts.ts";
 import { RunningOperations } from "./running-operations.ts";
+import { makeDirectories } from "./small-files.ts";
 import { cannotSyncDirectory, finishReplacing, isReplacedName, renameOnWindows } from "./windows-files.ts";
 
 /** Linux accepts at most this many buffers in one `writev`. */
@@ -422,21 +422,5 @@ class NodeFile implements DiskFile {
     } catch {
       // As above, the error loses nothing.
     }
-  }
-}
-
-/**
- * Creates a directory with its parents. Node's own recursive option never returns below /proc. This function throws.
- */
-function makeDirectories(path: string, mode: number): void {
-  try {
-    fs.mkdirSync(path, { mode });
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === "EEXIST" && fs.statSync(path).isDirectory()) return;
-    const parent = dirname(path);
-    if (code !== "ENOENT" || parent === path || fs.existsSync(parent)) throw error;
-    makeDirectories(parent, mode);
-    fs.mkdirSync(path, { mode });
   }
 }

@@ -1,6 +1,8 @@
 import { createReadStream, createWriteStream, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { syncParent } from "@quorate/base";
+import { NodeDisk } from "./node-disk.ts";
 import { Appender } from "./small-files.ts";
 
 export interface Rotation {
@@ -100,8 +102,9 @@ export class RotatingFile {
         await pipeline(
           createReadStream(path),
           createGzip(),
-          createWriteStream(`${path}.gz`, { mode: statSync(path).mode }),
+          createWriteStream(`${path}.gz`, { mode: statSync(path).mode, flush: true }),
         );
+        await syncParent(new NodeDisk(), path);
         rmSync(path);
       }
     }

@@ -1,8 +1,11 @@
-/** Functions for small files: to read them at the start, to replace them, and to append log lines. */
+/** Functions for small files: to read them at the start, to write them durably, and to append log lines. */
 import {
-  chmodSync,
-  chownSync,
   closeSync,
+  existsSync,
+  fchmodSync,
+  fchownSync,
+  fsyncSync,
+  mkdirSync,
   openSync,
   readFileSync,
   realpathSync,
@@ -11,6 +14,7 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
+import { dirname } from "node:path";
 
 /** A second read of a pipe would be empty, or would wait for ever. */
 const pipes: Map<string, Buffer> = new Map();
@@ -36,9 +40,58 @@ export function realPath(path: string): string {
   return realpathSync(path);
 }
 
+/** Makes the name of a file or folder durable. Some systems cannot open or fsync a folder, which is no error. */
+export function syncName(path: string): void {
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(dirname(path), "r");
+    fsyncSync(descriptor);
+  } catch (error) {
+    if (["EIO", "ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}
+
+/** Creates a directory with its parents. Node's own recursive option never returns below /proc. This function throws. */
+export function makeDirectories(path: string, mode: number, onMade?: (path: string) => void): void {
+  try {
+    mkdirSync(path, { mode });
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "EEXIST" && statSync(path).isDirectory()) return;
+    const parent = dirname(path);
+    if (code !== "ENOENT" || parent === path || existsSync(parent)) throw error;
+    makeDirectories(parent, mode, onMade);
+    return makeDirectories(path, mode, onMade);
+  }
+  onMade?.(path);
+}
+
+/** Creates a private folder with its parents, so that they survive a power cut. @throws the system's error. */
+export const makeDurableFolder = (path: string): void => makeDirectories(path, 0o700, syncName);
+
+/** @param prepare runs before the fsync. */
+function writeSynced(path: string, flag: string, text: string, mode: number, prepare?: (open: number) => void): void {
+  const descriptor = openSync(path, flag, mode);
+  try {
+    writeFileSync(descriptor, text);
+    prepare?.(descriptor);
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Writes a new file durably. @throws the system's error, with the code EEXIST if the file exists. */
+export function writeNewFile(path: string, text: string, mode: number): void {
+  writeSynced(path, "wx", text, mode);
+  syncName(path);
+}
+
 /**
- * Writes a file in one step. An existing one keeps its owner, its mode and the links to it, so its readers keep their
- * access.
+ * Writes a file durably and in one step. An existing one keeps its owner, its mode and the links to it, so its readers
+ * keep their access.
  *
  * @param keepsMode false gives `mode` to an existing file too.
  * @throws the system's error.
@@ -53,12 +106,13 @@ export function replaceFile(
   if (old?.isFIFO() === true) throw new Error(`${path} is a pipe, so it cannot be changed; name the file itself`);
   const target = old === undefined ? path : realpathSync(path);
   const draft = `${target}.${process.pid}.new`;
-  writeFileSync(draft, text, { mode, flush: true });
-  if (old !== undefined) {
-    if (keepsMode) chmodSync(draft, old.mode);
-    if (process.getuid?.() === 0) chownSync(draft, old.uid, old.gid);
-  }
+  writeSynced(draft, "w", text, mode, (descriptor) => {
+    if (old === undefined) return;
+    if (keepsMode) fchmodSync(descriptor, old.mode);
+    if (process.getuid?.() === 0) fchownSync(descriptor, old.uid, old.gid);
+  });
   renameSync(draft, target);
+  syncName(target);
 }
 
 /** Appends text to a file or to an open file descriptor. */

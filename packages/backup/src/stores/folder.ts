@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { mkdir, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { DiskError } from "@quorate/base";
+import { DiskError, syncParent } from "@quorate/base";
 import { NodeDisk } from "@quorate/platform";
 import { StoreError } from "../errors.ts";
 import type { Chunks, ObjectStore } from "./store.ts";
@@ -10,13 +10,11 @@ import type { Chunks, ObjectStore } from "./store.ts";
 const pageNames = 1000;
 const refusals: readonly string[] = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR", "ENAMETOOLONG"];
 
-/** Some file systems cannot fsync a directory. The file itself is durable then. */
-async function syncParent(path: string): Promise<void> {
-  try {
-    await new NodeDisk().syncDirectory(dirname(path));
-  } catch (error) {
-    if (!(error instanceof DiskError) || !["EINVAL", "EACCES", "EROFS"].includes(error.code)) throw error;
-  }
+async function makeFolders(path: string): Promise<void> {
+  const parent = dirname(path);
+  if (parent !== path) await stat(parent).catch(() => makeFolders(parent));
+  await mkdir(path, { recursive: true, mode: 0o700 });
+  await syncParent(new NodeDisk(), path);
 }
 
 /** Gives a file its name only after `write` has made it complete and durable under a temporary one. */
@@ -25,7 +23,7 @@ export async function publishFile<Result>(path: string, write: (part: string) =>
   try {
     const result = await write(part);
     await rename(part, path);
-    await syncParent(path);
+    await syncParent(new NodeDisk(), path);
     return result;
   } catch (error) {
     await rm(part, { force: true }).catch(() => undefined);
@@ -73,10 +71,8 @@ export class FolderStore implements ObjectStore {
     );
   }
 
-  async makeFolder(folder: string): Promise<void> {
-    const path = join(this.name, folder);
-    await mkdir(path, { recursive: true, mode: 0o700 }).catch(this.#fail);
-    await syncParent(path).catch(this.#fail);
+  makeFolder(folder: string): Promise<void> {
+    return makeFolders(join(this.name, folder)).catch(this.#fail);
   }
 
   /** Creates no folder, so that it does not fill the mount point of a disk that is away. */

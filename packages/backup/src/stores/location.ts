@@ -6,7 +6,9 @@ import { type Proxies, readProxies } from "./proxies.ts";
 export type Variables = Readonly<Record<string, string | undefined>>;
 
 /** From AWS's files. The variables outrank each of these. */
-export type AwsProfile = Partial<Readonly<Record<"endpoint" | "region" | "caFile" | "addressingStyle", string | undefined>>>;
+export type AwsProfile = Partial<
+  Readonly<Record<"endpoint" | "region" | "caFile" | "addressingStyle", string | undefined>>
+>;
 
 /** The result returns the first of some variables that is not empty. */
 export const firstVariable =

@@ -1,7 +1,6 @@
 /** The command `snapshot save`. */
 import { randomBytes } from "node:crypto";
-import { dirname } from "node:path";
-import { type Disk, DiskError, type DiskFile } from "@quorate/base";
+import { type Disk, DiskError, type DiskFile, syncParent } from "@quorate/base";
 import { checkedSnapshot, type Client, ClientError, Status } from "@quorate/client";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
@@ -26,15 +25,6 @@ async function receive(client: Client, file: DiskFile, progress: ProgressBar, si
     progress.show(written, written + message.remainingBytes);
   }
   return version;
-}
-
-/** Fsyncs the directory of `path`. Some file systems cannot do that, and then only the file itself is fsynced. */
-async function syncParent(disk: Disk, path: string): Promise<void> {
-  try {
-    await disk.syncDirectory(dirname(path));
-  } catch (error) {
-    if (!(error instanceof DiskError) || !["EINVAL", "EACCES", "EROFS"].includes(error.code)) throw error;
-  }
 }
 
 /**

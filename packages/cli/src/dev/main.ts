@@ -1,20 +1,16 @@
 /** `quorate dev` runs a cluster of three members on this machine. Its data stays in a directory. */
-import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { devTokenPrefix } from "@quorate/api";
 import { Asker, deadlinesFor } from "@quorate/base";
 import { Client, grpcConnect } from "@quorate/client";
 import { printHelp, printUsageError } from "../help-output.ts";
 import { looksLikeNohup } from "../ignored-signals.ts";
 import { CommandError, Exit } from "../io.ts";
-import { systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
 import { processStreams, sizeOf } from "../process-streams.ts";
-import { createDevFolder } from "./folder.ts";
+import { loadPlan } from "./folder.ts";
 import { isPortFree } from "./free-port.ts";
 import { DevMembers } from "./members.ts";
-import { clientUrl, type DevMember, type DevPlan, devEndpoints, makeDevPlan, memberArgs, parsePlan } from "./plan.ts";
+import { clientUrl, type DevMember, type DevPlan, devEndpoints, memberArgs } from "./plan.ts";
 import { Screen } from "./screen.ts";
 import { quorateLine, type Shell, usersShell } from "./shell.ts";
 import { askDevStatus } from "./status.ts";
@@ -49,22 +45,6 @@ ETCDCTL_ENDPOINTS, and its exit code is that of quorate dev.
 
 const pollMs = 500;
 const ctrlC = "\x03";
-
-/** Reads the plan from the directory, or creates one. */
-async function loadPlan(folder: string): Promise<{ readonly plan: DevPlan; readonly isNew: boolean }> {
-  const path = `${folder}/cluster.json`;
-  try {
-    if (existsSync(path)) return { plan: parsePlan(readFileSync(path, "utf8"), path), isNew: false };
-    createDevFolder(folder);
-    const plan = await makeDevPlan(`${devTokenPrefix}${randomBytes(4).toString("hex")}`, isPortFree);
-    writeFileSync(`${path}.new`, `${JSON.stringify(plan, undefined, 2)}\n`, { mode: 0o600 });
-    renameSync(`${path}.new`, path);
-    return { plan, isNew: true };
-  } catch (error) {
-    if (error instanceof CommandError) throw error;
-    throw new CommandError(Exit.error, `--data-dir: ${systemText("open", folder, error)}`);
-  }
-}
 
 /** Checks that all ports are free. A member cannot take another port, because the cluster knows its address. */
 async function checkPorts(plan: DevPlan, folder: string): Promise<void> {

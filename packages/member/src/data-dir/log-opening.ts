@@ -2,11 +2,11 @@ import { decodeMetadata, encodeMetadata } from "@quorate/api";
 import {
   type ClusterId,
   type Disk,
-  DiskError,
   hexId,
   ProgressLog,
   type MemberId,
   parentDirectory,
+  syncParent,
 } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { logStart, Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
@@ -39,22 +39,8 @@ export async function makeDurableDirectory(disk: Disk, root: string, path: strin
   for (const made of missing) await disk.syncDirectory(parentDirectory(made));
   for (let at = path; ; at = parentDirectory(at)) {
     const isRoot = at.length <= root.length;
-    if (!missing.includes(at)) await syncName(disk, at, !isRoot);
+    if (!missing.includes(at)) await (isRoot ? syncParent(disk, at) : disk.syncDirectory(parentDirectory(at)));
     if (isRoot) return;
-  }
-}
-
-/**
- * Why a directory above the data directory cannot be fsynced: we may lack the permission to read it, or the data directory
- * is a mounted disk and the file system above it is read-only, such as squashfs.
- */
-const tolerated: readonly string[] = ["EACCES", "EINVAL", "EROFS"];
-
-async function syncName(disk: Disk, path: string, ours: boolean): Promise<void> {
-  try {
-    await disk.syncDirectory(parentDirectory(path));
-  } catch (error) {
-    if (ours || !(error instanceof DiskError) || !tolerated.includes(error.code)) throw error;
   }
 }
 

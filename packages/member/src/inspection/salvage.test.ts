@@ -55,6 +55,13 @@ test.each([
   expect(await hashOf("/new.db")).toEqual(await hashOf(database));
 });
 
+test("a salvaged backup survives a power cut", async () => {
+  const { salvage, disk, ports } = await stopped();
+  await salvage({});
+  disk.crash();
+  expect(() => verifyBackup("/new.db", ports)).not.toThrow();
+});
+
 test("salvage refuses the database of another cluster and an existing target, and writes nothing", async () => {
   const { salvage, disk } = await stopped();
   copy((await stopped({}, { initialClusterToken: "other" })).disk, disk, "/other.db");

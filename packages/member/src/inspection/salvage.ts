@@ -1,5 +1,5 @@
 /** Makes a backup from what is left of a member: a database, a log, or both. It changes neither of them. */
-import { type LogIndex, runAtOnce } from "@quorate/base";
+import { type LogIndex, runAtOnce, syncParent } from "@quorate/base";
 import { MvccStore } from "@quorate/mvcc";
 import type { Entry } from "@quorate/raft";
 import { StateMachine } from "@quorate/state";
@@ -100,6 +100,7 @@ export async function salvageBackup(
     const revision = await replay(partial, entries, false, ports);
     await appendChecksum(partial, ports);
     finishOwn(disk, partial, backupPath);
+    await syncParent(disk, backupPath);
     const stranded = remains.entries.filter((entry) => entry.index > index).length;
     return { revision, index, replayed: entries.length, stranded };
   } finally {

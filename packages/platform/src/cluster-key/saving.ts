@@ -1,13 +1,12 @@
 /** Writes a cluster key and issued credentials. Running programs read these files, so each one changes in one step. */
-import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { replaceFile } from "../small-files.ts";
+import { writeNewFile, makeDurableFolder, replaceFile } from "../small-files.ts";
 import type { PemCredentials } from "./credentials.ts";
 import { type ClusterKey, clusterKeyText, isReadableByAll } from "./key-file.ts";
 
 /** @throws the system's error, with the code EEXIST if the file exists. */
 export function saveNewKey(path: string, key: ClusterKey): void {
-  writeFileSync(path, clusterKeyText(key), { flag: "wx", mode: 0o600, flush: true });
+  writeNewFile(path, clusterKeyText(key), 0o600);
 }
 
 export function saveKey(path: string, key: ClusterKey): void {
@@ -25,7 +24,7 @@ export const credentialPaths = (folder: string, prefix = ""): CredentialPaths =>
 
 export function saveCredentials(folder: string, { ca, cert, key }: PemCredentials, prefix = ""): void {
   const paths = credentialPaths(folder, prefix);
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  makeDurableFolder(folder);
   replaceFile(paths.ca, ca, 0o644);
   replaceFile(paths.key, key, 0o600, { keepsMode: !isReadableByAll(paths.key) });
   replaceFile(paths.cert, cert, 0o644);

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { replaceFile } from "../small-files.ts";
+import { makeDurableFolder, replaceFile } from "../small-files.ts";
 
 /** A self-signed certificate of this member. */
 export interface OwnCertificate {
@@ -33,7 +33,7 @@ export async function ownCertificate(
   const notBefore = new Date();
   const notAfter = new Date(notBefore.getTime() + validityYears * yearMs);
   const { cert, key } = await createSelfSigned(hosts, { notBefore, notAfter });
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  makeDurableFolder(folder);
   replaceFile(files.keyFile, key, 0o600);
   replaceFile(files.certFile, cert, 0o644);
   return { ...files, isNew: true, notAfter };

@@ -10,7 +10,7 @@
 import { createHash } from "node:crypto";
 import { basename, join, resolve } from "node:path";
 import { errorText, type Logger, utf8Decode, utf8Encode } from "@quorate/base";
-import { NodeDisk, readBytes, stateHome } from "@quorate/platform";
+import { makeDurableFolder, NodeDisk, readBytes, stateHome, syncName } from "@quorate/platform";
 import { isSameHost, type HostPort } from "./own-address.ts";
 
 export interface DirectoryNote {
@@ -68,6 +68,7 @@ async function overwrite(path: string, bytes: Uint8Array): Promise<void> {
     file.writeAt(bytes, 0);
     file.truncate(bytes.length);
     await file.sync();
+    syncName(path);
   } finally {
     file.close();
   }
@@ -86,7 +87,7 @@ export async function noteDirectory(
   const earlier = readNotes(commandLine).filter((note) => isSameName(commandLine, note.name, name));
   if (earlier.length === 0 && !commandLine.isDirectoryDefault) return;
   try {
-    disk.makeDirectory(folder());
+    makeDurableFolder(folder());
     const bytes = utf8Encode(`${commandLine.seedPeers.map(wordOf).join()}\n${path}\n${name}\n`);
     const own = join(folder(), createHash("sha256").update(bytes).digest("hex").slice(0, 16));
     for (const target of earlier.length > 0 ? earlier.map(({ file }) => file) : [own]) await overwrite(target, bytes);

@@ -10,3 +10,4 @@ export { requestFromJson } from "../gateway/from-json.ts";
 export { JsonError, JsonValues } from "../gateway/json-values.ts";
 export { schemaOf } from "../gateway/schema.ts";
 export { responseToJson } from "../gateway/to-json.ts";
+export { noteDirectory } from "../start/directory-notes.ts";
