@@ -115,6 +115,8 @@ export interface Disk {
   /**
    * Returns a text that stays the same while a file or directory is renamed, written or mounted again, and that its copies
    * do not have. Undefined if it does not exist, or if the file system has no such identities.
+   *
+   * On Linux, it is `INODE BIRTH_TIME`. A mount can change the inode of a directory on an overlay.
    */
   fileIdentity?(path: string): string | undefined;
   /** Returns the free space of the file system of `path` in bytes. Undefined if it is unknown. */

@@ -12,6 +12,8 @@ const unstableTypes: ReadonlySet<number> = new Set([
   0x786f4256, // VirtualBox
 ]);
 
+export const overlayType = 0x794c7630;
+
 /**
  * Without the system call `statx`, Node reports the time of the last change as the time of birth. `/proc` has no times of
  * birth, so it shows which one this is.
@@ -26,6 +28,9 @@ export function fileIdentityOf(path: string): string | undefined {
   const found = statSync(path, { bigint: true, throwIfNoEntry: false });
   if (found === undefined || found.ino === 0n) return undefined;
   if (process.platform !== "linux") return String(found.ino);
-  if (unstableTypes.has(statfsSync(path).type >>> 0)) return undefined;
+  const type = statfsSync(path).type >>> 0;
+  if (unstableTypes.has(type)) return undefined;
+  // An overlay across two file systems numbers its directories again with each mount. Only their birth time stays.
+  if (type === overlayType && found.isDirectory() && !(hasBirthTimes() && found.birthtimeNs > 0n)) return undefined;
   return hasBirthTimes() ? `${found.ino} ${found.birthtimeNs}` : String(found.ino);
 }

@@ -244,6 +244,9 @@ export class IdentityFile {
   }
 }
 
+/** Returns the birth time in an identity, or the whole identity if it has none. */
+const birthOf = (identity = ""): string => identity.replace(/^\d+ (?=[1-9])/, "");
+
 /** Returns the stored record, and the files that are not the ones that it names. */
 function compare(
   disk: Disk,
@@ -256,7 +259,9 @@ function compare(
   const { files, ...record } = stored;
   const replaced = Object.keys(files).filter((name) => {
     const now = disk.fileIdentity?.(name === "self" ? path : name === "log" ? walDir : `${walDir}/${name}`);
-    return now !== undefined && now !== files[name];
+    if (now === undefined) return false;
+    // An overlay across two file systems gives its directories other inodes after a reboot.
+    return name === "log" ? birthOf(now) !== birthOf(files[name]) : now !== files[name];
   });
   return { record: replaced.length === 0 ? record : { ...record, copy: copyCauses.files }, replaced };
 }
