@@ -14,10 +14,10 @@ import {
   type OpenMode,
 } from "@quorate/base";
 import { inheritedDescriptor, runOnDescriptor } from "./descriptor-command.ts";
-import { fileIdentityOf } from "./file-identity.ts";
+import { fileIdentityOf, overlayType } from "./file-identity.ts";
 import { lockPath } from "./locks/lock.ts";
 import { isLockSocket, onRenamed } from "./locks/sockets.ts";
-import { residentBytes } from "./process-facts.ts";
+import { isRootOfHost, residentBytes } from "./process-facts.ts";
 import { RunningOperations } from "./running-operations.ts";
 import { makeDirectories } from "./small-files.ts";
 import { cannotSyncDirectory, finishReplacing, isReplacedName, renameOnWindows } from "./windows-files.ts";
@@ -31,6 +31,9 @@ const zeroSyncBytes = 4 * 1024 * 1024;
  * Above this size, the process does not start `fallocate`: a fork blocks the event loop for about 40 µs per megabyte.
  */
 const forkedBytesMax = 128 * 1024 * 1024;
+
+/** ext4 keeps 5% of its blocks for root, and does not report them as available. An overlay is often on ext4. */
+const typesWithReserve: readonly number[] = [0xef53, overlayType];
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 const openFlags: Readonly<Record<OpenMode, number>> = {
@@ -105,10 +108,13 @@ export class NodeDisk implements Disk {
     return run("stat", path, () => fileIdentityOf(path));
   }
 
-  freeBytes(path: string): number {
+  freeBytes(path: string): number | undefined {
     const stats: fs.StatsFs & { readonly frsize?: number } = run("statfs", path, () => fs.statfsSync(path));
+    // ramfs, tmpfs without a limit and some file systems of FUSE report no size.
+    if (stats.blocks === 0) return undefined;
+    const blocks = typesWithReserve.includes(stats.type) && isRootOfHost() ? stats.bfree : stats.bavail;
     // Blocks are counted in `frsize`, which older versions of Node lack. `bsize` can be much larger, as on virtiofs.
-    return stats.bavail * (stats.frsize || stats.bsize);
+    return blocks * (stats.frsize || stats.bsize);
   }
 
   oldestOperation(): DiskOperation | undefined {

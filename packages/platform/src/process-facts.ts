@@ -61,6 +61,10 @@ function addressSpace(stat: string): number {
 /** Returns the resident memory of this process in bytes. Undefined on Linux without `/proc`. */
 export const residentBytes = (): number | undefined => attempt(() => process.memoryUsage.rss());
 
+/** False for the root of a rootless container, who is an ordinary user outside of it. */
+export const isRootOfHost = (): boolean =>
+  process.geteuid?.() === 0 && attempt(() => /^ *0 +0 /m.test(read("/proc/self/uid_map"))) !== false;
+
 const readLimits = (): string | undefined => attempt(() => read("/proc/self/limits"));
 
 /** Returns how many files and sockets this process may open. Undefined if the operating system does not tell. */
