@@ -12,7 +12,8 @@ function install() {
   const stdin = { contents, resolveDir: import.meta.dirname };
   buildSync({ stdin, bundle: true, format: "esm", outfile: join(dir, "main.mjs") });
   const write = (word) => writeFileSync(join(dir, "quoratectl.cjs"), `require("node:fs").writeSync(1, "${word}");`);
-  const run = () => execFileSync(process.execPath, [join(dir, "main.mjs")], { encoding: "utf8", timeout: 20_000 });
+  const run = (...flags) =>
+    execFileSync(process.execPath, [...flags, join(dir, "main.mjs")], { encoding: "utf8", timeout: 20_000 });
   const cache = () => join(dir, ".cache", readdirSync(join(dir, ".cache")).join());
   write("old");
   return { dir, write, run, cache };
@@ -40,4 +41,11 @@ test("a command runs where it cannot write a code cache", () => {
   const { dir, run } = install();
   writeFileSync(join(dir, ".cache"), "");
   expect([run(), run()]).toEqual(["old", "old"]);
+});
+
+test("a command runs where it can open a code cache, but neither write nor remove it, as in Yarn's archives", () => {
+  const { dir, run } = install();
+  const readOnly = 'const fs = require("node:fs"); fs.writeFileSync = fs.rmSync = () => { throw new Error("EROFS"); };';
+  writeFileSync(join(dir, "read-only.cjs"), readOnly);
+  expect(run("--require", join(dir, "read-only.cjs"))).toBe("old");
 });

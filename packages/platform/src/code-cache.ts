@@ -18,16 +18,18 @@ function readCache(path: string, source: Buffer): Buffer | undefined {
 /** V8 does not check the content. So the file gets its name only when it is complete and durable. */
 function writeCache(path: string, content: () => Buffer): void {
   const fresh = `${path}.${process.pid}`;
-  let descriptor: number | undefined;
   try {
     fs.mkdirSync(paths.dirname(path), { recursive: true });
-    descriptor = fs.openSync(fresh, "wx", 0o644);
-    fs.writeFileSync(descriptor, content());
-    fs.fsyncSync(descriptor);
-    fs.renameSync(fresh, path);
+    const descriptor = fs.openSync(fresh, "wx", 0o644);
+    try {
+      fs.writeFileSync(descriptor, content());
+      fs.fsyncSync(descriptor);
+      fs.renameSync(fresh, path);
+    } finally {
+      fs.rmSync(fresh, { force: true });
+    }
   } catch {
-    // The disk is full, or this user cannot change the installation. Commands then only start more slowly.
-    if (descriptor !== undefined) fs.rmSync(fresh, { force: true });
+    // The disk is full, or the installation is read-only or an archive of Yarn. Commands then only start more slowly.
   }
 }
 
