@@ -191,6 +191,7 @@ test.each([
 ])("data: %s", check);
 
 const closedPeer = { peerPort: "closed" };
+const outOfFiles = "if its log says `refused a client connection`: The member has run out of open files…";
 
 test.each([
   [
@@ -282,5 +283,20 @@ test.each([
         steps: ["Check the endpoints…", "if no member starts: $ quorateutl doctor DIR…"],
       },
     ],
+  ],
+  [
+    "a working member that closes new connections may have run out of open files",
+    { m2: { at: [] }, strangers: { "http://m2:2379": { error: "read ECONNRESET" } } },
+    [{ name: "warning client-url-unreachable m2", steps: [outOfFiles, "if it does not: on m2: Set --advertise…"] }],
+  ],
+  [
+    "an endpoint that closes new connections may have run out of open files",
+    { given: urlsOf("m1", "m9"), strangers: { "http://m9:2379": { error: "the connection was closed" } } },
+    [{ name: "warning endpoint-unreachable http://m9:2379", steps: [outOfFiles, "if it does not: Correct this…"] }],
+  ],
+  [
+    "the only endpoint may have run out of open files if it closes before the TLS handshake",
+    { given: urlsOf("m9"), strangers: { "http://m9:2379": { error: "Client network socket disconnected before…" } } },
+    [{ name: "critical no-answer", steps: [outOfFiles, "if it does not: Check the endpoints…", "if no member…"] }],
   ],
 ])("addresses: %s", check);

@@ -1,6 +1,6 @@
 /** Finds addresses that lead nowhere or to another cluster, and members that disagree. */
 import { connectionFaultOf, timelinesToKeep } from "@quorate/api";
-import { hexId, noMember } from "@quorate/base";
+import { callFailureOf, hexId, noMember } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { repairNames } from "./connection-rules.ts";
 import { critical, type Finding, groupsOf, type Step, warning } from "./finding.ts";
@@ -129,6 +129,21 @@ function dataFindings(c: RuleContext): Finding[] {
   ];
 }
 
+const closesAtOnce = ({ error }: EndpointView): boolean =>
+  connectionFaultOf(error) === "reset" || callFailureOf(error).fault === "closed";
+
+/** A member without open files closes each new connection, as a port of another protocol does. Only its log tells which. */
+function stepsFor(failed: readonly EndpointView[], otherwise: Step): Step[] {
+  if (!failed.some(closesAtOnce)) return [otherwise];
+  return [
+    {
+      text: "The member has run out of open files, so it closes new connections. Fix the client that holds too many, or restart the member with a higher `ulimit -n` or LimitNOFILE.",
+      onlyIf: "its log says `refused a client connection`",
+    },
+    { ...otherwise, onlyIf: "it does not" },
+  ];
+}
+
 function addressFindings({ observation }: RuleContext): Finding[] {
   const { members, given, views } = observation;
   const findings: Finding[] = [];
@@ -144,12 +159,10 @@ function addressFindings({ observation }: RuleContext): Finding[] {
       const evidence = wrong.map(
         ({ endpoint, error }) => `from this machine, ${endpoint.text}: ${error || "another member answers"}`,
       );
-      const steps = [
-        {
-          text: "Set --advertise-client-urls to a URL at which clients reach it and accept its certificate, and restart it.",
-          on: label,
-        },
-      ];
+      const steps = stepsFor(wrong, {
+        text: "Set --advertise-client-urls to a URL at which clients reach it and accept its certificate, and restart it.",
+        on: label,
+      });
       findings.push(
         warning("client-url-unreachable", label, {
           title: `${label} works, but not at the client URL that it advertises`,
@@ -205,15 +218,15 @@ function addressFindings({ observation }: RuleContext): Finding[] {
       ];
     }
     const steps = [
-      {
+      ...stepsFor(failed, {
         text: "Check the endpoints. For TLS, they need https:// and --cacert, and perhaps --cert and --key. With a cluster key, they need --credentials or --cluster-key.",
-      },
+      }),
       { text: "Examine their data directories.", command: "quorateutl doctor DIR…", onlyIf: "no member starts" },
     ];
     return [critical("no-answer", "", { title: "no endpoint answers", evidence: failed.map(evidenceOf), steps })];
   }
   for (const view of failed) {
-    const steps = [{ text: "Correct this endpoint in your clients, or remove it." }];
+    const steps = stepsFor([view], { text: "Correct this endpoint in your clients, or remove it." });
     findings.push(
       warning("endpoint-unreachable", view.endpoint.text, {
         title: `${view.endpoint.text} does not answer, and no member advertises it`,
