@@ -90,7 +90,7 @@ const entryPoints = `^packages/(${[
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
   "keys/src/difference\\.ts",
-  "platform/src/(cluster-key/index|code-cache|followed-file|log-output|names/index|small-files|tcp|tls/(names|pem|renewed-ca))\\.ts",
+  "platform/src/(cluster-key/index|code-cache|followed-file|log-output|names/index|part-files|small-files|tcp|tls/(names|pem|renewed-ca))\\.ts",
   "server/src/(flags/version|join/index|start/index)\\.ts",
 ].join("|")})$`;
 

@@ -3,18 +3,13 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DiskError, errorText } from "@quorate/base";
+import { isProcessGone } from "@quorate/platform/part-files";
 import { BackupError } from "./errors.ts";
 
 let cleaning: Promise<void> | undefined;
 
-function hasEnded(pid: number): boolean {
-  try {
-    // In a container, each start has the same ID.
-    return pid === process.pid || !process.kill(pid, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ESRCH";
-  }
-}
+/** In a container, each start has the same ID. */
+const hasEnded = (pid: number): boolean => pid === process.pid || isProcessGone(pid);
 
 /** A killed command leaves a whole database. */
 async function removeLeftovers(): Promise<void> {

@@ -1,6 +1,15 @@
 /** Each method of `Client`: what it sends, how it is repeated, and what it returns. */
 import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as api from "@quorate/api";
@@ -236,6 +245,9 @@ describe("saveSnapshot", () => {
   test("a snapshot comes from a member with a leader, and replaces the file with one that only its owner reads", async () => {
     const path = join(folder, "backup.db");
     writeFileSync(path, "old");
+    // A killed program has left this file.
+    writeFileSync(`${path}.0123abcd.part`, "");
+    utimesSync(`${path}.0123abcd.part`, 1, 1);
     expect(await save(path, sends("one ", "two", sum))).toEqual({ path, bytes: 39 });
     expect([readFileSync(path), readdirSync(folder)]).toEqual([
       Buffer.concat([Buffer.from("one two"), sum]),

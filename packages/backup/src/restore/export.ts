@@ -1,3 +1,4 @@
+import { newPartPath } from "@quorate/platform/part-files";
 import { sealDatabase } from "../format/database.ts";
 import { publishFile } from "../stores/folder.ts";
 import type { BackupTarget } from "../target.ts";
@@ -14,9 +15,10 @@ export async function exportSnapshot(
   work: LongTask,
 ): Promise<Rebuilt> {
   const timeline = await chooseSafely(target, await target.existingTimelines(), request, work);
-  return await publishFile(path, async (part) => {
+  const write = async (part: string): Promise<Rebuilt> => {
     const rebuilt = await rebuild(target, timeline, request, part, work);
     await sealDatabase(part, work);
     return rebuilt;
-  });
+  };
+  return await publishFile(path, write, await newPartPath(path));
 }

@@ -1,6 +1,15 @@
 /** Real files, without a cluster. Revision N puts the value N into the key `k` at the time N. */
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
@@ -72,6 +81,14 @@ function flipped(bytes: Buffer): Buffer {
   bytes[bytes.length - 12] ^= 1;
   return bytes;
 }
+
+test("an export removes the temporary file of a killed one", async () => {
+  await snapshot(2);
+  writeFileSync(join(dir, "out.db.0123abcd.part"), "");
+  utimesSync(join(dir, "out.db.0123abcd.part"), 1, 1);
+  expect(await exported()).toMatch(/^2\b/);
+  expect(readdirSync(dir).join()).not.toContain(".part");
+});
 
 const named = /events-0+5-0+7-\S+ is cut or altered/;
 

@@ -18,8 +18,11 @@ async function makeFolders(path: string): Promise<void> {
 }
 
 /** Gives a file its name only after `write` has made it complete and durable under a temporary one. */
-export async function publishFile<Result>(path: string, write: (part: string) => Promise<Result>): Promise<Result> {
-  const part = `${path}.${randomBytes(4).toString("hex")}.part`;
+export async function publishFile<Result>(
+  path: string,
+  write: (part: string) => Promise<Result>,
+  part: string = `${path}.${randomBytes(4).toString("hex")}.part`,
+): Promise<Result> {
   try {
     const result = await write(part);
     await rename(part, path);

@@ -1,10 +1,14 @@
 import { createHash } from "node:crypto";
+import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { encodeSnapshotResponse } from "@quorate/api";
 import { DiskError } from "@quorate/base";
 import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
 import { type Connect } from "@quorate/client";
 import { failed, fakeConnect } from "@quorate/client/testing";
-import { describe, expect, test } from "vitest";
+import { NodeDisk } from "@quorate/platform";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
 import { runCtl } from "./main.ts";
 
@@ -54,6 +58,16 @@ describe("snapshot save", () => {
     expect(await Promise.all(runs)).toEqual([0, 0]);
     expect(io.disk.list("/")).toEqual(["backup.db"]);
     expect(io.disk.info("/backup.db")?.size).toBe(database.length + 32);
+  });
+
+  test("removes the temporary file of a killed command", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "quorate-save-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const path = join(folder, "backup.db");
+    writeFileSync(`${path}.0123abcd.part`, "");
+    utimesSync(`${path}.0123abcd.part`, 1, 1);
+    expect(await runCtl(["snapshot", "save", path], new FakeIo({ connect: whole, disk: new NodeDisk() }))).toBe(0);
+    expect(readdirSync(folder)).toEqual(["backup.db"]);
   });
 
   test("refuses a file name that is not valid UTF-8", async () => {

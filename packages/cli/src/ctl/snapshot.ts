@@ -1,7 +1,7 @@
 /** The command `snapshot save`. */
-import { randomBytes } from "node:crypto";
 import { type Disk, DiskError, type DiskFile, syncParent } from "@quorate/base";
 import { checkedSnapshot, type Client, ClientError, Status } from "@quorate/client";
+import { newPartPath } from "@quorate/platform/part-files";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
 import { diskText } from "../system-words.ts";
@@ -27,12 +27,9 @@ async function receive(client: Client, file: DiskFile, progress: ProgressBar, si
   return version;
 }
 
-/**
- * Saves a snapshot under a temporary name, and renames it when it is complete and durable. The name is unique, because
- * another command may save to the same path at the same time.
- */
+/** Saves a snapshot under a temporary name, and renames it when it is complete and durable. */
 async function saveTo(c: Context, disk: Disk, path: string, signal: AbortSignal): Promise<string> {
-  const part = `${path}.${randomBytes(4).toString("hex")}.part`;
+  const part = await newPartPath(path);
   const client = await c.client();
   const progress = new ProgressBar(c.io, "Receiving");
   let file: DiskFile;

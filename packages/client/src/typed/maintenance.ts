@@ -1,7 +1,7 @@
 /** Backups and compaction. */
-import { randomBytes } from "node:crypto";
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
+import { newPartPath } from "@quorate/platform/part-files";
 import { checkedSnapshot } from "../checked-snapshot.ts";
 import { within } from "../limits.ts";
 import type { Calls } from "./calls.ts";
@@ -41,7 +41,7 @@ export class Maintenance {
     if ((await stat(dirname(path)).catch(() => undefined))?.isDirectory() !== true) {
       throw new InputError(`cannot save ${path}, because the directory ${dirname(path)} does not exist`);
     }
-    const part = `${path}.${randomBytes(4).toString("hex")}.part`;
+    const part = await newPartPath(path);
     const calls = this.#calls;
     try {
       const bytes = await calls.traced("saveSnapshot", path, () =>

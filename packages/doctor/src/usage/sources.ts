@@ -1,5 +1,4 @@
 /** Reads the usage from a file or from a cluster. Only a snapshot shows all stored rows, with etcd too. */
-import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -8,6 +7,7 @@ import { concatBytes, type Disk, DiskError, emptyBytes, freeSpaceOf, silentLogge
 import { checkedSnapshot, type Client } from "@quorate/client";
 import { isTombstoneKey, RowReader } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
+import { newPartPath } from "@quorate/platform/part-files";
 import { sizeText, type Usage } from "../finding.ts";
 import { countUsage, type Rows, type UsageQuery } from "./count.ts";
 
@@ -99,7 +99,7 @@ export async function usageOfCluster(
   const { disk = new NodeDisk() } = options;
   // A snapshot has no failover. This call takes the client to a member that answers.
   await client.memberList(false, options);
-  const path = join(tmpdir(), `quorate-usage-${randomUUID()}.db`);
+  const path = await newPartPath(join(tmpdir(), "quorate-usage.db"));
   try {
     const file = disk.open(path, "createNew");
     try {
