@@ -81,8 +81,11 @@ test("requests after the end of a connection are not processed", () => {
 test("a client that sends many requests without reading the responses loses its connection, and nothing else happens", async () => {
   const http = createHttpServer((request, response) => {
     request.resume();
-    response.end("x".repeat(8192));
+    // More than any version of Node buffers before it sets `_paused`.
+    response.end("x".repeat(256 * 1024));
   });
+  // This timeout would close the connection too.
+  http.keepAliveTimeout = 0;
   const clock = new NodeClock();
   const server = createServer((socket) => {
     http.emit("connection", socket);
