@@ -32,7 +32,7 @@ jobs:
             sed -E "s|\]\(([^):#][^):]*)\)|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/v$version/\1)|g" > dist/notes.md
           [ -s dist/notes.md ] || { echo "CHANGELOG.md has no section $version."; exit 1; }
       - run: npm run release -- dist/files --image "ghcr.io/${GITHUB_REPOSITORY,,}"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: dist
@@ -46,13 +46,13 @@ jobs:
       packages: write
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: dist
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
-      - uses: azure/setup-helm@v4
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
+      - uses: azure/setup-helm@v5
       - name: Log in
         env:
           TOKEN: ${{ github.token }}
@@ -74,7 +74,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - env:

@@ -30,7 +30,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 20
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - if: github.event_name != 'schedule'
         run: .ci/run
       - if: github.event_name == 'schedule'
@@ -53,3 +53,16 @@ jobs:
       # With CI=true, a test that needs Linux would fail instead of skipping itself.
       - run: CI=false npm test
         shell: bash
+
+  newest-node:
+    # We use private parts of Node, which a new version may remove.
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: latest
+      # With CI=true, a test that needs root or etcd would fail instead of skipping itself.
+      - run: CI=false npm test
