@@ -1,11 +1,13 @@
 /** Builds deploy/Dockerfile without a registry of images. */
+import { nodeOfVersion, shippedNode } from "../../scripts/gate/node-version.ts";
 import { run } from "../packages/install.ts";
+import { cleanEnvironment, registryEnvironment } from "../support/index.ts";
 import type { Host } from "./host.ts";
 
 /** The base image has Node 24, and the npm and a few commands of this machine. The packages come from npm's cache. */
 export async function buildImage(host: Host, tag: string): Promise<void> {
   const npm = async (...args: string[]): Promise<string> => (await run(host.dir, "npm", ...args)).trim();
-  const node = await npm("exec", "--yes", "--package=node@24", "--", "node", "-p", "process.execPath");
+  const node = nodeOfVersion(shippedNode, cleanEnvironment(registryEnvironment()));
   const cache = await npm("config", "get", "cache");
   const registry = await npm("config", "get", "registry");
   await host.run(`
