@@ -23,6 +23,12 @@ describe("the size of an encoded transaction", () => {
     ).toBeUndefined();
   });
 
+  test("a high limit for each list permits three full lists", () => {
+    const success = Array.from({ length: 30_000 }, put);
+    expect(countTxnOps(encodeTxnRequest({ success }), 10_000)).toBe(30_000);
+    expect(countTxnOps(encodeTxnRequest({ success, failure: [put()] }), 10_000)).toBeUndefined();
+  });
+
   test("unknown fields count as operations, because there can be millions", () => {
     const repeated = (count: number): Uint8Array =>
       Uint8Array.from({ length: 2 * count }, (_, i) => (i % 2 === 0 ? 0x28 : 0));

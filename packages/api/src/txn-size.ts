@@ -2,14 +2,14 @@ import { type Reader, startReader } from "./wire.ts";
 
 /** Maximum nesting of transactions. A deeper one could overflow the stack. */
 export const txnDepthMax = 256;
-/** Maximum number of compares and operations in a transaction and all nested ones, unless `--max-txn-ops` is higher. */
+/** Maximum number of compares and operations in a transaction and all nested ones, unless `--max-txn-ops` permits more. */
 const allOpsMax = 20_480;
 
 /** Protobuf tags of `TxnRequest` and `RequestOp`. */
 export const txnTag = { compare: 10, success: 18, failure: 26, requestTxn: 34 } as const;
 
-/** @param opsMax maximum of operations per level. */
-export const allOpsMaxOf = (opsMax: number): number => Math.max(allOpsMax, opsMax);
+/** @param opsMax maximum for each of the three lists of a level: compares, success and failure. */
+export const allOpsMaxOf = (opsMax: number): number => Math.max(allOpsMax, 3 * opsMax);
 
 /**
  * Counts the compares and operations of an encoded `TxnRequest`, before it is decoded. A small compressed message can
