@@ -216,6 +216,16 @@ test("thousands of leases that end at the same time are revoked within seconds",
   await cluster.clock.until(() => leader.stateMachine.leases.size === 0, 6000);
 });
 
+test("a lease ends on time while 12,000 others that have ended before it are still being revoked", async () => {
+  const cluster = await MemoryCluster.start(1);
+  const { leases } = leaderOf(cluster).stateMachine;
+  for (let i = 100; i < 12_100; i++) leases.grant(toLeaseId(BigInt(i)), 5);
+  await cluster.clock.advance(4000);
+  await grant(cluster, leaderOf(cluster), 2);
+  await cluster.clock.advance(2500);
+  expect([leases.has(id), leases.size > 5000]).toEqual([false, true]);
+});
+
 test("requests about leases from other members get the same HTTP statuses as in etcd", async () => {
   const cluster = await MemoryCluster.start(2);
   const ask = async (member: Member, path: string, body: Uint8Array): Promise<unknown> => {

@@ -231,10 +231,13 @@ export class Lessor implements LeaseListener {
   /** Revokes ended leases, up to the limit, and moves renewed ones to later buckets. */
   #checkPassed(): void {
     for (let i = 0; this.#canRevoke && i < leasesPerTurn; i++) {
-      const next = this.#passed[0]?.next();
-      if (next === undefined) return;
-      if (next.done === true) this.#passed.shift();
-      else this.#checkDeadline(next.value);
+      // Round robin, so that a lock does not wait for thousands of leases that have ended together.
+      const bucket = this.#passed.shift();
+      if (bucket === undefined) return;
+      const next = bucket.next();
+      if (next.done === true) continue;
+      this.#passed.push(bucket);
+      this.#checkDeadline(next.value);
     }
     if (this.#canRevoke) this.#checkPassedLater();
   }
