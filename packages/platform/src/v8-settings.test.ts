@@ -31,10 +31,8 @@ test.each([
 test("the young generation of the running Node stops growing at the bound", () => {
   const { code } = transformSync(readFileSync(new URL("v8-settings.ts", import.meta.url), "utf8"), { loader: "ts" });
   const program = `${code}
-    let check = () => {};
-    globalThis.setInterval = (callback) => ({ unref: () => (check = callback) });
     tuneV8(${gib / 4});
-    for (const kept = []; kept.length < 300; check()) kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
+    for (const kept = []; kept.length < 300; await new Promise(setImmediate)) kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
     const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
     process.stdout.write(String(Math.round((space.space_used_size + space.space_available_size) / 2 ** 20)));`;
   const mebibytes = execFileSync(process.execPath, ["--input-type=module"], { input: program, encoding: "utf8" });

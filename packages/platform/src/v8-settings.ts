@@ -1,13 +1,13 @@
 /**
- * Settings of V8 for a process that only runs a member or a backup agent. V8 reads these each time it needs them. Most
+ * Settings of V8 for a process that only runs a member, a proxy or a backup agent. V8 reads these each time it needs them. Most
  * others cannot change once it runs, and some then crash it.
  */
+import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
 const roomyBytes = 1024 ** 3;
 /** What Node 24 allows on a large machine. The young generation takes up to three times the size of a semi-space. */
 const semiSpaceBytesMax = 64 * 1024 ** 2;
-const semiSpaceCheckMs = 100;
 
 /** @param given the options of Node. They take precedence. */
 export function v8Settings(memoryLimitBytes: number, nodeVersion: string, given: readonly string[]): string[] {
@@ -33,16 +33,21 @@ export function semiSpaceBound(memoryLimitBytes: number, given: readonly string[
   return bytes >= semiSpaceBytesMax || given.some((option) => /semi.space/.test(option)) ? undefined : bytes;
 }
 
-/** Only the factor of growth can still change. V8 shrinks the space in quiet times, so the check never ends. */
+/**
+ * Only the factor of growth can still change. V8 resizes the space when it collects garbage, under a flood several
+ * times in 100 ms. It also shrinks the space in quiet times, so the check never ends.
+ */
 function boundSemiSpace(bytesMax: number): void {
   let factor = 2;
-  setInterval(() => {
+  const check = (): void => {
     const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
     const bytes = space === undefined ? 0 : space.space_used_size + space.space_available_size;
     const wanted = 2 * bytes <= bytesMax ? 2 : 1;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
     factor = wanted;
-  }, semiSpaceCheckMs).unref();
+  };
+  new PerformanceObserver(check).observe({ type: "gc" });
+  check();
 }
 
 /** Defined during `delayV8Settings`. */
