@@ -1,7 +1,7 @@
 /** Follows `--memory-limit` to the memory of real processes. */
 import { existsSync } from "node:fs";
 import { newRangeRequest, newRequestOp } from "@quorate/api";
-import { largestLimits } from "@quorate/base";
+import { largestLimits, MemoryPool } from "@quorate/base";
 import { Client } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
 import { memoryOf } from "../bench/memory.ts";
@@ -48,7 +48,7 @@ test.skipIf(!existsSync("/proc/self/status"))(
     expect(peak).toBeLessThan(384);
     const limits = await accounts(member, "limit");
     const used = await accounts(member, "used");
-    expect(limits.size).toBe(Object.keys(largestLimits).length);
+    expect(limits.size).toBe(Object.keys(largestLimits).length - 1 + Object.keys(new MemoryPool(0).budgets).length);
     expect([...used.keys()].sort()).toEqual([...limits.keys()].sort());
     expect(limits.get("log")).toBe(Math.floor(0.2 * 256 * 1024 * 1024));
     expect(used.get("log")).toBeGreaterThan(16 * 1024 * 1024);

@@ -40,7 +40,7 @@ export interface Call {
    * Calls `listener` once when the call is cancelled, or now if it already is. A second listener replaces the first
    * one.
    *
-   * A handler without a listener must still respond at some time: until then, the cancelled call counts towards a limit.
+   * A handler without a listener must still respond at some time: until then, the cancelled call counts as open.
    */
   onCancel(listener: (reason: CancelReason) => void): void;
   /**
@@ -61,8 +61,6 @@ export interface UnaryCall extends Call {
   keyCount?: number;
   /** The handler of a read sets this, for the metrics. */
   readType?: string | undefined;
-  /** The memory budget for its response, if that is not the one of the gRPC server. */
-  readonly answers?: Answers;
   /** Returns the request in memory of its own. Use this instead of `message` if the call may take long. */
   ownMessage(): Uint8Array;
   /**

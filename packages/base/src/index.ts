@@ -39,6 +39,7 @@ export * from "./progress-log.ts";
 export * from "./map-ahead.ts";
 export * from "./memory-budgets.ts";
 export * from "./memory-limits.ts";
+export * from "./memory-pool.ts";
 export * from "./plural.ts";
 export * from "./parent-directory.ts";
 export * from "./ports.ts";

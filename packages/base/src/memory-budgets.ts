@@ -2,11 +2,16 @@ import type { CallPeer } from "./calls.ts";
 
 /** Counts the memory for one purpose. Its user refuses further work when it is full. */
 export class MemoryBudget {
-  readonly bytesMax: number;
+  readonly #bytesMax: () => number;
   #bytes = 0;
 
-  constructor(bytesMax: number) {
-    this.bytesMax = bytesMax;
+  /** @param bytesMax a function if the limit changes. */
+  constructor(bytesMax: number | (() => number)) {
+    this.#bytesMax = typeof bytesMax === "number" ? () => bytesMax : bytesMax;
+  }
+
+  get bytesMax(): number {
+    return this.#bytesMax();
   }
 
   get bytes(): number {
@@ -47,9 +52,22 @@ export interface ConnectionMemory {
 
 /** A memory budget that clients share. Memory without a `peer` is the server's own, and has only the limit of the budget. */
 export class SharedMemoryBudget extends MemoryBudget {
-  /** Called whenever a client is refused, or must wait. */
+  /** Called by `reportFull`, for the log. */
   onFull: (() => void) | undefined;
+  readonly #tellOwner: (() => void) | undefined;
   readonly #held: Map<CallPeer, number> = new Map();
+
+  /** @param tellOwner also called by `reportFull`. */
+  constructor(bytesMax: number | (() => number), tellOwner?: () => void) {
+    super(bytesMax);
+    this.#tellOwner = tellOwner;
+  }
+
+  /** Call this whenever a client is refused, or must wait. */
+  reportFull(): void {
+    this.#tellOwner?.();
+    this.onFull?.();
+  }
 
   heldBy(peer: CallPeer | undefined): number {
     return peer === undefined ? 0 : (this.#held.get(peer) ?? 0);
@@ -69,7 +87,7 @@ export class SharedMemoryBudget extends MemoryBudget {
   override tryAdd(bytes: number, peer?: CallPeer): boolean {
     const hasRoom = this.hasRoom(bytes, peer);
     if (hasRoom) this.add(bytes, peer);
-    else this.onFull?.();
+    else this.reportFull();
     return hasRoom;
   }
 
@@ -92,14 +110,20 @@ export type EvictionOrder = "oldest" | "older" | "largest";
 export class EvictingMemoryBudget<Holder> {
   /** The same memory by connection. Only this class adds to it. */
   readonly shares: SharedMemoryBudget;
+  /** Tells whether the loss of a holder is costly. Such holders are spared up to two thirds of the limit together. */
+  isCostly: (holder: Holder) => boolean = () => false;
   readonly #order: EvictionOrder;
   readonly #evict: (holder: Holder) => void;
   /** The oldest first. */
   readonly #holders: Map<Holder, { bytes: number; readonly peer: CallPeer | undefined }> = new Map();
+  #costlyBytes = 0;
 
-  /** @param evict must free the memory of a holder. It no longer counts. */
-  constructor(bytesMax: number, order: EvictionOrder, evict: (holder: Holder) => void) {
-    this.shares = new SharedMemoryBudget(bytesMax);
+  /**
+   * @param budget or its limit.
+   * @param evict must free the memory of a holder. It no longer counts.
+   */
+  constructor(budget: SharedMemoryBudget | number, order: EvictionOrder, evict: (holder: Holder) => void) {
+    this.shares = typeof budget === "number" ? new SharedMemoryBudget(budget) : budget;
     this.#order = order;
     this.#evict = evict;
   }
@@ -115,13 +139,20 @@ export class EvictingMemoryBudget<Holder> {
   set(holder: Holder, bytes: number, peer?: CallPeer): void {
     if (bytes === 0) return this.release(holder);
     const held = this.#holders.get(holder) ?? { bytes: 0, peer };
-    this.shares.add(bytes - held.bytes, held.peer);
+    this.#count(holder, bytes - held.bytes, held.peer);
     held.bytes = bytes;
     this.#holders.set(holder, held);
-    while (this.bytes > this.shares.bytesMax) {
-      const victim = this.#ofLargestConnection(holder) ?? this.#victim();
-      if (victim === holder && this.#order === "older") return;
-      this.shares.onFull?.();
+    this.shrink(this.shares.bytesMax, holder);
+  }
+
+  /** Evicts holders until the others have at most `bytesMax`. @param grown the holder that has just grown. */
+  shrink(bytesMax: number, grown?: Holder): void {
+    while (this.bytes > bytesMax) {
+      const sparesCostly = 3 * this.#costlyBytes <= 2 * bytesMax;
+      const mayGo = (holder: Holder): boolean => !(sparesCostly && this.isCostly(holder));
+      const victim = this.#ofLargestConnection((holder) => holder !== grown && mayGo(holder)) ?? this.#victim(mayGo);
+      if (victim === grown && this.#order === "older") return;
+      this.shares.reportFull();
       this.release(victim);
       this.#evict(victim);
     }
@@ -129,19 +160,24 @@ export class EvictingMemoryBudget<Holder> {
 
   release(holder: Holder): void {
     const held = this.#holders.get(holder);
-    if (held !== undefined) this.shares.add(-held.bytes, held.peer);
+    if (held !== undefined) this.#count(holder, -held.bytes, held.peer);
     this.#holders.delete(holder);
   }
 
-  #ofLargestConnection(spared: Holder): Holder | undefined {
+  #count(holder: Holder, change: number, peer: CallPeer | undefined): void {
+    this.shares.add(change, peer);
+    if (this.isCostly(holder)) this.#costlyBytes += change;
+  }
+
+  #ofLargestConnection(mayGo: (holder: Holder) => boolean): Holder | undefined {
     const largest = this.shares.largest();
     if (largest === undefined || 2 * largest.bytes <= this.bytes) return undefined;
-    for (const [holder, { peer }] of this.#holders) if (peer === largest.peer && holder !== spared) return holder;
+    for (const [holder, { peer }] of this.#holders) if (peer === largest.peer && mayGo(holder)) return holder;
     return undefined;
   }
 
-  #victim(): Holder {
-    if (this.#order !== "largest") return this.#holders.keys().next().value as Holder;
+  #victim(mayGo: (holder: Holder) => boolean): Holder {
+    if (this.#order !== "largest") for (const holder of this.#holders.keys()) if (mayGo(holder)) return holder;
     return [...this.#holders].reduce((largest, other) => (other[1].bytes > largest[1].bytes ? other : largest))[0];
   }
 }

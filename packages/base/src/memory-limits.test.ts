@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import {
-  burstMemoryLimits,
   largestLimits,
   memoryBytesMin,
   memoryLimits,
@@ -8,14 +7,17 @@ import {
   txnResponseBytesMax,
   writeWindowBytes,
 } from "./memory-limits.ts";
+import { MemoryPool } from "./memory-pool.ts";
 
 const mib = 1024 * 1024;
 
-test.each([192, 384, 1024, 4096, 65_536])("with %i MiB, all budgets together leave 128 MiB for Node", (totalMib) => {
-  const sum = Object.values(memoryLimits(totalMib * mib)).reduce((a, b) => a + b);
-  // The budget for posted messages gets 4 MiB even if its share is smaller.
-  expect(sum).toBeLessThanOrEqual((totalMib - 128 + 4) * mib);
-});
+test.each([384, 1024, 4096, 65_536])(
+  "with %i MiB, the budgets overlap by at most a tenth of what Node leaves",
+  (totalMib) => {
+    const sum = Object.values(memoryLimits(totalMib * mib)).reduce((a, b) => a + b);
+    expect(sum).toBeLessThanOrEqual(1.1 * (totalMib - 128) * mib);
+  },
+);
 
 test("more memory never lowers a limit, and no limit grows above 13 GiB", () => {
   let before = memoryLimits(memoryBytesMin);
@@ -29,22 +31,31 @@ test("more memory never lowers a limit, and no limit grows above 13 GiB", () => 
 });
 
 test.each([
-  [512, 50],
-  [1024, 100],
-  [12_288, 400],
+  [512, 105],
+  [1024, 250],
+  [12_288, 1400],
 ])("with %i MiB, a burst of %i MB fits each budget on its way", (totalMib, megabytes) => {
-  const limits = burstMemoryLimits(totalMib * mib);
+  const limits = memoryLimits(totalMib * mib);
   // One connection is refused from seven eighths on.
-  expect(Math.min(limits.incompleteRequests, (limits.requests * 7) / 8)).toBeGreaterThan(megabytes * 1e6);
+  expect((new MemoryPool(limits.pool).requests.bytesMax * 7) / 8).toBeGreaterThan(megabytes * 1e6);
   const { proposals, forwardedProposals, streamedChecks, log } = limits;
   expect(Math.min(proposals, forwardedProposals, streamedChecks / 2, log / 3)).toBeGreaterThan(
     writeWindowBytes(limits),
   );
 });
 
-test("the largest request can arrive from a client and from a member, however small the memory is", () => {
-  const { incompleteRequests, peerPosts } = memoryLimits(memoryBytesMin, 50 * mib);
-  expect(Math.min(incompleteRequests, peerPosts)).toBeGreaterThan(54 * mib);
+test("each budget on the way of the largest request has room for others next to it, however small the memory is", () => {
+  const { pool, peerPosts, proposals, forwardedProposals, streamedChecks } = memoryLimits(memoryBytesMin, 50 * mib);
+  const { incompleteRequests, requests } = new MemoryPool(pool, 50 * mib);
+  const limits = [
+    incompleteRequests.bytesMax,
+    requests.bytesMax,
+    peerPosts,
+    proposals,
+    forwardedProposals,
+    streamedChecks,
+  ];
+  expect(Math.min(...limits)).toBe(100 * mib);
 });
 
 test.each([

@@ -11,17 +11,10 @@ export const memoryBytesMin: number = 192 * mib;
 /** The percentage of the remaining memory that a memory budget gets, and the size in MiB from which more does not help. */
 type Share = readonly [percent: number, mostMib: number];
 
-/** The budgets of each process that serves clients. */
+/** What each process has that serves clients. */
 const servingShares = {
-  /** Requests that have not arrived completely. */
-  incompleteRequests: [7, 512],
-  /** Requests whose handlers run. */
-  requests: [9, 512],
-  /** Calls and their headers. */
-  openCalls: [4, 512],
-  /** Responses that clients have not read. Large ones wait when a third of it is used. */
-  responses: [6, 768],
-  watches: [8, 1024],
+  /** The `MemoryPool`. It overlaps a little with the budgets of a member, which are rarely full together. */
+  pool: [40, 2048],
 } as const;
 
 /** The further budgets of a member. */
@@ -64,11 +57,11 @@ export type MemoryBudgetName = keyof typeof servingShares | keyof typeof memberS
 export type MemorySizes = Readonly<Record<MemoryBudgetName, number>>;
 /** The same for a proxy. */
 export type ProxyMemorySizes = Readonly<Record<keyof typeof servingShares | keyof typeof proxyShares, number>>;
-/** The budgets that members and proxies have in common. */
-export type ServingMemorySizes = Readonly<Record<keyof typeof servingShares, number>>;
 
 /** Members post up to 4 MiB of proposals in one message, and one request more. */
 const postedBytes = 4 * mib;
+/** No larger request fits into the log, whatever the flag says. */
+const entryBytesMax = 512 * mib;
 
 function remainingBytes(totalBytes: number): number {
   invariant(totalBytes >= memoryBytesMin, "the memory is too small", () => ({ totalBytes }));
@@ -80,13 +73,16 @@ function divide<Name extends string>(
   totalBytes: number,
   requestBytesMax: number,
 ): Record<Name, number> {
+  const twoRequests = 2 * Math.min(requestBytesMax, entryBytesMax);
   const least: Readonly<Record<string, number>> = {
-    incompleteRequests: 2 * requestBytesMax,
-    peerPosts: postedBytes + 2 * requestBytesMax,
+    proposals: twoRequests,
+    forwardedProposals: twoRequests,
+    streamedChecks: twoRequests,
+    peerPosts: postedBytes + twoRequests,
   } satisfies Partial<MemorySizes>;
   const limits = Object.entries<Share>(shares).map(([name, [percent, mostMib]]) => {
     const share = Math.floor((remainingBytes(totalBytes) * percent) / 100);
-    return [name, Math.min(Math.max(share, least[name] ?? 0), mostMib * mib)];
+    return [name, Math.max(Math.min(share, mostMib * mib), least[name] ?? 0)];
   });
   return Object.fromEntries(limits) as Record<Name, number>;
 }
@@ -95,15 +91,15 @@ function divide<Name extends string>(
  * Divides the memory of a member among its budgets.
  *
  * @param totalBytes at least `memoryBytesMin`.
- * @param requestBytesMax the size of the largest request. The budgets that evict always have room for one.
+ * @param requestBytesMax the size of the largest request. The budgets on its way have room for other writes next to it.
  */
 export function memoryLimits(totalBytes: number, requestBytesMax = 0): MemorySizes {
   return divide({ ...servingShares, ...memberShares }, totalBytes, requestBytesMax);
 }
 
-/** Divides the memory of a proxy among its budgets. The parameters are those of `memoryLimits`. */
-export function proxyMemoryLimits(totalBytes: number, requestBytesMax = 0): ProxyMemorySizes {
-  return divide({ ...servingShares, ...proxyShares }, totalBytes, requestBytesMax);
+/** Divides the memory of a proxy among its budgets. @param totalBytes at least `memoryBytesMin`. */
+export function proxyMemoryLimits(totalBytes: number): ProxyMemorySizes {
+  return divide({ ...servingShares, ...proxyShares }, totalBytes, 0);
 }
 
 /**
@@ -116,28 +112,7 @@ export function txnResponseBytesMax(totalBytes: number, requestBytesMax = 0): nu
   return Math.min(Math.max(remainingBytes(totalBytes), 2 * requestBytesMax), 1024 * mib);
 }
 
-/**
- * Returns the unread responses up to which a member drops none. Those of writes cannot wait for the budget `responses`.
- * They exceed it only briefly, because clients that do not read are then disconnected.
- */
-export const responseBurstBytes = (totalBytes: number): number =>
-  Math.min(Math.floor(remainingBytes(totalBytes) / 3), 512 * mib);
-
-/**
- * Returns `memoryLimits`, with the allowance of `responseBurstBytes` for requests too. A whole burst can be incomplete,
- * and then complete, so each of the two budgets gets half. They overlap with the others, which are rarely full together.
- */
-export function burstMemoryLimits(totalBytes: number, requestBytesMax = 0): MemorySizes {
-  const limits = memoryLimits(totalBytes, requestBytesMax);
-  const burstBytes = Math.floor(responseBurstBytes(totalBytes) / 2);
-  return {
-    ...limits,
-    incompleteRequests: Math.max(limits.incompleteRequests, burstBytes),
-    requests: Math.max(limits.requests, burstBytes),
-  };
-}
-
-/** Returns how much of a burst is proposed at a time. The rest waits in `requests`, so later budgets need no allowance. */
+/** Returns how much of a burst is proposed at a time. The rest waits in the pool, so later budgets can be small. */
 export const writeWindowBytes = ({ proposals }: MemorySizes): number => Math.min(proposals / 4, 16 * mib);
 
 /**

@@ -39,6 +39,18 @@ test.each([
   expect([evicted, budget.bytes]).toEqual([expected, 90]);
 });
 
+test.each([
+  [66, "a"],
+  [67, "costly"],
+])("an evicting budget of 100 with an old, costly holder of %i evicts %s", (bytes, victim) => {
+  const evicted: string[] = [];
+  const budget = new EvictingMemoryBudget<string>(100, "oldest", (holder) => evicted.push(holder));
+  budget.isCostly = (holder) => holder === "costly";
+  budget.set("costly", bytes, greedy);
+  for (const holder of ["a", "b"]) budget.set(holder, 30, quiet);
+  expect(evicted).toEqual([victim]);
+});
+
 test("a lane serves the owners of its work round robin, and keeps the order of each", () => {
   const clock = new VirtualClock();
   const lane = newScheduler(clock).clients;

@@ -1,5 +1,5 @@
 export * from "./client-names.ts";
-export * from "./full-budgets.ts";
+export * from "./guard-log.ts";
 export * from "./failures.ts";
 export * from "./methods.ts";
 export * from "./routes.ts";

@@ -10,6 +10,7 @@ export type { GrpcServerObserver, GrpcServerOptions, Http1Handler, KeepaliveOpti
 export * from "./server/peer.ts";
 export type { GrpcStreamHandler, GrpcUnaryHandler } from "./server/routes.ts";
 export { type AttachOptions, GrpcServer, refuseHttp, type ServerStats } from "./server/server.ts";
+export type { ReadingClient } from "./server/slow-readers.ts";
 export * from "./status.ts";
 export * from "./system-clock.ts";
 export type { ClientCall } from "./client/call.ts";

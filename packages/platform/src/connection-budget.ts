@@ -1,4 +1,6 @@
 import type { Socket } from "node:net";
+import type { CallPeer } from "@quorate/base";
+import { peerOfSocket } from "./disconnect.ts";
 import { descriptorLimit } from "./process-facts.ts";
 
 /** File descriptors for the WAL, the database and other members. etcd keeps the same number. */
@@ -16,7 +18,7 @@ export function peerConnectionsMax(descriptorsMax: number | undefined = descript
 /** Refuses connections of clients before they use up the file descriptors of the process. */
 export class ConnectionBudget {
   readonly #max: number;
-  readonly #onRefused: (max: number) => void;
+  readonly #onRefused: (max: number, peer: CallPeer) => void;
   #open = 0;
 
   /**
@@ -26,7 +28,7 @@ export class ConnectionBudget {
    * @throws Error if the limit is too low for any connection.
    */
   constructor(
-    onRefused: (max: number) => void,
+    onRefused: (max: number, peer: CallPeer) => void,
     descriptorsMax: number | undefined = descriptorLimit(),
     reserved: number = reservedDescriptors - reservedForPeers + peerConnectionsMax(descriptorsMax),
   ) {
@@ -44,8 +46,8 @@ export class ConnectionBudget {
   /** Counts a connection until it closes. Destroys it if there are too many. @returns whether it may be used. */
   admit(socket: Socket): boolean {
     if (this.#open >= this.#max) {
+      this.#onRefused(this.#max, peerOfSocket(socket));
       socket.destroy();
-      this.#onRefused(this.#max);
       return false;
     }
     this.#open += 1;

@@ -11,9 +11,10 @@ afterEach(() => tcp?.close());
 async function serve(
   clock: VirtualClock,
   handle: RequestListener = (_req, res) => res.end("hi"),
-): Promise<{ connections: HttpConnections; dial: () => Promise<Socket> }> {
+): Promise<{ connections: HttpConnections; dial: () => Promise<Socket>; reasons: string[] }> {
   const http = createServer(handle);
-  const connections = new HttpConnections(http, clock);
+  const reasons: string[] = [];
+  const connections = new HttpConnections(http, clock, ({ address }, reason) => reasons.push(`${address}: ${reason}`));
   const listener = createTcpServer((socket) => http.emit("connection", socket));
   tcp = listener;
   await new Promise<void>((resolve) => listener.listen(0, "127.0.0.1", resolve));
@@ -29,7 +30,7 @@ async function serve(
       };
       accepted();
     });
-  return { connections, dial };
+  return { connections, dial, reasons };
 }
 
 const closed = (socket: Socket): Promise<void> => new Promise((resolve) => socket.once("close", () => resolve()));
@@ -39,9 +40,9 @@ const answered = (socket: Socket): Promise<void> => {
   return new Promise((resolve) => socket.once("data", () => resolve()));
 };
 
-test("an HTTP connection that has not sent a complete request after a minute is closed, and one in use stays open", async () => {
+test("an HTTP connection that has not sent a complete request after a minute is closed, and an idle one stays open", async () => {
   const clock = new VirtualClock();
-  const { connections, dial } = await serve(clock);
+  const { connections, dial, reasons } = await serve(clock);
   const slow = await dial();
   slow.write("GET / HT");
   const used = await dial();
@@ -53,6 +54,9 @@ test("an HTTP connection that has not sent a complete request after a minute is 
   await gone;
   // The client may see the end before the server does.
   await expect.poll(() => connections.count).toBe(1);
+  await clock.advance(3_600_000);
+  await answered(used);
+  expect(reasons).toEqual(["127.0.0.1: no request within 60 s"]);
   used.destroy();
 });
 

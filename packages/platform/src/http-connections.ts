@@ -1,42 +1,37 @@
 import type { IncomingMessage, ServerResponse, Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import type { Clock, Timer } from "@quorate/base";
+import type { CallPeer, Clock, Timer } from "@quorate/base";
+import { disconnect, disconnectEvent, peerOfSocket } from "./disconnect.ts";
 import { InputBudget } from "./input-budget.ts";
 import { ignoreRest } from "./one-by-one.ts";
 
-/** Maximum number of HTTP/1.1 connections. Further ones are closed at once. */
-const connectionsMax = 4096;
-/** A connection is closed after this time without an answered request. */
-const unansweredMs = 60_000;
+/** Time for the headers of the first request. After that, a connection may be idle for any time, as with etcd. */
+const firstRequestMs = 60_000;
 const sweepMs = 5000;
 
-const lasting: WeakSet<Socket> = new WeakSet();
-
-/** Lets the current request of a connection take any time, as a watch does. */
-export function keepWhileAnswering(socket: Socket): void {
-  lasting.add(socket);
-}
-
 /**
- * Limits the connections of an HTTP server that gets them from another listener. Node itself limits connections and
- * ends slow ones only for servers with their own listener.
+ * Keeps the connections of an HTTP server that gets them from another listener. Node itself ends those that never send
+ * a request only for servers with their own listener.
  */
 export class HttpConnections {
   readonly #clock: Clock;
-  /** Time of each connection's start or last response. */
-  readonly #since: Map<Socket, number> = new Map();
+  readonly #open: Set<Socket> = new Set();
+  /** The connections without a request so far, and when they were opened. */
+  readonly #newSinceMs: Map<Socket, number> = new Map();
   /** Connections whose current request is not answered yet. */
   readonly #busy: WeakSet<Socket> = new WeakSet();
   #sweeper: Timer | undefined;
   #closed = false;
 
-  constructor(server: HttpServer, clock: Clock) {
+  /** @param onDisconnected called when a guard closes a connection. */
+  constructor(server: HttpServer, clock: Clock, onDisconnected?: (peer: CallPeer, reason: string) => void) {
     this.#clock = clock;
-    // The sweep closes idle connections. Node would do so after 5 s, which is less than the pauses of many clients.
+    // Node would close idle connections after 5 s, and a request that is on its way would fail.
     server.keepAliveTimeout = 0;
     const input = new InputBudget(clock);
     server.on("connection", (socket: Socket) => {
       this.#add(socket);
+      socket.once(disconnectEvent, (reason: string) => onDisconnected?.(peerOfSocket(socket), reason));
       input.limit(socket);
     });
     // A request with an unknown `Expect` header. Node would answer each one itself, and thousands can arrive together.
@@ -47,35 +42,39 @@ export class HttpConnections {
     server.on("request", (_request: unknown, response: ServerResponse) => {
       const { socket } = response;
       if (socket === null) return;
+      this.#newSinceMs.delete(socket);
       this.#busy.add(socket);
       response.once("finish", () => {
         this.#busy.delete(socket);
-        lasting.delete(socket);
         if (this.#closed) socket.destroySoon();
-        if (this.#since.has(socket)) this.#since.set(socket, this.#clock.nowMs());
       });
     });
   }
 
   get count(): number {
-    return this.#since.size;
+    return this.#open.size;
   }
 
   #add(socket: Socket): void {
-    if (this.#closed || this.#since.size >= connectionsMax) {
+    if (this.#closed) {
       socket.destroy();
       return;
     }
-    this.#since.set(socket, this.#clock.nowMs());
-    socket.once("close", () => this.#since.delete(socket));
+    this.#open.add(socket);
+    this.#newSinceMs.set(socket, this.#clock.nowMs());
+    socket.once("close", () => {
+      this.#open.delete(socket);
+      this.#newSinceMs.delete(socket);
+    });
     this.#sweeper ??= this.#clock.startTimer(sweepMs, () => this.#sweep());
   }
 
   #sweep(): void {
     this.#sweeper = undefined;
-    const limit = this.#clock.nowMs() - unansweredMs;
-    for (const [socket, sinceMs] of this.#since) if (sinceMs <= limit && !lasting.has(socket)) socket.destroy();
-    if (this.#since.size > 0) this.#sweeper = this.#clock.startTimer(sweepMs, () => this.#sweep());
+    const limit = this.#clock.nowMs() - firstRequestMs;
+    for (const [socket, sinceMs] of this.#newSinceMs)
+      if (sinceMs <= limit) disconnect(socket, "no request within 60 s");
+    if (this.#newSinceMs.size > 0) this.#sweeper = this.#clock.startTimer(sweepMs, () => this.#sweep());
   }
 
   /** Like `close`, but a request that has arrived gets up to `graceMs` for its response. */
@@ -83,7 +82,7 @@ export class HttpConnections {
     this.#closed = true;
     const grace = this.#clock.startTimer(graceMs, () => this.close());
     const ends: Promise<unknown>[] = [];
-    for (const socket of this.#since.keys()) {
+    for (const socket of this.#open) {
       if (this.#busy.has(socket)) ends.push(new Promise((resolve) => socket.once("close", resolve)));
       else socket.destroy();
     }
@@ -97,6 +96,6 @@ export class HttpConnections {
     this.#closed = true;
     this.#sweeper?.cancel();
     this.#sweeper = undefined;
-    for (const socket of this.#since.keys()) socket.destroy();
+    for (const socket of this.#open) socket.destroy();
   }
 }

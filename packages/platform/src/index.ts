@@ -3,7 +3,7 @@ export { decodeText } from "./decode-text.ts";
 export { withoutTrailingSeparator } from "./directory-path.ts";
 export { hostName, localAddresses, localNetworks, stateHome } from "./host.ts";
 export { PinnedDisk } from "./pinned-disk.ts";
-export { HttpConnections, keepWhileAnswering } from "./http-connections.ts";
+export { HttpConnections } from "./http-connections.ts";
 export { InputBudget } from "./input-budget.ts";
 export { mapKeyOf } from "./map-key.ts";
 export * from "./names/index.ts";

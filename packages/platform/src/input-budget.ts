@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import type { Clock } from "@quorate/base";
+import { disconnect } from "./disconnect.ts";
 
 /** After this time, the member runs its own turn before it processes more requests. */
 const budgetMs = 3;
@@ -66,7 +67,7 @@ export class InputBudget {
       let isLate = false;
       for (let isFirst = true; waiting.length > 0 && !socket.destroyed; isFirst = false) {
         if (isStopped(socket)) {
-          socket.destroy();
+          disconnect(socket, "pipelined requests while the client does not read");
           return;
         }
         isLate = this.#isLate();

@@ -1,6 +1,7 @@
 import type { Scheduler } from "@quorate/base";
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { disconnect } from "./disconnect.ts";
 
 /**
  * Maximum number of requests of a connection that wait for the response to an earlier one. If there are more, or if a
@@ -53,7 +54,7 @@ export function oneByOne({ clients }: Scheduler, handle: RequestListener): Reque
       start(socket, { request, response });
     } else if (queue.length < waitingMax && hasNoBody) queue.push({ request, response });
     else {
-      socket.destroy();
+      disconnect(socket, "too many pipelined requests, or one with a body");
       ignoreRest(socket);
     }
   };

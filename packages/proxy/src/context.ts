@@ -1,5 +1,14 @@
 import { encodeStatusDetails, isOwnClient, KvError, refusalDetails, Status } from "@quorate/api";
-import type { Answers, Call, CallServer, Clock, FailDetails, ProxyMemorySizes, Scheduler } from "@quorate/base";
+import type {
+  Answers,
+  Call,
+  CallServer,
+  Clock,
+  FailDetails,
+  MemoryPool,
+  ProxyMemorySizes,
+  Scheduler,
+} from "@quorate/base";
 import { type FailContext, Routes } from "@quorate/calls";
 import { type Caller, type Client, ClientError, failureOf, type Fields } from "@quorate/client";
 import { deadlineNoticeMs } from "@quorate/grpc";
@@ -18,6 +27,7 @@ export interface ProxyContext extends FailContext {
   readonly scheduler: Scheduler;
   /** The limits of the memory budgets. */
   readonly memory: ProxyMemorySizes;
+  readonly pool: MemoryPool;
   /** Limits the memory for responses. */
   answers(): Answers;
 }

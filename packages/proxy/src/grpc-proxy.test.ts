@@ -172,7 +172,7 @@ test.each([
   const limits = connect.mock.calls[0]?.[2];
   expect(limits).toMatchObject({ keepaliveTimeMs: 11_000, keepaliveTimeoutMs: 12_000, responseBytesMax: 2000 });
   limits?.responseMemory?.reserve(500, () => undefined);
-  expect(server.answers.madeBytes).toBe(500);
+  expect(server.answers.shares.bytes).toBe(500);
   await expect(client().put({ key: bytes("k"), value: new Uint8Array(1000) })).rejects.toThrow(
     /larger than max \(\d+ vs. 1000\)/,
   );

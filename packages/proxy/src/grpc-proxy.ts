@@ -3,13 +3,13 @@ import {
   type Clock,
   listenHost,
   type Logger,
+  MemoryPool,
   newScheduler,
   type ProxyMemorySizes,
-  RepeatFilter,
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
-import { logWhenFull } from "@quorate/calls";
+import { GuardLog } from "@quorate/calls";
 import { Caller, type CallerOptions, Client, type Connect, type TlsOptions, type User } from "@quorate/client";
 import { GrpcServer, type GrpcServerObserver, type KeepaliveOptions } from "@quorate/grpc";
 import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPolicy } from "@quorate/platform";
@@ -33,7 +33,6 @@ import { ProxyRegistration, type RegistrationOptions } from "./registration.ts";
 import { registerForwarded } from "./services.ts";
 import { registerProxyWatch } from "./watch/register.ts";
 
-const streamsMax = 20_000;
 /** File descriptors for connections to the cluster. Clients cannot use them up. */
 const reservedDescriptors = 64;
 
@@ -84,14 +83,9 @@ function observerOf({ logsCalls }: GrpcProxySettings, logger: Logger): GrpcServe
   return { callEnded: (method, _isStream, code) => logger.log("info", "finished call", { method, code }) };
 }
 
-function budgetOf({ logger, clock }: GrpcProxyPorts): ConnectionBudget {
-  const refusals = new RepeatFilter(() => clock.nowMs());
-  const onRefused = (connections: number): void => {
-    if (!refusals.passes("")) return;
-    const reason = "the remaining file descriptors are reserved for connections to the cluster";
-    logger.log("warn", "refused a client connection", { "max-connections": connections, reason });
-  };
-  return new ConnectionBudget(onRefused, undefined, reservedDescriptors);
+function budgetOf(log: GuardLog): ConnectionBudget {
+  const reason = "the remaining file descriptors are reserved for connections to the cluster";
+  return new ConnectionBudget((max, peer) => log.onRefused(peer, max, reason), undefined, reservedDescriptors);
 }
 
 /** TLS for a connection of the proxy to itself. It shows its own certificate if clients need one. */
@@ -115,7 +109,8 @@ class GrpcProxy {
   constructor(settings: GrpcProxySettings, ports: GrpcProxyPorts) {
     this.#settings = settings;
     this.#ports = ports;
-    this.#budget = budgetOf(ports);
+    const guardLog = new GuardLog(ports);
+    this.#budget = budgetOf(guardLog);
     const { endpoints, tls, user, connect, requestBytesMax, responseBytesMax, clusterKeepalive } = settings;
     const options: CallerOptions = {
       endpoints,
@@ -141,10 +136,12 @@ class GrpcProxy {
       },
     });
     const scheduler = newScheduler(ports.clock);
+    const pool = new MemoryPool(settings.memory.pool, requestBytesMax);
     this.#context = {
       ...ports,
       scheduler,
       memory: settings.memory,
+      pool,
       caller,
       client: new Client(own ?? caller),
       namespace: new Namespace(utf8Encode(settings.namespace)),
@@ -158,18 +155,20 @@ class GrpcProxy {
     this.#http = createServer(
       oneByOne(scheduler, httpHandler({ context: this.#context, tls, checkSelf: () => this.#checkSelf() })),
     );
-    new HttpConnections(this.#http, ports.clock);
+    new HttpConnections(this.#http, ports.clock, guardLog.onDisconnected);
     this.#grpc = new GrpcServer({
       clock: ports.clock,
       scheduler,
-      memory: settings.memory,
+      memory: pool,
       observer: observerOf(settings, ports.logger),
       http1: this.#http,
       receiveMessageBytesMax: requestBytesMax + 512 * 1024,
-      maxConcurrentStreams: Math.min(settings.concurrentStreamsMax, streamsMax),
+      maxConcurrentStreams: settings.concurrentStreamsMax,
       keepalive: settings.keepalive,
     });
-    logWhenFull(this.#grpc.sharedBudgets, ports);
+    guardLog.follow(pool);
+    this.#grpc.answers.onDropped = guardLog.onDropped;
+    this.#grpc.onDisconnected = guardLog.onDisconnected;
     this.#register();
   }
 

@@ -147,14 +147,14 @@ test("a long response counts as unread while a proxy with a namespace converts i
   const counted: number[] = [];
   const convert = async (answer: Uint8Array): Promise<Uint8Array[]> => {
     await Promise.resolve();
-    counted.push(memory.madeBytes);
+    counted.push(memory.shares.bytes);
     return [answer];
   };
   const answered = new Promise<unknown>((resolve) => {
     respond(context, { respond: resolve } as unknown as ServerCall, response, convert);
   });
   expect(await answered).toEqual([response]);
-  expect([counted, memory.madeBytes]).toEqual([[response.length], 0]);
+  expect([counted, memory.shares.bytes]).toEqual([[response.length], 0]);
 });
 
 function kvWorld(options: ProxyWorldOptions = {}, ordersSerializable = false) {

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Disk, hexId, LogLimit, type MemberId, type SharedMemoryBudget } from "@quorate/base";
-import { logWhenFull } from "@quorate/calls";
+import { type Disk, hexId, LogLimit, type MemberId } from "@quorate/base";
 import {
   type KeyWait,
   Member,
@@ -125,6 +124,7 @@ export class QuorateServer {
     const threads = Math.min(processors().usable, passwordThreadsMax);
     this.#passwords = new Passwords(
       ports.clock,
+      this.member.pool.openCalls,
       config.bcryptCost,
       threads,
       overrides.startPasswordThread ?? startPasswordThread,
@@ -177,7 +177,7 @@ export class QuorateServer {
       router,
       logger,
       scheduler,
-      memory: options.memory,
+      memory: this.member.pool,
       tls,
       observer: metrics.calls,
     });
@@ -185,7 +185,9 @@ export class QuorateServer {
       if (tls.ring !== undefined) return "user";
       return config.clientTls.clientCertAuth && this.#users.auth.isEnabled ? "refused" : "ignored";
     };
-    this.#gateway = config.enableGrpcGateway ? new JsonGateway(this.#listeners.grpc, commonNameRule) : undefined;
+    this.#gateway = config.enableGrpcGateway
+      ? new JsonGateway(this.#listeners.grpc, commonNameRule, config.maxTxnOps)
+      : undefined;
     this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer }, tls.ring);
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
@@ -202,15 +204,6 @@ export class QuorateServer {
       this.#streams.close();
     };
     logClusterVersion(this.member, logger);
-    logWhenFull({ ...this.#sharedBudgets, passwords: this.#passwords.queueBudget }, { logger, clock });
-  }
-
-  get #sharedBudgets(): Readonly<Record<string, SharedMemoryBudget>> {
-    return {
-      ...this.#listeners.grpc.sharedBudgets,
-      ...(this.#gateway && { json_responses: this.#gateway.responses }),
-      watches: this.member.watches.memory,
-    };
   }
 
   #register(
@@ -221,14 +214,6 @@ export class QuorateServer {
   ): OpenStreams {
     const { grpc } = this.#listeners;
     const refusals = new Refusals(this.member, this.#status, this.#logger);
-    grpc.answers.onDropped = ({ answers, bytes, peer }) => {
-      this.#logger.log("warn", "dropped responses that clients did not read", {
-        answers,
-        bytes,
-        "remote-addr": `${peer.address}:${peer.port}`,
-        advice: "read each response, or request smaller ranges with --limit",
-      });
-    };
     grpc.beforeDeadline = (call) => refusals.beforeDeadline(call);
     return registerServices(this.#gateway === undefined ? [grpc] : [grpc, this.#gateway], {
       member: this.member,
@@ -367,8 +352,6 @@ export class QuorateServer {
     return this.#metrics.text({
       member: this.member,
       grpc: this.#listeners.grpc,
-      shared: this.#sharedBudgets,
-      gatewayBytes: this.#gateway?.unreadBytes ?? 0,
       transport: this.#transport,
       config: this.config,
       certificates: this.#certificates,

@@ -1,12 +1,4 @@
-import {
-  budgets,
-  type Clock,
-  invariant,
-  largestLimits,
-  type MemorySizes,
-  SharedMemoryBudget,
-  TurnBudget,
-} from "@quorate/base";
+import { budgets, type Clock, invariant, largestLimits, SharedMemoryBudget, TurnBudget } from "@quorate/base";
 import type { KeyChange, ChangeFeed, ChangeListener } from "@quorate/mvcc";
 import { CatchUpLane, type WatcherLane } from "./catch-up-lane.ts";
 import { RangeLanes } from "./range-lanes.ts";
@@ -22,6 +14,12 @@ const watchersPerStep = 64;
 const laneRows: readonly number[] = [1000, 30_000, 1_000_000, Number.POSITIVE_INFINITY];
 /** The lanes, the lane of the postponed watchers and the live group have equal parts of the memory for events. */
 const groupsMax = laneRows.length + 2;
+
+interface WatchMemory {
+  readonly watches: SharedMemoryBudget;
+  /** For events that are collected, and not delivered yet. */
+  readonly eventBytesMax: number;
+}
 
 /** Does the same for many watchers, some in each step. */
 class WatcherTask {
@@ -93,10 +91,13 @@ export class WatchHub implements ChangeListener, ChannelHub {
     feed: ChangeFeed,
     clock: Clock,
     onFailure: (error: unknown) => void,
-    limits: Pick<MemorySizes, "watches" | "watchEvents"> = largestLimits,
+    memory: WatchMemory = {
+      watches: new SharedMemoryBudget(largestLimits.pool),
+      eventBytesMax: largestLimits.watchEvents,
+    },
   ) {
-    this.memory = new SharedMemoryBudget(limits.watches);
-    this.#groupBytesMax = limits.watchEvents / groupsMax;
+    this.memory = memory.watches;
+    this.#groupBytesMax = memory.eventBytesMax / groupsMax;
     this.#feed = feed;
     this.#clock = clock;
     this.#onFailure = onFailure;

@@ -19,7 +19,7 @@ import { expectSame, type Target } from "../engine/target.ts";
 const block = (encoder: HpackEncoder, fields: readonly string[]): Uint8Array => Uint8Array.from(encoder.encode(fields));
 
 /** Limits that a short input can reach. The number of resets in one chunk depends on the chunks. */
-const flood = { idleFramesMax: 20, rapidResetsMax: Number.POSITIVE_INFINITY };
+const flood = { idleFramesMax: 20, faultsMax: Number.POSITIVE_INFINITY };
 
 const commonHeaders: HeaderChoices = {
   "content-type": ["application/grpc", "application/grpc+proto", "text/plain", undefined],

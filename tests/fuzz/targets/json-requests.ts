@@ -13,7 +13,7 @@ const typeOf = (path: string): protobuf.Type => methodOf(path).resolvedRequestTy
 
 /** Returns the first object of a body. */
 function firstValue(body: Buffer, chunkBytes: number): object | string {
-  const values = new JsonValues(1 << 20);
+  const values = new JsonValues({ bytesMax: 1 << 20, itemsMax: 200_000 });
   return refusalOr([JsonError], () => {
     for (let at = 0; at < body.length; at += chunkBytes) {
       values.push(body.subarray(at, at + chunkBytes));

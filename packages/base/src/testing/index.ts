@@ -6,3 +6,4 @@ export * from "./turn-counter.ts";
 export * from "./virtual-clock.ts";
 export * from "./visited-entries.ts";
 export * from "./watched-disk.ts";
+export * from "./fixed-pool.ts";

@@ -1,4 +1,4 @@
-import { errorText, proxyMemoryLimits, type ProxyMemorySizes } from "@quorate/base";
+import { errorText, proxyMemoryLimits } from "@quorate/base";
 import type { TlsOptions } from "@quorate/client";
 import {
   keyPairProblem,
@@ -9,6 +9,7 @@ import {
   parseMemoryLimit,
   pemText,
   type TlsVersions,
+  tuneV8,
   ZapLogger,
 } from "@quorate/platform";
 import { GatewayError, type GrpcProxySettings, findEndpoints, openClientTls, startGrpcProxy } from "@quorate/proxy";
@@ -87,9 +88,9 @@ function tlsVersions(options: Options): Pick<TlsVersions, "minVersion" | "maxVer
   return { minVersion, maxVersion };
 }
 
-function memoryOf(options: Options): ProxyMemorySizes {
+function memoryLimitOf(options: Options): number {
   const total = parseMemoryLimit(options.string("memory-limit"));
-  return typeof total === "string" ? fail(total) : proxyMemoryLimits(total, options.number("max-send-bytes"));
+  return typeof total === "string" ? fail(total) : total;
 }
 
 /** @throws CommandError for a number that would stop all calls or all connections. */
@@ -177,7 +178,7 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
     ),
     syncIntervalMs: options.number("endpoints-auto-sync-interval"),
     requestBytesMax: options.number("max-send-bytes"),
-    memory: memoryOf(options),
+    memory: proxyMemoryLimits(memoryLimitOf(options)),
     responseBytesMax: options.number("max-recv-bytes"),
     concurrentStreamsMax: options.number("max-concurrent-streams"),
     keepalive: {
@@ -212,7 +213,9 @@ export async function startGrpcProxyCommand(c: ProxyCommandContext): Promise<num
   const style = { level: "info", format: "json" } as const;
   const logger = new ZapLogger(new LogOutputs(["stderr"]), style, "proxy/grpc-proxy.ts:1");
   try {
-    const revokeLeases = await startGrpcProxy(await toSettings(c, logger), { logger, clock: new NodeClock() });
+    const settings = await toSettings(c, logger);
+    tuneV8(memoryLimitOf(c.options));
+    const revokeLeases = await startGrpcProxy(settings, { logger, clock: new NodeClock() });
     endAfter(c.io, revokeLeases);
     await notifyReady(c.io.variables, logger);
   } catch (error) {

@@ -1,5 +1,5 @@
 import { Status } from "@quorate/base";
-import { VirtualClock } from "@quorate/base/testing";
+import { VirtualClock, poolWith } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { Metadata } from "../metadata.ts";
@@ -200,7 +200,7 @@ describe("unary calls of a client", () => {
 test("large responses wait for each other when they need too much memory together", () => {
   const clock = new VirtualClock({ startMs: 1_000_000 });
   const size = 1024 * 1024;
-  const setup = new ClientSetup({ responseMemory: new AnswerMemory(clock, 1.5 * size) }, clock);
+  const setup = new ClientSetup({ responseMemory: new AnswerMemory(clock, poolWith({ responses: 6 * size })) }, clock);
   const read = { isRead: true };
   const calls = [setup.unary(), setup.unary(), setup.unary(), setup.unary(read), setup.unary(read)];
   const peer = setup.accept();
@@ -226,7 +226,7 @@ test("large responses wait for each other when they need too much memory togethe
   ];
   for (const id of [1, 3, 5, 7, 9]) begin(id);
   const first = peer.receive();
-  // A response is received if the others leave any memory.
+  // A response is received if those on their way have less than a quarter of the memory.
   expect(streamsWith(first, FrameType.windowUpdate)).toEqual([1, 3]);
   // Servers need not keep the responses to reads.
   expect(streamsWith(first, FrameType.rstStream)).toEqual([7, 9]);
@@ -245,7 +245,7 @@ test("large responses wait for each other when they need too much memory togethe
 
 test("a limit for large responses does not slow down streams, which their readers can pause", () => {
   const clock = new VirtualClock({ startMs: 1_000_000 });
-  const setup = new ClientSetup({ responseMemory: new AnswerMemory(clock, 0) }, clock);
+  const setup = new ClientSetup({ responseMemory: new AnswerMemory(clock, poolWith({ responses: 0 })) }, clock);
   setup.client.stream("/test.Test/Stream");
   const peer = setup.accept();
   const extended = peer.receive().filter(({ type, streamId }) => type === FrameType.windowUpdate && streamId > 0);

@@ -136,10 +136,6 @@ export class ClientSession extends Http2Session {
     return streamId >= this.nextStream || streamId % 2 === 0;
   }
 
-  protected isNewInChunk(_stream: Http2Stream): boolean {
-    return false;
-  }
-
   protected onEarlyEnd(_stream: Http2Stream): void {
     // A request normally ends before its response.
   }

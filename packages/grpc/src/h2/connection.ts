@@ -41,6 +41,8 @@ export type SessionState = "open" | "draining" | "closing" | "closed";
 const secret = Math.floor(Math.random() * 2 ** 31);
 /** Time for the peer to close its side after GOAWAY. */
 const lingerMs = 1000;
+/** What can be on its way when a stream is reset: a message, the end of the stream, a window update and a reset. */
+const crossingFrames = 4;
 
 export abstract class Http2Connection implements FrameSink, SenderOwner, Flushable, SocketReceiver {
   readonly socket: Socket;
@@ -61,8 +63,6 @@ export abstract class Http2Connection implements FrameSink, SenderOwner, Flushab
   bytesRead = 0;
   /** Bytes received after the end of this side. */
   #droppedBytes = 0;
-  /** Number of received chunks. Used to find streams that were opened and reset in the same chunk. */
-  protected chunk = 0;
   #flushWanted = false;
   /** True while reading is paused because the peer does not read its responses. */
   #stuck = false;
@@ -112,9 +112,7 @@ export abstract class Http2Connection implements FrameSink, SenderOwner, Flushab
     if (this.state === "closing") this.#drop(chunk.length);
     if (this.state === "closing" || this.state === "closed") return;
     this.hasNewData = true;
-    this.guard.onReceived();
     this.bytesRead += chunk.length;
-    this.chunk += 1;
     try {
       const end = this.reader.feed(chunk);
       if (end < chunk.length) this.#putBack(chunk.subarray(end));
@@ -134,7 +132,6 @@ export abstract class Http2Connection implements FrameSink, SenderOwner, Flushab
   #putBack(rest: Buffer): void {
     // The rest counts when it is received again.
     this.bytesRead -= rest.length;
-    this.chunk -= 1;
     this.options.readQueue?.putBack(this, rest);
   }
 
@@ -162,17 +159,12 @@ export abstract class Http2Connection implements FrameSink, SenderOwner, Flushab
     if (!this.#stuck) this.socket.resume();
   }
 
-  /** Tells whether reading is paused because the peer does not read its responses. */
-  get isStuck(): boolean {
-    return this.#stuck;
-  }
-
   // Streams
 
   /** Resets a stream because the peer made an error, and tells the stream. An attacker may provoke many such resets. */
   abortStream(stream: Http2Stream, code: number, reason: string): void {
     if (!this.streams.has(stream.id)) return;
-    if (this.guard.countRapidReset()) {
+    if (this.guard.countFault()) {
       this.fail(ErrorCode.enhanceYourCalm, "too many streams with faults");
       return;
     }
@@ -183,9 +175,14 @@ export abstract class Http2Connection implements FrameSink, SenderOwner, Flushab
   /** Resets a stream without telling it. */
   resetStream(stream: Http2Stream, code: number): void {
     if (!this.streams.has(stream.id)) return;
-    if (!this.sender.closed) this.sender.reset(stream.id, code);
+    this.sendReset(stream.id, code);
     this.sender.dropPending(stream);
     this.remove(stream, "us");
+  }
+
+  protected sendReset(streamId: number, code: number): void {
+    if (!this.sender.closed) this.sender.reset(streamId, code);
+    this.guard.expect(crossingFrames);
   }
 
   onLocalEnd(stream: Http2Stream): void {

@@ -1,6 +1,8 @@
 /**
- * Protects against floods of frames that cost CPU time but do not advance any call: settings, pings, resets,
- * priorities, empty data. Normal peers send only a few of them between two calls.
+ * Protects against floods of frames that cost CPU time but do not advance any call: settings, pings, priorities, empty
+ * data, and errors in the protocol. Normal peers send only a few of them between two calls.
+ *
+ * A peer may cancel any number of calls, because the budget for open calls limits the work that they leave behind.
  */
 import type { Clock } from "@quorate/base";
 
@@ -9,45 +11,25 @@ export interface FloodLimits {
   readonly idleFramesMax: number;
   /** Length of the time window. */
   readonly windowMs: number;
-  /** Maximum number of streams in one time window that the peer opens and resets in the same chunk. */
-  readonly rapidResetsMax: number;
+  /** Maximum number of streams in one time window on which the peer breaks the protocol. */
+  readonly faultsMax: number;
 }
 
-/** Maximum number of received frames that a peer may still answer. */
-const answersMax = 50_000;
-/** A connection that delivers nothing for this long may have stalled. */
-const stallMs = 1000;
-/** Maximum number of calls that may have timed out during a stall. */
-const backlogMax = 50_000;
-
-export const defaultFloodLimits: FloodLimits = { idleFramesMax: 1000, windowMs: 30_000, rapidResetsMax: 64 };
+export const defaultFloodLimits: FloodLimits = { idleFramesMax: 1000, windowMs: 30_000, faultsMax: 64 };
 
 export class FloodGuard {
   readonly #limits: FloodLimits;
   readonly #clock: Clock;
   #idleFrames = 0;
   #idleSinceMs: number;
-  #resets = 0;
-  #resetsSinceMs: number;
-  #receivedMs: number;
+  #faults = 0;
+  #faultsSinceMs: number;
 
   constructor(limits: FloodLimits, clock: Clock) {
     this.#limits = limits;
     this.#clock = clock;
     this.#idleSinceMs = clock.nowMs();
-    this.#resetsSinceMs = this.#idleSinceMs;
-    this.#receivedMs = this.#idleSinceMs;
-  }
-
-  /**
-   * Call this when data arrives. If this process was frozen or the network was down, the calls that have timed out
-   * meanwhile arrive together with their resets. So a stall permits one more reset for each of its milliseconds.
-   */
-  onReceived(): void {
-    const nowMs = this.#clock.nowMs();
-    const silentMs = nowMs - this.#receivedMs;
-    this.#receivedMs = nowMs;
-    if (silentMs >= stallMs) this.#resets = Math.max(this.#resets - Math.floor(silentMs), -backlogMax);
+    this.#faultsSinceMs = this.#idleSinceMs;
   }
 
   /** Call this when a call advances. */
@@ -55,9 +37,9 @@ export class FloodGuard {
     if (this.#idleFrames > 0) this.#idleFrames = 0;
   }
 
-  /** Call this when frames were sent. The peer may answer each of them. */
-  onSent(frames: number): void {
-    this.#idleFrames = Math.max(Math.min(this.#idleFrames, 0) - frames, -answersMax);
+  /** Permits more frames without progress, because they may answer or cross what this side has sent. */
+  expect(frames: number): void {
+    this.#idleFrames = Math.min(this.#idleFrames, 0) - frames;
   }
 
   /** Counts a frame without progress. Returns true if the limit is exceeded. */
@@ -71,14 +53,14 @@ export class FloodGuard {
     return false;
   }
 
-  /** Counts a reset. Returns true if the limit is exceeded. */
-  countRapidReset(): boolean {
-    this.#resets += 1;
-    if (this.#resets <= this.#limits.rapidResetsMax) return false;
+  /** Counts a stream that is reset for an error of the peer. Returns true if the limit is exceeded. */
+  countFault(): boolean {
+    this.#faults += 1;
+    if (this.#faults <= this.#limits.faultsMax) return false;
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#resetsSinceMs <= this.#limits.windowMs) return true;
-    this.#resetsSinceMs = nowMs;
-    this.#resets = 1;
+    if (nowMs - this.#faultsSinceMs <= this.#limits.windowMs) return true;
+    this.#faultsSinceMs = nowMs;
+    this.#faults = 1;
     return false;
   }
 }

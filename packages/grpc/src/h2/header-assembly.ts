@@ -9,8 +9,6 @@ export class HeaderAssembly {
   /** The stream of the incomplete block, or 0. */
   streamId = 0;
   endStream = false;
-  /** Number of blocks so far. */
-  blocks = 0;
   #block: Buffer = Buffer.alloc(0);
   #length = 0;
   #frames = 0;
@@ -23,7 +21,6 @@ export class HeaderAssembly {
   begin(streamId: number, endStream: boolean, bytes: Buffer, start: number, end: number): void {
     this.streamId = streamId;
     this.endStream = endStream;
-    this.blocks += 1;
     this.#length = 0;
     this.#frames = 0;
     this.append(bytes, start, end);

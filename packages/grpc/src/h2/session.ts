@@ -55,8 +55,6 @@ export abstract class Http2Session extends Http2Connection {
   protected abstract onGoAway(lastStreamId: number, code: number, debug: string): void;
   protected abstract onPeerSetting(id: number, value: number): void;
   protected abstract onSettings(): void;
-  /** Tells whether the peer has opened the stream in the current chunk. */
-  protected abstract isNewInChunk(stream: Http2Stream): boolean;
 
   // Frames
 
@@ -103,7 +101,7 @@ export abstract class Http2Session extends Http2Connection {
     // The peer may be reacting to what we have sent since the last frame, on many streams.
     const sent = this.sender.productiveFrames - this.#productiveFrames;
     this.#productiveFrames += sent;
-    if (sent > 0) this.guard.onSent(sent);
+    if (sent > 0) this.guard.expect(sent);
     if (this.guard.countIdleFrame())
       throw new ConnectionError(ErrorCode.enhanceYourCalm, "too many frames without a call");
   }
@@ -298,9 +296,6 @@ export abstract class Http2Session extends Http2Connection {
     if (stream === undefined) {
       this.#countIdleFrame();
       return;
-    }
-    if (this.isNewInChunk(stream) && this.guard.countRapidReset()) {
-      throw new ConnectionError(ErrorCode.enhanceYourCalm, "too many streams opened and reset");
     }
     this.sender.dropPending(stream);
     this.remove(stream, "peer");

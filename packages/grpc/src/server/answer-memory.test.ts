@@ -1,6 +1,6 @@
 /** Clients that request large responses and do not read them can use only a limited amount of the server's memory. */
-import { type AnswerReservation, Status } from "@quorate/base";
-import { VirtualClock } from "@quorate/base/testing";
+import { type AnswerReservation, MemoryPool, Status } from "@quorate/base";
+import { VirtualClock, poolWith } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { ErrorCode, FrameType, SettingId } from "../h2/frames.ts";
 import { type RawPeer, uint32, frame } from "../testing/raw-peer.ts";
@@ -13,7 +13,7 @@ const greedy = "/test.Large/Get";
 
 /** Returns a server whose method `greedy` responds with 100 KiB. */
 function largeSetup(answerBytesMax: number): { setup: ServerSetup; dropped: DroppedAnswers[] } {
-  const setup = new ServerSetup({ answerBytesMax });
+  const setup = new ServerSetup({ memory: poolWith({ responses: answerBytesMax }) });
   setup.server.unary(greedy, (call) => call.respond(new Uint8Array(100 * kib)));
   const dropped: DroppedAnswers[] = [];
   setup.server.answers.onDropped = (drop) => dropped.push(drop);
@@ -31,15 +31,15 @@ const resets = (peer: RawPeer): number[] =>
   peer.receive().flatMap(({ type, payload }) => (type === FrameType.rstStream ? [payload.readUInt32BE(0)] : []));
 
 describe("answers that clients do not read", () => {
-  test("when unread responses exceed the common limit, their streams are reset after two seconds and the memory is freed", () => {
-    const { setup, dropped } = largeSetup(400 * kib);
-    const peers = [neverReads(setup, 2), neverReads(setup, 2)];
-    expect(setup.server.answers.unreadBytes).toBeGreaterThan(400 * kib);
+  test("above the limit, streams whose clients do not read are reset after two seconds, until half of it is free", () => {
+    const { setup, dropped } = largeSetup(420 * kib);
+    const peers = [neverReads(setup, 3), neverReads(setup, 3)];
+    expect(setup.server.answers.unreadBytes).toBeGreaterThan(600 * kib);
     setup.clock.advanceSync(1_900);
     expect(peers.map(resets)).toEqual([[], []]);
     setup.clock.advanceSync(2_000);
-    expect(peers.map(resets)).toEqual([0, 1].map(() => [ErrorCode.enhanceYourCalm, ErrorCode.enhanceYourCalm]));
-    expect(setup.server.answers.unreadBytes).toBe(0);
+    expect(peers.flatMap(resets)).toEqual([0, 1, 2, 3].map(() => ErrorCode.enhanceYourCalm));
+    expect(setup.server.answers.unreadBytes).toBeLessThan(210 * kib);
     expect(dropped).toMatchObject([{ answers: 4 }]);
   });
 
@@ -121,20 +121,23 @@ describe("answers that clients do not read", () => {
 
 describe("an answer that is made in pieces", () => {
   /** Returns several responses under construction. `resumed` records which of them may continue. */
-  function reservations(count: number): {
+  function reservations(
+    count: number,
+    limit = 400,
+  ): {
     setup: ServerSetup;
     memory: AnswerMemory;
     resumed: number[];
     open: AnswerReservation[];
   } {
     const setup = new ServerSetup();
-    const memory = new AnswerMemory(setup.clock, 100);
+    const memory = new AnswerMemory(setup.clock, poolWith({ responses: limit }));
     const resumed: number[] = [];
     const open = Array.from({ length: count }, (_, i) => memory.open(() => resumed.push(i)));
     return { setup, memory, resumed, open };
   }
 
-  test("responses that are built in slices wait at the limit, except one, and then the oldest continues first", () => {
+  test("responses that are built in slices wait at a quarter of the limit, except one, and then the oldest continues first", () => {
     const { setup, resumed, open } = reservations(4);
     expect(open.map((reservation) => reservation.grow(40))).toEqual([true, true, true, false]);
     expect(open.slice(0, 3).map((reservation) => reservation.grow(40))).toEqual([false, false, true]);
@@ -143,7 +146,7 @@ describe("an answer that is made in pieces", () => {
     expect(resumed).toEqual([0]);
     open[0]?.close();
     setup.clock.runTurns();
-    expect(resumed).toEqual([0, 1]);
+    expect(resumed).toEqual([0, 1, 3]);
   });
 
   test("a finished response frees its memory, so later responses do not wait longer", () => {
@@ -156,7 +159,7 @@ describe("an answer that is made in pieces", () => {
   });
 
   test("responses that are built in slices wait while clients leave too much unread", () => {
-    const { setup, memory, resumed, open } = reservations(2);
+    const { setup, memory, resumed, open } = reservations(2, 100);
     memory.onUnread(100);
     expect(open.map((reservation) => reservation.grow(10))).toEqual([false, false]);
     memory.onUnread(-50);
@@ -166,16 +169,18 @@ describe("an answer that is made in pieces", () => {
 });
 
 test("a connection that holds little gets its response while another one has filled the memory for responses", () => {
-  const memory = new AnswerMemory(new VirtualClock(), 1000);
+  const memory = new AnswerMemory(new VirtualClock(), poolWith({ responses: 10_000 }));
   const greedy = { address: "greedy" };
   const quiet = { address: "quiet" };
   const grows = (peer: typeof quiet, bytes: number): boolean => memory.open(() => undefined, peer).grow(bytes);
-  memory.onUnread(5000, greedy);
-  for (let i = 0; i < 5; i++) memory.addUnreserved({}, 1000);
-  expect([memory.mustDrop(100, greedy), memory.mustDrop(100, quiet)]).toEqual([true, false]);
-  expect([grows(greedy, 1), grows(quiet, 250), grows(quiet, 1)]).toEqual([false, true, false]);
+  memory.onUnread(50_000, greedy);
+  for (let i = 0; i < 5; i++) memory.addUnreserved({}, 10_000);
+  expect([memory.mustDrop(1000, greedy), memory.mustDrop(1000, quiet)]).toEqual([true, false]);
+  // The error would need as much memory as the response of a put.
+  expect(memory.mustDrop(100, greedy)).toBe(false);
+  expect([grows(greedy, 1), grows(quiet, 2500), grows(quiet, 1)]).toEqual([false, true, false]);
   // A crowd cannot borrow more than the reserve.
-  expect(Array.from({ length: 100 }, () => grows({ address: "" }, 100)).filter(Boolean)).toHaveLength(4);
+  expect(Array.from({ length: 100 }, () => grows({ address: "" }, 1000)).filter(Boolean)).toHaveLength(4);
 });
 
 test.each([
@@ -183,7 +188,7 @@ test.each([
   ["newest first after a client has not read its response", true, "cbaaa"],
 ])("responses that wait for memory continue %s", (_, hasStalled, order) => {
   const clock = new VirtualClock();
-  const memory = new AnswerMemory(clock, 1000);
+  const memory = new AnswerMemory(clock, poolWith({ responses: 1000 }));
   const [a, b, c] = ["a", "b", "c"].map((address) => ({ address }));
   let resumed = "";
   memory.onUnread(1000);
@@ -217,12 +222,12 @@ test.each([
   setup.server.verify();
 });
 
-test("a burst of unreserved responses may exceed the limit up to its own size", () => {
-  const memory = new AnswerMemory(new VirtualClock(), 1000, 10_000);
+test("no response of a write is dropped while the pool has room", () => {
+  const memory = new AnswerMemory(new VirtualClock(), new MemoryPool(16_670));
   const dropsAfter = (bytes: number): boolean => {
     memory.onUnread(bytes);
     memory.addUnreserved({}, bytes);
     return memory.mustDrop(100 * kib);
   };
-  expect([5000, 4999, 1].map(dropsAfter)).toEqual([false, false, true]);
+  expect([5000, 4990, 20].map(dropsAfter)).toEqual([false, false, true]);
 });

@@ -2,17 +2,17 @@
  * Limits the memory for responses that wait: those that clients have not read yet, on any connection, and large ones
  * that are still being built, or received from another server.
  *
- * A small request can cause a large response, and an unread response occupies memory. So when unread responses reach
- * `bytesMax`:
+ * A small request can cause a large response, and an unread response occupies memory. So when the responses reach the
+ * limit of their budget:
  *
  * - reads wait for memory (`AnswerReservation`), with fair queuing among the connections;
- * - streams and connections whose clients do not read are closed (`SlowReaders`).
+ * - clients that do not read lose their responses (`SlowReaders`).
  *
- * The response of a write cannot wait, so it has no reservation. Only such *unreserved* responses are dropped, and only
- * because of each other: large ones at twice the limit, and small ones at three times the limit, but none while less than
- * `burstBytes` is unread.
+ * The response of a write cannot wait, so it has no reservation. Only such *unreserved* responses are dropped while the
+ * budget is full, and only because of each other: large ones when they have twice the reserve of the pool, and small
+ * ones at three times.
  *
- * A connection that holds little neither waits nor loses its responses. It borrows from a reserve of another `bytesMax`.
+ * A connection that holds little neither waits nor loses its responses. It borrows from another such reserve.
  */
 import {
   type AnswerReservation,
@@ -20,21 +20,26 @@ import {
   type CallPeer,
   type Clock,
   invariant,
+  type MemoryPool,
   SharedMemoryBudget,
 } from "@quorate/base";
 import type { Http2Stream } from "../h2/stream.ts";
-import type { RemoteEnd } from "./peer.ts";
 
 /** Larger responses are dropped first. */
 export const smallAnswerBytes: number = 64 * 1024;
 
-/** A read with a response of this size would need as much memory to wait. */
+/** A call with a response of this size would need as much memory to wait, or to report an error. */
 const tinyAnswerBytes = 512;
 /** See `preferNewest`. */
 const newestFirstMs = 1000;
 
 /** One connection can borrow this part of what the others have left of the reserve. */
 const borrowedPart = 1 / 4;
+/**
+ * The part of the budget for responses that are built at the same time, next to the exempt one. Half a response is of no
+ * use to its client, so further ones wait for their turn.
+ */
+const buildingPart = 1 / 4;
 
 class Reservation implements AnswerReservation {
   readonly #memory: AnswerMemory;
@@ -70,7 +75,7 @@ export interface DroppedAnswers {
   readonly answers: number;
   readonly bytes: number;
   /** The client of one of them. */
-  readonly peer: RemoteEnd;
+  readonly peer: CallPeer;
 }
 
 export class AnswerMemory implements Answers {
@@ -80,8 +85,6 @@ export class AnswerMemory implements Answers {
   readonly shares: SharedMemoryBudget;
   readonly #reserve: SharedMemoryBudget;
   readonly #clock: Clock;
-  readonly #bytesMax: number;
-  readonly #burstBytes: number;
   /** By connection, in the order in which they continue. */
   readonly #reservations: Map<CallPeer | undefined, Set<Reservation>> = new Map();
   readonly #unreserved: Map<object, number> = new Map();
@@ -97,12 +100,10 @@ export class AnswerMemory implements Answers {
   #waking = false;
   #dropped: DroppedAnswers | undefined = undefined;
 
-  constructor(clock: Clock, bytesMax: number, burstBytes = 0) {
-    this.#burstBytes = burstBytes;
+  constructor(clock: Clock, pool: MemoryPool) {
     this.#clock = clock;
-    this.#bytesMax = bytesMax;
-    this.shares = new SharedMemoryBudget(bytesMax);
-    this.#reserve = new SharedMemoryBudget(bytesMax);
+    this.shares = pool.responses;
+    this.#reserve = new SharedMemoryBudget(pool.reserveBytes);
   }
 
   /** Number of bytes that clients have not read yet. */
@@ -110,32 +111,39 @@ export class AnswerMemory implements Answers {
     return this.#unreadBytes;
   }
 
-  /** Number of bytes of the responses that are still being built. */
-  get madeBytes(): number {
-    return this.#madeBytes;
+  get #isFull(): boolean {
+    return this.shares.bytes >= this.shares.bytesMax;
+  }
+
+  /** Tells whether a read waits because the budget is full. */
+  get isHoldingBack(): boolean {
+    if (!this.#isFull) return false;
+    for (const ofPeer of this.#reservations.values()) for (const { waits } of ofPeer) if (waits) return true;
+    return false;
   }
 
   /** Counts bytes that start to wait in a stream. `change` is negative when they were sent or dropped. */
   onUnread(change: number, peer?: CallPeer): void {
     this.#count(change, peer);
     this.#unreadBytes += change;
-    if (change < 0) this.#wakeLater();
+    if (change < 0) this.wakeLater();
   }
 
   /** Reads may use a part of the room for unreserved responses, so that they need not wait for a large range. */
   needsReservation(bytes: number): boolean {
-    return bytes > tinyAnswerBytes && this.#unreservedBytes + bytes > this.#bytesMax / 2;
+    return bytes > tinyAnswerBytes && this.#unreservedBytes + bytes > this.#reserve.bytesMax / 2;
   }
 
   /** Tells whether an unreserved response that cannot be sent immediately must be dropped. If not, send it now. */
   mustDrop(bytes: number, peer?: CallPeer): boolean {
-    if (this.#unreadBytes < this.#burstBytes) return false;
-    return this.#unreservedBytes >= (bytes > smallAnswerBytes ? 2 : 3) * this.#bytesMax && !this.#borrows(bytes, peer);
+    if (bytes <= tinyAnswerBytes || !this.#isFull) return false;
+    const reserves = bytes > smallAnswerBytes ? 2 : 3;
+    return this.#unreservedBytes >= reserves * this.#reserve.bytesMax && !this.#borrows(bytes, peer);
   }
 
-  /** Counts a response until its stream closes. A huge one counts only as `bytesMax`, so that it displaces no others. */
+  /** Counts a response until its stream closes. A huge one counts only as the reserve, so that it displaces no others. */
   addUnreserved(stream: object, bytes: number): void {
-    const counted = Math.min(bytes, this.#bytesMax);
+    const counted = Math.min(bytes, this.#reserve.bytesMax);
     this.#unreserved.set(stream, counted);
     this.#unreservedBytes += counted;
   }
@@ -161,7 +169,8 @@ export class AnswerMemory implements Answers {
   #borrows(bytes: number, peer: CallPeer | undefined): boolean {
     const needed = this.shares.heldBy(peer) + bytes;
     const borrowed = this.#reserve.heldBy(peer);
-    if (peer === undefined || needed > (this.#bytesMax - this.#reserve.bytes + borrowed) * borrowedPart) return false;
+    const left = this.#reserve.bytesMax - this.#reserve.bytes + borrowed;
+    if (peer === undefined || needed > left * borrowedPart) return false;
     this.#reserve.add(needed - borrowed, peer);
     return true;
   }
@@ -183,6 +192,7 @@ export class AnswerMemory implements Answers {
     reservation.wantedBytes = bytes;
     reservation.waits = !this.#mayGrow(reservation);
     if (!reservation.waits) this.#addWanted(reservation);
+    else if (this.#isFull) this.shares.reportFull();
     return reservation;
   }
 
@@ -196,7 +206,7 @@ export class AnswerMemory implements Answers {
     reservation.bytes += bytes;
     this.#countMade(bytes, reservation);
     reservation.waits = !this.#mayGrow(reservation);
-    if (reservation.waits) this.shares.onFull?.();
+    if (reservation.waits && this.#isFull) this.shares.reportFull();
     return !reservation.waits;
   }
 
@@ -206,7 +216,7 @@ export class AnswerMemory implements Answers {
     reservation.bytes = 0;
     if (this.#exempt !== reservation) return;
     this.#exempt = undefined;
-    this.#wakeLater();
+    this.wakeLater();
   }
 
   close(reservation: Reservation): void {
@@ -219,7 +229,7 @@ export class AnswerMemory implements Answers {
     reservation.waits = false;
     if (this.#exempt === reservation) this.#exempt = undefined;
     this.#countMade(-reservation.bytes, reservation);
-    this.#wakeLater();
+    this.wakeLater();
   }
 
   #mayGrow(reservation: Reservation): boolean {
@@ -227,14 +237,17 @@ export class AnswerMemory implements Answers {
   }
 
   #hasRoom(reservation: Reservation): boolean {
-    if (this.#unreadBytes >= this.#bytesMax) return false;
-    if (this.#unreadBytes + this.#madeBytes < this.#bytesMax) return true;
-    if (reservation.wantedBytes > 0) return false;
+    if (reservation === this.#exempt) return true;
+    const { bytes, bytesMax } = this.shares;
+    const buildingBytes = this.#madeBytes - (this.#exempt?.bytes ?? 0);
+    if (bytes < bytesMax && buildingBytes < bytesMax * buildingPart) return true;
+    if (reservation.wantedBytes > 0 || this.#unreadBytes >= bytesMax * (1 - buildingPart)) return false;
     this.#exempt ??= reservation;
     return this.#exempt === reservation;
   }
 
-  #wakeLater(): void {
+  /** Lets waiting responses continue if there is room. Call this regularly, because other budgets can free it too. */
+  wakeLater(): void {
     if (this.#waking || this.#reservations.size === 0) return;
     this.#waking = true;
     this.#clock.nextTurn(() => this.#wake());
@@ -248,7 +261,7 @@ export class AnswerMemory implements Answers {
       for (const reservation of isNewestFirst ? [...ofPeer].reverse() : ofPeer) {
         if (!reservation.waits) continue;
         if (this.#mayGrow(reservation)) this.#resume(reservation);
-        else if (this.#unreadBytes >= this.#bytesMax) break;
+        else if (this.#unreadBytes >= this.shares.bytesMax) break;
       }
     }
   }
@@ -269,7 +282,7 @@ export class AnswerMemory implements Answers {
   }
 
   /** Counts a response that `peer` does not get completely. All responses of a closed connection count as one. */
-  onDrop(peer: RemoteEnd, bytes: number): void {
+  onDrop(peer: CallPeer, bytes: number): void {
     this.preferNewest();
     const before = this.#dropped;
     this.#dropped = { answers: (before?.answers ?? 0) + 1, bytes: (before?.bytes ?? 0) + bytes, peer };

@@ -22,6 +22,8 @@ export interface ServerStream extends CallBase, Omit<StreamCall, keyof Call> {
 
 /** A stream whose request has not arrived completely. */
 export interface IncompleteRequest {
+  /** A refused request can be sent again, but a refused stream loses all its watches. */
+  readonly isStream?: boolean;
   /** Answers the request with an error, and releases its bytes. */
   refuseIncomplete(): void;
 }

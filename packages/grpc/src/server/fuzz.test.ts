@@ -80,7 +80,7 @@ test("a random sequence of frames causes no exception, and leaves no call, timer
       fc.array(fc.tuple(step, fc.nat({ max: 3 }), fc.boolean()), { maxLength: 40 }),
       fc.constantFrom(0, 3, 100_000),
       (steps, window) => {
-        const setup = new ServerSetup({ maxConcurrentStreams: 4, abandonedCallsMax: 3, headerBytesMax: 2000 });
+        const setup = new ServerSetup({ maxConcurrentStreams: 4, headerBytesMax: 2000 });
         const running: ServerCall[] = [];
         setup.server.unary("/test.Echo/Wait", (call) => running.push(call));
         setup.server.stream("/test.Echo/Stream", (call) => {

@@ -62,10 +62,6 @@ export interface CallSession extends StreamSession {
   readonly messageBytesMax: number;
   readonly responseBlock: RepeatedBlock;
   readonly okBlock: RepeatedBlock;
-  /** Number of cancelled calls whose handlers still run and do not know about it. */
-  abandonedCalls: number;
-  /** Counts buffered bytes of incomplete messages. Returns false if they exceed the limit. */
-  countHeldBytes(bytes: number): boolean;
   wantFlush(isResponse: boolean): void;
   /** Called after data that may have taken long to process. */
   onExpensiveData(): void;
@@ -92,7 +88,8 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   protected answered = false;
   /** True after the handler was called. */
   protected running = false;
-  #abandoned = false;
+  /** Defined while the call is cancelled, and its handler does not know it. */
+  #endAbandoned: (() => void) | undefined = undefined;
   protected headersSent = false;
   #metadata: Metadata | undefined = undefined;
   #headers: Metadata | undefined = undefined;
@@ -173,11 +170,8 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   #countHeld(): void {
     const held = this.#keptBytes + (this.#reader?.heldBytes ?? 0);
     if (held === this.heldBytes) return;
-    const change = held - this.heldBytes;
-    const fits = this.session.countHeldBytes(change);
     this.heldBytes = held;
     this.session.server.incoming.set(this, held, this.peer);
-    if (!fits) this.refuse(Status.resourceExhausted, "grpc: too many bytes of incomplete messages on this connection");
   }
 
   /** True if no incomplete message is buffered. */
@@ -244,8 +238,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
       this.onHandlerEnd();
       listener(reason);
     } else if (this.running) {
-      this.#abandoned = true;
-      this.session.abandonedCalls += 1;
+      this.#endAbandoned = this.session.server.openCalls.abandon(this.head.list.byteSize, this.peer);
     }
   }
 
@@ -259,9 +252,9 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   }
 
   #unabandon(): void {
-    if (!this.#abandoned) return;
-    this.#abandoned = false;
-    this.session.abandonedCalls -= 1;
+    if (this.#endAbandoned === undefined) return;
+    this.#endAbandoned();
+    this.#endAbandoned = undefined;
     this.onHandlerEnd();
   }
 
@@ -302,9 +295,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   /** Removes the call from the deadlines, and frees its buffered bytes. */
   protected release(): void {
     if (this.wheelSlot >= 0) this.session.deadlines.remove(this);
-    const held = this.heldBytes;
-    if (held === 0) return;
-    this.session.countHeldBytes(-held);
+    if (this.heldBytes === 0) return;
     this.heldBytes = 0;
     this.session.server.incoming.release(this);
   }

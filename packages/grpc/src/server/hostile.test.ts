@@ -1,10 +1,11 @@
 /** Attacks by clients. The server limits the damage, explains the error in GOAWAY, and closes the connection. */
 import { gzipSync } from "node:zlib";
+import { poolWith } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { clientPreface, ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { frame, grpcMessage, type RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
-import type { ServerCall, ServerStream } from "./calls.ts";
+import type { ServerStream } from "./calls.ts";
 
 const hello = Buffer.from("hello");
 
@@ -91,58 +92,6 @@ describe("malformed sessions", () => {
 });
 
 describe("floods", () => {
-  test("a rapid reset attack reaches few handlers and closes the connection", () => {
-    const setup = new ServerSetup();
-    let started = 0;
-    setup.server.stream("/test.Echo/Stream", () => {
-      started += 1;
-    });
-    const peer = setup.open();
-    const attack: Buffer[] = [];
-    for (let i = 0; i < 20_000; i++) {
-      attack.push(peer.request(1 + 2 * i, "/test.Echo/Stream"), frame(FrameType.rstStream, 0, 1 + 2 * i, uint32(8)));
-    }
-    peer.send(...attack);
-    expect(started).toBeLessThanOrEqual(100);
-    expectClosed(setup, peer, ErrorCode.enhanceYourCalm);
-  });
-
-  test.each([
-    [999, 0],
-    [1000, 1000],
-    [5000, 5000],
-  ])("after a stall of %i ms, a client may reset %i more calls, however slowly they are read", (stallMs, more) => {
-    const setup = new ServerSetup();
-    const peer = setup.open();
-    let id = -1;
-    const sendTimedOut = (length: number) => {
-      for (let i = 0; i < length; i++) {
-        id += 2;
-        peer.send(peer.request(id, "/test.Echo/Say"), frame(FrameType.rstStream, 0, id, uint32(ErrorCode.cancel)));
-      }
-    };
-    setup.clock.advanceSync(stallMs);
-    for (let part = 0; part < 10; part++) {
-      sendTimedOut(more / 10 + 1);
-      setup.clock.advanceSync(900);
-    }
-    expect(peer.goAwayCode(peer.receive())).toBe(-1);
-    sendTimedOut(55);
-    expectClosed(setup, peer, ErrorCode.enhanceYourCalm);
-  });
-
-  test("a client that sometimes cancels a call immediately keeps its connection", () => {
-    const setup = new ServerSetup();
-    const peer = setup.open();
-    for (let i = 0; i < 300; i++) {
-      const id = 1 + 2 * i;
-      peer.send(peer.request(id, "/test.Echo/Say"), frame(FrameType.rstStream, 0, id, uint32(ErrorCode.cancel)));
-      setup.clock.advanceSync(500);
-    }
-    expect(peer.goAwayCode(peer.receive())).toBe(-1);
-    expect(peer.socket.destroyed).toBe(false);
-  });
-
   test("a client that provokes many stream errors is disconnected", () => {
     const setup = new ServerSetup();
     let started = 0;
@@ -155,36 +104,6 @@ describe("floods", () => {
     }
     expect(started).toBeLessThanOrEqual(100);
     expectClosed(setup, peer, ErrorCode.enhanceYourCalm);
-  });
-
-  test("too many cancelled calls with running handlers block new calls until the handlers end", () => {
-    const setup = new ServerSetup({ abandonedCallsMax: 10 });
-    const running: ServerCall[] = [];
-    setup.server.unary("/test.Echo/Wait", (call) => running.push(call));
-    const peer = setup.open();
-    for (let i = 0; i < 50; i++) {
-      peer.send(peer.unary(1 + 2 * i, "/test.Echo/Wait", hello));
-      peer.send(frame(FrameType.rstStream, 0, 1 + 2 * i, uint32(ErrorCode.cancel)));
-    }
-    expect(running).toHaveLength(10);
-    peer.receive();
-    for (const call of running) call.respond(hello);
-    peer.send(peer.unary(201, "/test.Echo/Say", hello));
-    expect(peer.receive()).toHaveLength(3);
-  });
-
-  test("a client that cancels every call a moment later keeps its connection, and no call or timer remains", () => {
-    const setup = new ServerSetup();
-    setup.server.unary("/test.Echo/Wait", (call) => call.onCancel(() => {}));
-    const peer = setup.open();
-    for (let i = 0; i < 5000; i++) {
-      peer.send(peer.unary(1 + 2 * i, "/test.Echo/Wait", hello, ["grpc-timeout", "5S"]));
-      setup.clock.advanceSync(1);
-      peer.send(frame(FrameType.rstStream, 0, 1 + 2 * i, uint32(ErrorCode.cancel)));
-    }
-    expect(peer.goAwayCode(peer.receive())).toBe(-1);
-    expect(setup.server.deadlines.size).toBe(0);
-    expect(setup.log.filter((line) => line.startsWith("ended"))).toHaveLength(5000);
   });
 
   test.each([
@@ -222,14 +141,6 @@ describe("floods", () => {
     }
   });
 
-  test("a header block that is never completed closes the connection after the handshake timeout", () => {
-    const setup = new ServerSetup({ handshakeTimeoutMs: 10_000 });
-    const peer = setup.open();
-    peer.send(peer.headers(1, [":method", "POST"], 0));
-    setup.clock.advanceSync(14_000);
-    expect(peer.socket.destroyed).toBe(true);
-  });
-
   test("a header list that exceeds the limit when decoded gets status 431, and the connection stays usable", () => {
     const peer = new ServerSetup({ headerBytesMax: 64 * 1024 }).open();
     const bomb = peer.headers(1, [":method", "POST", ":scheme", "http", ":path", "/a/b", "x-first", "1"], 0);
@@ -262,19 +173,19 @@ describe("floods", () => {
     ]);
   });
 
-  test("requests fail with RESOURCE_EXHAUSTED when incomplete messages exceed the limit of their connection", () => {
-    const setup = new ServerSetup({ heldBytesMax: 100_000 });
+  test("requests fail with RESOURCE_EXHAUSTED when incomplete messages exceed their budget", () => {
+    const setup = new ServerSetup({ memory: poolWith({ incompleteRequests: 100_000 }) });
     const peer = setup.open();
     for (let i = 0; i < 10; i++) {
       const half = grpcMessage(Buffer.alloc(32_000)).subarray(0, 16_005);
       peer.send(peer.request(1 + 2 * i, "/test.Echo/Say"), peer.data(1 + 2 * i, half, false));
     }
     const refused = peer.receive().filter((one) => one.fields["grpc-status"] === "8");
-    expect(refused.map((one) => one.streamId)).toEqual([13, 15, 17, 19]);
+    expect(refused.map((one) => one.streamId)).toEqual([1, 3, 5, 7]);
   });
 
   test("a complete request counts as incomplete until its stream has ended, even if the handler holds it", () => {
-    const setup = new ServerSetup({ heldBytesMax: 100_000 });
+    const setup = new ServerSetup({ memory: poolWith({ incompleteRequests: 100_000 }) });
     setup.server.stream("/test.Echo/Hold", (stream) => stream.onMessage(({ length }) => stream.holdRequest(length)));
     const peer = setup.open();
     const message = grpcMessage(Buffer.alloc(14_000));
@@ -283,8 +194,8 @@ describe("floods", () => {
       peer.send(peer.request(1 + 2 * i, path), peer.data(1 + 2 * i, message, false));
     }
     const refused = peer.receive().filter((one) => one.fields["grpc-status"] === "8");
-    expect(refused.map((one) => one.streamId)).toEqual([15, 17, 19]);
-    peer.send(peer.data(1, new Uint8Array(0), true));
+    expect(refused.map((one) => one.streamId)).toEqual([1, 5, 3]);
+    peer.send(peer.data(17, new Uint8Array(0), true));
     expect(peer.receive().at(-1)?.fields["grpc-status"]).toBe("0");
   });
 
@@ -305,8 +216,8 @@ describe("floods", () => {
   });
 
   test("when open calls and their headers reach their limit, only connections with few calls can open small ones", () => {
-    const setup = new ServerSetup({ openCallBytesMax: 1_000_000, headerBytesMax: 64 * 1024 });
-    setup.server.stream("/test.Echo/Stream", () => {});
+    const setup = new ServerSetup({ memory: poolWith({ openCalls: 1_000_000 }), headerBytesMax: 64 * 1024 });
+    setup.server.stream("/test.Echo/Stream", (stream) => stream.onCancel(() => {}));
     const greedy = setup.open();
     const other = setup.open();
     const large = ["x-large", "x".repeat(10_000)];
@@ -392,7 +303,7 @@ describe("floods", () => {
   });
 
   test("cancelled and completed messages no longer count towards the limit for incomplete messages", () => {
-    const setup = new ServerSetup({ heldBytesMax: 100_000 });
+    const setup = new ServerSetup({ memory: poolWith({ incompleteRequests: 100_000 }) });
     setup.server.unary("/test.Echo/Count", (call) => call.respond(hello));
     const peer = setup.open();
     const whole = grpcMessage(Buffer.alloc(32_000));
@@ -410,7 +321,7 @@ describe("floods", () => {
 
   test("an HTTP request that is refused because of its size frees its memory", () => {
     const setup = new ServerSetup({
-      heldBytesMax: 40_000,
+      memory: poolWith({ incompleteRequests: 40_000 }),
       http2: (exchange) => exchange.respond(200, [], new Uint8Array(0)),
     });
     const peer = setup.open();
@@ -425,37 +336,24 @@ describe("floods", () => {
     for (let id = 1; id < 41; id += 4) {
       begin(id);
       begin(id + 2);
-      peer.send(peer.data(id, new Uint8Array(0), true));
+      peer.send(peer.data(id + 2, new Uint8Array(0), true));
       statuses.push(...peer.receive().flatMap(({ fields }) => fields[":status"] ?? []));
     }
     expect(statuses).toEqual(Array.from({ length: 10 }, () => ["413", "200"]).flat());
   });
 
-  test("the server stops reading from a client that reads no responses, and closes the connection after a timeout", () => {
-    const setup = new ServerSetup({ unsentBytesMax: 50_000, stuckTimeoutMs: 20_000 });
-    const peer = setup.open();
-    peer.socket.stalled = true;
-    for (let i = 0; i < 1000; i++) {
-      peer.send(peer.unary(1 + 2 * i, "/no.Such/Method", hello));
-      if (peer.socket.paused) break;
-    }
-    expect(peer.socket.paused).toBe(true);
-    setup.clock.advanceSync(23_000);
-    expect(peer.socket.destroyed).toBe(true);
-  });
-
-  test("a client that reads its responses late can continue, and the timeout starts again the next time", () => {
-    const setup = new ServerSetup({ unsentBytesMax: 50_000, stuckTimeoutMs: 20_000 });
+  test("the server stops reading from a client that reads no responses, and continues however late it reads them", () => {
+    const setup = new ServerSetup({ unsentBytesMax: 50_000 });
     const peer = setup.open();
     let id = 1;
     for (let round = 0; round < 3; round++) {
       peer.socket.stalled = true;
-      for (; !peer.socket.paused; id += 2) peer.send(peer.unary(id, "/no.Such/Method", hello));
-      setup.clock.advanceSync(15_000);
+      for (let i = 0; i < 1000 && !peer.socket.paused; i++, id += 2)
+        peer.send(peer.unary(id, "/no.Such/Method", hello));
+      setup.clock.advanceSync(600_000);
+      expect([peer.socket.paused, peer.socket.destroyed]).toEqual([true, false]);
       peer.socket.drain();
       expect(peer.socket.paused).toBe(false);
-      setup.clock.advanceSync(30_000);
-      expect(peer.socket.destroyed).toBe(false);
     }
   });
 });
@@ -563,17 +461,6 @@ test("compressed messages that end their streams are also processed over several
   setup.clock.advanceSync(100);
   expect(processed).toBe(30);
   expect(countsBeforeTurns[0]).toBeLessThanOrEqual(4);
-});
-
-test("a header block must be completed in time, even if its client sends a byte now and then", () => {
-  const setup = new ServerSetup({ handshakeTimeoutMs: 10_000 });
-  const peer = setup.open();
-  peer.send(peer.headers(1, [":method", "POST"], 0));
-  for (let i = 0; i < 13 && !peer.socket.destroyed; i++) {
-    setup.clock.advanceSync(1000);
-    peer.send(frame(FrameType.continuation, 0, 1, Buffer.of(0x82)));
-  }
-  expect(peer.socket.destroyed).toBe(true);
 });
 
 test("a client may answer each frame of an event for thousands of streams", () => {

@@ -39,9 +39,10 @@ export type HttpHandler = (exchange: HttpExchange) => void;
 export interface HttpSession extends StreamSession {
   readonly sender: Sender;
   readonly peer: RemoteEnd;
-  readonly messageBytesMax: number;
-  readonly server: { readonly incoming: EvictingMemoryBudget<IncompleteRequest> };
-  countHeldBytes(bytes: number): boolean;
+  readonly server: {
+    readonly incoming: EvictingMemoryBudget<IncompleteRequest>;
+    readonly settings: { readonly httpBodyBytesMax: number };
+  };
   consumed(stream: Http2Stream, bytes: number): void;
 }
 
@@ -95,14 +96,14 @@ export class HttpExchangeStream extends Http2Stream implements HttpExchange {
     if (this.#answered) return;
     const length = end - start;
     this.heldBytes += length;
-    const fits = this.session.countHeldBytes(length);
-    this.session.server.incoming.add(this, length, this.peer);
+    const { incoming, settings } = this.session.server;
+    incoming.add(this, length, this.peer);
     if (this.#answered) return;
-    if (!fits || this.heldBytes > this.session.messageBytesMax) {
+    if (this.heldBytes > settings.httpBodyBytesMax) {
       this.refuseIncomplete();
       return;
     }
-    this.#received.append(bytes, start, end, this.session.messageBytesMax);
+    this.#received.append(bytes, start, end, settings.httpBodyBytesMax);
     this.session.consumed(this, length);
   }
 
@@ -131,8 +132,6 @@ export class HttpExchangeStream extends Http2Stream implements HttpExchange {
   }
 
   #release(): void {
-    const held = this.heldBytes;
-    this.session.countHeldBytes(-held);
     this.heldBytes = 0;
     this.session.server.incoming.release(this);
     this.#received.drop();

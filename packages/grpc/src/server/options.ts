@@ -3,9 +3,9 @@ import {
   type Call,
   type Clock,
   largestLimits,
+  MemoryPool,
   newScheduler,
   type Scheduler,
-  type ServingMemorySizes,
   type UnaryCall,
 } from "@quorate/base";
 import type { Server as HttpServer } from "node:http";
@@ -53,42 +53,25 @@ export interface GrpcServerOptions {
   readonly clock?: Clock;
   /** The scheduler of the process, with the same clock. By default, the server has its own. */
   readonly scheduler?: Scheduler;
-  /** The defaults of the limits for all connections together. */
-  readonly memory?: ServingMemorySizes;
+  /** The memory of all connections together. */
+  readonly memory?: MemoryPool;
   readonly observer?: GrpcServerObserver;
-  /** Maximum number of open calls on one connection. */
+  /** Maximum number of open calls on one connection. By default, only the memory limits them. */
   readonly maxConcurrentStreams?: number;
   /** Maximum size of a received message. */
   readonly receiveMessageBytesMax?: number;
+  /** Maximum size of the body of an HTTP/2 request that is not gRPC. Default: that of a message. */
+  readonly httpBodyBytesMax?: number;
   /** Maximum size of a header list, both compressed and decoded. */
   readonly headerBytesMax?: number;
   readonly streamWindowBytes?: number;
   readonly connectionWindowBytes?: number;
-  /** Maximum size of all incomplete messages on one connection. */
-  readonly heldBytesMax?: number;
-  /** Maximum size of the incomplete messages of all connections. Above it, the oldest ones are refused. */
-  readonly incomingBytesMax?: number;
-  /** Maximum size of all complete requests whose handlers run. Above it, further ones of more than 1 KiB are refused. */
-  readonly requestBytesMax?: number;
-  /** Limit for the estimated memory of all open calls and their headers. Above it, most new calls are refused. */
-  readonly openCallBytesMax?: number;
   /** When a client leaves more output than this unread, the server stops reading from it. */
   readonly unsentBytesMax?: number;
-  /**
-   * Limit for unread responses of all connections together. Above it, large responses must wait, and streams whose
-   * clients do not read are reset.
-   */
-  readonly answerBytesMax?: number;
-  /** No response is dropped while less than this is unread. Default: 0. */
-  readonly answerBurstBytes?: number;
-  /** Maximum number of cancelled calls on one connection whose handlers still run. Above it, new calls are refused. */
-  readonly abandonedCallsMax?: number;
   /** Maximum number of connections. Further ones are closed immediately. */
   readonly connectionsMax?: number;
   /** Timeout for the client's preface and settings. */
   readonly handshakeTimeoutMs?: number;
-  /** Time after which a client is disconnected if the server has stopped reading from it and it still does not read. */
-  readonly stuckTimeoutMs?: number;
   readonly keepalive?: Partial<KeepaliveOptions>;
   readonly flood?: Partial<FloodLimits>;
   /** Serves HTTP/1.1 requests on the same port: a server of node:http, or a function. By default they are refused. */
@@ -105,28 +88,21 @@ export interface ServerSettings extends Required<Omit<GrpcServerOptions, "http1"
 /** Adds the defaults. */
 export function toSettings(options: GrpcServerOptions): ServerSettings {
   const clock = options.clock ?? systemClock;
-  const memory = options.memory ?? largestLimits;
+  const receiveMessageBytesMax = options.receiveMessageBytesMax ?? 4 * 1024 * 1024;
   return {
     clock,
-    memory,
+    memory: options.memory ?? new MemoryPool(largestLimits.pool),
     scheduler: options.scheduler ?? newScheduler(clock),
     observer: options.observer ?? {},
-    maxConcurrentStreams: options.maxConcurrentStreams ?? 20_000,
-    receiveMessageBytesMax: options.receiveMessageBytesMax ?? 4 * 1024 * 1024,
+    maxConcurrentStreams: options.maxConcurrentStreams ?? 0xffff_ffff,
+    receiveMessageBytesMax,
+    httpBodyBytesMax: options.httpBodyBytesMax ?? receiveMessageBytesMax,
     headerBytesMax: options.headerBytesMax ?? 64 * 1024,
     streamWindowBytes: options.streamWindowBytes ?? 1024 * 1024,
     connectionWindowBytes: options.connectionWindowBytes ?? 4 * 1024 * 1024,
-    heldBytesMax: options.heldBytesMax ?? 256 * 1024 * 1024,
-    incomingBytesMax: options.incomingBytesMax ?? memory.incompleteRequests,
-    requestBytesMax: options.requestBytesMax ?? memory.requests,
-    openCallBytesMax: options.openCallBytesMax ?? memory.openCalls,
     unsentBytesMax: options.unsentBytesMax ?? 1024 * 1024,
-    answerBurstBytes: options.answerBurstBytes ?? 0,
-    answerBytesMax: options.answerBytesMax ?? Math.floor(memory.responses / 3),
-    abandonedCallsMax: options.abandonedCallsMax ?? 1000,
     connectionsMax: options.connectionsMax ?? Number.POSITIVE_INFINITY,
     handshakeTimeoutMs: options.handshakeTimeoutMs ?? 10_000,
-    stuckTimeoutMs: options.stuckTimeoutMs ?? 20_000,
     keepalive: {
       minPingIntervalMs: 5000,
       permitWithoutCalls: false,

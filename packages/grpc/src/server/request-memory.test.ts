@@ -1,6 +1,7 @@
 /** The memory of the requests of all connections together is limited. */
 import { gzipSync } from "node:zlib";
 import { Status } from "@quorate/base";
+import { poolWith } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { ErrorCode, FrameType } from "../h2/frames.ts";
 import { frame, grpcMessage, uint32 } from "../testing/raw-peer.ts";
@@ -10,7 +11,7 @@ import type { ServerCall } from "./calls.ts";
 const hello = Buffer.from("hello");
 
 test("large requests are refused while others of the limit are processed, until their handlers end", () => {
-  const setup = new ServerSetup({ requestBytesMax: 100_000 });
+  const setup = new ServerSetup({ memory: poolWith({ requests: 100_000 }) });
   const calls: ServerCall[] = [];
   setup.server.unary("/test.Slow/Take", (call) => calls.push(call));
   const peer = setup.open();
@@ -40,7 +41,7 @@ test("large requests are refused while others of the limit are processed, until 
 });
 
 test("calls that wait for very long do not keep their large requests, so others are not refused", () => {
-  const setup = new ServerSetup({ requestBytesMax: 40_000 });
+  const setup = new ServerSetup({ memory: poolWith({ requests: 40_000 }) });
   setup.server.unary("/test.Lock/Lock", (call) => call.forgetMessage(10));
   const peer = setup.open();
   for (let id = 1; id < 21; id += 2) peer.send(peer.unary(id, "/test.Lock/Lock", Buffer.alloc(15_000)));
@@ -50,7 +51,7 @@ test("calls that wait for very long do not keep their large requests, so others 
 });
 
 test("if clients do not complete their large requests, the oldest ones are refused, and new ones are served", () => {
-  const setup = new ServerSetup({ incomingBytesMax: 100_000 });
+  const setup = new ServerSetup({ memory: poolWith({ incompleteRequests: 100_000 }) });
   const stalled = Array.from({ length: 10 }, () => {
     const peer = setup.open();
     const half = grpcMessage(Buffer.alloc(60_000)).subarray(0, 15_000);

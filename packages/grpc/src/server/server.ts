@@ -5,11 +5,11 @@
  * `HttpHandler`.
  */
 import {
+  type CallPeer,
   EvictingMemoryBudget,
   type FailDetails,
   invariant,
-  type MemorySizes,
-  SharedMemoryBudget,
+  type SharedMemoryBudget,
   type Timer,
 } from "@quorate/base";
 import net, { type ListenOptions, type Server as NetServer, type Socket } from "node:net";
@@ -29,12 +29,14 @@ import { type PrefaceOutcome, PrefaceReader } from "./preface.ts";
 import { GrpcRoutes, type GrpcStreamHandler, type GrpcUnaryHandler } from "./routes.ts";
 import { ServerSession } from "./session.ts";
 import type { CallBase, IncompleteRequest } from "./calls.ts";
-import { SlowReaders } from "./slow-readers.ts";
+import { type ReadingClient, SlowReaders } from "./slow-readers.ts";
 import { GrpcUnaryCall } from "./unary-call.ts";
 
 const sweepMs = 1000;
 /** Interval in which a closing server looks for connections without running calls. */
 const closingSweepMs = 100;
+/** Clients that stall may keep this part of the pool even while it is short. */
+const stalledPart = 1 / 6;
 
 export interface CloseOptions {
   /** Time for running calls. */
@@ -89,8 +91,12 @@ export class GrpcServer implements PrefaceOutcome {
    * with DEADLINE_EXCEEDED and these details. It must not throw.
    */
   beforeDeadline: ((call: CallBase) => FailDetails | undefined) | undefined = undefined;
+  /** Called when the server closes a connection, because its client has broken the protocol or exceeded a limit. */
+  onDisconnected: ((peer: CallPeer, reason: string) => void) | undefined = undefined;
   readonly #http1: Http1Handler;
-  readonly #slowReaders: SlowReaders;
+  readonly #slowReaders: SlowReaders = new SlowReaders();
+  /** Clients of other protocols whose responses count in `answers`. */
+  readonly #readers = new Set<ReadingClient>();
   readonly #sessions = new Set<ServerSession>();
   /** New connections whose protocol is not known yet. */
   readonly #newSockets = new Map<Socket, AttachOptions>();
@@ -104,13 +110,12 @@ export class GrpcServer implements PrefaceOutcome {
     this.flusher = new TurnFlusher(this.settings.clock);
     this.readQueue = new SocketReadQueue(this.settings.clock);
     this.deadlines = new DeadlineWheel(this.settings.scheduler);
-    this.answers = new AnswerMemory(this.settings.clock, this.settings.answerBytesMax, this.settings.answerBurstBytes);
-    this.#slowReaders = new SlowReaders(this.settings.answerBytesMax);
-    this.incoming = new EvictingMemoryBudget(this.settings.incomingBytesMax, "oldest", (request) =>
-      request.refuseIncomplete(),
-    );
-    this.requests = new SharedMemoryBudget(this.settings.requestBytesMax);
-    this.openCalls = new OpenCalls(this.settings.openCallBytesMax);
+    const { clock, memory } = this.settings;
+    this.answers = new AnswerMemory(clock, memory);
+    this.incoming = new EvictingMemoryBudget(memory.incompleteRequests, "oldest", (one) => one.refuseIncomplete());
+    this.incoming.isCostly = ({ isStream }) => isStream === true;
+    this.requests = memory.requests;
+    this.openCalls = new OpenCalls(memory.openCalls);
     this.httpHandler = options.http2 ?? refuseHttp;
     this.#http1 = toHttp1Handler(options.http1);
   }
@@ -145,17 +150,14 @@ export class GrpcServer implements PrefaceOutcome {
     return { received, sent };
   }
 
-  /** Returns the bytes that the budgets of the server use. */
-  memoryUsed(): Partial<MemorySizes> {
-    const { incoming, requests, openCalls, answers } = this;
-    const responses = answers.unreadBytes + answers.madeBytes;
-    return { incompleteRequests: incoming.bytes, requests: requests.bytes, openCalls: openCalls.bytes, responses };
+  /** Lets the server drop a response that it does not send itself, if its client stalls. Call `removeReader` later. */
+  addReader(reader: ReadingClient): void {
+    this.#readers.add(reader);
+    this.#sweepLater();
   }
 
-  /** The same budgets by connection, with their names in the metrics. */
-  get sharedBudgets(): Readonly<Record<string, SharedMemoryBudget>> {
-    const { incoming, requests, openCalls, answers } = this;
-    return { incomplete_requests: incoming.shares, requests, open_calls: openCalls, responses: answers.shares };
+  removeReader(reader: ReadingClient): void {
+    this.#readers.delete(reader);
   }
 
   // Connections
@@ -183,7 +185,7 @@ export class GrpcServer implements PrefaceOutcome {
     this.#sessions.add(session);
     this.stats.connections += 1;
     this.settings.observer.connectionOpened?.(session.peer);
-    this.#sweeper ??= this.settings.clock.startTimer(sweepMs, () => this.#sweep());
+    this.#sweepLater();
     if (rest.length > 0) this.readQueue.push(session, rest);
   }
 
@@ -197,22 +199,32 @@ export class GrpcServer implements PrefaceOutcome {
     this.#newSockets.delete(socket);
   }
 
+  #sweepLater(): void {
+    this.#sweeper ??= this.settings.clock.startTimer(sweepMs, () => this.#sweep());
+  }
+
   #sweep(): void {
     this.#sweeper = undefined;
     const nowMs = this.settings.clock.nowMs();
     for (const session of this.#sessions) session.checkTimeouts(nowMs);
-    this.#dropStalledAnswers();
-    if (this.#sessions.size > 0) this.#sweeper = this.settings.clock.startTimer(sweepMs, () => this.#sweep());
+    this.#reclaimMemory();
+    if (this.#sessions.size + this.#readers.size > 0) this.#sweepLater();
   }
 
   /** Checks the counters of buffered memory, for tests. @throws InvariantError if one is wrong. */
   verify(): void {
-    for (const session of this.#sessions) session.verify();
+    for (const { sender } of this.#sessions) invariant(sender.isQueueValid, "closed streams wait to send");
     this.answers.verify(this.#streams());
-    let openBytes = 0;
-    for (const stream of this.#streams()) openBytes += stream.openBytes;
-    invariant(openBytes === this.openCalls.bytes, "wrong counter of open calls", () => {
-      return { openBytes, counted: this.openCalls.bytes };
+    let openBytes = this.openCalls.abandonedBytes;
+    let heldBytes = 0;
+    for (const stream of this.#streams()) {
+      openBytes += stream.openBytes;
+      heldBytes += stream.heldBytes;
+    }
+    const counted = this.settings.memory.openCalls.bytes;
+    invariant(openBytes === counted, "wrong counter of open calls", () => ({ openBytes, counted }));
+    invariant(heldBytes === this.incoming.bytes, "wrong counter of buffered bytes", () => {
+      return { heldBytes, counted: this.incoming.bytes };
     });
   }
 
@@ -220,26 +232,33 @@ export class GrpcServer implements PrefaceOutcome {
     for (const session of this.#sessions) yield* session.streams.values();
   }
 
-  #dropStalledAnswers(): void {
-    const stalled = this.#slowReaders.streams(this.answers.unreadBytes, this.#sessions);
-    for (const stream of stalled) {
-      const { id, pendingBytes } = stream;
-      const session = stream.session as ServerSession;
-      // Resetting the previous stream may have closed the whole connection.
-      if (pendingBytes > 0) this.answers.onDrop(session.peer, pendingBytes);
-      if (session.streams.has(id)) session.abortStream(stream, ErrorCode.enhanceYourCalm, "the client does not read");
+  /** Takes memory from clients that stall, if others lack it. */
+  #reclaimMemory(): void {
+    const { answers, incoming } = this;
+    const { memory } = this.settings;
+    const unreadBytes = this.#slowReaders.check([...this.#sessions, ...this.#readers]);
+    const refusedAtBytes = memory.takeRefusal();
+    const { bytesMax } = memory.responses;
+    const keptBytes = memory.bytesMax * stalledPart;
+    const areReadsWaiting = answers.isHoldingBack;
+    // A new request displaces those that stay incomplete, but a read cannot do that itself.
+    if (areReadsWaiting) incoming.shrink(Math.max(keptBytes, answers.unreadBytes));
+    // Waiting reads need room to continue. For refused requests, responses give way only if they hold more than those.
+    const isShort = areReadsWaiting || unreadBytes >= bytesMax;
+    const stalled = this.#slowReaders.toDrop(
+      isShort ? Math.min(keptBytes, bytesMax / 2) : Math.max(keptBytes, refusedAtBytes),
+    );
+    for (const { client, stream, bytes } of stalled) {
+      answers.onDrop(client.peer, bytes);
+      client.dropUnread(stream);
     }
-    for (const session of this.#slowReaders.clients(this.#sessions)) {
-      this.answers.onDrop(session.peer, session.waitingBytes);
-      session.fail(ErrorCode.enhanceYourCalm, "the client does not read");
-      // Its unsent output would stay until the client closes its side.
-      session.socket.destroy();
-    }
-    this.answers.report();
+    answers.report();
+    answers.wakeLater();
   }
 
   sessionFailed(session: ServerSession, code: number, reason: string): void {
     this.settings.observer.connectionFailed?.(session.peer, code, reason);
+    this.onDisconnected?.(session.peer, reason);
   }
 
   sessionClosed(session: ServerSession, reason: string): void {

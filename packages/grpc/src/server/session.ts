@@ -1,5 +1,5 @@
 /** The server's side of one HTTP/2 connection: creates calls, and enforces the limits for clients. */
-import { invariant, Status } from "@quorate/base";
+import { Status } from "@quorate/base";
 import { ErrorCode, SettingId } from "../h2/frames.ts";
 import { FieldKind } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -49,25 +49,15 @@ export class ServerSession extends Http2Session {
   readonly messageBytesMax: number;
   readonly responseBlock: RepeatedBlock = new RepeatedBlock(responseFields);
   readonly okBlock: RepeatedBlock = new RepeatedBlock(okFields);
-  /** Number of cancelled calls whose handlers still run and do not know about it. */
-  abandonedCalls = 0;
   readonly #enforcesPings: boolean;
   readonly #startedMs: number;
-  #heldBytes = 0;
   /** Bytes of responses that wait in their streams. */
   #unreadBytes = 0;
-  /** The chunk that opened the newest stream, and the first stream that this chunk opened. */
-  #openedChunk = 0;
-  #firstOfChunk = 0;
   #lastPingMs = Number.NEGATIVE_INFINITY;
   #pingStrikes = 0;
   #framesAtPing = 0;
   #lastDataMs: number;
   #pingSentMs = -1;
-  #stuckMs = -1;
-  /** The number of the incomplete header block, and when it was noticed. */
-  #openBlock = 0;
-  #openBlockMs = 0;
   /** The highest stream that is still served during a shutdown. */
   #lastServed = Number.POSITIVE_INFINITY;
 
@@ -109,19 +99,13 @@ export class ServerSession extends Http2Session {
       this.#refuse(streamId, list, endStream, 431, Status.resourceExhausted, "the header list is too large");
       return;
     }
-    const { settings } = this.server;
     if (
-      this.streams.size >= settings.maxConcurrentStreams ||
-      this.abandonedCalls >= settings.abandonedCallsMax ||
-      !this.server.openCalls.admits(this.streams.size, list, this.peer) ||
+      this.streams.size >= this.server.settings.maxConcurrentStreams ||
+      !this.server.openCalls.admits(list, this.peer) ||
       streamId > this.#lastServed
     ) {
-      if (this.guard.countIdleFrame()) {
-        this.fail(ErrorCode.enhanceYourCalm, "too many streams over the limit");
-        return;
-      }
       this.closedStreams.add(streamId, "us");
-      this.sender.reset(streamId, ErrorCode.refusedStream);
+      this.sendReset(streamId, ErrorCode.refusedStream);
       return;
     }
     const head = RequestHead.of(list);
@@ -146,10 +130,6 @@ export class ServerSession extends Http2Session {
     }
     if (streamId > this.lastPeerStream) {
       this.lastPeerStream = streamId;
-      if (this.#openedChunk !== this.chunk) {
-        this.#openedChunk = this.chunk;
-        this.#firstOfChunk = streamId;
-      }
       return true;
     }
     const by = this.closedStreams.find(streamId);
@@ -231,10 +211,6 @@ export class ServerSession extends Http2Session {
     return streamId > this.lastPeerStream || streamId % 2 === 0;
   }
 
-  protected isNewInChunk(stream: Http2Stream): boolean {
-    return this.#openedChunk === this.chunk && stream.id >= this.#firstOfChunk;
-  }
-
   protected onEarlyEnd(stream: Http2Stream): void {
     this.resetStream(stream, ErrorCode.noError);
   }
@@ -257,24 +233,17 @@ export class ServerSession extends Http2Session {
     this.server.answers.onStreamClosed(stream);
   }
 
-  /**
-   * Counts buffered bytes of incomplete messages.
-   *
-   * @returns false if they exceed the limit of the connection.
-   */
-  countHeldBytes(bytes: number): boolean {
-    this.#heldBytes += bytes;
-    return bytes <= 0 || this.#heldBytes <= this.server.settings.heldBytesMax;
-  }
-
-  /** Checks the counter of buffered bytes, for tests. @throws InvariantError if it is wrong. */
-  verify(): void {
-    let heldBytes = 0;
-    for (const stream of this.streams.values()) heldBytes += stream.heldBytes;
-    invariant(this.sender.isQueueValid, "closed streams wait to send");
-    invariant(heldBytes === this.#heldBytes, "wrong counter of buffered bytes", () => {
-      return { heldBytes, counted: this.#heldBytes };
-    });
+  /** Frees the memory of a response that the client does not read, or of all responses by closing the connection. */
+  dropUnread(stream?: Http2Stream): void {
+    const reason = "the client does not read";
+    if (stream === undefined) {
+      this.fail(ErrorCode.enhanceYourCalm, reason);
+      // Its unsent output would stay until the client closes its side.
+      this.socket.destroy();
+    } else if (this.streams.has(stream.id)) {
+      this.resetStream(stream, ErrorCode.enhanceYourCalm);
+      stream.takeReset(ErrorCode.enhanceYourCalm, reason, false);
+    }
   }
 
   // Pings and timeouts
@@ -300,16 +269,6 @@ export class ServerSession extends Http2Session {
       this.fail(ErrorCode.settingsTimeout, "no SETTINGS came");
       return;
     }
-    if (this.isStuck) {
-      if (this.#stuckMs < 0) this.#stuckMs = nowMs;
-      else if (nowMs - this.#stuckMs > settings.stuckTimeoutMs) this.socket.destroy();
-    } else {
-      this.#stuckMs = -1;
-    }
-    if (this.#isBlockLate(nowMs)) {
-      this.fail(ErrorCode.enhanceYourCalm, "a header block was not completed");
-      return;
-    }
     if (this.hasNewData) {
       this.hasNewData = false;
       this.#lastDataMs = nowMs;
@@ -318,16 +277,6 @@ export class ServerSession extends Http2Session {
     }
     this.sender.answerDelayedPing();
     this.#keepAlive(nowMs);
-  }
-
-  /** Tells whether the client takes too long to complete a header block. */
-  #isBlockLate(nowMs: number): boolean {
-    const { streamId, blocks } = this.assembly;
-    if (streamId === 0 || blocks !== this.#openBlock) {
-      this.#openBlock = blocks;
-      this.#openBlockMs = nowMs;
-    }
-    return nowMs - this.#openBlockMs > this.server.settings.handshakeTimeoutMs;
   }
 
   #keepAlive(nowMs: number): void {

@@ -1,19 +1,94 @@
+/** Clients may pause and read slowly, until others need the memory that they hold. */
+import { MemoryPool } from "@quorate/base";
 import { expect, test } from "vitest";
+import { ErrorCode, FrameType, SettingId } from "../h2/frames.ts";
+import { grpcMessage, type RawPeer } from "../testing/raw-peer.ts";
+import { ServerSetup } from "../testing/server-setup.ts";
 import { SlowReaders } from "./slow-readers.ts";
 
 const kib = 1024;
 
-test("a client that reads just enough cannot keep the memory for ever", () => {
-  const readers = new SlowReaders(250_000 * kib);
+test("a client that reads just enough counts as stalled, unlike a fast one with large responses", () => {
+  const readers = new SlowReaders();
   // The first one needs long because its responses are large. The last one needs little memory.
   const fast = { waitingBytes: 600_000 * kib, sentBytes: 0, kibPerSecond: 2000 };
   const slow = { waitingBytes: 200_000 * kib, sentBytes: 0, kibPerSecond: 100 };
   const small = { waitingBytes: 300 * kib, sentBytes: 0, kibPerSecond: 20 };
-  const closed: (typeof fast)[] = [];
+  const stalled = new Set();
   for (let second = 0; second < 200; second++) {
-    const open = [fast, slow, small].filter((client) => !closed.includes(client));
-    for (const client of open) client.sentBytes += client.kibPerSecond * kib;
-    closed.push(...readers.clients(open));
+    for (const client of [fast, slow, small]) client.sentBytes += client.kibPerSecond * kib;
+    readers.check([fast, slow, small]);
+    for (const { client } of readers.toDrop(0)) stalled.add(client);
   }
-  expect(closed).toEqual([slow]);
+  expect([...stalled]).toEqual([slow]);
+});
+
+/** A server with a pool of 10,000 KiB. Each client that `pause` returns leaves a response of that size unread. */
+function pausing() {
+  const memory = new MemoryPool(10_000 * kib);
+  const setup = new ServerSetup({ memory });
+  setup.server.unary("/test.Large/Get", (call) =>
+    call.respond(new Uint8Array(Number(String(call.message)) * kib), true),
+  );
+  const pause = (sizeKib: number): RawPeer => {
+    const peer = setup.open([SettingId.initialWindowSize, 0]);
+    peer.send(peer.unary(1, "/test.Large/Get", Buffer.from(String(sizeKib))));
+    return peer;
+  };
+  return { memory, setup, pause };
+}
+
+const isReset = (peer: RawPeer): boolean =>
+  peer
+    .receive()
+    .some(({ type, payload }) => type === FrameType.rstStream && payload.readUInt32BE(0) === ErrorCode.enhanceYourCalm);
+
+test.each([
+  ["fill most of the pool", [3000, 2500, 100, 100]],
+  ["include one that is larger than the pool", [30_000, 100, 100]],
+])("clients may pause for an hour with responses that %s, while no other one waits", (_, sizes) => {
+  const { setup, pause } = pausing();
+  const peers = sizes.map(pause);
+  setup.clock.advanceSync(3_600_000);
+  expect(peers.filter((peer) => isReset(peer) || peer.socket.destroyed)).toEqual([]);
+});
+
+test("a read that waits for memory takes it from the largest response that stalls, and small ones stay", () => {
+  const { setup, pause } = pausing();
+  const peers = [100, 6000, 1000].map(pause);
+  setup.clock.advanceSync(10_000);
+  let isResumed = false;
+  expect(setup.server.answers.reserve(500 * kib, () => (isResumed = true)).waits).toBe(true);
+  setup.clock.advanceSync(1000);
+  expect([isResumed, peers.map(isReset), peers.some(({ socket }) => socket.destroyed)]).toEqual([
+    true,
+    [false, true, false],
+    false,
+  ]);
+});
+
+test.each([
+  ["a paused client that holds more than all requests loses its response", 6000, true],
+  ["a paused client that holds less than all requests keeps its response", 2000, false],
+])("when requests are refused, %s", (_, sizeKib, isDropped) => {
+  const { memory, setup, pause } = pausing();
+  const peer = pause(sizeKib);
+  setup.clock.advanceSync(10_000);
+  while (memory.requests.tryAdd(100 * kib));
+  setup.clock.advanceSync(1000);
+  expect(isReset(peer)).toBe(isDropped);
+});
+
+test("a read that waits for memory takes it from requests that stay incomplete", () => {
+  const { memory, setup, pause } = pausing();
+  pause(400);
+  const peer = setup.open();
+  const half = grpcMessage(Buffer.alloc(60_000)).subarray(0, 16_000);
+  for (let id = 1; id < 1000; id += 2) peer.send(peer.request(id, "/test.Echo/Say"), peer.data(id, half, false));
+  pause(1000);
+  setup.clock.advanceSync(500);
+  let isResumed = false;
+  expect(setup.server.answers.reserve(500 * kib, () => (isResumed = true)).waits).toBe(true);
+  setup.clock.advanceSync(1000);
+  expect([isResumed, memory.incompleteRequests.bytes < memory.bytesMax / 4]).toEqual([true, true]);
 });

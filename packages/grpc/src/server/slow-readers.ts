@@ -1,148 +1,139 @@
+/**
+ * Takes memory back from clients that do not read their responses.
+ *
+ * A client may pause or read slowly for any time, as long as no other one needs the memory. If the pool is short, the
+ * clients that *stall* may keep a part of it together. The largest lose their responses until the others fit.
+ */
+import type { CallPeer } from "@quorate/base";
 import type { Http2Stream } from "../h2/stream.ts";
 import { smallAnswerBytes } from "./answer-memory.ts";
 
-/** Minimum number of bytes that a client must read between `checksMax` checks. There is one check each second. */
+/** A client stalls if it reads less than this during some checks. There is one check each second. */
 const readBytesMin = 64 * 1024;
-const checksMax = 2;
+const streamChecksMax = 2;
 /** The same for a whole connection. Its progress is only visible when a write of up to 256 KiB is complete. */
 const clientChecksMax = 6;
-/**
- * If the limit is exceeded for more checks than this, one slow connection is closed: the one with the most unread
- * responses.
- */
-const fullChecksMax = 15;
-/** A client is slow if it would need more checks than this for its responses. */
+/** A client that reads just enough also stalls: if it would need more checks than this for its responses. */
 const readingChecksMax = 600;
-/** The speed of a client is measured for at most this number of checks. */
+/** The speed of a client is measured for at least `clientChecksMax`, and at most this number of checks. */
 const speedChecksMax = 30;
 
 /** A connection, as far as this file needs it. */
 export interface ReadingClient {
-  readonly streams: { values(): Iterable<Http2Stream> };
+  readonly peer: CallPeer;
+  /** Absent if the connection has only one response. */
+  readonly streams?: { values(): Iterable<Http2Stream> };
   /** Bytes of all its responses that are not sent yet. */
   readonly waitingBytes: number;
   /** Number of bytes that the kernel has accepted so far. */
   readonly sentBytes: number;
+  /** Resets a stream. Without one, it closes the connection. */
+  dropUnread(stream?: Http2Stream): void;
 }
 
-/** Unsent bytes of a stream, and the number of checks in which the client has read too little. */
-interface WatchedStream {
-  pendingBytes: number;
-  /** `ReadingClient.sentBytes` at the same check. */
+/** A response that its client does not read. Without a stream, it stands for all responses of the connection. */
+export interface StalledResponse {
+  readonly client: ReadingClient;
+  readonly stream?: Http2Stream;
+  readonly bytes: number;
+}
+
+/** The counters at the last check that has found progress. */
+interface Progress {
+  readonly check: number;
+  readonly waitingBytes: number;
+  /** Those of the connection. */
   readonly sentBytes: number;
-  checks: number;
-}
-
-/** A queued stream has an open window. It only waits for its share of the connection, so the progress of that counts. */
-function hasProgressed({ pendingBytes, queued }: Http2Stream, sentBytes: number, last: WatchedStream): boolean {
-  return last.pendingBytes - pendingBytes >= readBytesMin || (queued && sentBytes - last.sentBytes >= readBytesMin);
 }
 
 interface WatchedClient {
-  readonly sentBytes: number;
-  /** Number of successive checks without progress. */
-  readonly checks: number;
+  readonly last: Progress;
   /** Where the measurement of its speed began. */
-  readonly first: { readonly sentBytes: number; readonly waitingBytes: number; readonly check: number };
+  readonly first: Progress;
 }
 
-/**
- * While unread responses need more than `bytesMax`, finds the clients that keep them in memory:
- *
- * - streams whose client reads almost nothing for two seconds;
- * - connections whose client reads almost nothing for six seconds;
- * - after 15 s above the limit, each second one connection whose client is slow.
- */
+/** A queued stream has an open window. It only waits for its share of the connection, so the progress of that counts. */
+function hasProgressed({ queued }: Http2Stream, now: Progress, last: Progress): boolean {
+  return (
+    last.waitingBytes - now.waitingBytes >= readBytesMin || (queued && now.sentBytes - last.sentBytes >= readBytesMin)
+  );
+}
+
+function watchClient(now: Progress, before: WatchedClient | undefined): WatchedClient {
+  if (before === undefined) return { last: now, first: now };
+  const { last, first } = before;
+  // A client that gets much more data than before has not had the time to read it.
+  const isMeasured = now.check - first.check < speedChecksMax && now.waitingBytes <= 2 * first.waitingBytes;
+  return { last: now.sentBytes - last.sentBytes >= readBytesMin ? now : last, first: isMeasured ? first : now };
+}
+
+function isStalling(now: Progress, { last, first }: WatchedClient): boolean {
+  if (now.check - last.check >= clientChecksMax) return true;
+  const checks = now.check - first.check;
+  return checks >= clientChecksMax && (now.sentBytes - first.sentBytes) / checks < now.waitingBytes / readingChecksMax;
+}
+
+/** Returns the largest responses, so that the others have at most `keptBytes`. */
+function largestOf(stalled: readonly StalledResponse[], keptBytes: number): StalledResponse[] {
+  let excess = stalled.reduce((sum, { bytes }) => sum + bytes, 0) - keptBytes;
+  const largest: StalledResponse[] = [];
+  for (const one of stalled.toSorted((a, b) => b.bytes - a.bytes)) {
+    if (excess <= 0) break;
+    largest.push(one);
+    excess -= one.bytes;
+  }
+  return largest;
+}
+
 export class SlowReaders {
-  readonly #bytesMax: number;
-  #streams: Map<Http2Stream, WatchedStream> = new Map();
+  #streams: Map<Http2Stream, Progress> = new Map();
   #clients: Map<ReadingClient, WatchedClient> = new Map();
-  /** The number of successive checks that found the limit exceeded. */
-  #fullChecks = 0;
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
+  #stalled: StalledResponse[] = [];
+  #check = 0;
 
   /**
-   * Returns the streams whose clients do not read. Call this once per second.
+   * Finds the clients that stall. Call this once per second.
    *
-   * @param unreadBytes the unread responses of all streams.
-   * @param clients all connections of the server.
+   * @returns the bytes that wait for all clients, without the largest response. That one may have any size.
    */
-  streams(unreadBytes: number, clients: Iterable<ReadingClient>): Http2Stream[] {
-    const before = this.#streams;
+  check(clients: Iterable<ReadingClient>): number {
+    const [streamsBefore, clientsBefore] = [this.#streams, this.#clients];
     this.#streams = new Map();
-    const stalled: Http2Stream[] = [];
-    if (unreadBytes < this.#bytesMax) return stalled;
-    for (const { streams, sentBytes } of clients) {
-      for (const stream of streams.values()) {
-        const { pendingBytes } = stream;
-        if (pendingBytes <= smallAnswerBytes) continue;
-        const last = before.get(stream);
-        if (last === undefined || hasProgressed(stream, sentBytes, last)) {
-          this.#streams.set(stream, { pendingBytes, sentBytes, checks: 0 });
-          continue;
-        }
-        last.checks += 1;
-        if (last.checks < checksMax) this.#streams.set(stream, last);
-        else stalled.push(stream);
-      }
-    }
-    return stalled;
-  }
-
-  /** Returns the connections to close. Each of their responses may be small. Call this once per second. */
-  clients<Client extends ReadingClient>(clients: Iterable<Client>): Client[] {
-    const before = this.#clients;
     this.#clients = new Map();
-    const large: Client[] = [];
-    let waiting = 0;
+    this.#stalled = [];
+    const check = ++this.#check;
+    let allBytes = 0;
+    let largestBytes = 0;
     for (const client of clients) {
-      waiting += client.waitingBytes;
-      if (client.waitingBytes > smallAnswerBytes) large.push(client);
-    }
-    this.#fullChecks = waiting < this.#bytesMax ? 0 : this.#fullChecks + 1;
-    if (this.#fullChecks === 0) return [];
-    const slowest = this.#fullChecks > fullChecksMax ? this.#slowest(large, before) : undefined;
-    return large.filter((client) => {
-      const watched = this.#watch(client, before.get(client));
+      const { streams, waitingBytes } = client;
+      allBytes += waitingBytes;
+      if (waitingBytes <= smallAnswerBytes) continue;
+      const now = { check, waitingBytes, sentBytes: client.sentBytes };
+      if (streams === undefined) largestBytes = Math.max(largestBytes, waitingBytes);
+      let restBytes = waitingBytes;
+      for (const stream of streams?.values() ?? []) {
+        const bytes = stream.pendingBytes;
+        if (bytes <= smallAnswerBytes) continue;
+        largestBytes = Math.max(largestBytes, bytes);
+        if (!this.#isStreamStalling(stream, { ...now, waitingBytes: bytes }, streamsBefore.get(stream))) continue;
+        this.#stalled.push({ client, stream, bytes });
+        restBytes -= bytes;
+      }
+      const watched = watchClient(now, clientsBefore.get(client));
       this.#clients.set(client, watched);
-      return client === slowest || watched.checks >= clientChecksMax;
-    });
+      if (restBytes > smallAnswerBytes && isStalling(now, watched)) this.#stalled.push({ client, bytes: restBytes });
+    }
+    return allBytes - largestBytes;
   }
 
-  #watch({ sentBytes, waitingBytes }: ReadingClient, last: WatchedClient | undefined): WatchedClient {
-    // A client that gets much more data than before has not had the time to read it.
-    const isMeasured =
-      last !== undefined &&
-      this.#fullChecks - last.first.check < speedChecksMax &&
-      waitingBytes <= 2 * last.first.waitingBytes;
-    const first = isMeasured ? last.first : { sentBytes, waitingBytes, check: this.#fullChecks };
-    const isReading = last === undefined || sentBytes - last.sentBytes >= readBytesMin;
-    return isReading ? { sentBytes, checks: 0, first } : { ...last, checks: last.checks + 1 };
+  #isStreamStalling(stream: Http2Stream, now: Progress, before: Progress | undefined): boolean {
+    const last = before === undefined || hasProgressed(stream, now, before) ? now : before;
+    this.#streams.set(stream, last);
+    return now.check - last.check >= streamChecksMax;
   }
 
-  /**
-   * A client that reads just enough must not keep the memory for ever. Returns the slow client with the most unread
-   * responses, if slow clients have much of the memory.
-   */
-  #slowest<Client extends ReadingClient>(
-    large: readonly Client[],
-    before: ReadonlyMap<ReadingClient, WatchedClient>,
-  ): Client | undefined {
-    const slow = large.filter((client) => this.#isSlow(client, before.get(client)?.first));
-    const slowBytes = slow.reduce((sum, { waitingBytes }) => sum + waitingBytes, 0);
-    slow.sort((a, b) => b.waitingBytes - a.waitingBytes);
-    return slowBytes >= this.#bytesMax / 2 ? slow[0] : undefined;
-  }
-
-  #isSlow(client: ReadingClient, first: WatchedClient["first"] | undefined): boolean {
-    if (first === undefined || client.waitingBytes > 2 * first.waitingBytes) return false;
-    const checks = this.#fullChecks - first.check;
-    return (
-      checks >= clientChecksMax &&
-      (client.sentBytes - first.sentBytes) / checks < client.waitingBytes / readingChecksMax
-    );
+  /** Returns what must be dropped after the last check, so that the clients that stall keep at most `keptBytes`. */
+  toDrop(keptBytes: number): StalledResponse[] {
+    return largestOf(this.#stalled, keptBytes);
   }
 }

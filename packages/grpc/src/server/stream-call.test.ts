@@ -1,6 +1,7 @@
 /** Streams whose handlers pause. Their data waits, and is delivered later. */
 import { gzipSync } from "node:zlib";
 import { Status } from "@quorate/base";
+import { poolWith } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { grpcMessage } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
@@ -9,7 +10,7 @@ import type { ServerStream } from "./calls.ts";
 const hello = Buffer.from("hello");
 
 test("messages that wait for a paused handler count as incomplete, and the handler learns that its call has ended", () => {
-  const setup = new ServerSetup({ heldBytesMax: 100_000 });
+  const setup = new ServerSetup({ memory: poolWith({ incompleteRequests: 100_000 }) });
   const ended: string[] = [];
   setup.server.stream("/test.Echo/Stream", (stream) => {
     stream.onMessage(() => undefined);
@@ -87,7 +88,7 @@ test("if many paused streams continue together, they share the time of a turn", 
 });
 
 test("a paused stream counts all memory that its data needs", () => {
-  const setup = new ServerSetup({ heldBytesMax: 900_000 });
+  const setup = new ServerSetup({ memory: poolWith({ incompleteRequests: 900_000 }) });
   let held: ServerStream | undefined;
   setup.server.stream("/test.Echo/Stream", (stream) => {
     held = stream;

@@ -7,6 +7,7 @@ import {
   type LogIndex,
   type MemberId,
   MemoryBudget,
+  MemoryPool,
   type MemorySizes,
   type Scheduler,
   type Term,
@@ -77,6 +78,8 @@ export class Member {
   readonly leases: LeaseRequests;
   /** Sends changes of keys to watchers. */
   readonly watches: WatchHub;
+  /** The memory for the calls and the watches of clients. */
+  readonly pool: MemoryPool;
   /** The memory of large responses to transactions. The service that sends them counts it. */
   readonly txnResponses: MemoryBudget;
   /** 5 s plus twice the election timeout. */
@@ -114,7 +117,9 @@ export class Member {
     this.#onStop =
       ports.peers === undefined ? onStop : stayingUp(ports, storage, () => this.identity.lastHandshake(), onStop);
     this.txnResponses = new MemoryBudget(options.memory.txnResponses);
-    this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory);
+    this.pool = new MemoryPool(options.memory.pool, options.requestBytesMax);
+    const watchMemory = { watches: this.pool.watches, eventBytesMax: options.memory.watchEvents };
+    this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), watchMemory);
     const parts = new MemberParts(options, ports, storage, link, {
       onRemoved: () => this.onRemoved?.(),
       onRetired: () => this.#retire(),
@@ -290,11 +295,10 @@ export class Member {
     return this.#parts.space.compactionKeepsUp;
   }
 
-  /** Returns the bytes that the memory budgets of the member use. */
+  /** Returns the bytes that the memory budgets outside the pool use. */
   memoryUsed(): Partial<MemorySizes> {
     const { context, loop, requests } = this.#parts;
     return {
-      watches: this.watches.memory.bytes,
       watchEvents: this.watches.eventBytes,
       txnResponses: this.txnResponses.bytes,
       proposals: requests.proposals.bytes,
@@ -368,7 +372,7 @@ export class Member {
   }
 
   whenLinearizable(): Promise<void> {
-    return new Promise((ready, fail) => this.linearizable({ ready, fail }));
+    return this.#parts.requests.whenLinearizable();
   }
 
   /** Returns an ascending ID for a new lease. It is positive, and unique unless clients choose their own IDs. */

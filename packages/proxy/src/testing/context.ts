@@ -1,4 +1,4 @@
-import { type Clock, newScheduler, proxyMemoryLimits } from "@quorate/base";
+import { type Clock, MemoryPool, newScheduler, proxyMemoryLimits } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { Caller, Client } from "@quorate/client";
 import { GrpcServer } from "@quorate/grpc";
@@ -12,7 +12,9 @@ export function contextFor(
   member: FakeServers,
   { namespace = "", clock = new VirtualClock() }: { readonly namespace?: string; readonly clock?: Clock } = {},
 ): ProxyContext {
-  const memory = new GrpcServer({ clock }).answers;
+  const memory = proxyMemoryLimits(Number.POSITIVE_INFINITY);
+  const pool = new MemoryPool(memory.pool);
+  const { answers } = new GrpcServer({ clock, memory: pool });
   const caller = new Caller({ endpoints: ["member"], connect: fakeConnect(member), followMembers: false });
   return {
     caller,
@@ -23,7 +25,8 @@ export function contextFor(
     clock,
     scheduler: newScheduler(clock),
     refusals: proxyRefusals(clock),
-    memory: proxyMemoryLimits(Number.POSITIVE_INFINITY),
-    answers: () => memory,
+    memory,
+    pool,
+    answers: () => answers,
   };
 }

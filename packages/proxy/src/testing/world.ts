@@ -4,6 +4,7 @@ import {
   concatBytes,
   type FailDetails,
   type LogFields,
+  type MemoryPool,
   type ProxyMemorySizes,
   type StreamCall,
   type UnaryCall,
@@ -225,6 +226,7 @@ export interface ProxyWorldOptions {
   readonly namespace?: string;
   readonly endpoints?: readonly string[];
   readonly memory?: Partial<ProxyMemorySizes>;
+  readonly pool?: MemoryPool;
   readonly clock?: VirtualClock;
 }
 
@@ -242,6 +244,7 @@ export class ProxyWorld {
     namespace = "",
     endpoints = ["member:1"],
     memory,
+    pool,
     clock = new VirtualClock(),
   }: ProxyWorldOptions = {}) {
     this.clock = clock;
@@ -259,6 +262,7 @@ export class ProxyWorld {
       caller,
       client: new Client(caller),
       memory: { ...base.memory, ...memory },
+      pool: pool ?? base.pool,
       logger: { log: (level, message, fields) => void this.logged.push({ ...fields, level, message }) },
     };
     this.routes = proxyRoutes(

@@ -1,3 +1,4 @@
+import type { CallPeer } from "@quorate/base";
 import type { WatchBatch, WatchStream } from "@quorate/client";
 import type { ProxyContext } from "../context.ts";
 import type { EncodedRange } from "../key-range.ts";
@@ -14,6 +15,7 @@ export interface WatchPosition {
 
 /** A watcher of a client. */
 export interface BroadcastReceiver {
+  readonly peer?: CallPeer;
   /** All events before this revision were sent to the client. */
   nextRevision: number;
   readonly withPrevious: boolean;

@@ -1,10 +1,13 @@
-import { textOfBytes } from "@quorate/base";
+import { type CallPeer, textOfBytes } from "@quorate/base";
 import { CompactedError, type Fields, WatchStream } from "@quorate/client";
 import { mapKeyOf } from "@quorate/platform";
 import type { ProxyContext } from "../context.ts";
 import type { EncodedRange } from "../key-range.ts";
 import { Broadcast, type BroadcastReceiver } from "./broadcast.ts";
 import { ProgressRequests } from "./progress-requests.ts";
+
+/** Estimated memory of a watch at the cluster, without its keys. It counts for the client that has started it. */
+const broadcastBytes = 3400;
 
 /** The watches of one range. */
 interface Shared {
@@ -33,8 +36,13 @@ export class Broadcasts {
    * Delivers all events from `receiver.nextRevision` on.
    *
    * @param newestRevision of the cluster. Without it, the receiver may have to read old events first.
+   * @returns an equal range that all its receivers can share.
    */
-  add(range: EncodedRange, receiver: BroadcastReceiver, newestRevision: number = Number.POSITIVE_INFINITY): void {
+  add(
+    range: EncodedRange,
+    receiver: BroadcastReceiver,
+    newestRevision: number = Number.POSITIVE_INFINITY,
+  ): EncodedRange {
     const id = mapKeyOf(`${range.key.length}-${textOfBytes(range.key)}${textOfBytes(range.rangeEnd)}`);
     let shared = this.#ranges.get(id);
     if (shared === undefined) {
@@ -45,13 +53,18 @@ export class Broadcasts {
     // A watch in the future would keep the member from answering progress requests. So it starts now.
     const nextRevision = Math.min(receiver.nextRevision, newestRevision + 1);
     const position = { nextRevision, isCurrent: nextRevision > newestRevision, withPrevious };
-    for (const known of shared.all) if (known.continues(position)) return this.#join(receiver, known);
+    for (const known of shared.all) {
+      if (!known.continues(position)) continue;
+      this.#join(receiver, known);
+      return shared.range;
+    }
     const broadcast = new Broadcast(this.#context, position, newestRevision);
     shared.all.add(broadcast);
     this.#join(receiver, broadcast);
-    this.#run(id, shared, broadcast);
+    this.#run(id, shared, broadcast, receiver.peer);
     // Without new events, only progress notifications tell that two watches have delivered the same.
     if (shared.all.size > 1) this.progress.start(shared);
+    return shared.range;
   }
 
   #join(receiver: BroadcastReceiver, broadcast: Broadcast): void {
@@ -70,9 +83,13 @@ export class Broadcasts {
     else broadcast.close();
   }
 
-  #run(id: string, shared: Shared, broadcast: Broadcast): void {
+  #run(id: string, shared: Shared, broadcast: Broadcast, peer: CallPeer | undefined): void {
     const { range, all } = shared;
+    const { watches } = this.#context.pool;
+    const bytes = broadcastBytes + range.key.length + range.rangeEnd.length;
+    watches.add(bytes, peer);
     const end = (error?: unknown): void => {
+      watches.add(-bytes, peer);
       all.delete(broadcast);
       if (all.size < 2) this.progress.stop(shared);
       if (all.size === 0) this.#ranges.delete(id);

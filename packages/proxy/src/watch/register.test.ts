@@ -13,6 +13,7 @@ import {
 } from "@quorate/api";
 import { utf8Encode as bytes } from "@quorate/base";
 import { failed } from "@quorate/client/testing";
+import { poolWith } from "@quorate/base/testing";
 import { expect, test, vi } from "vitest";
 import { ClusterLeaderMonitor } from "../leader-monitor.ts";
 import {
@@ -308,9 +309,9 @@ test.each([
   expect([taken(client), world.watches.map((one) => one.request)]).toMatchObject([[response], atMember]);
 });
 
-test("the watches of all clients share the proxy's memory budget, which counts both ends of a range", async () => {
+test("the watches of all clients share the proxy's memory budget, and one at the cluster counts only once", async () => {
   const range = { key: bytes("a".repeat(100)), rangeEnd: bytes("b".repeat(100)) };
-  const world = new Watching({ memory: { watches: 2 * (2048 + 200) } });
+  const world = new Watching({ pool: poolWith({ watches: 3600 + 2 * 600 }) });
   const other = world.client();
   for (let round = 0; round < 2; round++) {
     const first = await world.watching(range);
@@ -321,6 +322,8 @@ test("the watches of all clients share the proxy's memory budget, which counts b
     taken(other);
     first.cancel();
     first.cancel();
+    await world.clock.settle();
+    expect(world.context.pool.watches.bytes).toBe(0);
   }
 });
 

@@ -1,6 +1,4 @@
 import { WatchMethods } from "@quorate/api";
-import { SharedMemoryBudget } from "@quorate/base";
-import { logWhenFull } from "@quorate/calls";
 import { credentialsOf, type ProxyContext, type ProxyRoutes } from "../context.ts";
 import type { ClusterLeaderMonitor } from "../leader-monitor.ts";
 import { CurrentRevision } from "./current-revision.ts";
@@ -11,8 +9,7 @@ import { ProxyWatchStream } from "./watch-stream.ts";
 export function registerProxyWatch(routes: ProxyRoutes, context: ProxyContext, leader: ClusterLeaderMonitor): void {
   const revision = new CurrentRevision(context);
   const users = new UserWatches(context);
-  const memory = new SharedMemoryBudget(context.memory.watches);
-  logWhenFull({ watches: memory }, context);
+  const memory = context.pool.watches;
   routes.stream(WatchMethods.watch, (stream) => {
     const { broadcasts, release } = users.open(stream);
     const credentials = credentialsOf(stream);

@@ -7,7 +7,7 @@ import {
   Status,
   type WatchResponse,
 } from "@quorate/api";
-import { largestLimits, MemoryBudget } from "@quorate/base";
+import { MemoryBudget } from "@quorate/base";
 import { failed } from "@quorate/client/testing";
 import { VirtualClock } from "@quorate/base/testing";
 import type { ServerStream } from "@quorate/grpc";
@@ -31,7 +31,7 @@ function partsOf(context: ProxyContext): WatchParts & { revision: CurrentRevisio
     credentials: [],
     broadcasts: new Broadcasts(context, []),
     revision,
-    memory: new MemoryBudget(largestLimits.watches),
+    memory: context.pool.watches,
     namespace,
   };
 }
@@ -120,7 +120,7 @@ test("watches of a proxy keep only their keys in memory, and are refused when th
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
   const ranges: EncodedRange[] = [];
   const broadcasts = {
-    add: (range: EncodedRange) => ranges.push(range),
+    add: (range: EncodedRange) => ranges[ranges.push(range) - 1],
     remove: () => undefined,
     progress: { stop() {} },
   };
@@ -158,7 +158,7 @@ test("the watches of a client that has left end in several turns, so that a prox
   const clock = new VirtualClock();
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) }, { clock });
   let ended = 0;
-  const broadcasts = { add: () => undefined, remove: () => (ended += 1), progress: { stop: () => undefined } };
+  const broadcasts = { add: (range) => range, remove: () => (ended += 1), progress: { stop: () => undefined } };
   const parts = { ...partsOf(context), broadcasts: broadcasts as unknown as Broadcasts };
   const ignored = (): void => undefined;
   const client = { onDrain: ignored, holdRequest: ignored, resume: ignored, pause: ignored, write: () => true };
@@ -176,7 +176,10 @@ test("a stream that ends while it takes the next requests creates no watches any
   const header = { ...newResponseHeader(), revision: 9 };
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
   const added: EncodedRange[] = [];
-  const broadcasts = { add: (range: EncodedRange) => added.push(range), progress: { stop: () => undefined } };
+  const broadcasts = {
+    add: (range: EncodedRange) => added[added.push(range) - 1],
+    progress: { stop: () => undefined },
+  };
   const parts = { ...partsOf(context), broadcasts: broadcasts as unknown as Broadcasts };
   const client = { onDrain: () => undefined, holdRequest: () => undefined, resume: () => stream.close() };
   const stream = new ProxyWatchStream(client as unknown as ServerStream, parts);

@@ -9,6 +9,7 @@ import {
   type WatchResponse,
 } from "@quorate/api";
 import {
+  type CallPeer,
   type Clock,
   compareBytes,
   copyBytes,
@@ -70,8 +71,8 @@ function withOwnKeys(request: WatchRequest): WatchRequest {
   return { ...request, createRequest: { ...createRequest, key, rangeEnd } };
 }
 
-/** Estimated memory of a watch without its keys: 1 KB, or 4 KB if no other client watches the same range. */
-const watchBytes = 2048;
+/** Estimated memory of a watcher without its keys. `Broadcasts` counts the watch at the cluster. */
+const watchBytes = 400;
 
 const keyBytesOf = ({ key, rangeEnd }: EncodedRange): number => key.length + rangeEnd.length;
 
@@ -96,6 +97,10 @@ export class ProxyWatchStream implements WatcherOwner {
     this.#stream = stream;
     this.#parts = parts;
     stream.onDrain(() => this.#resume());
+  }
+
+  get peer(): CallPeer {
+    return this.#stream.peer;
   }
 
   take(request: WatchRequest): void {
@@ -204,7 +209,7 @@ export class ProxyWatchStream implements WatcherOwner {
     // The client takes the answer to an earlier progress request for this watcher too.
     if (startRevision <= (this.#progress?.header.revision ?? 0)) this.#progress?.behind.add(watcher);
     this.#answer({ header, watchId: id, created: true });
-    this.#parts.broadcasts.add(range, watcher, header.revision);
+    watcher.range = this.#parts.broadcasts.add(range, watcher, header.revision);
   }
 
   #cancel(watchId: number, header: ResponseHeader): void {

@@ -1,5 +1,6 @@
 import { encodeWatchResponse, newResponseHeader, type WatchCreateRequest } from "@quorate/api";
 import { errorText } from "@quorate/base";
+import type { CallPeer } from "@quorate/base";
 import { CompactedError } from "@quorate/client";
 import type { EncodedRange } from "../key-range.ts";
 import type { BroadcastReceiver } from "./broadcast.ts";
@@ -14,6 +15,7 @@ const fragmentField = encodeWatchResponse({ fragment: true });
 
 /** The stream of a watcher. */
 export interface WatcherOwner {
+  readonly peer: CallPeer;
   /** False while the client does not read. The watcher is then paused, and gets the events later. */
   readonly isReading: boolean;
   send(message: readonly Uint8Array[]): void;
@@ -29,7 +31,7 @@ export interface WatcherOwner {
 /** One watcher of a client. */
 export class Watcher implements BroadcastReceiver {
   readonly id: number;
-  readonly range: EncodedRange;
+  range: EncodedRange;
   readonly #startRevision: number;
   nextRevision: number;
   isCompacted = false;
@@ -57,6 +59,10 @@ export class Watcher implements BroadcastReceiver {
     this.#wantsProgress = request.progressNotify;
     this.#allowsFragments = request.fragment;
     this.#owner = owner;
+  }
+
+  get peer(): CallPeer {
+    return this.#owner.peer;
   }
 
   get withPrevious(): boolean {

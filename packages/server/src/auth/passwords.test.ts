@@ -1,4 +1,5 @@
 import { EventEmitter } from "node:events";
+import { SharedMemoryBudget } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test, vi } from "vitest";
 import { type PasswordJob, runJob } from "./bcrypt.ts";
@@ -10,7 +11,12 @@ vi.mock("node:worker_threads", () => workerThreads);
 
 const { signal } = new AbortController();
 
-function setUp(): { passwords: Passwords; clock: VirtualClock; jobs: string[]; threads: { open: number } } {
+function setUp(memoryBytes = 1e9): {
+  passwords: Passwords;
+  clock: VirtualClock;
+  jobs: string[];
+  threads: { open: number };
+} {
   const clock = new VirtualClock();
   const jobs = [] as string[];
   const threads = { open: 0 };
@@ -18,7 +24,7 @@ function setUp(): { passwords: Passwords; clock: VirtualClock; jobs: string[]; t
     jobs.push(job.password);
     return runJob(job);
   };
-  const passwords = new Passwords(clock, 4, 2, async () => {
+  const passwords = new Passwords(clock, new SharedMemoryBudget(memoryBytes), 4, 2, async () => {
     threads.open += 1;
     return { run, close: () => void (threads.open -= 1) };
   });
@@ -40,16 +46,16 @@ test("equal logins at the same time share one comparison, and idle threads end",
   }
 });
 
-test("at most 500 passwords wait, and those of callers that gave up are skipped", async () => {
-  const { passwords, jobs } = setUp();
+test("as many passwords wait as fit into the memory, and those of callers that gave up are skipped", async () => {
+  const { passwords, jobs } = setUp(1000 * 4100);
   const gone = new AbortController();
-  const waiting = Array.from({ length: 502 }, (_, at) =>
+  const waiting = Array.from({ length: 1002 }, (_, at) =>
     passwords.matches(String(at), "", gone.signal).catch(() => "skipped"),
   );
   const refused = passwords.matches("last", "", signal);
   gone.abort();
   await expect(refused).rejects.toThrow("too many requests");
-  expect((await Promise.all(waiting)).filter((result) => result === "skipped")).toHaveLength(500);
+  expect((await Promise.all(waiting)).filter((result) => result === "skipped")).toHaveLength(1000);
   expect(jobs).toEqual(["0", "1"]);
 });
 
@@ -126,7 +132,7 @@ test.each([undefined, "the program"])(
 test("a connection that floods the checks of passwords is refused first, and another one's check overtakes it", async () => {
   const checked: string[] = [];
   const thread = { run: async ({ password }) => checked.push(password) > 0, close: () => undefined };
-  const passwords = new Passwords(new VirtualClock(), 4, 1, async () => thread);
+  const passwords = new Passwords(new VirtualClock(), new SharedMemoryBudget(1e9), 4, 1, async () => thread);
   const greedy = { address: "greedy" };
   const flood = Promise.allSettled(
     Array.from({ length: 600 }, (_, at) => passwords.matches(String(at), "", signal, greedy)),

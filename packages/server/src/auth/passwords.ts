@@ -6,18 +6,20 @@ import {
   type CallPeer,
   type Clock,
   FairQueue,
-  SharedMemoryBudget,
+  type SharedMemoryBudget,
   type Signal,
   type Timer,
 } from "@quorate/base";
 import type { PasswordJob } from "./bcrypt.ts";
 
-/** More jobs would wait longer than their clients. */
-const waitingMax = 500;
+/** The memory of a waiting job. It keeps its call, even if the client has cancelled that. */
+const jobBytes = 4096;
 /** A thread needs about 10 MB, so it ends after this time without work. */
 const idleMs = 10_000;
 /** bcrypt ignores further bytes. */
 const passwordBytesMax = 72;
+
+const bytesOf = ({ password }: PasswordJob): number => jobBytes + password.length;
 
 export interface PasswordThread {
   run(job: PasswordJob): Promise<string | boolean>;
@@ -58,8 +60,7 @@ export async function servePasswords(): Promise<void> {
 
 /** Hashes and compares passwords in other threads, so that logins delay no heartbeat. */
 export class Passwords {
-  /** Each waiting job counts as 1. */
-  readonly queueBudget: SharedMemoryBudget = new SharedMemoryBudget(waitingMax);
+  readonly #memory: SharedMemoryBudget;
   readonly #clock: Clock;
   readonly #cost: number;
   readonly #threadsMax: number;
@@ -70,8 +71,16 @@ export class Passwords {
   readonly #idle: { readonly thread: PasswordThread; readonly timer: Timer }[] = [];
   #busy = 0;
 
-  constructor(clock: Clock, cost: number, threadsMax: number, startThread: () => Promise<PasswordThread>) {
+  /** @param memory counts the waiting jobs. */
+  constructor(
+    clock: Clock,
+    memory: SharedMemoryBudget,
+    cost: number,
+    threadsMax: number,
+    startThread: () => Promise<PasswordThread>,
+  ) {
     this.#clock = clock;
+    this.#memory = memory;
     this.#cost = cost;
     this.#threadsMax = threadsMax;
     this.#startThread = startThread;
@@ -99,9 +108,10 @@ export class Passwords {
   }
 
   #add(job: PasswordJob, signal: Signal, peer?: CallPeer): Task {
-    if (!this.queueBudget.tryAdd(1, peer)) {
+    if (!this.#memory.tryAdd(bytesOf(job), peer)) {
       throw new KvError("tooManyRequests", {
-        explanation: `${this.queueBudget.bytes} passwords wait for their check. Try again later, and keep the token.`,
+        explanation:
+          "The member has no memory for more passwords that wait for their check. Try again later, and keep the token.",
       });
     }
     let settle: Task["settle"] = () => undefined;
@@ -118,7 +128,7 @@ export class Passwords {
     while (this.#busy < this.#threadsMax) {
       const task = this.#waiting.shift();
       if (task === undefined) return;
-      this.queueBudget.add(-1, task.peer);
+      this.#memory.add(-bytesOf(task.job), task.peer);
       const isWanted = task.signals.some(({ aborted }) => !aborted);
       task.settle(isWanted ? this.#run(task.job) : Promise.reject(new AbortError("the caller gave up")));
     }

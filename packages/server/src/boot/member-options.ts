@@ -1,4 +1,4 @@
-import { type Disk, indexBytesMax, burstMemoryLimits, txnResponseBytesMax, utf8Decode } from "@quorate/base";
+import { type Disk, indexBytesMax, memoryLimits, txnResponseBytesMax, utf8Decode } from "@quorate/base";
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
 import { hashPassword } from "../auth/bcrypt.ts";
@@ -71,7 +71,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     backendBatchLimit: config.backendBatchLimit,
     compactionBatchLimit: config.compactionBatchLimit,
     compactionSleepMs: config.compactionSleepIntervalMs,
-    memory: burstMemoryLimits(config.memoryLimitBytes, config.maxRequestBytes),
+    memory: memoryLimits(config.memoryLimitBytes, config.maxRequestBytes),
     txnResponseBytesMax: txnResponseBytesMax(config.memoryLimitBytes, config.maxRequestBytes),
     quotaBytes: config.quotaBackendBytes,
     indexBytesMax: indexBytesMax(config.memoryLimitBytes),

@@ -1,22 +1,20 @@
 import { Status } from "@quorate/api";
 import {
-  type Answers,
   type Call,
   type CancelReason,
+  type Clock,
   emptyBytes,
-  type EvictingMemoryBudget,
   type FailDetails,
-  type SharedMemoryBudget,
   type StreamCall,
   type Timer,
   type UnaryCall,
 } from "@quorate/base";
 import type { Method } from "@quorate/calls";
-import type { GrpcServerObserver, IncompleteRequest } from "@quorate/grpc";
+import type { GrpcServer, GrpcServerObserver, IncompleteRequest } from "@quorate/grpc";
 import type { HttpStream, HttpStreamListener } from "../http/http-stream.ts";
 import { requestFromJson } from "./from-json.ts";
 import { jsonFailure } from "./json-errors.ts";
-import { JsonError, JsonValues } from "./json-values.ts";
+import { JsonError, type JsonLimits, JsonValues } from "./json-values.ts";
 import { Responder, type ResponderParts } from "./responder.ts";
 import type { Schema } from "./schema.ts";
 
@@ -29,8 +27,9 @@ const sizeOf = (message: Uint8Array | readonly Uint8Array[]): number =>
 /** What all calls of the gateway share. The memory budgets are those of the gRPC server. */
 export interface GatewayParts extends ResponderParts {
   readonly messageBytesMax: number;
-  readonly incoming: EvictingMemoryBudget<IncompleteRequest>;
-  readonly requests: SharedMemoryBudget;
+  readonly jsonLimits: JsonLimits;
+  readonly server: GrpcServer;
+  readonly clock: Clock;
   readonly observer: GrpcServerObserver;
 }
 
@@ -58,12 +57,16 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   /** Undefined when no further request counts. */
   #values: JsonValues | undefined;
   #requestBytes = 0;
+  /** The size of the request of a unary call, after its handler was called. */
+  #handledBytes: number | undefined;
   #isComplete = false;
   #isPaused = false;
   #isReading = false;
   #isOver = false;
   #cancelReason: CancelReason = "cancelled";
   #onCancel: ((reason: CancelReason) => void) | undefined;
+  /** Defined while the call is cancelled, and its handler does not know it. */
+  #endAbandoned: (() => void) | undefined;
   #onMessage: ((message: Uint8Array) => void) | undefined;
   #onHalfClose: (() => void) | undefined;
 
@@ -80,7 +83,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
     this.#route = route;
     this.#parts = parts;
     this.#responder = new Responder(http, route.response, parts, this.peer);
-    this.#values = new JsonValues(jsonBytesOf(parts.messageBytesMax));
+    this.#values = new JsonValues(parts.jsonLimits);
     this.#startedMs = parts.clock.nowMs();
     if (head.timeoutMs === undefined) return;
     this.deadlineMs = this.#startedMs + head.timeoutMs;
@@ -89,17 +92,13 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
     );
   }
 
-  get answers(): Answers {
-    return this.#parts.answers;
-  }
-
-  get #isStream(): boolean {
+  get isStream(): boolean {
     return this.#route.method.kind !== "unary";
   }
 
   start(): void {
-    this.#parts.observer.callStarted?.(this.path, this.#isStream);
-    if (this.#isStream) this.#route.handler(this);
+    this.#parts.observer.callStarted?.(this.path, this.isStream);
+    if (this.isStream) this.#route.handler(this);
     this.#http.listen(this);
   }
 
@@ -121,7 +120,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
 
   onClose(): void {
     this.#responder.close();
-    if (this.#finish(Status.canceled)) this.#cancel("connection");
+    if (!this.#isOver && this.#finish(Status.canceled)) this.#cancel("connection");
   }
 
   refuseIncomplete(): void {
@@ -138,7 +137,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
       if (!(error instanceof JsonError)) throw error;
       this.#refuse(error.status, error.message);
     }
-    this.#parts.incoming.set(this, this.#values?.heldBytes ?? 0, this.peer);
+    this.#parts.server.incoming.set(this, this.#values?.heldBytes ?? 0, this.peer);
     this.#isReading = left === 0;
     if (this.#values !== undefined && (left === 0 || this.#isPaused)) this.#http.pause();
     else this.#http.resume();
@@ -159,7 +158,6 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
       if (!this.#isComplete) return false;
       values.end();
     }
-    this.#http.keepOpen();
     // Only the first value counts, and an empty body is an empty request.
     const isLast = kind !== "bidi_stream" || value === undefined;
     if (isLast) this.#values = undefined;
@@ -169,37 +167,39 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   }
 
   #take(message: Uint8Array): void {
-    const { messageBytesMax, requests } = this.#parts;
+    const { messageBytesMax, server } = this.#parts;
     if (message.length > messageBytesMax) {
       throw new JsonError(
         `grpc: received message larger than max (${message.length} vs. ${messageBytesMax})`,
         Status.resourceExhausted,
       );
     }
-    if (this.#isStream) {
+    if (this.isStream) {
       this.#parts.observer.streamReceived?.(this, message);
       return this.#onMessage?.(message);
     }
-    if (!requests.tryAdd(message.length, this.peer)) {
+    if (!server.requests.tryAdd(message.length, this.peer)) {
       throw new JsonError("grpc: the server processes too many large requests; try again", Status.resourceExhausted);
     }
     this.#requestBytes = message.length;
+    this.#handledBytes = message.length;
     this.message = message;
     this.#route.handler(this);
   }
 
   /** @returns false if the call had ended before. */
   #finish(code: number, responseBytes = 0): boolean {
+    this.#unabandon();
     if (this.#isOver) return false;
-    const { clock, incoming, observer } = this.#parts;
+    const { clock, server, observer } = this.#parts;
     this.#isOver = true;
     this.#values = undefined;
     this.#timer?.cancel();
     const tookMs = clock.nowMs() - this.#startedMs;
-    observer.callEnded?.(this.path, this.#isStream, code, tookMs);
-    if (!this.#isStream) observer.unaryEnded?.(this, code, tookMs, responseBytes);
+    observer.callEnded?.(this.path, this.isStream, code, tookMs);
+    if (!this.isStream) observer.unaryEnded?.(this, code, tookMs, responseBytes);
     this.forgetMessage();
-    incoming.release(this);
+    server.incoming.release(this);
     // The rest of the body is dropped.
     this.#http.resume();
     return true;
@@ -214,12 +214,20 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   #cancel(reason: CancelReason): void {
     this.cancelled = true;
     this.#cancelReason = reason;
-    this.#onCancel?.(reason);
+    if (this.#onCancel !== undefined) this.#onCancel(reason);
+    else if (this.#handledBytes !== undefined)
+      this.#endAbandoned = this.#parts.server.openCalls.abandon(this.#handledBytes, this.peer);
+  }
+
+  #unabandon(): void {
+    this.#endAbandoned?.();
+    this.#endAbandoned = undefined;
   }
 
   // Called by the handler
 
   onCancel(listener: (reason: CancelReason) => void): void {
+    this.#unabandon();
     if (this.cancelled) listener(this.#cancelReason);
     else this.#onCancel = listener;
   }
@@ -229,7 +237,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   }
 
   forgetMessage(): void {
-    this.#parts.requests.add(-this.#requestBytes, this.peer);
+    this.#parts.server.requests.add(-this.#requestBytes, this.peer);
     this.#requestBytes = 0;
     this.message = emptyBytes;
   }
@@ -239,7 +247,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   }
 
   fail(code: number, message: string, details?: FailDetails): void {
-    if (this.#finish(code)) this.#responder.end(jsonFailure(code, message, this.#isStream, details));
+    if (this.#finish(code)) this.#responder.end(jsonFailure(code, message, this.isStream, details));
   }
 
   onMessage(listener: (message: Uint8Array) => void): void {
@@ -277,6 +285,3 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
     this.#read();
   }
 }
-
-/** Returns the size of the JSON for the largest message: bytes in base64, and names instead of numbers. */
-export const jsonBytesOf = (messageBytes: number): number => Math.ceil(messageBytes * 1.5);

@@ -7,6 +7,7 @@ import {
   LeaseMethods,
   Status,
 } from "@quorate/api";
+import { poolWith } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import {
   ScriptedConnection,
@@ -138,7 +139,7 @@ describe("unary calls", () => {
     const { open, calls, clock, observed, grpc, events } = setUpGateway();
     await clock.advance(100);
     const { http, send } = await open(putPath, '{"key":');
-    expect([calls, http.isKeptOpen, http.isPaused, grpc.incoming.bytes]).toEqual([[], false, false, 7]);
+    expect([calls, http.isPaused, grpc.incoming.bytes]).toEqual([[], false, 7]);
     send('"YQ=="} {"key":"Yg=="} junk');
     send("more junk");
     http.listener.onEnd();
@@ -148,7 +149,7 @@ describe("unary calls", () => {
       [0x61],
       undefined,
     ]);
-    expect([http.isKeptOpen, grpc.incoming.bytes, grpc.requests.bytes]).toEqual([true, 0, 3]);
+    expect([grpc.incoming.bytes, grpc.requests.bytes]).toEqual([0, 3]);
     await clock.advance(25);
     call.respond(encodePutResponse({ header: { revision: 2 } }));
     call.respond(encodePutResponse({}));
@@ -198,7 +199,7 @@ describe("unary calls", () => {
   });
 
   test("a request is refused while others use the memory for requests, and passes when they free it", async () => {
-    const { open, calls, grpc } = setUpGateway({ requestBytesMax: 5 });
+    const { open, calls, grpc } = setUpGateway({ memory: poolWith({ requests: 5 }) });
     const first = await open(putPath, '{"key":"YQ=="}');
     expect((await open(putPath, '{"key":"YQ=="}')).http.sent).toEqual([
       expect.stringMatching(/^429 .*too many large requests/),
@@ -209,8 +210,18 @@ describe("unary calls", () => {
     expect([calls.length, grpc.requests.bytes]).toEqual([2, 3]);
   });
 
+  test("a cancelled call counts as open until its handler has ended", async () => {
+    const { open, grpc } = setUpGateway();
+    const { http, call } = await open(putPath, "{}");
+    call.onCancel(undefined);
+    http.listener.onClose();
+    expect(grpc.settings.memory.openCalls.bytes).toBeGreaterThan(0);
+    call.respond(new Uint8Array());
+    expect(grpc.settings.memory.openCalls.bytes).toBe(0);
+  });
+
   test("the oldest incomplete request is refused when incomplete requests need too much memory", async () => {
-    const { open, grpc, calls } = setUpGateway({ incomingBytesMax: 10 });
+    const { open, grpc, calls } = setUpGateway({ memory: poolWith({ incompleteRequests: 10 }) });
     const first = await open(putPath, '{"key":');
     const second = await open(putPath, '{"key"');
     expect([first.http.sent, second.http.sent]).toEqual([[expect.stringMatching(/^429 .*incomplete requests/)], []]);
@@ -261,15 +272,15 @@ describe("unary calls", () => {
   });
 
   test("a long response in several parts is converted in several turns", async () => {
-    const { open, clock, state, gateway } = setUpGateway();
+    const { open, clock, state, grpc } = setUpGateway();
     const { http, call } = await open(putPath, "{}");
     const value = Buffer.alloc(1024 * 1024, "v");
     const message = encodePutResponse({ prevKv: encodeKeyValue({ value }) });
     call.respond([message.subarray(0, 5), message.subarray(5, 9), message.subarray(9)]);
-    expect([http.sent, gateway.unreadBytes]).toEqual([[], message.length]);
+    expect([http.sent, grpc.answers.unreadBytes]).toEqual([[], message.length]);
     await clock.settle();
     expect(http.sent.join() === `200 {"prev_kv":{"value":"${value.toString("base64")}"}}`).toBe(true);
-    expect([state.turns, gateway.unreadBytes]).toEqual([3, 0]);
+    expect([state.turns, grpc.answers.unreadBytes]).toEqual([3, 0]);
   });
 });
 

@@ -4,19 +4,18 @@ import {
   type CallPeer,
   type CallServer,
   EvictingMemoryBudget,
-  type SharedMemoryBudget,
+  SharedMemoryBudget,
   type StreamCall,
   type UnaryCall,
 } from "@quorate/base";
 import { methods } from "@quorate/calls";
-import { type GrpcServer, parseTimeout } from "@quorate/grpc";
+import { type GrpcServer, parseTimeout, type ReadingClient } from "@quorate/grpc";
 import type { HttpCall } from "../http/http-call.ts";
-import type { HttpStream } from "../http/http-stream.ts";
 import { isCredentialHeader } from "../http/credential-headers.ts";
 import { sendError } from "../http/responses.ts";
-import { GatewayCall, type GatewayParts, type GatewayRoute, jsonBytesOf } from "./gateway-call.ts";
+import { GatewayCall, type GatewayParts, type GatewayRoute } from "./gateway-call.ts";
 import { jsonFailure } from "./json-errors.ts";
-import { JsonAnswers } from "./responder.ts";
+import { jsonLimitsOf } from "./json-values.ts";
 import { schemaOf } from "./schema.ts";
 
 const ignoredName = "CommonName of client sending a request against gateway will be ignored and not used as expected";
@@ -58,20 +57,17 @@ export class JsonGateway implements CallServer {
   readonly #parts: GatewayParts;
   readonly #commonNameRule: () => CommonNameRule;
 
-  constructor({ settings, incoming, requests }: GrpcServer, commonNameRule: () => CommonNameRule) {
-    const { clock, observer, scheduler, receiveMessageBytesMax: messageBytesMax } = settings;
-    const unread = new EvictingMemoryBudget<HttpStream>(settings.answerBytesMax, "older", (http) => http.destroy());
-    const answers = new JsonAnswers(clock, settings.answerBytesMax);
-    this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, incoming, requests, unread, answers };
+  /** @param txnOpsMax the value of `--max-txn-ops`. */
+  constructor(server: GrpcServer, commonNameRule: () => CommonNameRule, txnOpsMax: number) {
+    const { clock, observer, scheduler, receiveMessageBytesMax: messageBytesMax, memory } = server.settings;
+    const budget = new SharedMemoryBudget(() => memory.responses.bytesMax);
+    const unreserved = new EvictingMemoryBudget<ReadingClient>(budget, "older", (client) => {
+      server.answers.onDrop(client.peer, client.waitingBytes);
+      client.dropUnread();
+    });
+    const jsonLimits = jsonLimitsOf(messageBytesMax, txnOpsMax);
+    this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, jsonLimits, server, unreserved };
     this.#commonNameRule = commonNameRule;
-  }
-
-  get responses(): SharedMemoryBudget {
-    return this.#parts.unread.shares;
-  }
-
-  get unreadBytes(): number {
-    return this.#parts.unread.bytes + this.#parts.answers.shares.bytes;
   }
 
   unary(path: string, handler: (call: UnaryCall & StreamCall) => void): void {
@@ -115,7 +111,7 @@ export class JsonGateway implements CallServer {
       get: (name) => (isCredentialHeader(name) ? credential(name) : undefined) ?? call.header(`grpc-metadata-${name}`),
       pairs: () => [],
     };
-    const http = isWebSocket ? await call.webSocket?.(jsonBytesOf(this.#parts.messageBytesMax)) : call.stream();
+    const http = isWebSocket ? await call.webSocket?.(this.#parts.jsonLimits.bytesMax) : call.stream();
     if (http !== undefined) new GatewayCall(http, route, this.#parts, { metadata, peer, timeoutMs }).start();
   }
 }

@@ -2,6 +2,22 @@ import { Status } from "@quorate/api";
 import { errorText, Fifo } from "@quorate/base";
 import { GrowingBuffer } from "@quorate/grpc";
 
+export interface JsonLimits {
+  readonly bytesMax: number;
+  /** Parsing more would hold the event loop. */
+  readonly itemsMax: number;
+}
+
+/**
+ * Returns limits that let the largest request pass, with its bytes in base64 and names instead of numbers.
+ *
+ * @param txnOpsMax maximum for each of the three lists of a transaction. An operation has up to 16 named fields.
+ */
+export const jsonLimitsOf = (messageBytesMax: number, txnOpsMax: number): JsonLimits => ({
+  bytesMax: Math.ceil(messageBytesMax * 1.5) + 3 * txnOpsMax * 256,
+  itemsMax: Math.max(200_000, 3 * txnOpsMax * 16),
+});
+
 /** A request that the gateway refuses. */
 export class JsonError extends Error {
   override readonly name: string = "JsonError";
@@ -15,8 +31,6 @@ export class JsonError extends Error {
 
 /** A transaction has three levels of JSON for each of its own. */
 const depthMax = 1000;
-/** The largest transaction has fewer. Parsing more would hold the event loop. */
-const itemsMax = 200_000;
 /** A number with so many digits may not fit into a double. */
 const longDigits = 16;
 
@@ -36,6 +50,7 @@ const isInNumber = (byte: number): boolean =>
  */
 export class JsonValues {
   readonly #bytesMax: number;
+  readonly #itemsMax: number;
   readonly #chunks: Fifo<Buffer> = new Fifo();
   #waitingBytes = 0;
   /** The position in the first chunk. */
@@ -51,7 +66,8 @@ export class JsonValues {
   /** Start and end of each long number in the current object. */
   #cuts: number[] = [];
 
-  constructor(bytesMax: number) {
+  constructor({ bytesMax, itemsMax }: JsonLimits) {
+    this.#itemsMax = itemsMax;
     this.#bytesMax = bytesMax;
   }
 
@@ -115,8 +131,8 @@ export class JsonValues {
       // Brackets differ from braces in one bit.
       const isOpening = (byte | 0x20) === 0x7b;
       if (isOpening && ++this.#depth > depthMax) throw new JsonError(`the JSON has more than ${depthMax} levels`);
-      if ((isOpening || byte === comma) && ++this.#items > itemsMax)
-        throw new JsonError(`the JSON has more than ${itemsMax} items`);
+      if ((isOpening || byte === comma) && ++this.#items > this.#itemsMax)
+        throw new JsonError(`the JSON has more than ${this.#itemsMax} items`);
       if ((byte | 0x20) === 0x7d && --this.#depth === 0) return at + 1;
     }
     return chunk.length;

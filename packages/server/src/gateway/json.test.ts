@@ -2,7 +2,7 @@ import * as api from "@quorate/api";
 import { concatBytes, runAtOnce, utf8Encode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { requestFromJson } from "./from-json.ts";
-import { JsonError, JsonValues } from "./json-values.ts";
+import { JsonError, jsonLimitsOf, JsonValues } from "./json-values.ts";
 import { schemaOf } from "./schema.ts";
 import { partBytes, responseToJson, toJsonInParts } from "./to-json.ts";
 
@@ -20,7 +20,7 @@ function refusalOf(act: () => unknown): string {
 
 describe("cutting a stream into JSON objects", () => {
   function valuesOf(text: string, chunkBytes = 1e9, bytesMax = 1e9): object[] {
-    const values = new JsonValues(bytesMax);
+    const values = new JsonValues({ ...jsonLimitsOf(0, 128), bytesMax });
     const bytes = Buffer.from(text);
     const found = [] as object[];
     for (let at = 0; at < bytes.length; at += chunkBytes) {
@@ -86,7 +86,7 @@ describe("cutting a stream into JSON objects", () => {
   });
 
   test("waiting chunks and a begun object count as held bytes until they are parsed", () => {
-    const values = new JsonValues(100);
+    const values = new JsonValues({ bytesMax: 100, itemsMax: 100 });
     for (const chunk of ["{}", '{"a"']) values.push(Buffer.from(chunk));
     expect([values.heldBytes, values.next(), values.heldBytes, values.next(), values.heldBytes]).toEqual([
       6,

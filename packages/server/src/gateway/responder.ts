@@ -1,14 +1,5 @@
-import {
-  type CallPeer,
-  type Clock,
-  type Timer,
-  concatBytes,
-  type EvictingMemoryBudget,
-  type Lane,
-  PartMeter,
-  type Steps,
-} from "@quorate/base";
-import { AnswerMemory } from "@quorate/grpc";
+import { type CallPeer, concatBytes, type EvictingMemoryBudget, type Lane, PartMeter, type Steps } from "@quorate/base";
+import type { GrpcServer, ReadingClient } from "@quorate/grpc";
 import type { Body, HttpStream } from "../http/http-stream.ts";
 import { type JsonFailure, jsonType } from "./json-errors.ts";
 import type { Schema } from "./schema.ts";
@@ -18,69 +9,56 @@ const okHeaders = { ...jsonType, "Grpc-Metadata-Content-Type": "application/grpc
 const resultStart = '{"result":';
 const resultEnd = "}\n";
 
-/** The time that a client has for a reserved response. Other reads wait meanwhile, if the memory is full. */
-const readingMs = 5000;
-
-/** Each read reserves memory for a response that `Responder` would count. */
-export class JsonAnswers extends AnswerMemory {
-  override needsReservation(bytes: number): boolean {
-    return bytes > partBytes / 2;
-  }
-}
-
 export interface ResponderParts {
-  readonly clock: Clock;
-  /** Reserved responses, for `readingMs` after their conversion. Then they move to `unread`. */
-  readonly answers: JsonAnswers;
+  /** It has the memory budget for responses, and drops those of clients that stall. */
+  readonly server: Pick<GrpcServer, "answers" | "addReader" | "removeReader">;
   readonly lane: Lane;
-  /** Responses that wait for their conversion or their client. Above its limit, the oldest one loses its connection. */
-  readonly unread: EvictingMemoryBudget<HttpStream>;
+  /**
+   * The responses that could not wait for memory, such as events. If they alone exceed the budget for responses, the
+   * oldest one loses its connection at once.
+   */
+  readonly unreserved: EvictingMemoryBudget<ReadingClient>;
 }
 
 /** Sends the responses of one call as JSON, in their order. A long one takes several turns. */
-export class Responder {
+export class Responder implements ReadingClient {
   /** Called when the next message may follow. */
   onDrain: (() => void) | undefined;
+  readonly peer: CallPeer;
+  /** The JSON that the client has not read, as of the last count. */
+  waitingBytes = 0;
+  sentBytes = 0;
   readonly #http: HttpStream;
-  readonly #peer: CallPeer;
   readonly #schema: Schema;
   readonly #parts: ResponderParts;
   /** The end of the work for earlier messages. Undefined if there is none. */
   #last: Promise<void> | undefined;
-  #waitingBytes = 0;
-  /** What it holds of `answers`. Undefined if it counts in `unread`. */
-  #reservedBytes: number | undefined;
-  #timer: Timer | undefined;
+  /** The messages that wait for their conversion. */
+  #plainBytes = 0;
+  /** What it holds of the budget for responses. */
+  #countedBytes = 0;
+  /** Many streams can share the bytes of an event, so a stream has memory of its own only after the conversion. */
+  #kind: "stream" | "unreserved" | "reserved" = "stream";
   #isStarted = false;
   #takesMore = true;
   #isClosed = false;
 
   constructor(http: HttpStream, schema: Schema, parts: ResponderParts, peer: CallPeer) {
-    this.#peer = peer;
+    this.peer = peer;
     this.#http = http;
     this.#schema = schema;
     this.#parts = parts;
   }
 
   respond(message: Uint8Array | readonly Uint8Array[], isReserved: boolean): void {
-    if (isReserved) this.#reservedBytes = 0;
-    this.#convert(message, (body) => {
-      if (isReserved) this.#timer = this.#parts.clock.startTimer(readingMs, () => this.#onSlowClient());
-      this.#http.respond(200, okHeaders, body);
-    });
+    this.#kind = isReserved ? "reserved" : "unreserved";
+    this.#convert(message, (body) => this.#http.respond(200, okHeaders, body));
+    if (!isReserved && this.#countedBytes > 0) this.#parts.server.answers.addUnreserved(this, this.#countedBytes);
   }
 
-  #onSlowClient(): void {
-    this.#parts.answers.preferNewest();
-    this.#endReservation();
-    this.#count(0);
-  }
-
-  #endReservation(): void {
-    if (this.#reservedBytes === undefined) return;
-    this.#timer?.cancel();
-    this.#parts.answers.onUnread(-this.#reservedBytes, this.#peer);
-    this.#reservedBytes = undefined;
+  dropUnread(): void {
+    this.#http.destroy();
+    this.close();
   }
 
   /** @returns false if the next message must wait for `onDrain`. */
@@ -114,8 +92,8 @@ export class Responder {
 
   close(): void {
     this.#isClosed = true;
-    this.#endReservation();
-    this.#parts.unread.release(this.#http);
+    this.#count(0);
+    this.#parts.server.answers.onStreamClosed(this);
   }
 
   #start(): void {
@@ -124,12 +102,18 @@ export class Responder {
   }
 
   #count(change: number): void {
-    this.#waitingBytes += change;
-    if (this.#isClosed) return;
-    const bytes = this.#waitingBytes + this.#http.unreadBytes;
-    if (this.#reservedBytes === undefined) return this.#parts.unread.set(this.#http, bytes, this.#peer);
-    this.#parts.answers.onUnread(bytes - this.#reservedBytes, this.#peer);
-    this.#reservedBytes = bytes;
+    const { server, unreserved } = this.#parts;
+    const unreadBytes = this.#isClosed ? 0 : this.#http.unreadBytes;
+    this.sentBytes += Math.max(0, this.waitingBytes - unreadBytes);
+    this.waitingBytes = unreadBytes;
+    this.#plainBytes += change;
+    const bytes = this.#isClosed ? 0 : this.#plainBytes + unreadBytes;
+    if (bytes === 0 && this.#countedBytes === 0) return;
+    server.answers.onUnread(bytes - this.#countedBytes, this.peer);
+    this.#countedBytes = bytes;
+    if (bytes === 0) server.removeReader(this);
+    else server.addReader(this);
+    if (this.#kind !== "reserved") unreserved.set(this, this.#kind === "stream" ? unreadBytes : bytes, this.peer);
   }
 
   #convert(message: Uint8Array | readonly Uint8Array[], send: (body: Body) => void): void {

@@ -1,4 +1,5 @@
 import { encodePutResponse, encodeSnapshotResponse, LeaseMethods, Status } from "@quorate/api";
+import { poolWith } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import {
   setUpGateway,
@@ -125,7 +126,7 @@ describe("streams", () => {
   });
 
   test("a response above 32 KiB is sent later, and short responses and the end keep their order", async () => {
-    const { open, events, clock, gateway } = setUpGateway();
+    const { open, events, clock, grpc } = setUpGateway();
     const { http, call } = await open(keepAlivePath);
     expect([call.write(padded(1, 32_768)), call.write(padded(2, 32_769)), call.write(renewed(3))]).toEqual([
       true,
@@ -133,9 +134,9 @@ describe("streams", () => {
       false,
     ]);
     http.listener.onDrained();
-    expect([http.sent, events, gateway.unreadBytes]).toEqual([["200", resultLine(1)], [], 32_771]);
+    expect([http.sent, events, grpc.answers.unreadBytes]).toEqual([["200", resultLine(1)], [], 32_771]);
     await clock.settle();
-    expect([events, gateway.unreadBytes, call.write(renewed(4))]).toEqual([["drain"], 0, true]);
+    expect([events, grpc.answers.unreadBytes, call.write(renewed(4))]).toEqual([["drain"], 0, true]);
     call.write(padded(5, 40_000));
     call.end();
     await clock.settle();
@@ -162,31 +163,34 @@ describe("streams", () => {
     expect(events).toEqual(["drain"]);
   });
 
-  test("reserved responses hold other reads back, and displace each other only after five seconds", async () => {
-    const { open, clock, gateway } = setUpGateway({ answerBytesMax: 70_000 });
-    const both = [await open(putPath, "{}"), await open(putPath, "{}")];
-    const destroyed = () => both.map(({ http }) => http.sent.includes("destroyed"));
-    for (const { http, call } of both) {
-      http.unreadBytes = 40_000;
+  test("a client may leave its response unread until a read waits for the memory, and then loses it after six seconds", async () => {
+    const { open, clock, grpc } = setUpGateway({ memory: poolWith({ responses: 250_000 }) });
+    const pausing = async (unreadBytes: number) => {
+      const { http, call } = await open(putPath, "{}");
+      http.unreadBytes = unreadBytes;
       call.respond(encodePutResponse({}), true);
-    }
+      return http;
+    };
+    const clients = [await pausing(100_000)];
+    await clock.advance(600_000);
+    clients.push(await pausing(200_000));
+    const destroyed = () => clients.map(({ sent }) => sent.includes("destroyed"));
     let isResumed = false;
-    const next = both[0].call.answers.open(() => (isResumed = true));
-    expect(next.grow(0)).toBe(false);
-    await clock.advance(4900);
+    expect(grpc.answers.open(() => (isResumed = true)).grow(0)).toBe(false);
+    await clock.advance(5900);
     expect([destroyed(), isResumed]).toEqual([[false, false], false]);
-    await clock.advance(200);
-    expect([destroyed(), isResumed, gateway.unreadBytes]).toEqual([[true, false], true, 40_000]);
+    await clock.advance(1200);
+    expect([destroyed(), isResumed, grpc.answers.unreadBytes]).toEqual([[false, true], true, 100_000]);
   });
 
   test("unread responses count from 32 KiB on, and the oldest one loses its connection above the limit", async () => {
-    const { open, gateway } = setUpGateway({ answerBytesMax: 70_000 });
+    const { open, grpc } = setUpGateway({ memory: poolWith({ responses: 70_000 }) });
     const first = await open(keepAlivePath);
     const second = await open(keepAlivePath);
     const countAfter = ({ http, call }: typeof first, unreadBytes: number): number => {
       http.unreadBytes = unreadBytes;
       call.write(renewed(1));
-      return gateway.unreadBytes;
+      return grpc.answers.unreadBytes;
     };
     expect([countAfter(first, 32_768), countAfter(first, 32_769), countAfter(second, 40_000)]).toEqual([
       0, 32_769, 40_000,
@@ -194,13 +198,13 @@ describe("streams", () => {
     expect([first.http.sent.at(-1), second.http.sent.at(-1)]).toEqual(["destroyed", resultLine(1)]);
     second.http.unreadBytes = 0;
     second.http.listener.onDrained();
-    expect(gateway.unreadBytes).toBe(0);
+    expect(grpc.answers.unreadBytes).toBe(0);
   });
 
   test.each([0, 1])(
     "a client that leaves during a conversion gets nothing, and its responses do not count (%i)",
     async (turns) => {
-      const { open, gateway, clock, state } = setUpGateway();
+      const { open, grpc, clock, state } = setUpGateway();
       const { http, call } = await open(keepAlivePath);
       call.write(padded(1, 2_000_000));
       call.write(padded(2, 40_000));
@@ -208,9 +212,9 @@ describe("streams", () => {
       await Promise.resolve();
       await clock.settle(() => state.turns === turns);
       http.listener.onClose();
-      expect(gateway.unreadBytes).toBe(0);
+      expect(grpc.answers.unreadBytes).toBe(0);
       await clock.settle();
-      expect([http.sent, gateway.unreadBytes, state.turns]).toEqual([[], 0, turns + 1]);
+      expect([http.sent, grpc.answers.unreadBytes, state.turns]).toEqual([[], 0, turns + 1]);
     },
   );
 

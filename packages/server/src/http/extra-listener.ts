@@ -1,6 +1,6 @@
 import { createServer, type RequestListener, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import type { Logger, Scheduler } from "@quorate/base";
+import type { CallPeer, Logger, Scheduler } from "@quorate/base";
 import {
   type ConnectionBudget,
   HttpConnections,
@@ -33,6 +33,7 @@ export interface ExtraListenerOptions extends Pick<TlsGateOptions, "endpoint"> {
   readonly tls: TlsGateOptions["policy"] | undefined;
   readonly handle: RequestListener;
   readonly budget: ConnectionBudget;
+  readonly onDisconnected?: (peer: CallPeer, reason: string) => void;
   /** Returns what a client of gRPC is told. */
   readonly whyNoGrpc?: () => string;
 }
@@ -57,7 +58,7 @@ export class ExtraListener {
   constructor(options: ExtraListenerOptions) {
     this.#options = options;
     this.#http = createServer(oneByOne(options.scheduler, options.handle));
-    this.#connections = new HttpConnections(this.#http, options.scheduler.clock);
+    this.#connections = new HttpConnections(this.#http, options.scheduler.clock, options.onDisconnected);
     const { whyNoGrpc } = options;
     if (whyNoGrpc === undefined) return;
     this.#http.on("clientError", ({ code }: NodeJS.ErrnoException, socket: Socket) => {

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { Fifo } from "@quorate/base";
 import type { HttpExchange } from "@quorate/grpc";
-import { keepWhileAnswering } from "@quorate/platform";
 
 export type HeaderValues = Readonly<Record<string, string>>;
 export type Body = string | readonly Buffer[];
@@ -22,8 +22,6 @@ export interface HttpStream {
   listen(listener: HttpStreamListener): void;
   pause(): void;
   resume(): void;
-  /** The request may now take any time. */
-  keepOpen(): void;
   /** Sends a complete response. */
   respond(status: number, headers: HeaderValues, body: Body): void;
   start(status: number, headers: HeaderValues): void;
@@ -35,10 +33,15 @@ export interface HttpStream {
 
 export const joined = (body: Body): string | Buffer => (typeof body === "string" ? body : Buffer.concat(body));
 
+/** Node reports only the end of a write. So a long response is written in steps, which show that its client reads. */
+const stepBytes = 256 * 1024;
+
 export class Http1BodyStream implements HttpStream {
   readonly #req: IncomingMessage;
   readonly #res: ServerResponse;
   readonly #headers: string[];
+  /** The part of a long response that Node has not got yet. */
+  #restBytes = 0;
 
   /** @param headers names and values in turn, which are added to the response. */
   constructor(req: IncomingMessage, res: ServerResponse, headers: string[]) {
@@ -48,7 +51,7 @@ export class Http1BodyStream implements HttpStream {
   }
 
   get unreadBytes(): number {
-    return this.#res.writableLength;
+    return this.#restBytes + this.#res.writableLength;
   }
 
   listen(listener: HttpStreamListener): void {
@@ -65,17 +68,26 @@ export class Http1BodyStream implements HttpStream {
     this.#req.resume();
   }
 
-  keepOpen(): void {
-    keepWhileAnswering(this.#req.socket);
-  }
-
   respond(status: number, headers: HeaderValues, body: Body): void {
     const length =
       typeof body === "string" ? Buffer.byteLength(body) : body.reduce((sum, part) => sum + part.length, 0);
     this.#headers.push("Content-Length", String(length));
     this.start(status, headers);
     if (typeof body === "string") return void this.#res.end(body);
-    for (const part of body) this.#res.write(part);
+    const rest = new Fifo<Buffer>();
+    for (const part of body) rest.push(part);
+    this.#restBytes = length;
+    this.#writeStep(rest);
+  }
+
+  #writeStep(rest: Fifo<Buffer>): void {
+    for (let part = rest.shift(); part !== undefined; part = rest.shift()) {
+      this.#restBytes -= part.length;
+      if (this.#res.write(part) || this.#res.writableLength < stepBytes) continue;
+      // Without the pause, a fast client would get all steps in one turn.
+      this.#res.once("drain", () => setImmediate(() => this.#writeStep(rest)));
+      return;
+    }
     this.#res.end();
   }
 
@@ -122,8 +134,6 @@ export class Http2BodyStream implements HttpStream {
   pause(): void {}
 
   resume(): void {}
-
-  keepOpen(): void {}
 
   #fields(headers: HeaderValues): (readonly [string, string])[] {
     return [...this.#headers, ...Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const)];

@@ -1,7 +1,6 @@
 /** The gateway over a WebSocket: each message is one request or one response. Loaded with the first such connection. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { WebSocketServer } from "ws";
-import { keepWhileAnswering } from "@quorate/platform";
 import { type Body, type HttpStream, joined } from "./http-stream.ts";
 
 const unsentBytesMax = 64 * 1024;
@@ -40,7 +39,6 @@ export function acceptWebSocket(req: IncomingMessage, res: ServerResponse, maxPa
         },
         pause: () => ws.pause(),
         resume: () => ws.resume(),
-        keepOpen: () => keepWhileAnswering(socket),
         respond: (_status, _headers, body) => {
           write(body);
           ws.close(1000);

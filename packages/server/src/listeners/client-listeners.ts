@@ -1,6 +1,7 @@
 import { createServer, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import { type Clock, type MemorySizes, RepeatFilter, type Scheduler, responseBurstBytes } from "@quorate/base";
+import { type Clock, type MemoryPool, type Scheduler } from "@quorate/base";
+import { GuardLog } from "@quorate/calls";
 import { GrpcServer, type GrpcServerObserver, refuseHttp } from "@quorate/grpc";
 import {
   ConnectionBudget,
@@ -13,16 +14,12 @@ import {
 } from "@quorate/platform";
 import type { Router } from "../endpoints/router.ts";
 import type { MemberUrl, ServerConfig } from "../flags/index.ts";
+import { jsonLimitsOf } from "../gateway/json-values.ts";
 import { ExtraListener, metricsOnly } from "../http/extra-listener.ts";
 import { groupByAddress, isSecure, listenOptions } from "../network/listen-addresses.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
 
 const grpcOverheadBytes = 512 * 1024;
-/**
- * Maximum number of concurrent calls on one connection, even if the flag allows more. Without this limit, one client
- * could use all memory.
- */
-export const concurrentStreamsMax = 20_000;
 /** When the listeners close, a client without running calls has this time to disconnect. */
 const closeIdleMs = 500;
 
@@ -53,7 +50,7 @@ export class ClientListeners {
       readonly router: Router;
       readonly logger: ZapLogger;
       readonly scheduler: Scheduler;
-      readonly memory: MemorySizes;
+      readonly memory: MemoryPool;
       readonly observer: GrpcServerObserver;
       readonly tls: TlsPolicies;
     },
@@ -65,13 +62,10 @@ export class ClientListeners {
     this.#clock = clock;
     this.#tls = tls;
     this.#http = createServer(oneByOne(scheduler, router.handle));
-    this.#httpConnections = new HttpConnections(this.#http, clock);
-    const refusals = new RepeatFilter(() => clock.nowMs());
-    const budget = new ConnectionBudget((connections) => {
-      if (!refusals.passes("")) return;
-      const reason = "the remaining file descriptors are reserved for the WAL, the database and other members";
-      logger.log("warn", "refused a client connection", { "max-connections": connections, reason });
-    });
+    const guardLog = new GuardLog({ logger, clock });
+    this.#httpConnections = new HttpConnections(this.#http, clock, guardLog.onDisconnected);
+    const reason = "the remaining file descriptors are reserved for the WAL, the database and other members";
+    const budget = new ConnectionBudget((connections, peer) => guardLog.onRefused(peer, connections, reason));
     this.#budget = budget;
     const metrics = metricsOnly(router.handleFromAnywhere);
     this.#metrics = new ExtraListener({
@@ -81,6 +75,7 @@ export class ClientListeners {
       endpoint: "metrics",
       handle: metrics,
       budget,
+      onDisconnected: guardLog.onDisconnected,
     });
     this.#httpAlone = new ExtraListener({
       scheduler,
@@ -89,24 +84,29 @@ export class ClientListeners {
       endpoint: "client",
       handle: router.handle,
       budget,
+      onDisconnected: guardLog.onDisconnected,
     });
+    const messageBytesMax = config.maxRequestBytes + grpcOverheadBytes;
     this.grpc = new GrpcServer({
       clock,
       scheduler,
       memory: parts.memory,
-      answerBurstBytes: responseBurstBytes(config.memoryLimitBytes),
       observer: parts.observer,
       ...(this.#isGrpcAlone ? {} : { http1: this.#http }),
       http2: (exchange) =>
         exchange.peer.isTls && !this.#isGrpcAlone ? router.handleHttp2(exchange) : refuseHttp(exchange),
-      receiveMessageBytesMax: config.maxRequestBytes + grpcOverheadBytes,
-      maxConcurrentStreams: Math.min(config.maxConcurrentStreams, concurrentStreamsMax),
+      receiveMessageBytesMax: messageBytesMax,
+      httpBodyBytesMax: jsonLimitsOf(messageBytesMax, config.maxTxnOps).bytesMax,
+      maxConcurrentStreams: config.maxConcurrentStreams,
       keepalive: {
         minPingIntervalMs: config.grpcKeepaliveMinTimeMs,
         timeMs: config.grpcKeepaliveIntervalMs,
         timeoutMs: config.grpcKeepaliveTimeoutMs,
       },
     });
+    guardLog.follow(parts.memory);
+    this.grpc.answers.onDropped = guardLog.onDropped;
+    this.grpc.onDisconnected = guardLog.onDisconnected;
   }
 
   /** True if HTTP has its own URLs, so that the client URLs serve only gRPC. */

@@ -1,4 +1,4 @@
-import { indexBytesMax, type SharedMemoryBudget } from "@quorate/base";
+import { indexBytesMax } from "@quorate/base";
 import type { GrpcServer } from "@quorate/grpc";
 import { compactsNearQuota, type Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
@@ -18,7 +18,7 @@ import { HealthCounters } from "./health-counters.ts";
 import { leaseMetrics } from "./leases.ts";
 import { LoopMonitor } from "./loop.ts";
 import { serverMetrics } from "./member.ts";
-import { holderMetrics, memoryMetrics } from "./memory.ts";
+import { memoryMetrics } from "./memory.ts";
 import { PeerMetrics } from "./peers.ts";
 import { processMetrics } from "./process.ts";
 import { RequestMetrics } from "./requests.ts";
@@ -30,9 +30,6 @@ import { watchMetrics } from "./watches.ts";
 export interface MetricsSources {
   readonly member: Member;
   readonly grpc: GrpcServer;
-  /** Responses of the JSON gateway that clients have not read. */
-  readonly gatewayBytes: number;
-  readonly shared: Readonly<Record<string, SharedMemoryBudget>>;
   readonly transport: PeerTransport;
   readonly config: ServerConfig;
   readonly certificates: CertificateWatch;
@@ -65,7 +62,7 @@ export class ServerMetrics {
 
   /** Returns the metrics in Prometheus' text format. */
   text(sources: MetricsSources): string {
-    const { member, grpc, gatewayBytes, transport, config, certificates, access, status, disk } = sources;
+    const { member, grpc, transport, config, certificates, access, status, disk } = sources;
     const w = new MetricsWriter();
     serverMetrics(w, member, config);
     membershipMetrics(w, member, status.latest);
@@ -90,12 +87,8 @@ export class ServerMetrics {
     this.snapshots.write(w);
     this.health.write(w);
     this.#writeScrapes(w);
-    const used = { ...grpc.memoryUsed(), ...member.memoryUsed(), ...transport.memoryUsed() };
-    memoryMetrics(w, config.memoryLimitBytes, member.options.memory, {
-      ...used,
-      responses: (used.responses ?? 0) + gatewayBytes,
-    });
-    holderMetrics(w, sources.shared);
+    const used = { ...member.memoryUsed(), ...transport.memoryUsed() };
+    memoryMetrics(w, config.memoryLimitBytes, { limits: member.options.memory, used, pool: member.pool });
     w.gauge(
       "etcd_debugging_auth_revision",
       "Revision of the users, roles and permissions. It grows when they change.",

@@ -2,7 +2,6 @@ import { durationText, hideSecret } from "@quorate/base";
 import { processors } from "@quorate/platform";
 import { etcdVersion, featureGates, type MemberUrl, type ServerConfig } from "../flags/index.ts";
 import { quorateCommit } from "../flags/version.ts";
-import { concurrentStreamsMax } from "../listeners/client-listeners.ts";
 import { localAddress } from "../network/local-address.ts";
 
 const textsOf = (urls: readonly MemberUrl[]): string[] => urls.map((url) => url.text);
@@ -88,7 +87,7 @@ export function startFields(config: ServerConfig, isInitialized: boolean): Recor
     "initial-cluster-token": isInitialized ? "" : config.initialClusterToken,
     "quota-backend-bytes": Number.isFinite(config.quotaBackendBytes) ? config.quotaBackendBytes : -1,
     "max-request-bytes": config.maxRequestBytes,
-    "max-concurrent-streams": Math.min(config.maxConcurrentStreams, concurrentStreamsMax),
+    "max-concurrent-streams": config.maxConcurrentStreams,
     "pre-vote": config.preVote,
     "feature-gates": changedGates(config),
     "initial-corrupt-check": config.featureGates.InitialCorruptCheck,

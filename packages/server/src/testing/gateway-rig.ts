@@ -21,7 +21,6 @@ export class ScriptedConnection implements HttpStream {
   unreadBytes = 0;
   reads = true;
   isPaused = false;
-  isKeptOpen = false;
   listener = undefined as unknown as HttpStreamListener;
 
   listen(listener: HttpStreamListener): void {
@@ -32,9 +31,6 @@ export class ScriptedConnection implements HttpStream {
   }
   resume(): void {
     this.isPaused = false;
-  }
-  keepOpen(): void {
-    this.isKeptOpen = true;
   }
   respond(status: number, headers: HeaderValues, body: Body): void {
     this.headers = headers;
@@ -78,7 +74,7 @@ export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0]
   const note = (...facts: unknown[]): void => void observed.push(facts);
   const scheduler = { ...newScheduler(clock), clients: lane as never };
   const grpc = new GrpcServer({ clock, scheduler, observer: { callStarted: note, callEnded: note }, ...limits });
-  const gateway = new JsonGateway(grpc, () => state.commonNameRule);
+  const gateway = new JsonGateway(grpc, () => state.commonNameRule, 0);
   /** The calls that have reached their handler, and what the handlers were told. */
   const calls = [] as Handled[];
   const events = [] as unknown[];

@@ -7,7 +7,7 @@ import {
   SeededRandom,
   silentLogger,
 } from "@quorate/base";
-import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
+import { MemoryDisk, poolWith, VirtualClock } from "@quorate/base/testing";
 import {
   type AnswerMemory,
   GrpcServer,
@@ -215,7 +215,7 @@ export class ServedMember {
     });
     this.status = status;
     this.refusals = new Refusals(member, status, logger);
-    this.answers = new GrpcServer({ clock, answerBytesMax }).answers;
+    this.answers = new GrpcServer({ clock, memory: poolWith({ responses: answerBytesMax }) }).answers;
     this.streams = registerServices([server], {
       member,
       logger,
@@ -227,7 +227,7 @@ export class ServedMember {
         throw error;
       },
       users: new Users(member, jwt, false),
-      passwords: new Passwords(clock, 4, 1, () =>
+      passwords: new Passwords(clock, member.pool.openCalls, 4, 1, () =>
         Promise.resolve({ run: (job) => Promise.resolve(runJob(job)), close: () => undefined }),
       ),
       config,

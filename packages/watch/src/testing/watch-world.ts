@@ -1,4 +1,4 @@
-import { largestLimits, SeededRandom, silentLogger, textOfBytes, utf8Encode } from "@quorate/base";
+import { largestLimits, MemoryPool, SeededRandom, silentLogger, textOfBytes, utf8Encode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { ChangeFeed, decodeKeyValue, MvccStore, noLease } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
@@ -97,8 +97,8 @@ export class WatchWorld {
     this.clock = new VirtualClock({ readingMs: () => random.below(3) });
     this.feed = new ChangeFeed(openStore(new MemoryRows(), new MemoryMeta()));
     this.hub = new WatchHub(this.feed, this.clock, (error) => this.failures.push(error), {
-      ...largestLimits,
-      watchEvents,
+      watches: new MemoryPool(largestLimits.pool).watches,
+      eventBytesMax: watchEvents,
     });
   }
 

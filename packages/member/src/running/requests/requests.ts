@@ -26,7 +26,7 @@ const applyGapMax = 5000;
 const revocationBytesMax = 11;
 /** A larger entry does not fit into a record of the log. */
 const entryBytesMax = recordBytesMax - 1024;
-/** Maximum number of linearizable reads that wait for the next read index. */
+/** Maximum number of reads that wait for the next read index, if no memory budget counts them. */
 const readsMax = 100_000;
 
 /** `extension` is an encoded `ExtensionChange`. */
@@ -159,16 +159,16 @@ export class Requests {
     waiter.fail(this.errors.refusal(code));
   }
 
-  /** Waits until this member has applied all entries that were committed at the time of the call. */
+  /** Waits until this member has applied all entries that were committed at the time of the call. The caller limits its waiters. */
   linearizable(waiter: ReadWaiter): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
-    if (this.reads.nextCount >= readsMax) return waiter.fail(new KvError("tooManyRequests"));
     this.reads.add(waiter);
     this.#context.schedule();
   }
 
-  /** The same as a promise. */
+  /** The same as a promise. It stays in memory after its call was cancelled, so it has a limit of its own. */
   whenLinearizable(): Promise<void> {
+    if (this.reads.nextCount >= readsMax) return Promise.reject(new KvError("tooManyRequests"));
     return new Promise((ready, fail) => this.linearizable({ ready, fail }));
   }
 

@@ -265,9 +265,9 @@ test.each([
   const [cancelled, call] = [0, 1].map(() => served.begin(path, request, undefined, peer));
   const respond = vi.spyOn(call.serverCall, "respond");
   await served.clock.advance(100);
-  expect([call.answer, answers.madeBytes]).toEqual([undefined, 0]);
+  expect([call.answer, answers.shares.bytes - answers.unreadBytes]).toEqual([undefined, 0]);
   cancelled.cancel();
   answers.onUnread(-(2 ** 30), peer);
   expect((await served.answerTo(call)).length).toBeGreaterThan(100_000);
-  expect([respond.mock.calls[0][1], answers.madeBytes]).toEqual([true, 0]);
+  expect([respond.mock.calls[0][1], answers.shares.bytes - answers.unreadBytes]).toEqual([true, 0]);
 });

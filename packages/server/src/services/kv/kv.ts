@@ -191,7 +191,7 @@ export class KvService {
 
   /** @returns false if there is no memory for the response of a read. Then `readAgain` is called later. */
   #admits(call: UnaryCall, bytes: number, readAgain: () => void): boolean {
-    const answers = call.answers ?? this.#slices.answers;
+    const { answers } = this.#slices;
     let budget = this.#readBudgets.get(call);
     if (budget === undefined) {
       if (!answers.needsReservation(bytes)) return true;

@@ -42,12 +42,12 @@ test("a range that has to wait for memory keeps nothing of its response, however
   const calls = Array.from({ length: 50 }, () => served.begin(KVMethods.range, all));
   await served.clock.settle();
   expect(calls.filter(({ answer }) => answer !== undefined)).toEqual([]);
-  expect(answers.madeBytes).toBe(0);
+  expect(answers.shares.bytes).toBe(unreadBytes);
   await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode("key1000"), value: utf8Encode("new") }));
   calls.shift()?.cancel();
   answers.onUnread(-unreadBytes);
   for (const call of calls) expect(decodeRangeResponse(await served.answerTo(call)).kvs).toHaveLength(keys.length);
-  expect(answers.madeBytes).toBe(0);
+  expect(answers.shares.bytes).toBe(0);
 });
 
 test("a range that has waited for memory reads the database that a snapshot has installed meanwhile", async () => {

@@ -99,7 +99,7 @@ class SlicedRange {
     this.#open = open;
     this.#headers = headers;
     this.#scheduler = scheduler;
-    this.#answers = call.answers ?? answers;
+    this.#answers = answers;
     // A thousand responses can get room together.
     this.#reservation = this.#answers.open(() => scheduler.largeRanges.start(this.#slice, call.peer), call.peer);
     this.#end = end;

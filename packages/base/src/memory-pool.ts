@@ -1,0 +1,83 @@
+/**
+ * The memory for the clients of a process. Five budgets draw from it, so that none is full while the others are empty.
+ *
+ * ```
+ *  |◄───────────── at most half ─────────────►|
+ *  |        watches        |    open calls    | incomplete requests |   requests   |   responses   |
+ * ```
+ *
+ * The limit of a budget is what the others have left, and each leaves a small reserve for each other one. Watches and
+ * open calls stay for a long time, so they get at most half. They get that half even while the other three have taken
+ * it, because those give their memory back: requests end, and the server takes it from clients that stall.
+ */
+import { SharedMemoryBudget } from "./memory-budgets.ts";
+
+/** Watches and open calls are small objects, for which the garbage collector needs half as much room again. */
+const heapFactor = 1.5;
+/** The size of a list is known only at its end, and requests cannot wait for memory. So reads leave them some. */
+const responsesPart = 3 / 4;
+
+export class MemoryPool {
+  readonly bytesMax: number;
+  /** What each budget can use, whatever the others hold. */
+  readonly reserveBytes: number;
+  readonly watches: SharedMemoryBudget;
+  /** Calls and their headers, also cancelled ones whose work still waits. */
+  readonly openCalls: SharedMemoryBudget;
+  /** Requests that have not arrived completely. */
+  readonly incompleteRequests: SharedMemoryBudget;
+  /** Requests whose handlers run. */
+  readonly requests: SharedMemoryBudget;
+  /** Responses that are being built, or that clients have not read. */
+  readonly responses: SharedMemoryBudget;
+  #refusedAtBytes = Number.POSITIVE_INFINITY;
+
+  /** @param requestBytesMax the size of the largest request. There is always room for one, and for others next to it. */
+  constructor(bytesMax: number, requestBytesMax = 0) {
+    this.bytesMax = bytesMax;
+    this.reserveBytes = Math.floor(bytesMax / 20);
+    const ofRequests = (left: () => number, leastBytes = 0): SharedMemoryBudget =>
+      new SharedMemoryBudget(
+        () => Math.max(left(), 2 * requestBytesMax, leastBytes),
+        () => (this.#refusedAtBytes = this.incompleteRequests.bytes + this.requests.bytes),
+      );
+    this.watches = new SharedMemoryBudget(() => this.#lastingBytesMax(this.openCalls));
+    this.openCalls = new SharedMemoryBudget(() => this.#lastingBytesMax(this.watches));
+    // Messages that wait for a busy stream count here too, and their loss would end all its watches.
+    this.incompleteRequests = ofRequests(
+      () => this.#passingBytesMax(this.requests, this.responses),
+      Math.floor(bytesMax / 8),
+    );
+    this.requests = ofRequests(() => this.#passingBytesMax(this.incompleteRequests, this.responses));
+    this.responses = new SharedMemoryBudget(() =>
+      this.#passingBytesMax(this.incompleteRequests, this.requests, responsesPart),
+    );
+  }
+
+  #lastingBytesMax(other: SharedMemoryBudget): number {
+    return Math.max(Math.floor(this.bytesMax / 2) - this.#claimOf(other), this.reserveBytes);
+  }
+
+  #passingBytesMax(one: SharedMemoryBudget, another: SharedMemoryBudget, part = 1): number {
+    const lastingBytes = this.#claimOf(this.watches, heapFactor) + this.#claimOf(this.openCalls, heapFactor);
+    const left = this.bytesMax - lastingBytes - this.#claimOf(one) - this.#claimOf(another);
+    return Math.max(Math.floor(left * part), this.reserveBytes);
+  }
+
+  #claimOf({ bytes }: SharedMemoryBudget, factor = 1): number {
+    return Math.max(Math.ceil(bytes * factor), this.reserveBytes);
+  }
+
+  /** Returns how much all requests held when one was last refused. Infinity if none was since the previous call. */
+  takeRefusal(): number {
+    const bytes = this.#refusedAtBytes;
+    this.#refusedAtBytes = Number.POSITIVE_INFINITY;
+    return bytes;
+  }
+
+  /** The budgets, by their names in the metrics and in the log. */
+  get budgets(): Readonly<Record<string, SharedMemoryBudget>> {
+    const { watches, openCalls, incompleteRequests, requests, responses } = this;
+    return { incomplete_requests: incompleteRequests, requests, open_calls: openCalls, responses, watches };
+  }
+}
