@@ -61,6 +61,7 @@ const peers = [
     package: ".",
     of: "go.etcd.io/etcd/client/v3",
   })),
+  { name: "busy-client", module: "etcd-3.7", files: ["../busy-client/main.go"], of: "go.etcd.io/etcd/client/v3" },
   { name: "porcupine-check", module: "porcupine", package: ".", of: "github.com/anishathalye/porcupine" },
   { name: "bbolt", module: "bbolt", package: "go.etcd.io/bbolt/cmd/bbolt", of: "go.etcd.io/bbolt" },
   {
