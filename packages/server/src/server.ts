@@ -203,7 +203,7 @@ export class QuorateServer {
       this.#drain.stop();
       this.#streams.close();
     };
-    logClusterVersion(this.member, logger);
+    logClusterVersion(this.member, config, logger);
   }
 
   #register(

@@ -2,7 +2,7 @@ import { type Disk, indexBytesMax, memoryLimits, txnResponseBytesMax, utf8Decode
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
 import { hashPassword } from "../auth/bcrypt.ts";
-import { etcdVersion, type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "../flags/index.ts";
+import { type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "../flags/index.ts";
 import { accessFlagsOf, startFlagsOf } from "../status/advised-flags.ts";
 
 /**
@@ -83,7 +83,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     learnersMax: config.maxLearners,
     strictReconfigCheck: config.strictReconfigCheck,
     downgradeCheckMs: config.downgradeCheckTimeMs,
-    serverVersion: etcdVersion,
+    serverVersion: config.etcdVersion,
     forceNewCluster: config.forceNewCluster,
     jumpRevision: config.jumpRevision,
     ignoreOpenPorts: config.ignoreOpenPorts,

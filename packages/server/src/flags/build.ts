@@ -8,6 +8,7 @@ import { rotationOf } from "./rotation.ts";
 import { featureGates, stageGates } from "./table-service.ts";
 import type { FlagValues } from "./values.ts";
 import { zoneOfNode } from "./verify-own.ts";
+import { etcdVersionsByLine } from "./version.ts";
 
 const defaultQuotaBytes = 2 * 1024 * 1024 * 1024;
 
@@ -203,6 +204,8 @@ export function buildConfig(v: FlagValues): ServerConfig {
     jumpRevision: v.bool("jump-revision"),
     ignoreOpenPorts: v.bool("ignore-open-ports"),
     memoryLimitBytes: parseMemoryLimit(v.string("memory-limit")) as number,
+    etcdVersion: etcdVersionsByLine[v.string("etcd-version")] as string,
+    isEtcdVersionGiven: v.isGiven("etcd-version"),
     zone: v.string("zone") || zoneOfNode(v.string("node")),
     peers: v.string("peers"),
     clusterKey: v.string("cluster-key"),

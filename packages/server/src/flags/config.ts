@@ -141,6 +141,9 @@ export interface ServerConfig {
   readonly jumpRevision: boolean;
   readonly ignoreOpenPorts: boolean;
   readonly memoryLimitBytes: number;
+  /** With its patch number, such as `3.6.14`. */
+  readonly etcdVersion: string;
+  readonly isEtcdVersionGiven: boolean;
   /** Empty means that the member is a zone of its own. */
   readonly zone: string;
   /** Empty without `quorate start`. */

@@ -1,4 +1,5 @@
 import { define, type FlagDefinition } from "./definition.ts";
+import { etcdVersionLine, etcdVersionsByLine } from "./version.ts";
 
 /** Flags that etcd does not have. Their variables begin with `QUORATE_`. */
 export const ownFlags: readonly FlagDefinition[] = [
@@ -107,6 +108,13 @@ export const ownFlags: readonly FlagDefinition[] = [
       "string",
       "",
       "With --cluster-key: more host names or addresses at which clients call this member, such as that of a load balancer.",
+    ],
+    [
+      "etcd-version",
+      "string",
+      etcdVersionLine,
+      "The version of etcd that this member reports. When all members have 3.7, the cluster rises to it, and the way back to etcd 3.6 needs a downgrade.",
+      { choices: Object.keys(etcdVersionsByLine) },
     ],
     [
       "memory-limit",

@@ -4,6 +4,7 @@ import type { FlagDefinition } from "./definition.ts";
 import { integerValue, parseBool, parseDurationMs, ValueError } from "./go-values.ts";
 import type { Notice } from "./outcome.ts";
 import { fileSettings, findSetting, serverFlags } from "./table.ts";
+import { ownFlags } from "./table-own.ts";
 import { featureGates, laterGates, stageGates } from "./table-service.ts";
 import { meantText, typingNotices } from "./typed-value.ts";
 import { type MemberUrl, parseMemberUrls } from "./urls.ts";
@@ -64,7 +65,7 @@ export function parseGates(text: string): Gates {
 function word(flag: FlagDefinition, text: string): string {
   if (flag.choices === undefined || flag.choices.includes(text)) return text;
   // etcd does not name the choices of its flags.
-  throw new ValueError(flag.group === "Safe membership" ? `write ${flag.choices.join(" or ")}` : "invalid value");
+  throw new ValueError(ownFlags.includes(flag) ? `write ${flag.choices.join(" or ")}` : "invalid value");
 }
 
 /** Parses a list of words. The error names the first word that is not allowed. */

@@ -1,10 +1,13 @@
 // This file imports nothing, so that `--version` of the commands loads nothing else.
 
-/** The version of etcd that this program reports to clients, peers and scripts, and writes to disk. */
+/** The version of etcd that this program reports by default to clients, peers and scripts, and writes to disk. */
 export const etcdVersion = "3.6.14";
 
 /** Major and minor version. It determines features and file formats. */
 export const etcdVersionLine = "3.6";
+
+/** The version that a member reports for each value of `--etcd-version`. */
+export const etcdVersionsByLine: Readonly<Record<string, string>> = { [etcdVersionLine]: etcdVersion, "3.7": "3.7.3" };
 
 /** The version of Quorate. */
 export const quorateVersion = "0.9.0";

@@ -21,6 +21,7 @@ function samplesOf(leadership: Pick<Member, "lead" | "isLeader" | "isLearner">):
   const member = {
     id,
     ...leadership,
+    version: "3.7.3",
     committed: 9,
     applied: 8,
     counters: () => counters,
@@ -47,6 +48,7 @@ test("each metric of a member shows the right number", () => {
     etcd_server_proposals_applied_total: 8,
     etcd_server_proposals_committed_total: 9,
     etcd_server_quota_backend_bytes: 10,
+    'etcd_server_version{server_version="3.7.3"}': 1,
     'etcd_cluster_version{cluster_version="3.6"}': 1,
     'etcd_debugging_server_alarms{alarm_type="NOSPACE",server_id="a"}': 1,
   });

@@ -1,6 +1,6 @@
 import { hexId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { etcdVersion, type FeatureGate, type ServerConfig, stageGates } from "../flags/index.ts";
+import { type FeatureGate, type ServerConfig, stageGates } from "../flags/index.ts";
 import { healthAlarmName } from "../status/alarm-text.ts";
 import { zeroOrOne, type MetricsWriter } from "./exposition.ts";
 
@@ -19,7 +19,7 @@ export function serverMetrics(w: MetricsWriter, member: Member, config: ServerCo
     [{ server_id: id }, 1],
   ]);
   w.metric("etcd_server_version", "gauge", "Always 1. The label has the etcd version that this member reports.", [
-    [{ server_version: etcdVersion }, 1],
+    [{ server_version: member.version }, 1],
   ]);
   const version = member.stateMachine.membership.clusterVersion;
   if (version !== "") {

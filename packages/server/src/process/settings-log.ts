@@ -1,6 +1,6 @@
 import { durationText, hideSecret } from "@quorate/base";
 import { processors } from "@quorate/platform";
-import { etcdVersion, featureGates, type MemberUrl, type ServerConfig } from "../flags/index.ts";
+import { featureGates, type MemberUrl, type ServerConfig } from "../flags/index.ts";
 import { quorateCommit } from "../flags/version.ts";
 import { localAddress } from "../network/local-address.ts";
 
@@ -53,7 +53,7 @@ const changedGates = ({ featureGates: gates }: ServerConfig): string =>
 export function startFields(config: ServerConfig, isInitialized: boolean): Record<string, unknown> {
   const { usable, all } = processors();
   return {
-    "etcd-version": etcdVersion,
+    "etcd-version": config.etcdVersion,
     "git-sha": quorateCommit,
     "go-version": `none (Node ${process.version})`,
     "go-os": process.platform,

@@ -3,6 +3,7 @@ import type { MemberId } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { ClusterVersionMonitor } from "./cluster-version-monitor.ts";
+import { MemoryCluster } from "../../testing/cluster.ts";
 import { partialContext } from "../../testing/context.ts";
 
 test("a leader that fails to set the cluster version tries again until it succeeds", async () => {
@@ -63,4 +64,21 @@ test("a leader asks for the versions of the members only while the cluster versi
   membership.clusterVersion = "3.5.0";
   expect(await questionsInRound()).toBe(1);
   monitor.stop();
+});
+
+test("a cluster rises to 3.7 when its last member has that version, and stays there when the members lose it", async () => {
+  const cluster = await MemoryCluster.start(3);
+  const versions = [];
+  for (const serverVersion of ["3.7.3", "3.6.14"]) {
+    for (const name of cluster.up().map((member) => cluster.nameOf(member))) {
+      cluster.kill(name);
+      cluster.node(name).overrides = { serverVersion };
+      const member = await cluster.boot(name);
+      cluster.node(name).program = { ...cluster.node(name).program, server: member.version };
+      await cluster.clock.advance(8000);
+      versions.push(`${member.version} in ${member.stateMachine.membership.clusterVersion}`);
+    }
+  }
+  const rising = ["3.7.3 in 3.6.0", "3.7.3 in 3.6.0", "3.7.3 in 3.7.0"];
+  expect(versions).toEqual([...rising, ...Array(3).fill("3.7.0 in 3.7.0")]);
 });
