@@ -28,7 +28,7 @@ function versionFindings({ observation }: RuleContext): Finding[] {
   );
   const steps = [
     {
-      text: "Finish the upgrade: save a backup, then restart one member at a time with the same program, and the leader last.",
+      text: "Finish the upgrade: save a backup, then restart one member at a time with the same program and --etcd-version, and the leader last.",
     },
   ];
   return [warning("different-versions", "", { title: "the members run different versions", evidence, steps })];

@@ -1,7 +1,7 @@
 import { hexId, type Logger } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
-import { etcdVersion, type ServerConfig } from "../flags/index.ts";
+import type { ServerConfig } from "../flags/index.ts";
 
 /**
  * Opens the peer ports, and logs that with etcd's messages.
@@ -17,7 +17,7 @@ export async function listenToPeers(
   const id = { "local-member-id": hexId(member.id) };
   logger.log("info", "starting etcd server", {
     ...id,
-    "local-server-version": etcdVersion,
+    "local-server-version": config.etcdVersion,
     "cluster-id": hexId(member.clusterId),
     "cluster-version": member.stateMachine.membership.clusterVersion || "to_be_decided",
   });
