@@ -23,10 +23,11 @@ export class SteadyClient {
     version: string,
     endpoints: readonly string[],
     flags: readonly string[] = [],
+    env: Readonly<Record<string, string>> = {},
   ): Promise<SteadyClient> {
     const name = `steady-client-${version}`;
     const args = [`-endpoints=${endpoints.join()}`, ...flags];
-    const program = scope.spawn({ name, command: realBinary(name) ?? name, args });
+    const program = scope.spawn({ name, command: realBinary(name) ?? name, args, env });
     await program.waitForOutput(/^ready$/m, 60_000);
     return new SteadyClient(program);
   }

@@ -29,6 +29,7 @@ export * from "./planning/steps.ts";
 export * from "./policy-text.ts";
 export * from "./slowness.ts";
 export type { UpperSnake } from "./reasons.ts";
+export * from "./outcomes.ts";
 export * from "./refusal-details.ts";
 export * from "./remedy/holder.ts";
 export * from "./remedy/auth-commands.ts";

@@ -7,6 +7,11 @@ export type CancelReason = "cancelled" | "deadline" | "connection";
 export interface FailDetails {
   /** An encoded google.rpc.Status, sent as the trailer grpc-status-details-bin. */
   readonly statusDetails?: Uint8Array;
+  /**
+   * The call may still take effect. gRPC then sends response headers before the error, because the retry policy of a
+   * client repeats only calls that have got none.
+   */
+  readonly mayTakeEffect?: boolean;
 }
 
 /** The client of a connection. All its calls have the same object, so queues and budgets use it as a key. */

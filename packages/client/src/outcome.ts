@@ -1,39 +1,13 @@
 /** Decides whether a write that has failed may have been applied. In doubt, it may. */
-import { KvError, type KvErrorCode, ProtoError, Status } from "@quorate/api";
+import { KvError, mayBeApplied, ProtoError, Status } from "@quorate/api";
 import { AbortError, type WriteOutcome } from "@quorate/base";
 import { ClientError, failureOf } from "./errors.ts";
-
-/**
- * Servers find the errors of etcd's table with these statuses before they change anything. `resourceExhausted` is not
- * one of them: the writes that reach the quota are applied and then answered with "database space exceeded", and a
- * response that is too large does not undo its transaction.
- */
-const checkedFirst: ReadonlySet<number> = new Set([
-  Status.invalidArgument,
-  Status.notFound,
-  Status.permissionDenied,
-  Status.failedPrecondition,
-  Status.outOfRange,
-  Status.unauthenticated,
-]);
-
-/** These errors have other statuses, but servers send them only for requests that they have not proposed. */
-const neverProposed: ReadonlySet<KvErrorCode> = new Set([
-  "noLeader",
-  "raftProposalDropped",
-  "tooManyRequests",
-  "unhealthy",
-  "notEnoughStarted",
-  "noPasswordUser",
-  "passwordTooLong",
-]);
 
 /** @param error the error of one call of a `Client`. */
 export function outcomeOf(error: Error): WriteOutcome {
   const failure = failureOf(error);
   if (failure?.unsent === true) return "not-applied";
-  if (error instanceof KvError)
-    return checkedFirst.has(error.status) || neverProposed.has(error.code) ? "not-applied" : "unknown";
+  if (error instanceof KvError) return mayBeApplied(error) ? "unknown" : "not-applied";
   if (!(error instanceof ClientError)) return "unknown";
   // Without a failure, the client has ended the call while no attempt was under way.
   return failure === undefined || failure.status === Status.unimplemented ? "not-applied" : "unknown";

@@ -9,8 +9,8 @@ import type {
   ProxyMemorySizes,
   Scheduler,
 } from "@quorate/base";
-import { type FailContext, Routes } from "@quorate/calls";
-import { type Caller, type Client, ClientError, failureOf, type Fields } from "@quorate/client";
+import { type FailContext, ofUnknownOutcome, Routes } from "@quorate/calls";
+import { type Caller, type Client, ClientError, failureOf, type Fields, isOutcomeUnknown } from "@quorate/client";
 import { deadlineNoticeMs } from "@quorate/grpc";
 import type { Namespace } from "./namespace.ts";
 import type { ProxyMetrics } from "./metrics.ts";
@@ -75,7 +75,9 @@ function refuse(clock: Clock, call: Call, error: KvError | ClientError): void {
   // The status can differ from the one of the same error in etcd's table.
   const { status, message } = failureOf(error) ?? error;
   const userAgent = call.metadata.get("user-agent");
-  const fail = (): void => call.fail(status, message, detailsOf(error, userAgent));
+  const details = detailsOf(error, userAgent);
+  const fail = (): void =>
+    call.fail(status, message, isOutcomeUnknown(error) ? ofUnknownOutcome(call, details) : details);
   const leftMs = (call.deadlineMs ?? 0) - clock.nowMs();
   // A member explains a deadline shortly before it. Clients of etcd would report that with another text.
   const isEarly = status === Status.deadlineExceeded && leftMs > 0 && leftMs < 2 * deadlineNoticeMs;

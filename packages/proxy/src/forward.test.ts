@@ -265,3 +265,18 @@ test("a proxy cancels a forwarded write when its client gives up", async () => {
   call.cancel();
   expect(world.members.last.isCancelled).toBe(true);
 });
+
+test.each([
+  ["a lost connection", "connection lost", false, true],
+  ["a timeout", "etcdserver: request timed out", false, true],
+  ["no leader", "etcdserver: no leader", false, undefined],
+  ["no connection to a member", "connection refused", true, undefined],
+])("after %s, a proxy tells whether a put may still take effect", async (_, message, unsent, mayTakeEffect) => {
+  const context = contextFor({ unary: () => failed(Status.unavailable, message, unsent) });
+  const error = await context.caller
+    .call(KVMethods.put, new Uint8Array(0), "write", { searchMs: 1, timeoutMs: Number.POSITIVE_INFINITY })
+    .catch((one) => one);
+  const fail = vi.fn();
+  failCall(context, { path: KVMethods.put, metadata: new Metadata(), fail }, error);
+  expect([fail.mock.calls[0][0], fail.mock.calls[0][2]?.mayTakeEffect]).toEqual([Status.unavailable, mayTakeEffect]);
+});

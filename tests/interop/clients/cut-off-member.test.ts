@@ -15,7 +15,7 @@ import {
   realBinary,
   ServerCluster,
 } from "../../support/index.ts";
-import { cuttableCluster, haveClients, steadyClients } from "./steady-clients.ts";
+import { addTlsEndpoints, cuttableCluster, haveClients, steadyClients } from "./steady-clients.ts";
 
 const redirect = "there is no connection available";
 const hasNoLeader = /sending clients to the other members, because this member has no leader/;
@@ -26,16 +26,24 @@ const butSilence = (failures) => failures.filter((text) => !text.endsWith(" watc
 
 describe.skipIf(!haveClients)("a member that cannot serve", () => {
   test.each([
-    ["follower", "without"],
-    ["leader", "with"],
-  ])("clients move on from a %s that is cut off, %s users", async (role, users) => {
-    const { cluster, network, ...members } = await cuttableCluster();
+    ["follower", "without", "without"],
+    ["leader", "with", "without"],
+    ["follower", "without", "with"],
+    ["leader", "with", "with"],
+  ])("clients move on from a %s that is cut off, %s users and %s TLS", async (role, users, tls) => {
+    let secure;
+    const { cluster, network, ...members } = await cuttableCluster(async (created) => {
+      if (tls === "with") secure = await addTlsEndpoints(created);
+    });
     const { endpoints } = cluster;
     for (const words of users === "with" ? ["user add root:pw", "auth enable"] : [])
       await ctlOk(words.split(" "), { endpoints });
     // Before each stream, the client 3.4 logs in over a new connection, which is not sent on. The known issues say so.
     const withUsers = { versions: ["3.5", "3.6", "3.7"], flags: ["-user=root:pw"] };
-    const { clients, failures } = await steadyClients(endpoints, users === "with" ? withUsers : {});
+    const { clients, failures } = await steadyClients(secure?.endpoints ?? endpoints, {
+      ...(users === "with" && withUsers),
+      env: secure === undefined ? {} : { SSL_CERT_FILE: secure.ca },
+    });
     network.cutOff(members[role]);
     await members[role].process.waitForOutput(hasNoLeader);
     expect(butPuts(butSilence(await failures()))).toEqual([]);

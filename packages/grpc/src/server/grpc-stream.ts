@@ -320,6 +320,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
 
   protected sendStatus(code: number, message: string, details: FailDetails | undefined): void {
     this.hasFailed = true;
+    if (details?.mayTakeEffect === true) this.sendHead();
     const fields: string[] = [];
     if (!this.headersSent) {
       this.headersSent = true;

@@ -134,7 +134,7 @@ export class GrpcUnaryCall extends GrpcStream implements ServerCall {
   respond(message: Uint8Array | readonly Uint8Array[], isReserved = false): void {
     const length = message instanceof Uint8Array ? message.length : totalBytes(message);
     if (!isReserved && this.#mustDrop(length)) {
-      this.fail(Status.unavailable, answerDropped);
+      this.fail(Status.unavailable, answerDropped, { mayTakeEffect: this.readType === undefined });
       return;
     }
     if (!this.beginAnswer(Status.ok, length)) return;

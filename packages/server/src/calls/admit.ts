@@ -1,4 +1,4 @@
-import { decodeRangeRequest, KvError, MaintenanceMethods, MembershipMethods } from "@quorate/api";
+import { decodeRangeRequest, KvError, MaintenanceMethods, MembershipMethods, unproposed } from "@quorate/api";
 import { bytesOfText, type Call, isUtf8, noMember, type UnaryCall, utf8Decode } from "@quorate/base";
 import { type Method, requiresLeader } from "@quorate/calls";
 import { anonymous, type Requester } from "@quorate/member";
@@ -17,7 +17,7 @@ const statusPaths: readonly string[] = [MembershipMethods.status, MaintenanceMet
 export function admit(context: CallContext, call: Call, method: Method): Requester | Promise<Requester> {
   // Any client can mark its connection as one for the status, also with revoked credentials.
   const explanation = context.keyWait?.reason;
-  if (explanation !== undefined && !statusPaths.includes(call.path)) throw new KvError("stopped", { explanation });
+  if (explanation !== undefined && !statusPaths.includes(call.path)) throw unproposed("stopped", { explanation });
   const { redirects } = context;
   if (redirects.concerns(call, method)) return redirects.hold(call).then(() => admitNow(context, call, method));
   const mustWait = context.member.election.isRunning && requiresLeader(call) && method.isLeaderless !== true;

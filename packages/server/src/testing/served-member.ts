@@ -41,6 +41,8 @@ export class TestCall {
   answer: Uint8Array | Error | undefined;
   /** The status details of the error. */
   details: Uint8Array | undefined;
+  /** Whether the error says that the call may still take effect. */
+  mayTakeEffect = false;
   #onCancel: (() => void) | undefined;
   readonly serverCall: ServerCall;
 
@@ -66,6 +68,7 @@ export class TestCall {
       fail: (_code, text, details) => {
         this.answer ??= new Error(text);
         this.details ??= details?.statusDetails;
+        this.mayTakeEffect ||= details?.mayTakeEffect === true;
       },
     };
     this.serverCall = call as ServerCall;

@@ -1,4 +1,4 @@
-import { KvError } from "@quorate/api";
+import { KvError, unproposed } from "@quorate/api";
 import { type CallPeer, type Clock, IntegerMap, invariant, type Lane, type Scheduler, type Term } from "@quorate/base";
 import type { MemberObserver } from "../../options.ts";
 import type { RequestIds } from "../../records/ids.ts";
@@ -100,7 +100,7 @@ export class PendingProposals<T> {
     if (!this.#queued.some(isAbandoned)) return;
     const failed = this.#queued.filter(isAbandoned);
     this.#queued = this.#queued.filter((proposal) => !isAbandoned(proposal));
-    this.#fail(failed, () => new KvError("contextDeadlineExceeded"));
+    this.#fail(failed, () => unproposed("contextDeadlineExceeded"));
   }
 
   /** Fails the proposals that Raft has never accepted, if their waiters prefer that. */

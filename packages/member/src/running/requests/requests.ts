@@ -1,4 +1,4 @@
-import { encodeRequest, KvError, type KvErrorCode, newRequest } from "@quorate/api";
+import { encodeRequest, KvError, type KvErrorCode, newRequest, unproposed } from "@quorate/api";
 import { copyBytes, emptyBytes, type LogIndex, type Term, toRequestId } from "@quorate/base";
 import {
   anonymous,
@@ -79,7 +79,7 @@ export class Requests {
   }
 
   #queue(kind: number, body: Uint8Array, waiter: Waiter<ApplyResult>, who: ExtensionRequester, onlyTerm: Term): void {
-    if (!this.isServing) return waiter.fail(new KvError("stopped"));
+    if (!this.isServing) return waiter.fail(unproposed("stopped"));
     const { ids, node, options } = this.#context;
     const { proposals } = this;
     // Revocations are small, and free locks and keys. So they still pass when other writes are refused.

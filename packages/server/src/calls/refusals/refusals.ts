@@ -8,6 +8,7 @@ import {
   KvError,
   type KvErrorCode,
   LeaseMethods,
+  mayBeApplied,
   refusalDetails,
   Status,
   WatchMethods,
@@ -23,7 +24,7 @@ import {
   RepeatFilter,
   type UnaryCall,
 } from "@quorate/base";
-import { methods } from "@quorate/calls";
+import { methods, ofUnknownOutcome } from "@quorate/calls";
 import { LockQueueError } from "@quorate/locks";
 import type { Member } from "@quorate/member";
 import { pageHeaderIn } from "../../http/credential-headers.ts";
@@ -40,7 +41,7 @@ const viewMs = 50;
 /** Clients get the text of these errors, without a code or an explanation. */
 const plainErrors = [LockQueueError, NoSpaceError, FileReplacedError, SnapshotAbortedError, DiskError];
 
-const mayBeApplied = " A write that has timed out may still be applied when the quorum is back.";
+const lateWriteText = " A write that has timed out may still be applied when the quorum is back.";
 
 function requestOf(call: Call & Partial<Pick<UnaryCall, "message">>): RefusedRequest {
   return { path: call.path, message: call.message ?? emptyBytes };
@@ -94,7 +95,8 @@ export class Refusals {
   answer(call: Call, error: unknown): boolean {
     if (error instanceof KvError) this.refuse(call, error);
     else if (error instanceof RedirectError) call.fail(Status.unavailable, error.message);
-    else if (plainErrors.some((type) => error instanceof type)) call.fail(Status.unknown, errorText(error));
+    else if (plainErrors.some((type) => error instanceof type))
+      call.fail(Status.unknown, errorText(error), ofUnknownOutcome(call));
     else return false;
     return true;
   }
@@ -102,7 +104,8 @@ export class Refusals {
   /** Ends a call with a refusal. @param status some services of etcd use another one than its table. */
   refuse(call: Call, error: KvError, status: number = statusOf(call, error)): void {
     const found = error.explanation === undefined && !call.cancelled ? this.#explain(call, error.code) : undefined;
-    call.fail(status, error.message, refusalDetails(call.metadata.get("user-agent"), status, error, found));
+    const details = refusalDetails(call.metadata.get("user-agent"), status, error, found);
+    call.fail(status, error.message, mayBeApplied(error) ? ofUnknownOutcome(call, details) : details);
   }
 
   /**
@@ -112,7 +115,7 @@ export class Refusals {
    */
   beforeDeadline(call: Call): FailDetails | undefined {
     if (methods.get(call.path)?.isLocal === true) return undefined;
-    const found = this.#quorum(mayBeApplied) ?? explainTransfer(this.#view(), requestOf(call));
+    const found = this.#quorum(lateWriteText) ?? explainTransfer(this.#view(), requestOf(call));
     if (found === undefined || !isOwnClient(call.metadata.get("user-agent"))) return undefined;
     const [status, text] = errorTable.contextDeadlineExceeded;
     return { statusDetails: encodeStatusDetails(status, text, found) };
@@ -132,7 +135,7 @@ export class Refusals {
       case "timeout":
       case "timeoutDueToLeaderFail":
       case "timeoutDueToConnectionLost":
-        return this.#quorum(mayBeApplied);
+        return this.#quorum(lateWriteText);
       case "noLeader":
       case "leaderChanged":
       case "unhealthy":
