@@ -5,8 +5,8 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 const etcd = "etcd-3.6";
-/** These fields differ between the programs, or have a limit of Quorate (docs/reference/limits.md). */
-const differing = new Set(["ts", "caller", "git-sha", "go-version", "max-concurrent-streams"]);
+/** These fields differ between the programs. */
+const differing = new Set(["ts", "caller", "git-sha", "go-version"]);
 
 /** Returns the fields of the log line with the server's settings. Paths and URLs are replaced. */
 function startFields(member: ServerMember): [string, unknown][] {

@@ -91,7 +91,7 @@ const table = {
   quorate_memory_index_limit_bytes: { type: "gauge", help: "The memory budget of that index." },
   quorate_memory_account_limit_bytes: {
     type: "gauge",
-    help: "The limit of a memory budget.",
+    help: "The limit of a memory budget. For a budget of the pool, it is what the others have left now.",
     labels: ["account"],
   },
   quorate_memory_account_used_bytes: { type: "gauge", help: "The used part of a memory budget.", labels: ["account"] },
