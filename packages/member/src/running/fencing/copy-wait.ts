@@ -12,6 +12,13 @@
  * - Enough voters have reported their terms and logs since the copy started. Of three voters, both others must report.
  *
  * The price is availability: m2 and m3 wait for m1, even if the copy was in fact complete.
+ *
+ * Two kinds of voters cannot report, and the copy does not wait for them. `own-fence.ts` finds both. A write that only
+ * the copy's original and such a voter had can then be lost.
+ *
+ * - *Excused:* a connected member of etcd, after three election timeouts. The copy then votes as a member of etcd
+ *   would. With `--restored`, no member is excused.
+ * - *Lost:* a voter whose machine has started without its data, if the other voters are a quorum.
  */
 import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
