@@ -20,7 +20,10 @@ import { clusterOf, type Reservation } from "../peer-rpc/init-plan.ts";
 import { type At, ofKind } from "../peer-rpc/reports.ts";
 import type { RemoteMember } from "../options.ts";
 
-/** A machine that looks for its cluster. A command has only seed peers. */
+/**
+ * The facts by which a starting machine recognizes its cluster. The commands `init` and `recover` search too, but they
+ * are no members, so their own search has only `peers`.
+ */
 export interface ClusterSearch {
   readonly peers: readonly string[];
   /** The cluster for which `quorate init` has reserved the machine. */

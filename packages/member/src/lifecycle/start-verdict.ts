@@ -38,7 +38,7 @@ export type Obstacle =
   | { readonly kind: "lost" | "added" | "other-token"; readonly peer: SeedPeerAnswer; readonly id: MemberId }
   /** The seed peer has data of a cluster without this member. */
   | { readonly kind: "other-cluster"; readonly peer: SeedPeerAnswer }
-  /** The seed peer was an obstacle, and does not answer now. */
+  /** The seed peer does not answer, but its last answer showed a cluster. The witness file remembers that. */
   | { readonly kind: "silent-witness"; readonly peer: SeedPeerAnswer }
   /** This member has lost its data, and the cluster has removed it since. */
   | { readonly kind: "not-admitted" };

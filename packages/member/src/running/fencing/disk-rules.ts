@@ -65,8 +65,14 @@ export function isDiskLost(
   branchPeers: readonly Only<"lastTerm">[],
 ): boolean {
   const { conflict } = peer;
-  const isSameLog = conflict.isRelated && !conflict.isOtherDiskLost;
-  if (conflict.isOwnDiskLost && !conflict.isOtherCluster && (isEmpty(own) || isSameLog)) return true;
-  if (isEmpty(own) && isClaimedBy(own, peer) && areOneCluster(own, peer)) return true;
-  return isBootstrapBlockedBy(own, peer) && branchPeers.every(isBlank);
+  const peerKnowsOtherDisk = conflict.isOwnDiskLost && !conflict.isOtherCluster;
+  // m2 restarts with an empty directory, and m3 remembers its earlier disk.
+  const isWiped = peerKnowsOtherDisk && isEmpty(own);
+  // m2 has the cluster's log, but on another disk than m3 remembers. If m2 says the same of m3, either may be wrong.
+  const hasLogOnOtherDisk = peerKnowsOtherDisk && conflict.isRelated && !conflict.isOtherDiskLost;
+  // m2 restarts empty with another `--initial-cluster`, and so with another cluster ID. m3 still counts it as a member.
+  const isEmptyAndClaimed = isEmpty(own) && isClaimedBy(own, peer) && areOneCluster(own, peer);
+  // The empty m1 and m2 list m3, which has other data. If their own cluster has had a leader, m2 is only late.
+  const wouldBootstrapAgain = isBootstrapBlockedBy(own, peer) && branchPeers.every(isBlank);
+  return isWiped || hasLogOnOtherDisk || isEmptyAndClaimed || wouldBootstrapAgain;
 }

@@ -40,17 +40,19 @@ export function isClaimedBy(
   own: Only<"id" | "voters" | EmptyFields>,
   { handshake, conflict, known, hasWon }: ConflictingPeer<Only<"about" | "hasWrites">>,
 ): boolean {
-  // An earlier claim still counts, because the peer may since have been rolled back and forgotten it. A member with a
-  // blank log is exempt, because it is joining.
-  const hasClaimed = hasWon && handshake.hasWrites && !own.hasWrites && !isBlank(own);
-  // A member that is joining has its ID from a quorum. An older cluster that had its name and URL does not matter.
-  const isMeant =
-    handshake.about?.claim === "started" && (handshake.about.standing === "member" || own.voters.includes(own.id));
-  return (
-    (isMeant || hasClaimed) &&
-    known.standing === "unknown" &&
-    (conflict.isOwnDiskLost || conflict.forkedAt !== undefined)
-  );
+  const isPeerUnknown = known.standing === "unknown";
+  // A conflict that is only about the peer's disk says nothing against this member.
+  const isOwnDataInDoubt = conflict.isOwnDiskLost || conflict.forkedAt !== undefined;
+  if (!isPeerUnknown || !isOwnDataInDoubt) return false;
+
+  const listsStartedMember = handshake.about?.claim === "started";
+  // The wiped m2 has its old ID again, and m1 lists that ID.
+  const claimsById = listsStartedMember && handshake.about.standing === "member";
+  // m2 has bootstrapped under a new ID, and m1 lists its name and URL. A joining m2 is exempt: a quorum admitted it.
+  const claimsByName = listsStartedMember && own.voters.includes(own.id);
+  // m1 has stopped m2 before, but may have been rolled back since and forgotten m2. A blank m2 is joining, and exempt.
+  const hasClaimedBefore = hasWon && handshake.hasWrites && !own.hasWrites && !isBlank(own);
+  return claimsById || claimsByName || hasClaimedBefore;
 }
 
 /** Tells whether an empty initial member would bootstrap a second cluster next to the data of a member in its list. */

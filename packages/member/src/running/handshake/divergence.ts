@@ -42,10 +42,13 @@ export const covers = (
   member.bootstrapIndex <= log.bootstrapIndex &&
   (log.absent.includes(member.id) || forkPointIndex(log, member) > member.branch.writtenAt);
 
-/** Tells whether a recovery has evicted `other`, or would replace writes in its log that the command has not seen. */
+/**
+ * Tells whether `other` must not simply follow the recovered member, although their logs show no fork yet. Either the
+ * recovery has evicted it, or Raft would overwrite client writes in its log that `quorate recover` has never compared.
+ */
 function leavesBehind(recovered: Log, other: Log, at: LogIndex): boolean {
   if (recovered.bootstrapIndex <= other.bootstrapIndex) return false;
-  // A member that is joining has not applied its own addition yet.
+  // A member that does not list itself is still joining, so its absence from the other list is no eviction.
   if (recovered.branch.members.length > 0 && !listsMember(recovered, other) && listsMember(other, other)) return true;
   const wasCompared = recovered.branch.recovery?.survivors.includes(other.id) === true;
   return !wasCompared && other.branch.writtenAt >= at && differAt(recovered, other, at);

@@ -255,7 +255,8 @@ export class Handshakes {
     const stored = storage.identity.record.peers[hexId(handshake.id)];
     if (membership.isRemoved(handshake.id)) return;
     if (supersedes(knownDisk(this.#context, handshake.id), handshake.disk)) {
-      // A fenced copy sends only the request that ends its fence.
+      // The peer runs on an older copy of its disk, so the newer identity stays stored. Its messages wait until
+      // it has fenced itself. From then on, it sends only the read index request that it needs to end its fence.
       peer.isStored = handshake.fence !== undefined;
       return;
     }

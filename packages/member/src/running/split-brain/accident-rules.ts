@@ -122,14 +122,27 @@ export function losesByRank(
 ): boolean {
   const { handshake, conflict, known, hasWon } = peer;
   if (isEmpty(own) || conflict.forkedAt === undefined) return false;
-  // In the next two cases the peer stops, by `forced-out` or by `claimed`, so this member stays.
-  if (known.standing === "removed" && conflict.hasCommonPast) return false;
-  if (isAlone(handshake) && known.claim === "started" && handshake.about?.standing === "unknown") return false;
+
+  // If both members stopped, no branch would serve. So this member stays if another rule stops the peer.
+  const isPeerForcedOut = known.standing === "removed" && conflict.hasCommonPast;
+  const isPeerClaimed = isAlone(handshake) && known.claim === "started" && handshake.about?.standing === "unknown";
+  if (isPeerForcedOut || isPeerClaimed) return false;
+
+  // This member lists the peer as an initial member, but the peer runs a cluster without this member.
   const awaitsPeer = known.claim === "awaited" && handshake.about?.claim === "none";
+  // The reverse: this member runs alone, but the peer lists it as an initial member.
   const isAwaited = handshake.about?.claim === "awaited" && isAlone(own);
-  // The only voter needs nobody for a write, so it does not wait until the conflicting peer has its quorum.
-  const isUrgent = ((hasLeader || awaitsPeer) && peer.hasQuorum) || hasWon || (isAwaited && handshake.hasWrites);
-  return (peer.isOneCluster || isAwaited || awaitsPeer) && isUrgent && peer.ranksHigher;
+  // Any other two clusters have only used the same address, and both keep serving.
+  const areRivals = peer.isOneCluster || isAwaited || awaitsPeer;
+
+  // A member that awaits the peer counts even without a leader, because its other initial members can elect one.
+  const canBothWrite = (hasLeader || awaitsPeer) && peer.hasQuorum;
+  // The only voter needs nobody for a write, so it does not wait until the peer has its quorum.
+  const isAloneNextToData = isAwaited && handshake.hasWrites;
+  // With `hasWon`, a member that has lost against this peer exits again after a restart, even without any leader.
+  const mustDecideNow = canBothWrite || isAloneNextToData || hasWon;
+
+  return areRivals && mustDecideNow && peer.ranksHigher;
 }
 
 /**

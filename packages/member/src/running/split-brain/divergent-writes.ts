@@ -105,7 +105,8 @@ export function divergentWritesOf(context: CoreContext, own: Handshake, other: H
   const unapplied = node.entriesAfter(Math.max(own.applied, node.firstIndex - 1, at - 1)).filter(isWriteEntry);
   const listed = keysAfter(context, common, unapplied);
   const isOnlyOfKeys = own.clusterId !== other.clusterId;
-  // The writes that came with a backup are in no span.
+  // `revisionsAfter` misses the writes that were restored from a backup, because they have no entries in this log. So
+  // between two clusters, the count is at least the number of listed keys.
   const least = isOnlyOfKeys ? listed.keys.length : 1;
   return { ...listed, isOnlyOfKeys, access, count: Math.max(least, revisionsAfter(own, common) + unapplied.length) };
 }

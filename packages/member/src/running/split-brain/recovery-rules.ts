@@ -54,19 +54,34 @@ function restoredRevision({ spans: [first, second], revision }: Only<"spans" | "
 const hasEvicted = ({ branch }: Only<"evictedPeers">, other: Only<"members">): boolean =>
   other.branch.members.some(({ peerUrls }) => peerUrls.some((url) => branch.evictedPeers.includes(url)));
 
+/** Tells whether `one` was restored from a backup of the cluster of `other`. */
+const isRestoredFrom = (one: Only<"ancestor">, other: Only<"clusterId">): boolean =>
+  one.branch.ancestor?.clusterId === other.clusterId;
+
+/** Tells whether `one` comes from a later restore than `other`, for the same cluster or on one of the same machines. */
+function isRestoredLater(one: Restorable, other: Restorable): boolean {
+  const { ancestor } = one.branch;
+  // An operator has restored backups of one cluster twice, for example with another `--to-time`.
+  const areSiblings = ancestor !== undefined && ancestor.clusterId === other.branch.ancestor?.clusterId;
+  // A snapshot of etcd does not name its cluster. Then only a shared machine relates the two.
+  return (areSiblings || shareMachine(one, other)) && restoredRevision(one) > restoredRevision(other);
+}
+
 /**
- * Returns the cluster with which `quorate init --from` has replaced the other one. A restore for a test must not count.
- * So both call each other, or the operator has evicted a member of the other one.
+ * Returns the one of `a` and `b` that `quorate init --from` has created to replace the other, or undefined.
+ *
+ * The origin of the data does not show that, because a drill restores the same backup next to a cluster that must keep
+ * serving. So the addresses must show it too.
  */
 function restoredOf(a: Restorable, b: Restorable): Restorable | undefined {
-  const areSiblings = a.branch.ancestor !== undefined && a.branch.ancestor.clusterId === b.branch.ancestor?.clusterId;
-  const isLater = (one: Restorable, other: Restorable): boolean =>
-    (areSiblings || shareMachine(one, other)) && restoredRevision(one) > restoredRevision(other);
-  const restored =
-    onlyOne(a, b, (one, other) => one.branch.ancestor?.clusterId === other.clusterId) ?? onlyOne(a, b, isLater);
+  const restored = onlyOne(a, b, isRestoredFrom) ?? onlyOne(a, b, isRestoredLater);
   if (restored === undefined) return undefined;
   const old = restored === a ? b : a;
-  return (calls(restored, old) && calls(old, restored)) || hasEvicted(restored, old) ? restored : undefined;
+  // Each lists the other as a seed peer or a member. The old cluster does not list the machines of a drill.
+  const callEachOther = calls(restored, old) && calls(old, restored);
+  // m3 was down during the restore, so the operator has passed `--without m3`. Now m3 returns with the old data.
+  const wasLeftOut = hasEvicted(restored, old);
+  return callEachOther || wasLeftOut ? restored : undefined;
 }
 
 /** Returns the roles of `a` and of `b`, which have diverged. */
