@@ -54,6 +54,8 @@ export interface ConnectionMemory {
 export class SharedMemoryBudget extends MemoryBudget {
   /** Called by `reportFull`, for the log. */
   onFull: (() => void) | undefined;
+  /** Each connection may hold less than this, even if the budget is full. */
+  ownBytes = 0;
   readonly #tellOwner: (() => void) | undefined;
   readonly #held: Map<CallPeer, number> = new Map();
 
@@ -81,7 +83,8 @@ export class SharedMemoryBudget extends MemoryBudget {
   }
 
   override hasRoom(bytes: number, peer?: CallPeer): boolean {
-    return super.hasRoom(bytes) && isWithinShare(this.heldBy(peer), this.bytes, this.bytesMax);
+    const held = this.heldBy(peer);
+    return held + bytes < this.ownBytes || (super.hasRoom(bytes) && isWithinShare(held, this.bytes, this.bytesMax));
   }
 
   override tryAdd(bytes: number, peer?: CallPeer): boolean {

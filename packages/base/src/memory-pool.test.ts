@@ -27,3 +27,11 @@ test("a pool tells once how much the requests held when one was refused", () => 
   expect([pool.requests.tryAdd(100), pool.takeRefusal()]).toEqual([false, 120]);
   expect(pool.takeRefusal()).toBe(Number.POSITIVE_INFINITY);
 });
+
+test("a quiet connection gets a few watches after others have taken all room for them", () => {
+  const pool = new MemoryPool(1_000_000);
+  pool.openCalls.add(100_000);
+  pool.watches.add(450_000, { address: "leak" });
+  const quiet = { address: "quiet" };
+  expect(Array.from({ length: 100 }, () => pool.watches.tryAdd(500, quiet)).filter(Boolean)).toHaveLength(32);
+});

@@ -16,6 +16,8 @@ import { SharedMemoryBudget } from "./memory-budgets.ts";
 const heapFactor = 1.5;
 /** The size of a list is known only at its end, and requests cannot wait for memory. So reads leave them some. */
 const responsesPart = 3 / 4;
+/** A connection can always open a few calls, and so it gets a few watches too. They need less memory than it does. */
+const fewWatchesBytes = 16 * 1024;
 
 export class MemoryPool {
   readonly bytesMax: number;
@@ -42,6 +44,7 @@ export class MemoryPool {
         () => (this.#refusedAtBytes = this.incompleteRequests.bytes + this.requests.bytes),
       );
     this.watches = new SharedMemoryBudget(() => this.#lastingBytesMax(this.openCalls));
+    this.watches.ownBytes = fewWatchesBytes;
     this.openCalls = new SharedMemoryBudget(() => this.#lastingBytesMax(this.watches));
     // Messages that wait for a busy stream count here too, and their loss would end all its watches.
     this.incompleteRequests = ofRequests(

@@ -7,10 +7,10 @@ test("each guard names its client and its limit in the log, and repeats that onl
   const clock = new VirtualClock();
   const lines = [];
   const log = new GuardLog({ clock, logger: { log: (_level, _message, fields) => lines.push(fields) } });
-  const pool = new MemoryPool(1000);
+  const pool = new MemoryPool(1_000_000);
   log.follow(pool);
   const peer = { address: "10.0.0.1", port: 5 };
-  pool.watches.add(450, peer);
+  pool.watches.add(450_000, peer);
   for (let round = 0; round < 2; round++) {
     for (let i = 0; i < 100; i++) {
       pool.watches.tryAdd(1, peer);
@@ -18,7 +18,7 @@ test("each guard names its client and its limit in the log, and repeats that onl
       log.onRefused(peer, 50, "no files");
     }
     expect(lines.splice(0)).toEqual([
-      { remote: "10.0.0.1:5", account: "watches", held: 450, used: 450, limit: 450 },
+      { remote: "10.0.0.1:5", account: "watches", held: 450_000, used: 450_000, limit: 450_000 },
       { remote: "10.0.0.1:5", reason: "too_many_pings" },
       { remote: "10.0.0.1:5", "max-connections": 50, reason: "no files" },
     ]);

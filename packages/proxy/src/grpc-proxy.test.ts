@@ -153,30 +153,30 @@ test("a proxy has a handler for each method, and its own for keys, watches, rene
   for (const id of [1n, 2n]) members.streams.find(({ raw }) => raw.path === LeaseMethods.leaseKeepAlive)?.send({ id });
 });
 
-test.each([
-  [100, 100],
-  [2 ** 32, 20_000],
-])("the limits of a proxy reach its server and its connections; %i streams become %i", async (given, streams) => {
-  const memory = proxyMemoryLimits(2 ** 29);
-  const { server, connect, client } = await start({
-    concurrentStreamsMax: given,
-    memory,
-    keepalive: { timeMs: 77_000 },
-  });
-  expect(server.settings).toMatchObject({
-    maxConcurrentStreams: streams,
-    receiveMessageBytesMax: 1000 + 512 * 1024,
-    memory,
-    keepalive: { timeMs: 77_000 },
-  });
-  const limits = connect.mock.calls[0]?.[2];
-  expect(limits).toMatchObject({ keepaliveTimeMs: 11_000, keepaliveTimeoutMs: 12_000, responseBytesMax: 2000 });
-  limits?.responseMemory?.reserve(500, () => undefined);
-  expect(server.answers.shares.bytes).toBe(500);
-  await expect(client().put({ key: bytes("k"), value: new Uint8Array(1000) })).rejects.toThrow(
-    /larger than max \(\d+ vs. 1000\)/,
-  );
-});
+test.each([100, 2 ** 32 - 1])(
+  "the limits of a proxy reach its server and its connections, with %i streams",
+  async (streams) => {
+    const memory = proxyMemoryLimits(2 ** 29);
+    const { server, connect, client } = await start({
+      concurrentStreamsMax: streams,
+      memory,
+      keepalive: { timeMs: 77_000 },
+    });
+    expect(server.settings).toMatchObject({
+      maxConcurrentStreams: streams,
+      receiveMessageBytesMax: 1000 + 512 * 1024,
+      memory: { bytesMax: memory.pool },
+      keepalive: { timeMs: 77_000 },
+    });
+    const limits = connect.mock.calls[0]?.[2];
+    expect(limits).toMatchObject({ keepaliveTimeMs: 11_000, keepaliveTimeoutMs: 12_000, responseBytesMax: 2000 });
+    limits?.responseMemory?.reserve(500, () => undefined);
+    expect(server.answers.shares.bytes).toBe(500);
+    await expect(client().put({ key: bytes("k"), value: new Uint8Array(1000) })).rejects.toThrow(
+      /larger than max \(\d+ vs. 1000\)/,
+    );
+  },
+);
 
 test("a proxy logs each call on request, orders serializable reads on request, and counts long conversions as responses", async () => {
   const { members, logged, server, client } = await start({

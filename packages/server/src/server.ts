@@ -124,7 +124,7 @@ export class QuorateServer {
     const threads = Math.min(processors().usable, passwordThreadsMax);
     this.#passwords = new Passwords(
       ports.clock,
-      this.member.pool.openCalls,
+      this.member.pool.requests,
       config.bcryptCost,
       threads,
       overrides.startPasswordThread ?? startPasswordThread,

@@ -1,5 +1,5 @@
 /** Long keys, many watchers and large transactions stay within the limits for memory and for one turn. */
-import { hashedTextMax, SeededRandom, utf8Encode } from "@quorate/base";
+import { hashedTextMax, SeededRandom, SharedMemoryBudget, utf8Encode } from "@quorate/base";
 import { largestMapIn, VisitedEntries } from "@quorate/base/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { scaled } from "../../../tests/support/scale.ts";
@@ -71,7 +71,10 @@ test("a stream looks at a thousand watchers at a time to find out whether all ha
 
 test("watchers are refused when their keys reach the limit for memory, until others end", () => {
   const { feed, clock } = new WatchWorld();
-  const hub = new WatchHub(feed, clock, () => undefined, { watches: 1_000_000, watchEvents: 1_000_000 });
+  const hub = new WatchHub(feed, clock, () => undefined, {
+    watches: new SharedMemoryBudget(1_000_000),
+    eventBytesMax: 1_000_000,
+  });
   const greedy = new TestClient(hub);
   const other = new TestClient(hub);
   const key = new Uint8Array(16_000);

@@ -100,6 +100,8 @@ describe.skipIf(!existsSync("/proc/self/status")).each([20, 24])("on Node %i", {
       await Promise.all(times(4, (i) => leakStreams(connect(), i)));
       await Promise.all([stallAndBurst(connect), cancelReads(connect())]);
       clearInterval(timer);
+      const { counts } = quiet.watch(["quiet"]);
+      await expect.poll(() => counts.created).toBe(1);
 
       console.log(`the ${kind} on Node ${major} has reached ${Math.round(peakMib(flooded))} MiB`);
       expect(await outcomes(calls)).toEqual(["ok"]);

@@ -1,6 +1,6 @@
 /** The server's side of one HTTP/2 connection: creates calls, and enforces the limits for clients. */
 import { Status } from "@quorate/base";
-import { ErrorCode, SettingId } from "../h2/frames.ts";
+import { ErrorCode, SettingId, streamIdMax } from "../h2/frames.ts";
 import { FieldKind } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import { RepeatedBlock } from "../h2/hpack-encoder.ts";
@@ -81,7 +81,8 @@ export class ServerSession extends Http2Session {
     this.#startedMs = settings.clock.nowMs();
     this.#lastDataMs = this.#startedMs;
     this.announce([
-      [SettingId.maxConcurrentStreams, settings.maxConcurrentStreams],
+      // No connection can have more streams, and this fits into a signed number.
+      [SettingId.maxConcurrentStreams, Math.min(settings.maxConcurrentStreams, streamIdMax)],
       [SettingId.maxHeaderListSize, settings.headerBytesMax],
     ]);
   }

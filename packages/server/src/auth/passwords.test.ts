@@ -132,7 +132,7 @@ test.each([undefined, "the program"])(
 test("a connection that floods the checks of passwords is refused first, and another one's check overtakes it", async () => {
   const checked: string[] = [];
   const thread = { run: async ({ password }) => checked.push(password) > 0, close: () => undefined };
-  const passwords = new Passwords(new VirtualClock(), new SharedMemoryBudget(1e9), 4, 1, async () => thread);
+  const passwords = new Passwords(new VirtualClock(), new SharedMemoryBudget(500 * 4100), 4, 1, async () => thread);
   const greedy = { address: "greedy" };
   const flood = Promise.allSettled(
     Array.from({ length: 600 }, (_, at) => passwords.matches(String(at), "", signal, greedy)),

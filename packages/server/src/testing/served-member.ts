@@ -230,7 +230,7 @@ export class ServedMember {
         throw error;
       },
       users: new Users(member, jwt, false),
-      passwords: new Passwords(clock, member.pool.openCalls, 4, 1, () =>
+      passwords: new Passwords(clock, member.pool.requests, 4, 1, () =>
         Promise.resolve({ run: (job) => Promise.resolve(runJob(job)), close: () => undefined }),
       ),
       config,

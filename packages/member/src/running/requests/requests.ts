@@ -159,7 +159,10 @@ export class Requests {
     waiter.fail(this.errors.refusal(code));
   }
 
-  /** Waits until this member has applied all entries that were committed at the time of the call. The caller limits its waiters. */
+  /**
+   * Waits until this member has applied all entries that were committed at the time of the call. The caller must limit
+   * the number of its waiters.
+   */
   linearizable(waiter: ReadWaiter): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     this.reads.add(waiter);
