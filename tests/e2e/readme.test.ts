@@ -24,18 +24,21 @@ test("the commands and the program of the README work with the cluster of npm st
   const page = readFileSync(join(repositoryRoot, "README.md"), "utf8")
     .replaceAll("\\\n", "")
     .replaceAll(/127\.0\.0\.1:2379|:123(?:79|80)|\.quorate-dev/g, (text) => own[text]);
-  const lineOf = (words) => new RegExp(`node_modules/\\.bin/${words}[^\`\\n]*`).exec(page)[0];
+  const lineOf = (words) => new RegExp(`(?<=^|run \`)${words}[^\`\\n]*`, "m").exec(page)[0];
+  // npm has put the commands into the PATH of this test, but a user's shell lacks them.
+  const path = process.env["PATH"].split(":").filter((folder) => !folder.includes("node_modules"));
+  const shell = (line) => ["-c", `PATH='${path.join(":")}'\n${lineOf("export PATH")}\nexec ${line}`];
   const run = async (line) => {
     const env = line.includes("--endpoints") ? {} : { ETCDCTL_ENDPOINTS: endpoint };
-    return (await runProgram("sh", ["-c", line], { cwd: repositoryRoot, env })).stdout;
+    return (await runProgram("sh", shell(line), { cwd: repositoryRoot, env })).stdout;
   };
-  const start = (line) => scope.spawn({ name: line, command: "sh", args: ["-c", `exec ${line}`], cwd: repositoryRoot });
+  const start = (line) => scope.spawn({ name: line, command: "sh", args: shell(line), cwd: repositoryRoot });
 
   expect(await run(lineOf("quoratectl put"))).toBe("OK\n");
   expect(await run(lineOf("quoratectl get"))).toBe("greeting\nhello\n");
   expect(await run(lineOf("quoratectl member plan"))).toContain("leave it; remove m3");
   start(lineOf("quorate join"));
-  const status = () => run("node_modules/.bin/quoratectl member status");
+  const status = () => run("quoratectl member status");
   await expect.poll(status, { timeout: 60_000, interval: 500 }).toContain("Healthy voters: 4 of 4");
   await start(lineOf("quorate console")).waitForOutput(/http:\/\/127\.0\.0\.1:\d+\//);
   expect(await run(lineOf("quoratectl doctor"))).toMatch(/\b4 (members|voters)/);
