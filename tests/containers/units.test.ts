@@ -52,7 +52,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run("nice -n -1 nice 2>/dev/null")).toBe(await run("nice"));
     await run(member("ETCD_DATA_DIR=/var/lib/quorate/m1"), restart("quorate", serves));
     expect(await run("systemctl show --value -p CPUWeight quorate")).toBe("1000\n");
-    await run(blocksOf("systemd.md", "CPU")[0]);
+    await run(blocksOf("hardware.md", "CPU")[0]);
     expect(await run("systemctl show --value -p CPUWeight quorate")).toBe("[not set]\n");
     await run("rm -r /etc/systemd/system.control/quorate.service.d");
   });
