@@ -23,15 +23,17 @@ const repetitions = [
   /^#+ (?:Type )?Parameters\n\n(?!.*Description)(?:\|.*\n)+\n/gm,
 ];
 
+/** TypeDoc prints all codes of `KvError` wherever their type appears. Only its property `code` keeps the list. */
+const repeatedCodes = /(?<!"api-property-code-1"><\/a> `code` \| )`"emptyKey"`(?: \\\| `"\w+"`)+/g;
+
 async function generate(out) {
   const app = await Application.bootstrapWithPlugins({ options: join(root, "packages/client/typedoc.json"), out });
   const project = await app.convert();
   if (project !== undefined) await app.generateOutputs(project);
   if (app.logger.hasErrors()) throw new Error("TypeDoc has failed");
-  return (
-    head +
-    repetitions.reduce((text, section) => text.replaceAll(section, ""), readFileSync(join(out, "README.md"), "utf8"))
-  );
+  const whole = readFileSync(join(out, "README.md"), "utf8");
+  const shortened = repetitions.reduce((text, section) => text.replaceAll(section, ""), whole);
+  return head + shortened.replaceAll(repeatedCodes, "[a code of `KvError`](#api-property-code-1)");
 }
 
 const out = mkdtempSync(join(tmpdir(), "quorate-api-"));
