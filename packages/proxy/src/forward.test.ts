@@ -275,7 +275,7 @@ test.each([
   const context = contextFor({ unary: () => failed(Status.unavailable, message, unsent) });
   const error = await context.caller
     .call(KVMethods.put, new Uint8Array(0), "write", { searchMs: 1, timeoutMs: Number.POSITIVE_INFINITY })
-    .catch((one) => one);
+    .catch((one: unknown) => one);
   const fail = vi.fn();
   failCall(context, { path: KVMethods.put, metadata: new Metadata(), fail }, error);
   expect([fail.mock.calls[0][0], fail.mock.calls[0][2]?.mayTakeEffect]).toEqual([Status.unavailable, mayTakeEffect]);

@@ -40,7 +40,7 @@ export async function addTlsEndpoints({ members }) {
 }
 
 /** Starts three members whose links a test can cut. */
-export async function cuttableCluster(prepare = () => undefined) {
+export async function cuttableCluster(prepare: (cluster: ServerCluster) => Promise<void> | void = () => undefined) {
   const cluster = await ServerCluster.create(scopeOfTest(), { program: "quorate", flags: ["--bcrypt-cost=4"] });
   await prepare(cluster);
   const network = await PeerNetwork.between(scopeOfTest(), cluster);
