@@ -127,6 +127,7 @@ test("there is a data directory of each release", () => {
   expect(releases).toEqual(
     expect.arrayContaining([
       "0745835f",
+      "2e058788",
       "52c47564",
       "7aa57b88",
       "911ef1ac",

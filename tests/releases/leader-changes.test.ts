@@ -5,7 +5,7 @@ import { haveCtl, transferLeadership } from "../interop/etcd/support.ts";
 import { etcdVersions, realBinary, scaled, Scope, ServerCluster } from "../support/index.ts";
 import { buildRelease, hasRelease } from "./program.ts";
 
-const latest = ["bf08261d", "0745835f", "c88a8a48", "f03ff5d2"];
+const latest = ["bf08261d", "0745835f", "c88a8a48", "f03ff5d2", "2e058788"];
 const releases = scaled(latest, ["f625f28", "b358a180", "7aa57b88", "b8a1d962", "911ef1ac", "52c47564", ...latest]);
 
 for (const name of [...etcdVersions, ...releases]) {

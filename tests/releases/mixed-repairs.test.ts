@@ -6,7 +6,7 @@ import { ownBinary, Scope, waitFor } from "../support/index.ts";
 import { canHaveOwnNetwork, OwnNetwork } from "../support/own-network.ts";
 import { buildRelease, hasRelease } from "./program.ts";
 
-const releases = ["911ef1ac", "52c47564", "bf08261d", "0745835f", "c88a8a48", "f03ff5d2"];
+const releases = ["911ef1ac", "52c47564", "bf08261d", "0745835f", "c88a8a48", "f03ff5d2", "2e058788"];
 const canRun = canHaveOwnNetwork && releases.every(hasRelease);
 const patient = { timeoutMs: 90_000, intervalMs: 500 };
 const serves = /ready to serve client requests/;

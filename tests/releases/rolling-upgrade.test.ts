@@ -90,38 +90,44 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
   }, 120_000);
 });
 
-describe.each(["7aa57b88", "52c47564", "bf08261d", "0745835f", "c88a8a48", "f03ff5d2"])("a cluster of %s", (commit) => {
-  test.skipIf(!haveCtl || !hasRelease(commit))(
-    `a rolling upgrade from ${commit} and the way back keep writes, zones and the operations of both releases`,
-    async () => {
-      const old = await buildRelease(scope, commit);
-      const cluster = await ServerCluster.create(scope, { program: old, flags: quickElections });
-      const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
-      assignZones(cluster, "zone");
-      for (const member of cluster.members) member.start();
-      for (const member of cluster.members) await member.ready();
-      const change = async (leader: ServerMember, action: "demote" | "promote"): Promise<void> => {
-        await transferLeadership(cluster, leader);
-        const request = { id: action, edits: [{ action, member: m2.name }], allowLowerTolerance: true };
-        for await (const { state } of clientAs(scope, [leader.clientUrl]).membership.change(request)) {
-          expect(["running", "succeeded"]).toContain(state);
-        }
-      };
+describe.each(["7aa57b88", "52c47564", "bf08261d", "0745835f", "c88a8a48", "f03ff5d2", "2e058788"])(
+  "a cluster of %s",
+  (commit) => {
+    test.skipIf(!haveCtl || !hasRelease(commit))(
+      `a rolling upgrade from ${commit} and the way back keep writes, zones and the operations of both releases`,
+      async () => {
+        const old = await buildRelease(scope, commit);
+        const cluster = await ServerCluster.create(scope, { program: old, flags: quickElections });
+        const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
+        assignZones(cluster, "zone");
+        for (const member of cluster.members) member.start();
+        for (const member of cluster.members) await member.ready();
+        const change = async (leader: ServerMember, action: "demote" | "promote"): Promise<void> => {
+          await transferLeadership(cluster, leader);
+          const request = { id: action, edits: [{ action, member: m2.name }], allowLowerTolerance: true };
+          for await (const { state } of clientAs(scope, [leader.clientUrl]).membership.change(request)) {
+            expect(["running", "succeeded"]).toContain(state);
+          }
+        };
 
-      await roll(cluster, [m1], "quorate", "stop", true);
-      // Each release leads one operation, and the other one applies its entries.
-      await change(m3, "demote");
-      await change(m1, "promote");
-      await roll(cluster, [m2, m3], "quorate", "kill", true);
-      await roll(cluster, [m1], old, "stop", true);
+        await roll(cluster, [m1], "quorate", "stop", true);
+        // Each release leads one operation, and the other one applies its entries.
+        await change(m3, "demote");
+        await change(m1, "promote");
+        await roll(cluster, [m2, m3], "quorate", "kill", true);
+        await roll(cluster, [m1], old, "stop", true);
 
-      const [first, ...others] = await Promise.all(
-        cluster.members.map(({ clientUrl }) => clientAs(scope, [clientUrl]).membership.history()),
-      );
-      expect(first?.map(({ id, state }) => `${id} ${state}`).sort()).toEqual(["demote succeeded", "promote succeeded"]);
-      expect(others).toEqual([first, first]);
-      await roll(cluster, [m2, m3], old, "stop", true);
-    },
-    180_000,
-  );
-});
+        const [first, ...others] = await Promise.all(
+          cluster.members.map(({ clientUrl }) => clientAs(scope, [clientUrl]).membership.history()),
+        );
+        expect(first?.map(({ id, state }) => `${id} ${state}`).sort()).toEqual([
+          "demote succeeded",
+          "promote succeeded",
+        ]);
+        expect(others).toEqual([first, first]);
+        await roll(cluster, [m2, m3], old, "stop", true);
+      },
+      180_000,
+    );
+  },
+);

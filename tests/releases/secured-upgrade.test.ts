@@ -1,4 +1,4 @@
 /** The last release. The earlier ones have their own file, which the gate does not run. */
 import { testSecuredUpgrade } from "./secured-upgrade.ts";
 
-testSecuredUpgrade("f03ff5d2", "encrypted");
+testSecuredUpgrade("2e058788", "encrypted");

@@ -66,7 +66,7 @@ beforeAll(() => {
   present = publicTypes(repositoryRoot);
 }, 120_000);
 
-const releases = ["bf08261d", "0745835f", "c88a8a48", "f03ff5d2"];
+const releases = ["bf08261d", "0745835f", "c88a8a48", "f03ff5d2", "2e058788"];
 
 test.skipIf(!releases.every(hasRelease)).each(releases)(
   "the public types keep the fields of %s, and require no others",

@@ -8,7 +8,7 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 const release = "7aa57b88";
-const lastRelease = "f03ff5d2";
+const lastRelease = "2e058788";
 const [etcd35 = "", etcd36 = "", etcdctl = "", curl = ""] = ["etcd-3.5", "etcd-3.6", "etcdctl-3.6", "curl"].map(
   (name) => realBinary(name),
 );
