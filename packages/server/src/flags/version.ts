@@ -10,7 +10,7 @@ export const etcdVersionLine = "3.6";
 export const etcdVersionsByLine: Readonly<Record<string, string>> = { [etcdVersionLine]: etcdVersion, "3.7": "3.7.3" };
 
 /** The version of Quorate. */
-export const quorateVersion = "0.9.0";
+export const quorateVersion = "0.10.0";
 
 /** The build replaces this name by a text. */
 declare const SOURCE_COMMIT: string | undefined;
