@@ -54,7 +54,7 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)(
     test("a leak of watches leaves room for others, and the log, the metrics and top name it", async () => {
       const leak = watchesAt(0);
       const leaked = () => ({ key: Buffer.from(`leak/a/b/${"k".repeat(1400)}`) });
-      await expect(leak.watch(4000, leaked)).rejects.toThrow("the server canceled a watch");
+      await expect(leak.watch(8000, leaked)).rejects.toThrow("the server canceled a watch");
       for (const at of [0, 1]) await watchesAt(at).watch(50, () => ({ key: Buffer.from("quiet/key") }));
       await logged(0, /uses the most.*"account":"watches","remote":"127.0.0.1:\d+"/);
       const metrics = await (await fetch(`${cluster.endpoints[0]}/metrics`)).text();

@@ -59,8 +59,8 @@ describe.each(["a member", "a proxy"])("at %s", slow, (via) => {
       await pause(100);
     }
     for (const other of others) other.process.signal("SIGCONT");
-    // etcd resets such a call with CANCEL.
-    for (const outcome of await outcomes(reads)) expect(outcome).toMatch(/deadline exceeded|^reset with 8$/);
+    // etcd resets a late call with CANCEL. Quorate fails the reads that wait when an election becomes overdue.
+    for (const outcome of await outcomes(reads)) expect(outcome).toMatch(/deadline exceeded|^reset with 8$|no leader/);
     expect(await outcomes(serializable)).toEqual(["ok"]);
     await expect.poll(() => client.put("key"), patiently).toBe("ok");
     await expect.poll(() => watch.counts.events, patiently).toBeGreaterThan(0);
@@ -91,8 +91,12 @@ describe.each(["a member", "a proxy"])("at %s", slow, (via) => {
     [21_000, "4GiB"],
   ])("a client with a stream for each of %i watches can still put, with %s", async (count, memory) => {
     const client = (await start(via, { memory })).connect();
-    const watches = times(count, (i) => client.watch([`key ${i}`]));
-    await expect.poll(() => sum(watches, "created"), patiently).toBe(count);
+    const watches = [];
+    // Node's client takes more than 10,000 unsent requests for a flood.
+    while (watches.length < count) {
+      watches.push(...times(1000, (i) => client.watch([`key ${watches.length + i}`])));
+      await expect.poll(() => sum(watches, "created"), patiently).toBe(watches.length);
+    }
     expect(await client.put(`key ${count - 1}`)).toBe("ok");
     await expect.poll(() => sum(watches, "events"), patiently).toBe(1);
   });

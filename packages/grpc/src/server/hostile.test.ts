@@ -161,6 +161,17 @@ describe("floods", () => {
     expect(peer.goAwayCode(peer.receive())).toBe(ErrorCode.enhanceYourCalm);
   });
 
+  test.each([
+    [5, true],
+    [2 ** 32 - 1, false],
+  ])("a limit of %i streams is announced: %s", (maxConcurrentStreams, isAnnounced) => {
+    const peer = new ServerSetup({ maxConcurrentStreams }).connect();
+    peer.send(clientPreface, settingsFrame());
+    const { payload } = peer.receive()[0];
+    const ids = Array.from({ length: payload.length / 6 }, (_, i) => payload.readUInt16BE(6 * i));
+    expect(ids.includes(SettingId.maxConcurrentStreams)).toBe(isAnnounced);
+  });
+
   test("streams over the announced limit are refused", () => {
     const setup = new ServerSetup({ maxConcurrentStreams: 5 });
     setup.server.stream("/test.Echo/Stream", () => {});

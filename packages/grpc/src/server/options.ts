@@ -56,7 +56,7 @@ export interface GrpcServerOptions {
   /** The memory of all connections together. */
   readonly memory?: MemoryPool;
   readonly observer?: GrpcServerObserver;
-  /** Maximum number of open calls on one connection. By default, only the memory limits them. */
+  /** Maximum number of open calls on one connection. */
   readonly maxConcurrentStreams?: number;
   /** Maximum size of a received message. */
   readonly receiveMessageBytesMax?: number;
@@ -94,7 +94,7 @@ export function toSettings(options: GrpcServerOptions): ServerSettings {
     memory: options.memory ?? new MemoryPool(largestLimits.pool),
     scheduler: options.scheduler ?? newScheduler(clock),
     observer: options.observer ?? {},
-    maxConcurrentStreams: options.maxConcurrentStreams ?? 0xffff_ffff,
+    maxConcurrentStreams: options.maxConcurrentStreams ?? 20_000,
     receiveMessageBytesMax,
     httpBodyBytesMax: options.httpBodyBytesMax ?? receiveMessageBytesMax,
     headerBytesMax: options.headerBytesMax ?? 64 * 1024,

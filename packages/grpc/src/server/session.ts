@@ -80,9 +80,10 @@ export class ServerSession extends Http2Session {
     this.#enforcesPings = enforcesPings;
     this.#startedMs = settings.clock.nowMs();
     this.#lastDataMs = this.#startedMs;
+    // As in etcd, a number that no connection can reach is not announced.
+    const { maxConcurrentStreams } = settings;
     this.announce([
-      // No connection can have more streams, and this fits into a signed number.
-      [SettingId.maxConcurrentStreams, Math.min(settings.maxConcurrentStreams, streamIdMax)],
+      ...(maxConcurrentStreams < streamIdMax ? [[SettingId.maxConcurrentStreams, maxConcurrentStreams] as const] : []),
       [SettingId.maxHeaderListSize, settings.headerBytesMax],
     ]);
   }
