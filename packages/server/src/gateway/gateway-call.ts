@@ -243,6 +243,8 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   }
 
   respond(message: Uint8Array | readonly Uint8Array[], isReserved = false): void {
+    // The listener may keep all parts of the response, and a slow client keeps this call.
+    this.#onCancel = undefined;
     if (this.#finish(Status.ok, sizeOf(message))) this.#responder.respond(message, isReserved);
   }
 

@@ -277,7 +277,7 @@ describe("unary calls", () => {
     const value = Buffer.alloc(1024 * 1024, "v");
     const message = encodePutResponse({ prevKv: encodeKeyValue({ value }) });
     call.respond([message.subarray(0, 5), message.subarray(5, 9), message.subarray(9)]);
-    expect([http.sent, grpc.answers.unreadBytes]).toEqual([[], message.length]);
+    expect([http.sent, grpc.answers.unreadBytes]).toEqual([[], 3 * message.length]);
     await clock.settle();
     expect(http.sent.join() === `200 {"prev_kv":{"value":"${value.toString("base64")}"}}`).toBe(true);
     expect([state.turns, grpc.answers.unreadBytes]).toEqual([3, 0]);

@@ -60,7 +60,7 @@ export class JsonGateway implements CallServer {
   /** @param txnOpsMax the value of `--max-txn-ops`. */
   constructor(server: GrpcServer, commonNameRule: () => CommonNameRule, txnOpsMax: number) {
     const { clock, observer, scheduler, receiveMessageBytesMax: messageBytesMax, memory } = server.settings;
-    const budget = new SharedMemoryBudget(() => memory.responses.bytesMax);
+    const budget = new SharedMemoryBudget(() => memory.responses.bytesMax / 2);
     const unreserved = new EvictingMemoryBudget<ReadingClient>(budget, "older", (client) => {
       server.answers.onDrop(client.peer, client.waitingBytes);
       client.dropUnread();

@@ -8,13 +8,15 @@ import { partBytes, responseToJson, toJsonInParts } from "./to-json.ts";
 const okHeaders = { ...jsonType, "Grpc-Metadata-Content-Type": "application/grpc" };
 const resultStart = '{"result":';
 const resultEnd = "}\n";
+/** During its conversion, a response is in memory as its parts, as one message, and as JSON. */
+const conversionFactor = 3;
 
 export interface ResponderParts {
   /** It has the memory budget for responses, and drops those of clients that stall. */
   readonly server: Pick<GrpcServer, "answers" | "addReader" | "removeReader">;
   readonly lane: Lane;
   /**
-   * The responses that could not wait for memory, such as events. If they alone exceed the budget for responses, the
+   * The responses that could not wait for memory, such as events. If they have half of the budget for responses, the
    * oldest one loses its connection at once.
    */
   readonly unreserved: EvictingMemoryBudget<ReadingClient>;
@@ -33,7 +35,7 @@ export class Responder implements ReadingClient {
   readonly #parts: ResponderParts;
   /** The end of the work for earlier messages. Undefined if there is none. */
   #last: Promise<void> | undefined;
-  /** The messages that wait for their conversion. */
+  /** The memory of the messages that are being converted, or wait for that. */
   #plainBytes = 0;
   /** What it holds of the budget for responses. */
   #countedBytes = 0;
@@ -124,11 +126,12 @@ export class Responder implements ReadingClient {
       if (this.#http.unreadBytes > partBytes) this.#count(0);
       return;
     }
-    this.#count(bytes);
+    const convertingBytes = this.#kind === "stream" ? bytes : conversionFactor * bytes;
+    this.#count(convertingBytes);
     this.#later(async () => {
       const body = await this.#parts.lane.run(this.#steps(parts, bytes));
       if (!this.#isClosed) send(body);
-      this.#count(-bytes);
+      this.#count(-convertingBytes);
     });
   }
 

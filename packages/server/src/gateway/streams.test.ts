@@ -183,8 +183,8 @@ describe("streams", () => {
     expect([destroyed(), isResumed, grpc.answers.unreadBytes]).toEqual([[false, true], true, 100_000]);
   });
 
-  test("unread responses count from 32 KiB on, and the oldest one loses its connection above the limit", async () => {
-    const { open, grpc } = setUpGateway({ memory: poolWith({ responses: 70_000 }) });
+  test("unread responses count from 32 KiB on, and the oldest one loses its connection above half of the limit", async () => {
+    const { open, grpc } = setUpGateway({ memory: poolWith({ responses: 140_000 }) });
     const first = await open(keepAlivePath);
     const second = await open(keepAlivePath);
     const countAfter = ({ http, call }: typeof first, unreadBytes: number): number => {
