@@ -113,8 +113,10 @@ export type EvictionOrder = "oldest" | "older" | "largest";
 export class EvictingMemoryBudget<Holder> {
   /** The same memory by connection. Only this class adds to it. */
   readonly shares: SharedMemoryBudget;
-  /** Tells whether the loss of a holder is costly. Such holders are spared up to two thirds of the limit together. */
+  /** Tells whether the loss of a holder is costly. */
   isCostly: (holder: Holder) => boolean = () => false;
+  /** Costly holders get this much on top of the limit, and are spared while they have no more together. */
+  sparedBytes = 0;
   readonly #order: EvictionOrder;
   readonly #evict: (holder: Holder) => void;
   /** The oldest first. */
@@ -150,8 +152,8 @@ export class EvictingMemoryBudget<Holder> {
 
   /** Evicts holders until the others have at most `bytesMax`. @param grown the holder that has just grown. */
   shrink(bytesMax: number, grown?: Holder): void {
-    while (this.bytes > bytesMax) {
-      const sparesCostly = 3 * this.#costlyBytes <= 2 * bytesMax;
+    while (this.bytes - Math.min(this.#costlyBytes, this.sparedBytes) > bytesMax) {
+      const sparesCostly = this.#costlyBytes <= this.sparedBytes;
       const mayGo = (holder: Holder): boolean => !(sparesCostly && this.isCostly(holder));
       const victim = this.#ofLargestConnection((holder) => holder !== grown && mayGo(holder)) ?? this.#victim(mayGo);
       if (victim === grown && this.#order === "older") return;

@@ -8,7 +8,7 @@ test.each([
   ["nothing", {}, [800, 800, 450, 600, 450]],
   ["less than the reserves", { requests: 50, watches: 30 }, [800, 800, 450, 600, 450]],
   ["many responses", { responses: 600 }, [250, 250, 450, 600, 450]],
-  ["a response that is larger than the pool", { responses: 5000 }, [125, 50, 450, 600, 450]],
+  ["a response that is larger than the pool", { responses: 5000 }, [50, 50, 450, 600, 450]],
   ["watches, which count one and a half times", { watches: 200 }, [550, 550, 300, 412, 450]],
   ["all watches and open calls that fit", { watches: 450, openCalls: 50 }, [150, 150, 50, 112, 450]],
 ])("the budgets of a pool of 1,000 that holds %s get what the others have left", (_, used, limits) => {

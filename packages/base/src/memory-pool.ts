@@ -23,6 +23,8 @@ export class MemoryPool {
   readonly bytesMax: number;
   /** What each budget can use, whatever the others hold. */
   readonly reserveBytes: number;
+  /** What messages that wait for busy streams get on top of `incompleteRequests`. Their loss would end all watches there. */
+  readonly waitingMessagesBytes: number;
   readonly watches: SharedMemoryBudget;
   /** Calls and their headers, also cancelled ones whose work still waits. */
   readonly openCalls: SharedMemoryBudget;
@@ -38,19 +40,16 @@ export class MemoryPool {
   constructor(bytesMax: number, requestBytesMax = 0) {
     this.bytesMax = bytesMax;
     this.reserveBytes = Math.floor(bytesMax / 20);
-    const ofRequests = (left: () => number, leastBytes = 0): SharedMemoryBudget =>
+    this.waitingMessagesBytes = 2 * this.reserveBytes;
+    const ofRequests = (left: () => number): SharedMemoryBudget =>
       new SharedMemoryBudget(
-        () => Math.max(left(), 2 * requestBytesMax, leastBytes),
+        () => Math.max(left(), 2 * requestBytesMax),
         () => (this.#refusedAtBytes = this.incompleteRequests.bytes + this.requests.bytes),
       );
     this.watches = new SharedMemoryBudget(() => this.#lastingBytesMax(this.openCalls));
     this.watches.ownBytes = fewWatchesBytes;
     this.openCalls = new SharedMemoryBudget(() => this.#lastingBytesMax(this.watches));
-    // Messages that wait for a busy stream count here too, and their loss would end all its watches.
-    this.incompleteRequests = ofRequests(
-      () => this.#passingBytesMax(this.requests, this.responses),
-      Math.floor(bytesMax / 8),
-    );
+    this.incompleteRequests = ofRequests(() => this.#passingBytesMax(this.requests, this.responses));
     this.requests = ofRequests(() => this.#passingBytesMax(this.incompleteRequests, this.responses));
     this.responses = new SharedMemoryBudget(() =>
       this.#passingBytesMax(this.incompleteRequests, this.requests, responsesPart),

@@ -40,15 +40,17 @@ test.each([
 });
 
 test.each([
-  [66, "a"],
-  [67, "costly"],
-])("an evicting budget of 100 with an old, costly holder of %i evicts %s", (bytes, victim) => {
+  [20, 50, []],
+  [20, 51, ["a"]],
+  [21, 50, ["costly"]],
+])("a budget of 100 that spares 20, with a costly holder of %i and two of %i, evicts %j", (costly, bytes, victims) => {
   const evicted: string[] = [];
   const budget = new EvictingMemoryBudget<string>(100, "oldest", (holder) => evicted.push(holder));
   budget.isCostly = (holder) => holder === "costly";
-  budget.set("costly", bytes, greedy);
-  for (const holder of ["a", "b"]) budget.set(holder, 30, quiet);
-  expect(evicted).toEqual([victim]);
+  budget.sparedBytes = 20;
+  budget.set("costly", costly, greedy);
+  for (const holder of ["a", "b"]) budget.set(holder, bytes);
+  expect(evicted).toEqual(victims);
 });
 
 test("a lane serves the owners of its work round robin, and keeps the order of each", () => {

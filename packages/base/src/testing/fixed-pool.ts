@@ -10,7 +10,10 @@ type BudgetName = "watches" | "openCalls" | "incompleteRequests" | "requests" | 
  */
 export function poolWith(limits: Partial<Record<BudgetName, number>>): MemoryPool {
   const fixed = Object.entries(limits).map(([name, bytes]) => [name, new SharedMemoryBudget(bytes)] as const);
-  const { responses } = limits;
-  const sizes = responses === undefined ? {} : { reserveBytes: responses };
+  const { responses, incompleteRequests } = limits;
+  const sizes = {
+    ...(responses !== undefined && { reserveBytes: responses }),
+    ...(incompleteRequests !== undefined && { waitingMessagesBytes: 0 }),
+  };
   return Object.assign(new MemoryPool(largestLimits.pool), Object.fromEntries(fixed), sizes);
 }

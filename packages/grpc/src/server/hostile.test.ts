@@ -205,7 +205,7 @@ describe("floods", () => {
       peer.send(peer.request(1 + 2 * i, path), peer.data(1 + 2 * i, message, false));
     }
     const refused = peer.receive().filter((one) => one.fields["grpc-status"] === "8");
-    expect(refused.map((one) => one.streamId)).toEqual([1, 5, 3]);
+    expect(refused.map((one) => one.streamId)).toEqual([1, 3, 5]);
     peer.send(peer.data(17, new Uint8Array(0), true));
     expect(peer.receive().at(-1)?.fields["grpc-status"]).toBe("0");
   });

@@ -114,6 +114,7 @@ export class GrpcServer implements PrefaceOutcome {
     this.answers = new AnswerMemory(clock, memory);
     this.incoming = new EvictingMemoryBudget(memory.incompleteRequests, "oldest", (one) => one.refuseIncomplete());
     this.incoming.isCostly = ({ isStream }) => isStream === true;
+    this.incoming.sparedBytes = memory.waitingMessagesBytes;
     this.requests = memory.requests;
     this.openCalls = new OpenCalls(memory.openCalls);
     this.httpHandler = options.http2 ?? refuseHttp;
