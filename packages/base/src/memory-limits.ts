@@ -60,7 +60,7 @@ export type ProxyMemorySizes = Readonly<Record<keyof typeof servingShares | keyo
 
 /** Members post up to 4 MiB of proposals in one message, and one request more. */
 const postedBytes = 4 * mib;
-/** No larger request fits into the log, whatever the flag says. */
+/** The log cannot store a larger request, even if `--max-request-bytes` is higher. */
 const entryBytesMax = 512 * mib;
 
 function remainingBytes(totalBytes: number): number {

@@ -21,9 +21,9 @@ const fewWatchesBytes = 16 * 1024;
 
 export class MemoryPool {
   readonly bytesMax: number;
-  /** What each budget can use, whatever the others hold. */
+  /** Each budget can use this much, even if the other budgets have taken the rest of the pool. */
   readonly reserveBytes: number;
-  /** What messages that wait for busy streams get on top of `incompleteRequests`. Their loss would end all watches there. */
+  /** Extra room in `incompleteRequests` for messages that wait for a busy stream. Evicting them would end its watches. */
   readonly waitingMessagesBytes: number;
   readonly watches: SharedMemoryBudget;
   /** Calls and their headers, also cancelled ones whose work still waits. */

@@ -5,8 +5,8 @@ import { MemoryPool } from "../memory-pool.ts";
 type BudgetName = "watches" | "openCalls" | "incompleteRequests" | "requests" | "responses";
 
 /**
- * Returns a large pool in which some budgets have a fixed limit, whatever the others hold. The limit for responses also
- * stands for the reserve of the pool.
+ * Returns a large pool in which the given budgets have fixed limits. A limit for responses also sets the reserve of the
+ * pool, and a limit for incomplete requests leaves streams no extra room.
  */
 export function poolWith(limits: Partial<Record<BudgetName, number>>): MemoryPool {
   const fixed = Object.entries(limits).map(([name, bytes]) => [name, new SharedMemoryBudget(bytes)] as const);
