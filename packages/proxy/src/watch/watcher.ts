@@ -1,6 +1,5 @@
 import { encodeWatchResponse, newResponseHeader, type WatchCreateRequest } from "@quorate/api";
-import { errorText } from "@quorate/base";
-import type { CallPeer } from "@quorate/base";
+import { type CallPeer, errorText } from "@quorate/base";
 import { CompactedError } from "@quorate/client";
 import type { EncodedRange } from "../key-range.ts";
 import type { BroadcastReceiver } from "./broadcast.ts";
