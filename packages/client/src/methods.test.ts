@@ -10,11 +10,12 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as api from "@quorate/api";
 import { toLeaseId, toMemberId } from "@quorate/base";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Caller } from "./caller.ts";
 import type { RequestOptions } from "./calling/options.ts";
 import type { Client } from "./client.ts";
@@ -267,6 +268,20 @@ describe("saveSnapshot", () => {
     const abort = (stream: FakeServerStream) => stream.onHalfClose(() => controller.abort());
     await expect(save(path, abort, { signal: controller.signal })).rejects.toMatchObject({ name: "AbortError" });
     expect(readdirSync(folder)).toEqual([]);
+  });
+
+  test("a snapshot fails if the disk cannot store its name, but not if the system cannot fsync a directory", async () => {
+    const handle = await open(join(folder, "any"), "w");
+    const sync = vi.spyOn(Object.getPrototypeOf(handle), "sync");
+    onTestFinished(() => sync.mockRestore());
+    await handle.close();
+    const saveWith = (code: string) => {
+      // The first fsync is that of the file.
+      sync.mockResolvedValueOnce(undefined).mockRejectedValueOnce(Object.assign(new Error(code), { code }));
+      return save(join(folder, "backup.db"), sends("one ", "two", sum));
+    };
+    await expect(saveWith("EIO")).rejects.toThrow("EIO");
+    await expect(saveWith("EINVAL")).resolves.toMatchObject({ bytes: 39 });
   });
 
   test("the path of a snapshot must be a regular file in a directory that exists", async () => {

@@ -40,14 +40,19 @@ export function realPath(path: string): string {
   return realpathSync(path);
 }
 
-/** Makes the name of a file or folder durable. Some systems cannot open or fsync a folder, which is no error. */
+/** Throws the error of a folder's fsync if the disk has failed. Some systems cannot open or fsync a folder at all. */
+export function throwIfDiskFailed(error: unknown): undefined {
+  if (["EIO", "ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+}
+
+/** Makes the name of a file or folder durable, where the system can do that. */
 export function syncName(path: string): void {
   let descriptor: number | undefined;
   try {
     descriptor = openSync(dirname(path), "r");
     fsyncSync(descriptor);
   } catch (error) {
-    if (["EIO", "ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    throwIfDiskFailed(error);
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
   }

@@ -2,6 +2,7 @@
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { newPartPath } from "@quorate/platform/part-files";
+import { throwIfDiskFailed } from "@quorate/platform/small-files";
 import { checkedSnapshot } from "../checked-snapshot.ts";
 import { within } from "../limits.ts";
 import type { Calls } from "./calls.ts";
@@ -15,9 +16,12 @@ export interface SavedSnapshot {
 
 /** Some systems cannot sync a directory. The file itself is durable then. */
 async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r").catch(() => undefined);
-  await directory?.sync().catch(() => undefined);
-  await directory?.close();
+  const directory = await open(path, "r").catch(throwIfDiskFailed);
+  try {
+    await directory?.sync().catch(throwIfDiskFailed);
+  } finally {
+    await directory?.close();
+  }
 }
 
 export class Maintenance {
