@@ -118,6 +118,10 @@ func startMixed(c *client, interval time.Duration, ttl int64) (end func() *phase
 		count := 3*len(c.Endpoints()) - 2
 		for i := 0; i < count; i++ {
 			keepLease(context.WithoutCancel(ctx), c, "session"+option, ttl)
+			// With its login, a session takes three calls. Without a fourth, all sessions would get the same member of three.
+			if c.Username != "" {
+				must(errorOf(c.Get(ctx, prefix)))
+			}
 		}
 		for name, open := range map[string]func(context.Context, *client, string) action{"quiet watch": quietWatch, "lock waiter": lockWaiter} {
 			for i := 0; i < count; i++ {
