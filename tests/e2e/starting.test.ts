@@ -406,7 +406,7 @@ describe("a running server", () => {
     await cluster.stop();
   });
 
-  test("log collectors can read the server's log file", async () => {
+  test("only the owner and the group can read the server's log file", async () => {
     const file = join(scope.dir("log"), "etcd.log");
     const cluster = await ServerCluster.create(scope, {
       program: "quorate",
@@ -418,7 +418,7 @@ describe("a running server", () => {
     const [member] = cluster.members as [ServerMember];
     await cluster.stop();
     expect(readFileSync(file, "utf8")).toBe(member.process.output);
-    expect(statSync(file).mode & 0o777).toBe(0o644 & ~process.umask());
+    expect(statSync(file).mode & 0o777).toBe(0o640 & ~process.umask());
   });
 });
 

@@ -1,6 +1,7 @@
 /** Writes to a path, even after another program, such as logrotate, has renamed or deleted its file. */
-import { type BigIntStats, closeSync, fstatSync, openSync, statSync } from "node:fs";
+import { type BigIntStats, closeSync, fstatSync, statSync } from "node:fs";
 import { type LogOutput, openNonBlocking, type Rotation } from "./log-output.ts";
+import { openLogFile } from "./small-files.ts";
 
 class FollowedFile implements LogOutput {
   readonly #path: string;
@@ -16,7 +17,7 @@ class FollowedFile implements LogOutput {
   }
 
   #open(): [BigIntStats, LogOutput] {
-    const descriptor = openSync(this.#path, "a", 0o644);
+    const descriptor = openLogFile(this.#path);
     try {
       return [fstatSync(descriptor, { bigint: true }), openNonBlocking(this.#path, this.#rotation)];
     } finally {

@@ -3,7 +3,7 @@ import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { syncParent } from "@quorate/base";
 import { NodeDisk } from "./node-disk.ts";
-import { Appender } from "./small-files.ts";
+import { Appender, hideFromOthers } from "./small-files.ts";
 
 export interface Rotation {
   /** The file is renamed before it would grow above this size. */
@@ -95,8 +95,10 @@ export class RotatingFile {
     for (const [newer, { name, stamp }] of backups.entries()) {
       const ageMs = this.#wallMs() - Date.parse(stamp.replace(stampPattern, `$1:$2:$3${isLocalTime ? "" : "Z"}`));
       const path = join(folder, name);
+      const forms = [path, `${path}.gz`];
+      for (const old of forms) hideFromOthers(old);
       if ((backupsMax > 0 && newer >= backupsMax) || (ageMsMax > 0 && ageMs > ageMsMax)) {
-        for (const old of [path, `${path}.gz`]) rmSync(old, { force: true });
+        for (const old of forms) rmSync(old, { force: true });
       } else if (compresses && names.has(name)) {
         const { createGzip } = await import("node:zlib");
         await pipeline(

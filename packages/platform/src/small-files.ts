@@ -1,5 +1,6 @@
 /** Functions for small files: to read them at the start, to write them durably, and to append log lines. */
 import {
+  chmodSync,
   closeSync,
   existsSync,
   fchmodSync,
@@ -120,19 +121,36 @@ export function replaceFile(
   syncName(target);
 }
 
+/** Takes the rights of other users from a regular file. A file of another owner keeps the mode that this owner chose. */
+export function hideFromOthers(path: string): void {
+  try {
+    const info = statSync(path);
+    if (info.isFile() && (info.mode & 0o007) !== 0) chmodSync(path, info.mode & 0o7770);
+  } catch {
+    // The file is gone, or this user cannot change its mode.
+  }
+}
+
+/**
+ * Opens a log for appending. Logs name keys and users, so only the owner and the group can read the file.
+ *
+ * @throws the system's error.
+ */
+export function openLogFile(path: string): number {
+  const descriptor = openSync(path, "a", 0o640);
+  hideFromOthers(path);
+  return descriptor;
+}
+
 /** Appends text to a file or to an open file descriptor. */
 export class Appender {
   readonly #descriptor: number;
   readonly #owned: boolean;
 
-  /**
-   * @param target a path or a file descriptor. A missing file is created with read permission for all users, because
-   * log collectors need it. A descriptor stays open.
-   * @throws the system's error.
-   */
+  /** @param target the path of a log, or a file descriptor, which stays open. @throws the system's error. */
   constructor(target: string | number) {
     this.#owned = typeof target === "string";
-    this.#descriptor = typeof target === "string" ? openSync(target, "a", 0o644) : target;
+    this.#descriptor = typeof target === "string" ? openLogFile(target) : target;
   }
 
   /** Writes synchronously. @returns the number of bytes, which is too low if the target is full. @throws the system's error. */
