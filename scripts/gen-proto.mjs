@@ -69,6 +69,8 @@ const addedLater = new Set([
   "MemberHealth.starts",
   "ClusterStatusResponse.write_stall",
   "ClusterStatusResponse.leader_losses",
+  "KeyStatus.cross_certificates",
+  "KeyStatus.cross_certificates_max",
 ]);
 
 /** Texts with a fixed set of words. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { rotationAdvice } from "./key-rules.ts";
+import { keyFindings, rotationAdvice } from "./key-rules.ts";
 
 const generation = (name, signs, clients = 0, uses = []) => ({ name, signs, clients, uses });
 const app = (agoMs) => [{ user: "app", address: "10.0.0.9", connections: 0, agoMs }];
@@ -39,4 +39,19 @@ test.each([
     .map((one) => one.split(":"))
     .map(([label, ms = 600_000]) => ({ label, generations: files[label], watchedMs: Number(ms) }));
   expect(rotationAdvice(states)?.title ?? "nothing").toContain(expected);
+});
+
+test.each([
+  [["4/5", "4/5"], "safe to drop"],
+  [["5/5", "5/5"], "a ca.pem without generation 3 or later will refuse m1"],
+  [["5/5", "0/0"], "a ca.pem without generation 8 or later will refuse m2"],
+  [["0/5", "0/0"], "a ca.pem without generation 8 or later will refuse m2"],
+])("before generation 7 is dropped, members have %j cross certificates: %s", (chains, expected) => {
+  const generations = [7, 8].map((number) => ({ number, fingerprint: `${number}`, signs: number === 8, clients: 0 }));
+  const members = chains.map((chain, at) => {
+    const [crossCertificates, crossCertificatesMax] = chain.split("/").map(Number);
+    const clusterKey = { generations, watchedMs: 600_000, crossCertificates, crossCertificatesMax };
+    return { label: `m${at + 1}`, view: { health: { clusterKey } } };
+  });
+  expect(keyFindings({ observation: { members } })[0].title).toContain(expected);
 });

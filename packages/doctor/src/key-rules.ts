@@ -17,6 +17,8 @@ export interface ClusterKeyState {
   }[];
   /** The time that the uses cover. 0 if the member does not tell them. */
   readonly watchedMs: number;
+  /** After the next drop, a `ca.pem` with only this generation refuses the member. Undefined if there is none. */
+  readonly endingCa: number | undefined;
 }
 
 /** The old generation must be unused for this time. */
@@ -37,15 +39,16 @@ function generationsOf({ view }: ObservedMember): readonly KeyGeneration[] {
 
 function stateOf(member: ObservedMember): ClusterKeyState {
   const { uses = [], watchedMs = 0 } = member.view?.health?.clusterKey ?? {};
-  const generations = generationsOf(member)
-    .toSorted((a, b) => a.number - b.number)
-    .map(({ number, fingerprint, signs, clients }) => ({
-      name: `generation ${number} (${fingerprint})`,
-      signs,
-      clients,
-      uses: uses.filter((use) => use.fingerprint === fingerprint),
-    }));
-  return { label: member.label, generations, watchedMs };
+  const { crossCertificates = 0, crossCertificatesMax = 0 } = member.view?.health?.clusterKey ?? {};
+  const told = generationsOf(member).toSorted((a, b) => a.number - b.number);
+  const generations = told.map(({ number, fingerprint, signs, clients }) => ({
+    name: `generation ${number} (${fingerprint})`,
+    signs,
+    clients,
+    uses: uses.filter((use) => use.fingerprint === fingerprint),
+  }));
+  const endingCa = crossCertificates < crossCertificatesMax ? undefined : (told[0]?.number ?? 0) - crossCertificates;
+  return { label: member.label, generations, watchedMs, endingCa };
 }
 
 const textOf = ({ generations }: ClusterKeyState): string =>
@@ -119,16 +122,28 @@ function dropAdvice(states: readonly ClusterKeyState[]): Advice {
   const signed = "all members sign with the new cluster key";
   const doubt = dropDoubt(states);
   const quiet = `${quietMs / 60_000} minutes`;
-  if (doubt === undefined)
+  const drop = (onlyIf: string): Step[] => rotate("drop").map((step) => ({ ...step, onlyIf }));
+  if (doubt !== undefined) {
+    const wait = { text: `Run doctor again as root, when the old generation has been unused for ${quiet}.` };
+    const steps = [issue, wait, ...drop("all clients have their new files, or should lose their access")];
+    return { title: `${signed}, but ${doubt}`, steps };
+  }
+  // No member can see which CAs a client trusts.
+  const [ending] = states
+    .filter(({ endingCa }) => endingCa !== undefined)
+    .sort((a, b) => Number(b.endingCa) - Number(a.endingCa));
+  if (ending === undefined)
     return {
       title: `${signed}, and no client has used the old one for ${quiet}, so it is safe to drop it`,
       steps: rotate("drop"),
     };
-  const wait = { text: `Run doctor again as root, when the old generation has been unused for ${quiet}.` };
-  const onlyIf = "all clients have their new files, or should lose their access";
+  const oldCa = `a ca.pem without generation ${Number(ending.endingCa) + 1} or later`;
+  const restart = {
+    text: `Restart each program that has read ${oldCa}. etcd's Go library reads this file only at the start.`,
+  };
   return {
-    title: `${signed}, but ${doubt}`,
-    steps: [issue, wait, ...rotate("drop").map((step) => ({ ...step, onlyIf }))],
+    title: `${signed}, but after the next step, clients that have ${oldCa} will refuse ${ending.label}`,
+    steps: [restart, ...drop("these programs have restarted")],
   };
 }
 

@@ -211,6 +211,8 @@ export interface KeyStatus {
   isAuthEnabled: boolean;
   generations: KeyGeneration[];
   isFileRefused: boolean;
+  crossCertificates?: number;
+  crossCertificatesMax?: number;
 }
 
 /** Returns a `KeyStatus` with every field at its default. */
@@ -222,11 +224,15 @@ export function newKeyStatus(): KeyStatus {
     isAuthEnabled: false,
     generations: [],
     isFileRefused: false,
+    crossCertificates: 0,
+    crossCertificatesMax: 0,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeKeyStatus(w: Writer, m: Partial<KeyStatus>): void {
+  w.numberField(64, m.crossCertificatesMax);
+  w.numberField(56, m.crossCertificates);
   w.boolField(48, m.isFileRefused);
   if (m.generations !== undefined) {
     for (let i = m.generations.length - 1; i >= 0; i--) {
@@ -286,11 +292,17 @@ export function readKeyStatus(r: Reader, end: number): KeyStatus {
       case 48:
         m.isFileRefused = r.bool();
         break;
+      case 56:
+        m.crossCertificates = r.uint32();
+        break;
+      case 64:
+        m.crossCertificatesMax = r.uint32();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8]);
     }
     fields += 1;
-    if (fields > 3) r.countExtraField();
+    if (fields > 5) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

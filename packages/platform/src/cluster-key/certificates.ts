@@ -93,7 +93,7 @@ export async function createGeneration(number: number): Promise<Generation> {
   // With equal names, the key of another cluster would look like a damaged signature.
   const organization = `Quorate ${randomBytes(6).toString("hex")}`;
   const create = (role: CaRole): Promise<CaKeyPair> => createCa(nameOf(organization, caName(role, number)));
-  return { number, members: await create("members"), clients: await create("clients"), revocations: [] };
+  return { number, members: await create("members"), clients: await create("clients"), revocations: [], chain: [] };
 }
 
 export interface CertificateSubject {

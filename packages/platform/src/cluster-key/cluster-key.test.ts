@@ -7,7 +7,16 @@ import { connect, createServer } from "node:tls";
 import { afterAll, expect, test, vi } from "vitest";
 import { isPosix } from "../../../../tests/support/system.ts";
 import { Certificates } from "../testing/index.ts";
-import { clientCredentials, createGeneration, KeyRing, materialFor, nextStep, rotated, saveKey } from "./index.ts";
+import {
+  clientCredentials,
+  createGeneration,
+  KeyRing,
+  materialFor,
+  memberCredentials,
+  nextStep,
+  rotated,
+  saveKey,
+} from "./index.ts";
 import { clusterKeyText, parseClusterKey, withRevocation } from "./key-file.ts";
 import { userRevocation } from "./revocations.ts";
 
@@ -30,7 +39,7 @@ async function stagesOf(key) {
 }
 
 const stages = await stagesOf([await createGeneration(1)]);
-const text = clusterKeyText(withRevocation(stages[0], userRevocation("Zoë")));
+const text = clusterKeyText(withRevocation(stages[3], userRevocation("Zoë")));
 const portOf = async (key, role) => (await materialFor(key, role, machine)).server;
 
 async function connects(client, port) {
@@ -54,7 +63,7 @@ test.each([
   expect(clusterKeyText(parse(saved))).toBe(text);
 });
 
-test("a file with revocations is refused if one of its lines is missing", () => {
+test("a file with revocations and cross certificates is refused if one of its lines is missing", () => {
   const lines = text.trimEnd().split("\n");
   for (const at of lines.keys()) expect(() => parse(lines.toSpliced(at, 1).join("\n"))).toThrow();
 });
@@ -125,6 +134,29 @@ test("members of neighbouring steps accept each other, and the old key ends with
   const ports = await Promise.all(stages.map((key) => portOf(key, "members")));
   const table = await Promise.all(ports.map((from) => Promise.all(ports.map((to) => connects(from, to)))));
   expect(table.map((row) => row.map(Number).join(""))).toEqual(["1110", "1110", "1111", "0011"]);
+});
+
+test("a client's first ca.pem accepts the members for five rotations, and its first certificate for none", async () => {
+  const first = await clientCredentials(stages[0], "app");
+  const rows = [];
+  for (let key = stages[0]; rows.length < 6; ) {
+    const [, ...steps] = await stagesOf(key);
+    key = steps[2];
+    const renewed = await clientCredentials(key, "app");
+    const ports = await Promise.all(steps.map((one) => portOf(one, "clients")));
+    const served = await Promise.all(ports.map((port) => connects({ ...renewed, ca: first.ca }, port)));
+    // The cross certificates are public, so a client can add them to its own chain.
+    const old = { ...first, cert: first.cert + key[0].chain.join(""), ca: renewed.ca };
+    const others = await Promise.all([renewed, old].map((client) => connects(client, ports[2])));
+    rows.push([served, others].map((row) => row.map(Number).join("")).join(" "));
+  }
+  expect(rows).toEqual([...Array(5).fill("111 10"), "110 10"]);
+});
+
+test("a client's first ca.pem accepts a member whose files were issued after a rotation", async () => {
+  const { ca } = await clientCredentials(stages[0], "app");
+  const { clients } = await memberCredentials(stages[3], machine);
+  expect(await connects({ ...(await clientCredentials(stages[3], "app")), ca }, clients)).toBe(true);
 });
 
 test.each(["rsa", "ed25519"])("an operator's own CAs with %s serve clients until they are dropped", async (type) => {

@@ -2,10 +2,11 @@
 import { createSecureContext } from "node:tls";
 import { contextDefaults, stampOf } from "../tls/files.ts";
 import type { TlsMaterial, TlsPolicy, TlsVersions } from "../tls/policy.ts";
-import { anchorOf, crossSign, type CertificateSubject, issue } from "./certificates.ts";
+import { anchorOf, type CertificateSubject, issue } from "./certificates.ts";
 import { followFile } from "./following.ts";
 import { type ClusterKey, type Generation, newest, readClusterKey, revocationsOf, type CaRole } from "./key-file.ts";
 import { marksFor } from "./revocations.ts";
+import { chainOf } from "./rotation.ts";
 import { certificateRefusal } from "./trust.ts";
 
 /** In PEM. */
@@ -35,7 +36,6 @@ export function rootCredentials(
   return read();
 }
 
-/** During a rotation, a certificate of the newer generation also satisfies those who trust only the older one. */
 async function portCredentials(
   key: ClusterKey,
   signing: Generation,
@@ -43,9 +43,8 @@ async function portCredentials(
   holder: CertificateSubject,
 ): Promise<PemCredentials> {
   const pair = await issue(signing[role], holder);
-  const older = key.find((one) => one !== signing && signing === newest(key));
-  const chain = older === undefined ? "" : await crossSign(signing[role], older[role]);
-  return { cert: pair.cert + chain, key: pair.key, ca: await anchorsOf(key, role) };
+  const chain = await chainOf(key, signing, role);
+  return { cert: pair.cert + chain.join(""), key: pair.key, ca: await anchorsOf(key, role) };
 }
 
 /**

@@ -4,6 +4,7 @@ import { statSync } from "node:fs";
 import { errorText } from "@quorate/base";
 import { parsed } from "../tls/files.ts";
 import { parseCertificates, pemText } from "../tls/pem.ts";
+import { jsonBlock, parseJsonBlocks } from "./json-block.ts";
 import { parseRevocations, type Revocation, revocationBlock } from "./revocations.ts";
 
 export interface CaKeyPair {
@@ -18,6 +19,11 @@ export interface Generation extends Readonly<Record<CaRole, CaKeyPair>> {
   readonly number: number;
   /** Those that were made while this was the newest generation. They count for the older one too. */
   readonly revocations: readonly Revocation[];
+  /**
+   * Cross certificates in PEM, which lead from `clients` to the CAs of dropped generations, newest first. Only the
+   * oldest generation of a key has any. `rotation.ts` says why.
+   */
+  readonly chain: readonly string[];
 }
 
 /** Members sign with the first generation, and trust both. */
@@ -89,7 +95,15 @@ function toGeneration([members, clients]: readonly CaKeyPair[], fallback: number
       `the CAs are in the wrong order: ${found}; put that of the members first, and then that of the clients of the same generation`,
     );
   }
-  return [{ members, clients, number: first.number ?? fallback, revocations: [] }];
+  return [{ members, clients, number: first.number ?? fallback, revocations: [], chain: [] }];
+}
+
+const chainBlock = "cross certificates";
+
+/** An item of that block. It ends together with the generation that has this fingerprint. */
+interface StoredChain {
+  readonly generation: string;
+  readonly chain: readonly string[];
 }
 
 /** Tells whether the certificates of `clients` would pass as those of members. */
@@ -112,7 +126,12 @@ export function parseClusterKey(bytes: Uint8Array): ClusterKey {
     const expected = "two, first that of the members and then that of the clients, or four during a rotation";
     throw new Error(`the number of CAs is ${all.length}; a cluster key has ${expected}`);
   }
-  const key: ClusterKey = other === undefined ? [signing] : [signing, other];
+  const chains = parseJsonBlocks(chainBlock, text) as StoredChain[];
+  const withChain = (one: Generation): Generation => ({
+    ...one,
+    chain: chains.find(({ generation }) => generation === fingerprintOf(one))?.chain ?? [],
+  });
+  const key: ClusterKey = other === undefined ? [withChain(signing)] : [withChain(signing), withChain(other)];
   if (key.some(({ clients }) => key.some(({ members }) => opensPeerPort(clients, members))))
     throw new Error("every client could act as a member, because their CA is that of the members or signed by it");
   return parseRevocations(text).reduce((sum, { generation, ...one }) => withRevocation(sum, one, generation), key);
@@ -123,7 +142,11 @@ export function clusterKeyText(key: ClusterKey): string {
   const all = casOf(key);
   const revoked = key.flatMap((one) => one.revocations.map((each) => ({ ...each, generation: fingerprintOf(one) })));
   const keys = all.map((one) => one.key.export({ type: "pkcs8", format: "pem" }));
-  return [revocationBlock(revoked), ...all.map(({ certificate }) => certificate), ...keys].join("");
+  const chains = key
+    .filter(({ chain }) => chain.length > 0)
+    .map((one): StoredChain => ({ generation: fingerprintOf(one), chain: one.chain }));
+  const blocks = [revocationBlock(revoked), jsonBlock(chainBlock, chains)];
+  return [...blocks, ...all.map(({ certificate }) => certificate), ...keys].join("");
 }
 
 /** @throws Error that names the file. */

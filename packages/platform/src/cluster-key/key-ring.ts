@@ -7,6 +7,7 @@ import { keyPolicy, type CertifiedMachine, materialFor } from "./credentials.ts"
 import { followFile } from "./following.ts";
 import { type ClusterKey, exposureOf, fingerprintOf, readClusterKey, revocationsOf, type CaRole } from "./key-file.ts";
 import { revocationText } from "./revocations.ts";
+import { crossCertificatesMax } from "./rotation.ts";
 import { changeRefusal } from "./trust.ts";
 import type { Use } from "./uses.ts";
 
@@ -86,6 +87,11 @@ export class KeyRing {
   /** The time that the uses of the generations cover. */
   get watchedMs(): number {
     return this.#connections.uses.watchedMs;
+  }
+
+  /** How many cross certificates of dropped generations the key has, and can have. */
+  get crossCertificates(): { readonly count: number; readonly max: number } {
+    return { count: this.#loaded.key.flatMap(({ chain }) => chain).length, max: crossCertificatesMax };
   }
 
   revocations(): string[] {

@@ -1,16 +1,13 @@
 /**
- * Revoked certificates, as one PEM block of the cluster key. Earlier releases skip the block.
- *
- * ```
- * | first 8 bytes of the SHA-256 of the rest | JSON: [{ id, user?, generation }] |
- * ```
+ * Revoked certificates, as one block of the cluster key with the items `{ id, user?, generation }`.
  *
  * "All that a user has so far" needs no clock. Each revocation of a user has a random ID, and each later certificate of
  * that user names the ID in its subject. A certificate from an outdated copy of the key lacks it, and is revoked too.
  */
-import { createHash, randomBytes, type X509Certificate } from "node:crypto";
+import { randomBytes, type X509Certificate } from "node:crypto";
 import { subjectValues } from "../tls/names.ts";
 import { serialKey } from "../tls/revocation-list.ts";
+import { jsonBlock, parseJsonBlocks } from "./json-block.ts";
 
 export interface Revocation {
   /** Without a user, the serial number of one certificate. */
@@ -63,29 +60,8 @@ export function revocationOf(all: readonly Revocation[], { id, user, marks }: Re
   );
 }
 
-const label = "QUORATE REVOCATIONS";
-const sumBytes = 8;
-const sumOf = (json: Buffer): Buffer => createHash("sha256").update(json).digest().subarray(0, sumBytes);
-
 /** Empty without revocations. */
-export function revocationBlock(all: readonly Stored[]): string {
-  if (all.length === 0) return "";
-  const json = Buffer.from(JSON.stringify(all));
-  const lines = Buffer.concat([sumOf(json), json])
-    .toString("base64")
-    .replace(/.{1,64}/g, "$&\n");
-  return `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
-}
+export const revocationBlock = (all: readonly Stored[]): string => jsonBlock("revocations", all);
 
 /** @throws Error if a block is damaged. */
-export function parseRevocations(text: string): Stored[] {
-  const damaged = (): Error => new Error("its revocations are damaged; copy the file again");
-  const blocks = [...text.matchAll(new RegExp(`-----BEGIN ${label}-----([^-]*)-----END ${label}-----`, "g"))];
-  if (text.split(label).length !== 2 * blocks.length + 1) throw damaged();
-  return blocks.flatMap(([, body = ""]) => {
-    const bytes = Buffer.from(body, "base64");
-    const json = bytes.subarray(sumBytes);
-    if (!sumOf(json).equals(bytes.subarray(0, sumBytes))) throw damaged();
-    return JSON.parse(json.toString()) as Stored[];
-  });
-}
+export const parseRevocations = (text: string): Stored[] => parseJsonBlocks("revocations", text) as Stored[];

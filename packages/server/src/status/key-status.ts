@@ -13,6 +13,8 @@ export function keyStatus(ring: KeyRing, { stateMachine: { auth } }: Member, who
     isAuthEnabled: auth.isEnabled,
     generations,
     isFileRefused: ring.isFileRefused,
+    crossCertificates: ring.crossCertificates.count,
+    crossCertificatesMax: ring.crossCertificates.max,
   };
   if (auth.checkAdmin(who) !== undefined) return { ...forAll, uses: [], watchedMs: 0 };
   const isRoot = (user: string): boolean => user === "root" || auth.users.get(user)?.roles.includes("root") === true;
