@@ -1,39 +1,12 @@
 /** ls, export, import and history as processes, next to Quorate and real etcd. It also follows docs/keys.md. */
-import { existsSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import {
-  etcdVersions,
-  ownBinary,
-  realBinary,
-  repositoryRoot,
-  runProgram,
-  Scope,
-  ServerCluster,
-  serverCommand,
-} from "../support/index.ts";
+import { etcdVersions, realBinary, repositoryRoot, Scope, ServerCluster, serverCommand } from "../support/index.ts";
+import { ctlShell } from "./support/ctl-shell.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
-
-/** Returns a user's shell in a new folder, with quoratectl in its path. */
-function shellWith(variables: Record<string, string>) {
-  const cwd = scope.dir();
-  const bin = scope.dir("bin");
-  symlinkSync(ownBinary("quoratectl"), join(bin, "quoratectl"));
-  const env = { PATH: `${bin}:${process.env["PATH"]}`, ...variables };
-  const sh = async (script: string, code = 0, input = "") => {
-    const result = await runProgram("bash", ["-e", "-o", "pipefail", "-c", script], {
-      cwd,
-      env,
-      input,
-      timeoutMs: 90_000,
-    });
-    expect(result.code, `${script}\n${result.stdout.slice(-2000)}${result.stderr}`).toBe(code);
-    return result;
-  };
-  return { sh, write: (name: string, keys: object) => writeFileSync(join(cwd, name), JSON.stringify(keys)) };
-}
 
 const wayBack = (output: string): string => /To go back: (.*)/.exec(output)?.[1] ?? "false";
 const numbered = (count: number) => Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, "v"]));
@@ -42,13 +15,13 @@ const ballast = Object.fromEntries(Array.from({ length: 24 }, (_, at) => [`k${at
 describe.for(["quorate", ...etcdVersions])("next to %s", (program) => {
   const it = test.skipIf(serverCommand(program) === undefined);
   let endpoint: string;
-  let sh: ReturnType<typeof shellWith>["sh"];
-  let write: ReturnType<typeof shellWith>["write"];
+  let sh: ReturnType<typeof ctlShell>["sh"];
+  let write: ReturnType<typeof ctlShell>["write"];
 
   beforeAll(async () => {
     if (serverCommand(program) === undefined) return;
     [endpoint] = (await ServerCluster.start(scope, { program, members: 1 })).endpoints;
-    ({ sh, write } = shellWith({ ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_COMMAND_TIMEOUT: "20s" }));
+    ({ sh, write } = ctlShell(scope, { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_COMMAND_TIMEOUT: "20s" }));
   });
 
   it("the commands of the guide print what it shows, and bring the deleted key back", async () => {
@@ -161,7 +134,7 @@ test.skipIf(serverCommand("etcd-3.6") === undefined)(
   "history avoids a scan at each member of a large mixed cluster",
   async () => {
     const { endpoints } = await ServerCluster.start(scope, { program: "quorate", members: ["quorate", "etcd-3.6"] });
-    const { sh, write } = shellWith({ ETCDCTL_COMMAND_TIMEOUT: "20s" });
+    const { sh, write } = ctlShell(scope, { ETCDCTL_COMMAND_TIMEOUT: "20s" });
     write("ballast.json", ballast);
     await sh(`quoratectl import b/ ballast.json -y --endpoints ${endpoints[0]}`);
     for (const endpoint of endpoints)
@@ -171,12 +144,12 @@ test.skipIf(serverCommand("etcd-3.6") === undefined)(
 
 describe("in a shell", () => {
   let endpoint: string;
-  let sh: ReturnType<typeof shellWith>["sh"];
-  let write: ReturnType<typeof shellWith>["write"];
+  let sh: ReturnType<typeof ctlShell>["sh"];
+  let write: ReturnType<typeof ctlShell>["write"];
 
   beforeAll(async () => {
     [endpoint] = (await ServerCluster.start(scope, { program: "quorate", members: 1 })).endpoints;
-    ({ sh, write } = shellWith({ ETCDCTL_ENDPOINTS: endpoint }));
+    ({ sh, write } = ctlShell(scope, { ETCDCTL_ENDPOINTS: endpoint }));
     write("one.json", { a: "1" });
     write("many.json", numbered(3000));
   });

@@ -1,3 +1,8 @@
+export { accessChangeLine, applyAccessChange } from "./access/changes.ts";
+export { type AccessChange, type AccessPlan, checkNoLockout, planAccess } from "./access/plan.ts";
+export { readAccessFile } from "./access/read-file.ts";
+export { readAccess } from "./access/rules.ts";
+export { accessJson, accessYaml } from "./access/write-file.ts";
 export { type Applied, applyPlan, StoppedError } from "./apply.ts";
 export { childrenOf } from "./children.ts";
 export { KeysError } from "./errors.ts";

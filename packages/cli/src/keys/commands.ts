@@ -1,6 +1,9 @@
-/** The commands ls, export, import and history. They load their code only when they run. */
+/** The commands ls, export, import, history, auth export and auth import. They load their code only when they run. */
 import type { CtlCommand } from "../ctl/command.ts";
 import { bool, string } from "../ctl/options.ts";
+
+const dryRun = bool("dry-run", "false", "Only show the difference");
+const yes = { ...bool("yes", "false", "Do not ask"), letter: "y" };
 
 const commands: readonly CtlCommand[] = [
   {
@@ -24,10 +27,10 @@ const commands: readonly CtlCommand[] = [
     options: [
       bool("prune", "false", "Also delete the keys that the file lacks"),
       bool("all-keys", "false", "Allow --prune with the empty prefix"),
-      bool("dry-run", "false", "Only show the difference"),
+      dryRun,
       bool("check", "false", "Like --dry-run, but exit with 1 if keys differ"),
       { name: "max-txn-ops", kind: "uint", fallback: "128", help: "Maximum number of keys in a transaction" },
-      { ...bool("yes", "false", "Do not ask"), letter: "y" },
+      yes,
     ],
     run: async (c) => (await import("./import.ts")).importFile(c),
   },
@@ -37,6 +40,25 @@ const commands: readonly CtlCommand[] = [
     help: "Lists the changes of a key with time and author, also after its deletion",
     options: [bool("prefix", "false", "All keys that begin with this text")],
     run: async (c) => (await import("./history.ts")).printHistory(c),
+  },
+  {
+    path: ["auth", "export"],
+    usage: "",
+    help: "Prints all users, roles and permissions as JSON, or with -w yaml as YAML, without passwords",
+    options: [],
+    run: async (c) => (await import("./access.ts")).exportAccess(c),
+  },
+  {
+    path: ["auth", "import"],
+    usage: "<file | ->",
+    help: "Sets the users, roles and permissions of a JSON or YAML file; shows the difference, and asks first",
+    options: [
+      bool("prune", "false", "Also delete the users and roles that the file lacks, except root"),
+      dryRun,
+      bool("check", "false", "Like --dry-run, but exit with 1 if users or roles differ"),
+      yes,
+    ],
+    run: async (c) => (await import("./access.ts")).importAccess(c),
   },
 ];
 

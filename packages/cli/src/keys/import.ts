@@ -1,6 +1,6 @@
 import { statSync } from "node:fs";
 import { alarmName, alarmsOfStatuses, AlarmType } from "@quorate/api";
-import { errorText, escapeControls } from "@quorate/base";
+import { escapeControls } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import {
   type Applied,
@@ -9,7 +9,6 @@ import {
   checkImport,
   doublesPrefix,
   doublesSlash,
-  fileBytesMax,
   importLines,
   type ImportPlan,
   type ImportRequest,
@@ -24,10 +23,10 @@ import {
 } from "@quorate/keys";
 import { decodeText } from "@quorate/platform";
 import { textToBytes } from "../byte-text.ts";
-import { confirm } from "../confirm.ts";
 import type { Context } from "../ctl/context.ts";
 import { badArgs, expectArguments, stepOf, withWork, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
+import { confirmImport, readInput, sourceText } from "./import-input.ts";
 import { base64Of, clusterLine, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
 import { printedCommand, stoppedAdvice, undoCommand } from "./way-back.ts";
 
@@ -59,14 +58,7 @@ async function requestOf(c: Context): Promise<ImportRequest> {
   const { io, options } = c;
   const [prefix = "", path = ""] = expectArguments(c.args, "a prefix", "a file or -");
   checkFlags(c, prefix);
-  const source = path === "-" ? "standard input" : path;
-  let bytes: Uint8Array;
-  try {
-    bytes = await io.readBounded(path, fileBytesMax);
-  } catch (error) {
-    throw new CommandError(Exit.invalidInput, escapeControls(errorText(error)));
-  }
-  try {
+  return await readInput(c, path, async (bytes) => {
     const file = await readKeyFile(bytes, path);
     if (file.entries.length === 0) checkNotBlank(c, path, bytes);
     const request = {
@@ -81,13 +73,9 @@ async function requestOf(c: Context): Promise<ImportRequest> {
       ...(file.isPartial ? ["the file has only some keys of its range"] : []),
       ...(file.entries.length === 0 ? ["the file has no keys"] : []),
     ];
-    for (const warning of warnings) io.err(`Warning: ${escapeControls(source)}: ${warning}.\n`);
+    for (const warning of warnings) io.err(`Warning: ${sourceText(path)}: ${warning}.\n`);
     return request;
-  } catch (error) {
-    if (!(error instanceof KeyFileError)) throw error;
-    const advice = ["Nothing was changed.", error.advice].join(" ").trim();
-    throw new CommandError(Exit.invalidInput, escapeControls(`${source}: ${error.message}`), advice);
-  }
+  });
 }
 
 function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
@@ -147,11 +135,7 @@ async function checkAlarms(client: Client, { transactions }: ImportPlan): Promis
 const undoScope = (prefix: Uint8Array): string[] => (prefix.length === 0 ? [] : [`--prefix ${keyWord(prefix)}`]);
 
 async function askAndApply(c: Context, client: Client, prefix: Uint8Array, plan: ImportPlan): Promise<Applied> {
-  if (c.args[1] === "-" && !c.options.bool("yes")) {
-    const advice = "Nothing was changed. Standard input has the file, so it cannot answer. Add --yes.";
-    throw new CommandError(Exit.error, "the plan was not confirmed", advice);
-  }
-  await confirm(c, "");
+  await confirmImport(c, c.args[1] ?? "");
   return await withWork(c.io, async (work) => {
     try {
       return await applyPlan(client, plan, "import", stepOf(work, "Writing transactions:"));

@@ -34,16 +34,22 @@ function fromBase64(node: FileNode): Buffer {
   throw new KeyFileError(node.line, "the text is not valid base64");
 }
 
+/** Returns the bytes of a text, or of `{"base64": "…"}`. Undefined for other values. */
+export function maybeBytesOf(value: FileNode): Buffer | undefined {
+  if (value.kind === "text") return value.bytes;
+  const base64 = value.kind === "object" && value.fields.length === 1 ? fieldOf(value, "base64") : undefined;
+  return base64 && fromBase64(base64);
+}
+
 function plainEntry({ name: text, line, value }: FileField): FileEntry {
   const name = utf8Of(text, line);
-  if (value.kind === "text") return { name, line, value: value.bytes };
+  const bytes = maybeBytesOf(value);
+  if (bytes !== undefined) return { name, line, value: bytes };
   if (value.kind === "null") {
     const advice =
       'Write "" for an empty value, or "null" for that word. To delete a key, leave it out and add --prune.';
     throw new KeyFileError(line, `${shortKeyText(name)} has no value`, advice);
   }
-  const base64 = value.kind === "object" && value.fields.length === 1 ? fieldOf(value, "base64") : undefined;
-  if (base64 !== undefined) return { name, line, value: fromBase64(base64) };
   const found = value.kind === "list" ? "a list" : "a nested object";
   throw new KeyFileError(line, `the value of ${shortKeyText(name)} is ${found}`, nestingAdvice);
 }

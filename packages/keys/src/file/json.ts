@@ -1,5 +1,5 @@
 /** Parses JSON, which may have comments. `JSON.parse` would drop repeated names, and change the spelling of numbers. */
-import { checkCount, checkDepth, type FileNode, KeyFileError, syntaxError, textNode } from "./tree.ts";
+import { checkCount, checkDepth, type FileNode, KeyFileError, type Nesting, syntaxError, textNode } from "./tree.ts";
 
 const problems: Readonly<Record<string, string>> = {
   InvalidSymbol: "a text lacks its double quotes",
@@ -18,7 +18,7 @@ const problems: Readonly<Record<string, string>> = {
 };
 
 /** Returns the root, or nothing for an empty file. @throws KeyFileError */
-export async function parseJsonTree(text: string): Promise<FileNode[]> {
+export async function parseJsonTree(text: string, nesting: Nesting): Promise<FileNode[]> {
   const { printParseErrorCode, visitJson } = await import("./key-file-libraries.ts");
   const roots: FileNode[] = [];
   const open: FileNode[] = [];
@@ -30,7 +30,7 @@ export async function parseJsonTree(text: string): Promise<FileNode[]> {
     else checkCount((parent?.kind === "list" ? parent.items : roots).push(value), value.line);
   };
   const begin = (node: FileNode): void => {
-    checkDepth(open.length, node.line);
+    checkDepth(nesting, open.length, node.line);
     add(node);
     open.push(node);
   };

@@ -5,7 +5,7 @@ import { decodeText } from "@quorate/platform";
 import { shortKeyText } from "../quoting.ts";
 import { type KeyFile, keysInTree } from "./formats.ts";
 import { parseJsonTree } from "./json.ts";
-import { fileBytesMax, KeyFileError, smallerFilesAdvice } from "./tree.ts";
+import { fileBytesMax, type FileNode, KeyFileError, type Nesting, nestingAdvice, smallerFilesAdvice } from "./tree.ts";
 import { parseYamlTrees } from "./yaml.ts";
 
 function lineAt(text: string, offset: number): number {
@@ -35,14 +35,20 @@ const isJson = (text: string, path: string): boolean =>
 
 /**
  * @param path only its extension counts. Without a known one, the first character decides.
- * @returns the entries in the order of their names.
+ * @returns the root of each document.
  * @throws KeyFileError
  */
-export async function readKeyFile(bytes: Uint8Array, path: string): Promise<KeyFile> {
+export async function readTrees(bytes: Uint8Array, path: string, nesting: Nesting): Promise<FileNode[]> {
   if (bytes.length > fileBytesMax)
     throw new KeyFileError(undefined, `the file is larger than ${fileBytesMax / 2 ** 20} MiB`, smallerFilesAdvice);
   const text = decodeStrictly(bytes);
-  const parts = (await (isJson(text, path) ? parseJsonTree : parseYamlTrees)(text)).map(keysInTree);
+  return await (isJson(text, path) ? parseJsonTree : parseYamlTrees)(text, nesting);
+}
+
+/** Returns the entries in the order of their names. @throws KeyFileError */
+export async function readKeyFile(bytes: Uint8Array, path: string): Promise<KeyFile> {
+  // The output of etcdctl is the deepest format: an object with a list of objects.
+  const parts = (await readTrees(bytes, path, { depthMax: 3, advice: nestingAdvice })).map(keysInTree);
   const entries = parts.flatMap((part) => part.entries).sort((a, b) => compareBytes(a.name, b.name));
   for (const [at, { name, line }] of entries.entries()) {
     const earlier = entries[at - 1];

@@ -3,8 +3,12 @@ import { KeysError } from "../errors.ts";
 
 export const fileBytesMax: number = 256 * 1024 * 1024;
 export const fileKeysMax = 500_000;
-/** The output of etcdctl is the deepest format: an object with a list of objects. */
-const depthMax = 3;
+
+/** How many lists and objects a format has inside each other, and the advice for a deeper file. */
+export interface Nesting {
+  readonly depthMax: number;
+  readonly advice: string;
+}
 
 /** `line` starts with 1. */
 export type FileNode = { readonly line: number } & (
@@ -52,8 +56,8 @@ export function utf8Of(text: string, line: number): Buffer {
 export const textNode = (text: string, line: number): FileNode => ({ kind: "text", line, bytes: utf8Of(text, line) });
 
 /** @param depth the number of lists and objects around the one that begins. */
-export function checkDepth(depth: number, line: number): void {
-  if (depth >= depthMax) throw new KeyFileError(line, "the file has nested objects or lists", nestingAdvice);
+export function checkDepth({ depthMax, advice }: Nesting, depth: number, line: number): void {
+  if (depth >= depthMax) throw new KeyFileError(line, "the file has nested objects or lists", advice);
 }
 
 export function checkCount(count: number, line: number): void {

@@ -4,6 +4,7 @@ import {
   type FileNode,
   fileKeysMax,
   KeyFileError,
+  type Nesting,
   smallerFilesAdvice,
   syntaxError,
   textNode,
@@ -13,7 +14,7 @@ const standardTag = "tag:yaml.org,2002:";
 const quoteAdvice = "If this is a text, put it in quotes.";
 
 /** Returns the root of each document that is not empty. @throws KeyFileError */
-export async function parseYamlTrees(source: string): Promise<FileNode[]> {
+export async function parseYamlTrees(source: string, nesting: Nesting): Promise<FileNode[]> {
   const { Composer, CST, isAlias, isMap, isScalar, isSeq, LineCounter, Parser } = await import(
     "./key-file-libraries.ts"
   );
@@ -54,10 +55,10 @@ export async function parseYamlTrees(source: string): Promise<FileNode[]> {
       if (node.tag === `${standardTag}binary`)
         result = { kind: "object", line, fields: [{ name: "base64", line, value: result }] };
     } else if (isSeq(node)) {
-      checkDepth(depth, line);
+      checkDepth(nesting, depth, line);
       result = { kind: "list", line, items: node.items.map((item) => toNode(item, depth + 1, line)) };
     } else {
-      checkDepth(depth, line);
+      checkDepth(nesting, depth, line);
       const fields = node.items.map(({ key, value }) => {
         const name = toNode(key, depth + 1, line);
         // A bare `null` is a name like any other.
