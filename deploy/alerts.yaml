@@ -150,11 +150,13 @@ groups:
         annotations:
           summary: "The audit log of {{ $labels.instance }} lacks changes. Check the space and the permissions at the target of --audit-log"
       - alert: QuorateCertificateEnds
-        expr: quorate_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-        for: 1h
+        expr: >-
+          quorate_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless quorate_tls_certificate_expiry_timestamp_seconds - time() >= quorate_tls_certificate_lifetime_seconds / 5
+        for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A certificate of {{ $labels.instance }} expires within 14 days. Replace its file"
+          summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. Replace its file"
       - alert: QuorateRevocationsDiffer
         expr: max by (job) (quorate_cluster_key_revocations_checksum) != min by (job) (quorate_cluster_key_revocations_checksum)
         for: 5m

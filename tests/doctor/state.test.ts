@@ -132,7 +132,7 @@ describe.each(kinds)("%s", (program) => {
       ["good", 300],
       ["over", -1],
     ] as const)
-      files.certificate(name, { days });
+      files.certificate(name, { days, ageDays: 60 });
     const cluster = await ServerCluster.create(scopeOfTest(), { program, members: 1, flags: [noSyncs] });
     const [member] = cluster.members as Trio;
     const url = member.clientUrl.replace("http:", "https:");

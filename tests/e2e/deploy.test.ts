@@ -71,6 +71,7 @@ test("a member or the backup agent has each metric that the alerts and dashboard
   // This cluster has no certificates, and no standby.
   expect(used.delete("quorate_standby_lag_seconds")).toBe(true);
   expect(used.delete("quorate_tls_certificate_expiry_timestamp_seconds")).toBe(true);
+  expect(used.delete("quorate_tls_certificate_lifetime_seconds")).toBe(true);
   const text = await waitFor("a failed message and a round trip", async () => {
     const metrics = await (await fetch(`${leader.clientUrl}/metrics`)).text();
     return /peer_sent_failures_total/.test(metrics) && /peer_round_trip/.test(metrics) && metrics;
@@ -147,6 +148,20 @@ test.skipIf(promtool === undefined)(
         firing(8),
         firing(13, "QuorateClusterKeyRefused"),
       ],
+    };
+    const ofCertificate = (name: string, seconds: number): object => ({
+      series: `quorate_tls_certificate_${name}_seconds{job="quorate",instance="m1",file="/m.pem"}`,
+      values: `${seconds}+0x1440`,
+    });
+    const shortCertificate = {
+      interval: "1m",
+      input_series: [ofCertificate("expiry_timestamp", 86_400), ofCertificate("lifetime", 86_400)],
+      promql_expr_test: [firing(19 * 60), firing(20 * 60, "QuorateCertificateEnds")],
+    };
+    const longCertificate = {
+      interval: "1m",
+      input_series: [ofCertificate("expiry_timestamp", 14 * 86_400 + 600), ofCertificate("lifetime", 365 * 86_400)],
+      promql_expr_test: [firing(10), firing(20, "QuorateCertificateEnds")],
     };
     const disks = {
       interval: "1m",
@@ -229,7 +244,19 @@ test.skipIf(promtool === undefined)(
       join(dir, "story.yaml"),
       JSON.stringify({
         rule_files: [pathOf("alerts.yaml"), "panels.yaml"],
-        tests: [story, outages, machines, keys, disks, slowness, space, audit, backups],
+        tests: [
+          story,
+          outages,
+          machines,
+          keys,
+          shortCertificate,
+          longCertificate,
+          disks,
+          slowness,
+          space,
+          audit,
+          backups,
+        ],
       }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);

@@ -36,7 +36,8 @@ export const findingCodes = {
     "access-denied": "Members do not tell this user their status, so most checks are missing.",
     "account-nearly-full":
       "Clients use 80 % of a memory budget, such as that for watches. The finding names the largest holder.",
-    "certificate-expiring": "A certificate of a member or of this client expires within 30 days.",
+    "certificate-expiring":
+      "A certificate of a member or of this client is in the last fifth of its lifetime, and in its last 30 days.",
     "client-url-unreachable": "A member works, but does not answer at the client URL that it advertises.",
     "clock-differs": "The clock of a member or of this machine differs from the others by more than 30 seconds.",
     "cluster-key-outdated": "A member has started with an outdated cluster key. It votes, but refuses clients.",

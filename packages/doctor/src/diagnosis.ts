@@ -2,10 +2,12 @@
 import { X509Certificate } from "node:crypto";
 import { lagText, policyLines } from "@quorate/api";
 import { hexId } from "@quorate/base";
+import { validityOf } from "@quorate/platform";
 import { memoryBudgetFindings } from "./memory-budget-rules.ts";
 import { agreementFindings } from "./agreement-rules.ts";
 import { RuleContext, type CommandStart } from "./rule-context.ts";
 import { withSplitBrain } from "./split-brain-rules.ts";
+import { certificateFinding } from "./certificate-rules.ts";
 import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings, firewallFindings } from "./connection-rules.ts";
 import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations } from "./credential-rules.ts";
@@ -17,7 +19,7 @@ import { keyFindings } from "./key-rules.ts";
 import { isSlowToHash, type Observation, observeCluster } from "./observation.ts";
 import { memberFindings } from "./member-rules.ts";
 import type { EndpointProber } from "./prober.ts";
-import { certificateFinding, setupFindings } from "./setup-rules.ts";
+import { setupFindings } from "./setup-rules.ts";
 import { slownessFindings } from "./slowness-rules.ts";
 import { alarmsIn, spaceFindings } from "./space-rules.ts";
 
@@ -57,7 +59,7 @@ const keyOf = ({ code, subject }: Finding): string => `${code} ${subject}`;
 
 function accessFindings({ own }: Observation, { loginError, tls }: EndpointProber, nowMs: number): Finding[] {
   const cert = (tls?.renewed?.() ?? tls)?.cert;
-  const ends = new Map(cert === undefined ? [] : [["--cert", Date.parse(new X509Certificate(cert).validTo)]]);
+  const ends = new Map(cert === undefined ? [] : [["--cert", validityOf(new X509Certificate(cert))]]);
   const denied = own.filter(({ isDenied }) => isDenied);
   const evidence = [
     ...(loginError === "" ? [] : [`the login has failed: ${loginError}`]),

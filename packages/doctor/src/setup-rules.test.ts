@@ -28,6 +28,12 @@ const expiring = (time) => ({
   name: "warning certificate-expiring m2",
   title: `a certificate of m2 expires within ${time}`,
 });
+const ofOneDay = (hoursLeft) => ({
+  metrics: {
+    'quorate_tls_certificate_expiry_timestamp_seconds{file="/m.pem"}': nowMs / 1000 + hoursLeft * 3600,
+    'quorate_tls_certificate_lifetime_seconds{file="/m.pem"}': 86_400,
+  },
+});
 const ending = selfSigned(inDays(5));
 const lasting = selfSigned(inDays(300));
 
@@ -44,7 +50,9 @@ test.each([
       },
     ],
   ],
-  ["the last second is a warning", { m2: { certificateEndMs: nowMs + 1000 } }, [expiring("1 day")]],
+  ["the last second is a warning", { m2: { certificateEndMs: nowMs + 1000 } }, [expiring("1 hour")]],
+  ["a certificate of 24 hours is fine with 5 hours left", { m2: ofOneDay(5) }, []],
+  ["a certificate of 24 hours is a warning with 4 hours left", { m2: ofOneDay(4) }, [expiring("4 hours")]],
   [
     "the end itself is critical",
     { m2: { certificateEndMs: nowMs } },

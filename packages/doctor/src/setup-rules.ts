@@ -1,13 +1,11 @@
-/** Finds different versions, certificates that end, and TLS flags that enforce nothing. */
+/** Finds different versions, and TLS flags that enforce nothing. */
 import { plural } from "@quorate/base";
+import { certificateFindings } from "./certificate-rules.ts";
 import { type RuleContext, flagOf } from "./rule-context.ts";
-import { counted, critical, type Finding, groupsOf, warning } from "./finding.ts";
+import { type Finding, groupsOf, warning } from "./finding.ts";
 import type { ObservedMember } from "./observation.ts";
 import { portFindings } from "./port-rules.ts";
 import type { EndpointView } from "./prober.ts";
-
-const dayMs = 24 * 3_600_000;
-const warningDays = 30;
 
 function versionFindings({ observation }: RuleContext): Finding[] {
   const running = observation.members.filter(({ view }) => view?.status !== undefined);
@@ -32,58 +30,6 @@ function versionFindings({ observation }: RuleContext): Finding[] {
     },
   ];
   return [warning("different-versions", "", { title: "the members run different versions", evidence, steps })];
-}
-
-/** @param endsMs when each certificate ends, by its description. */
-export function certificateFinding(
-  subject: string,
-  endsMs: ReadonlyMap<string, number>,
-  nowMs: number,
-  on?: string,
-): Finding[] {
-  const ending = [...endsMs].filter(([, endMs]) => endMs - nowMs < warningDays * dayMs);
-  if (ending.length === 0) return [];
-  const leftMs = Math.min(...ending.map(([, endMs]) => endMs)) - nowMs;
-  const evidence = ending.map(([what, endMs]) => `${what}: valid until ${new Date(endMs).toISOString()}`);
-  const steps = [
-    {
-      text: "Replace the files of the certificate and its key. New connections use them without a restart; etcd needs one for a CA.",
-      ...(on !== undefined && { on }),
-    },
-  ];
-  if (leftMs <= 0)
-    return [
-      critical("certificate-expired", subject, { title: `a certificate of ${subject} has expired`, evidence, steps }),
-    ];
-  return [
-    warning("certificate-expiring", subject, {
-      title: `a certificate of ${subject} expires within ${counted(Math.ceil(leftMs / dayMs), "day")}`,
-      evidence,
-      steps,
-    }),
-  ];
-}
-
-function certificateFindings({ observation }: RuleContext): Finding[] {
-  const shownAt = (url: string, validTo: string | undefined): [string, number][] =>
-    validTo === undefined ? [] : [[url, Date.parse(validTo)]];
-  const ofMembers = observation.members.flatMap(({ label, view, peers }) => {
-    const files = view?.metrics?.samples("quorate_tls_certificate_expiry_timestamp_seconds") ?? [];
-    const ends = new Map([
-      ...shownAt(view?.endpoint.text ?? "", view?.certificate?.validTo),
-      ...peers.flatMap(({ url, certificate }) => shownAt(url, certificate?.validTo)),
-      ...files.map(({ labels, value }): [string, number] => [`${labels["file"]} (${labels["subject"]})`, value * 1000]),
-    ]);
-    return certificateFinding(label, ends, observation.wallMs, label);
-  });
-  // An expired certificate is the reason why such an address tells nothing.
-  const silent = observation.views.filter(({ id }) => id === undefined);
-  return [
-    ...ofMembers,
-    ...silent.flatMap(({ endpoint: { text }, certificate }) =>
-      certificateFinding(text, new Map(shownAt(text, certificate?.validTo)), observation.wallMs),
-    ),
-  ];
 }
 
 const restrictions = {

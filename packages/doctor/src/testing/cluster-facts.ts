@@ -1,5 +1,5 @@
 /** The facts of a healthy cluster, and a prober that tells them. A test names only the facts that differ. */
-import type { X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import {
   type ClusterStatusResponse,
   type HashKVResponse,
@@ -16,6 +16,7 @@ import type { HttpProbeResult } from "../http-probe.ts";
 import { Metrics } from "../metrics.ts";
 import type { EndpointProber, EndpointView } from "../prober.ts";
 import type { PortTrust } from "../trust-probe.ts";
+import { selfSigned } from "./certificate.ts";
 
 /** 1,893,456,000 seconds. */
 export const nowMs: number = Date.UTC(2030, 0, 1);
@@ -103,7 +104,7 @@ export const denying: MemberFacts = {
 export const urlsOf = (...names: Name[]): string[] => names.map((name) => `http://${name}:2379`);
 
 export const certificateUntil = (endMs: number | undefined): X509Certificate | undefined =>
-  endMs === undefined ? undefined : ({ validTo: new Date(endMs).toUTCString() } as X509Certificate);
+  endMs === undefined ? undefined : new X509Certificate(selfSigned(endMs).cert);
 
 const refused = "connect ECONNREFUSED";
 

@@ -3,6 +3,7 @@ import "reflect-metadata";
 import { generateKeyPairSync, type KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
 import * as x509 from "@peculiar/x509";
 import { type CertificatePair, hostExtensions, randomSerial } from "../tls/self-signed.ts";
+import { issueUnits } from "../tls/validity.ts";
 import { type CaKeyPair, caName, type Generation, hasSigned, type CaRole } from "./key-file.ts";
 
 const dayMs = 24 * 3_600_000;
@@ -108,15 +109,16 @@ export interface CertificateSubject {
 
 /** @throws Error if the CA has expired. */
 export async function issue(ca: CaKeyPair, holder: CertificateSubject): Promise<CertificatePair> {
-  const { commonName, usages, hosts = [], validDays = Number.POSITIVE_INFINITY } = holder;
+  const { commonName, usages, hosts = [], units = [], validDays = Number.POSITIVE_INFINITY } = holder;
   const endMs = Date.parse(ca.certificate.validTo);
   if (endMs <= Date.now())
     throw new Error(`a CA of the cluster key has expired at ${new Date(endMs).toISOString()}; rotate the key`);
   const { publicKey, privateKey } = newKeys();
+  const notAfter = new Date(Math.min(endMs, Date.now() + validDays * dayMs));
   const cert = await signBy(ca, {
-    subject: nameOf(holderOrganization, commonName, holder.units),
+    subject: nameOf(holderOrganization, commonName, [...units, ...issueUnits(Date.now(), notAfter.getTime())]),
     publicKey,
-    notAfter: new Date(Math.min(endMs, Date.now() + validDays * dayMs)),
+    notAfter,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),

@@ -32,6 +32,8 @@ export interface CertificateOptions {
   readonly purposes?: string;
   /** A negative number creates an expired certificate. */
   readonly days?: number;
+  /** The time since its issue. */
+  readonly ageDays?: number;
   /** The certificate can sign others. */
   readonly isCa?: boolean;
   /** Default: `ec`. */
@@ -74,6 +76,7 @@ export class Certificates {
       names = "IP:127.0.0.1",
       purposes = "serverAuth,clientAuth",
       days = 2,
+      ageDays = 0,
       isCa = false,
       keyType = "ec",
     } = options;
@@ -85,7 +88,7 @@ export class Certificates {
     ];
     const own = { name: new x509.Name(subject.slice(1).replaceAll("/", ", ")), key: newKeyPair[keyType]().privateKey };
     const notAfter = new Date(Date.now() + days * dayMs);
-    const notBefore = new Date(notAfter.getTime() - Math.abs(days) * dayMs);
+    const notBefore = new Date(notAfter.getTime() - (Math.abs(days) + ageDays) * dayMs);
     const pem = signCertificate(
       own,
       ca === name ? own : this.#signer(ca, options.namesCaSerial),

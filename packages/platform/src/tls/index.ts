@@ -11,3 +11,4 @@ export { readSystemCas, systemCaFile } from "./system-cas.ts";
 export { temporaryPolicy } from "./temporary-policy.ts";
 export { commonName, revokedInChain } from "./policy.ts";
 export { looksSelfSigned } from "./same-subject.ts";
+export { expiresSoon, type Validity, validityOf } from "./validity.ts";

@@ -1,15 +1,18 @@
 import { crc32cUpdate, utf8Encode } from "@quorate/base";
+import type { Validity } from "@quorate/platform";
 import { type CertificateWatch, subjectOf } from "../tls/certificate-watch.ts";
 import type { MetricsWriter, Sample } from "./exposition.ts";
 
 /** The expiry of each certificate in use, and the state of the cluster key. */
 export function certificateMetrics(w: MetricsWriter, watch: CertificateWatch): void {
   const { ring } = watch;
-  const samples = watch.certificates().map((watched): Sample => {
-    const { side, file, certificate, endMs } = watched;
-    return [{ side, file, subject: subjectOf(watched), serial: certificate.serialNumber }, endMs / 1000];
-  });
-  w.own("quorate_tls_certificate_expiry_timestamp_seconds", samples);
+  const seconds = (field: keyof Validity): Sample[] =>
+    watch.certificates().map((watched) => {
+      const { side, file, certificate } = watched;
+      return [{ side, file, subject: subjectOf(watched), serial: certificate.serialNumber }, watched[field] / 1000];
+    });
+  w.own("quorate_tls_certificate_expiry_timestamp_seconds", seconds("endMs"));
+  w.own("quorate_tls_certificate_lifetime_seconds", seconds("lifetimeMs"));
   w.own("quorate_tls_files_refused", Number(watch.areFilesRefused));
   const generations = ring?.generations() ?? [];
   const each = (field: "signs" | "clients"): Sample[] =>

@@ -118,6 +118,11 @@ const table = {
     help: "Expiry of each certificate in use, in seconds since 1970.",
     labels: ["file", "serial", "side", "subject"],
   },
+  quorate_tls_certificate_lifetime_seconds: {
+    type: "gauge",
+    help: "Time from the issue of each certificate in use to its expiry.",
+    labels: ["file", "serial", "side", "subject"],
+  },
   quorate_cluster_key_signs: {
     type: "gauge",
     help: "For each generation of the cluster key that this member trusts: whether it signs with it.",

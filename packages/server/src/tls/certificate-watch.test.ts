@@ -16,7 +16,7 @@ beforeAll(() => {
 });
 afterAll(() => certificates.remove());
 
-test("the log warns once a day during the last 30 days of a certificate, until its file is replaced", async () => {
+test("the log warns once a day during the last fifth of a certificate, until its file is replaced", async () => {
   for (const end of ["pem", "key"]) certificates.replace(`own.${end}`, `server.${end}`);
   const lines: { level: LogLevel; message: string; fields: LogFields | undefined }[] = [];
   const logger = {
@@ -25,13 +25,13 @@ test("the log warns once a day during the last 30 days of a certificate, until i
   const clock = new VirtualClock({ startWallMs: Date.now() });
   const watch = new CertificateWatch(clock, logger, { client: certificates.policy("own"), peer: undefined });
   watch.start();
-  await clock.advance(1.5 * dayMs);
+  await clock.advance(25.5 * dayMs);
   expect(lines).toEqual([]);
   await clock.advance(3 * dayMs);
   expect(lines.map(({ level }) => level)).toEqual(["warn", "warn", "warn"]);
-  expect(lines[0]?.message).toMatch(/expires within 30 days; replace the file/);
+  expect(lines[0]?.message).toMatch(/expires soon; replace the file/);
   expect(lines[0]?.fields).toMatchObject({ file: certificates.path("own.pem"), subject: "CN=server" });
-  await clock.advance(28 * dayMs);
+  await clock.advance(3.6 * dayMs);
   expect(lines.at(-1)).toMatchObject({ level: "error", message: expect.stringMatching(/has expired/) });
   for (const end of ["pem", "key"]) certificates.replace(`own.${end}`, `renewed.${end}`);
   lines.length = 0;
@@ -52,6 +52,7 @@ test("a gauge shows the expiry of each certificate once per file and side", () =
   expect(samples.length).toBe(4);
   expect(new Set(samples).size).toBe(4);
   const [, seconds = ""] = /file="[^"]*server.pem",.*subject="CN=server"\} (\S+)/.exec(samples.join("\n")) ?? [];
+  expect(w.text()).toMatch(/^quorate_tls_certificate_lifetime_seconds.*CN=server"\} 2.7648e\+06$/m);
   expect(Math.abs(Number(seconds) * 1000 - Date.now() - 32 * dayMs)).toBeLessThan(3_600_000);
 });
 

@@ -1,15 +1,19 @@
 import { type Clock, type Logger, type Timer } from "@quorate/base";
-import { type CertificateInUse, looksSelfSigned, type TlsPolicy } from "@quorate/platform";
+import {
+  type CertificateInUse,
+  expiresSoon,
+  looksSelfSigned,
+  type TlsPolicy,
+  type Validity,
+  validityOf,
+} from "@quorate/platform";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 
 const dayMs = 24 * 3_600_000;
-/** The log warns once a day from this time before a certificate expires. */
-const warningMs = 30 * dayMs;
-const checkMs = 3_600_000;
+const checkMs = 5 * 60_000;
 
-interface Watched extends CertificateInUse {
+interface Watched extends CertificateInUse, Validity {
   readonly side: string;
-  readonly endMs: number;
 }
 
 export const subjectOf = ({ certificate }: CertificateInUse): string => certificate.subject.replaceAll("\n", ", ");
@@ -20,7 +24,7 @@ export class CertificateWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #policies: Readonly<Record<string, TlsPolicy | undefined>>;
-  /** Wall clock time of the last warning, by fingerprint. */
+  /** Wall clock time of the last warning, by its subject. */
   readonly #warnedMs: Map<string, number> = new Map();
   #timer: Timer | undefined;
 
@@ -37,25 +41,35 @@ export class CertificateWatch {
     const found = new Map<string, Watched>();
     for (const [side, policy] of Object.entries(this.#policies)) {
       for (const { file, certificate } of policy?.material().certificates ?? []) {
-        const endMs = Date.parse(certificate.validTo);
-        found.set(`${side} ${file} ${certificate.fingerprint256}`, { side, file, certificate, endMs });
+        found.set(`${side} ${file} ${certificate.fingerprint256}`, {
+          side,
+          file,
+          certificate,
+          ...validityOf(certificate),
+        });
       }
     }
     return [...found.values()];
   }
 
-  /** Checks now and every hour. */
+  /** Checks now and from then on. It warns of a certificate once a day, and again when it has expired. */
   start(): void {
     const nowMs = this.#clock.wallMs();
     for (const watched of this.certificates()) {
       const { certificate, endMs } = watched;
-      const warnedMs = this.#warnedMs.get(certificate.fingerprint256) ?? Number.NEGATIVE_INFINITY;
-      if (endMs - nowMs > warningMs || nowMs - warnedMs < dayMs) continue;
-      this.#warnedMs.set(certificate.fingerprint256, nowMs);
-      this.#warn(watched, endMs <= nowMs);
+      const isOver = endMs <= nowMs;
+      if (expiresSoon(watched, nowMs) && this.#isDue(`${certificate.fingerprint256} ${isOver}`))
+        this.#warn(watched, isOver);
     }
     this.#warnOfSubjects();
     this.#timer = this.#clock.startTimer(checkMs, () => this.start());
+  }
+
+  #isDue(subject: string): boolean {
+    const nowMs = this.#clock.wallMs();
+    if (nowMs - (this.#warnedMs.get(subject) ?? Number.NEGATIVE_INFINITY) < dayMs) return false;
+    this.#warnedMs.set(subject, nowMs);
+    return true;
   }
 
   #warnOfSubjects(): void {
@@ -63,12 +77,12 @@ export class CertificateWatch {
     const refused = all.filter((one) => all.some((ca) => looksSelfSigned(one.certificate, ca.certificate)));
     const message =
       "a certificate has the same subject as its CA, so Quorate and other programs with OpenSSL refuse it; issue it again with another subject (CN)";
-    for (const file of new Set(refused.map((one) => one.file))) this.#logger.log("warn", message, { file });
+    for (const { file } of refused) if (this.#isDue(file)) this.#logger.log("warn", message, { file });
   }
 
   #warn(watched: Watched, isOver: boolean): void {
     const advice = "replace the file; the member reads the new file without a restart";
-    const message = `a certificate ${isOver ? "has expired" : "expires within 30 days"}; ${advice}`;
+    const message = `a certificate ${isOver ? "has expired" : "expires soon"}; ${advice}`;
     this.#logger.log(isOver ? "error" : "warn", message, {
       file: watched.file,
       subject: subjectOf(watched),
