@@ -8,7 +8,8 @@ import { type BaseSnapshot, snapshotReason } from "./decisions.ts";
 import { LeaseTimes } from "./lease-times.ts";
 import { revisionsAfter } from "./revisions.ts";
 import { Shipper } from "./shipper.ts";
-import { readSetup, saveSnapshot } from "./snapshots.ts";
+import { saveSnapshot } from "./snapshots.ts";
+import { readSetup, UserChecks } from "./user-checks.ts";
 
 /** Where a recording begins. */
 export interface RecordingStart {
@@ -58,7 +59,10 @@ export class Recording {
     const leases = new LeaseTimes(context.client, () => {
       this.needsSnapshot = true;
     });
-    this.#shipper = new Shipper(context, position.timeline, position.tail, leases);
+    // A stopping agent still ships its last events, so this has no signal.
+    const users = new UserChecks(async () => (await readSetup(context)).users);
+    users.onReceived(position.tail.last);
+    this.#shipper = new Shipper(context, position.timeline, position.tail, leases, users);
     this.#shipper.snapshotMs = position.base?.lastMs ?? 0;
   }
 
@@ -172,7 +176,8 @@ export class Recording {
       const startedMs = performance.now();
       try {
         const { shippedBytes } = shipper;
-        const needs = { setup: await readSetup(context), eventBytes: shippedBytes - this.#bytesAtBase, intervalMs };
+        const { setup } = await readSetup(context, { signal });
+        const needs = { setup, eventBytes: shippedBytes - this.#bytesAtBase, intervalMs };
         const { needsSnapshot } = this;
         const time = clock.read();
         const usable = needsSnapshot || context.metrics.snapshot_overdue > 0 ? undefined : this.#base;

@@ -7,6 +7,8 @@ import { LeaseTimes } from "./lease-times.ts";
 import { newMetrics } from "./metrics.ts";
 import { Shipper } from "./shipper.ts";
 
+const noUsers = { onReceived: () => undefined, stamp: async (revisions) => revisions };
+
 test("the times in a segment never fall, also in a merged one, when the clock is set back", async () => {
   const changes = [true, false].map((isDeletion) => ({ isDeletion, row: Buffer.from("row") }));
   const segments: number[][] = [];
@@ -19,7 +21,7 @@ test("the times in a segment never fall, also in a merged one, when the clock is
   const target = { writeEvents, recipients: [] };
   const context = { target, metrics: newMetrics(), logger: silentLogger, signal, intervalMs: 1000 };
   const leases = { of: async () => new Map(), onShipped: () => undefined };
-  const shipper = new Shipper(context, "h", { last: 1, mark: noMark }, leases);
+  const shipper = new Shipper(context, "h", { last: 1, mark: noMark }, leases, noUsers);
   for (const times of [[1], [2, 2, 9, 3, 4]]) {
     for (const atMs of times) shipper.add({ revision: shipper.received + 1, atMs, changes: encodeChanges(changes) });
     await shipper.run(signal);
@@ -38,7 +40,7 @@ test("the agent forgets an idle lease, but none that is in use or waits for its 
   });
   const signal = AbortSignal.abort();
   const context = { target: { writeEvents, recipients: [] }, metrics: newMetrics(), logger: silentLogger, signal };
-  const shipper = new Shipper({ ...context, intervalMs: 1000 }, "h", { last: 1, mark: noMark }, times);
+  const shipper = new Shipper({ ...context, intervalMs: 1000 }, "h", { last: 1, mark: noMark }, times, noUsers);
   const putsAt = (minute, ...leases) => {
     const rows = leases.map((lease) => encodeKeyValue({ key: Buffer.from(`${lease}`), version: 2, lease }));
     const changes = encodeChanges(rows.map((row) => ({ isDeletion: false, row })));

@@ -6,6 +6,7 @@ import { type AgentContext, Failures } from "./context.ts";
 import type { LeaseTimes } from "./lease-times.ts";
 import { revisionMemory, Merger, segmentBytesMax } from "./merger.ts";
 import { extendSample, noSample, readSample, type RowSample, storeSample } from "./row-sample.ts";
+import type { UserChecks } from "./user-checks.ts";
 
 const pauseMsMax = 1000;
 /** Above this, the agent stops reading. The cluster's history keeps the further revisions. */
@@ -22,15 +23,17 @@ export class Shipper {
   readonly #context: AgentContext;
   readonly #timeline: string;
   readonly #leases: LeaseTimes;
+  readonly #users: UserChecks;
   readonly #merger: Merger;
   readonly #waiting: Recorded[] = [];
   #sample: RowSample | undefined;
 
-  constructor(context: AgentContext, timeline: string, tail: Tail, leases: LeaseTimes) {
+  constructor(context: AgentContext, timeline: string, tail: Tail, leases: LeaseTimes, users: UserChecks) {
     this.tail = tail;
     this.#context = context;
     this.#timeline = timeline;
     this.#leases = leases;
+    this.#users = users;
     const failures = new Failures(context, "merge small segments");
     this.#merger = new Merger(context.target, timeline, (error) => failures.add(error));
     context.metrics.revision = tail.last;
@@ -48,6 +51,7 @@ export class Shipper {
   add(recorded: Recorded): void {
     invariant(recorded.revision === this.received + 1, "revisions are shipped without gaps");
     this.#waiting.push(recorded);
+    this.#users.onReceived(recorded.revision);
     this.#context.metrics.waiting_bytes += revisionMemory(recorded);
   }
 
@@ -62,8 +66,8 @@ export class Shipper {
       revisions.push(recorded);
       bytes += revisionMemory(recorded);
     }
-    const leases = await this.#leases.of(revisions);
-    const events = { previous: this.tail.mark, snapshotMs: this.snapshotMs, leases, revisions };
+    const [leases, stamped] = await Promise.all([this.#leases.of(revisions), this.#users.stamp(revisions)]);
+    const events = { previous: this.tail.mark, snapshotMs: this.snapshotMs, leases, revisions: stamped };
     const segment = await target.writeEvents(this.#timeline, events);
     this.#waiting.splice(0, revisions.length);
     this.tail = segment;

@@ -1,33 +1,12 @@
-import { checkedSnapshot, type Client, ClientError, Status } from "@quorate/client";
+import { checkedSnapshot } from "@quorate/client";
 import { writeCompacted } from "../format/compaction.ts";
 import { readDatabase, databaseTail, hashDatabase, withDatabase, writeDatabase } from "../format/database.ts";
-import { digestOf, type SnapshotFacts } from "../format/names.ts";
+import type { SnapshotFacts } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
 import type { BaseSnapshot } from "./decisions.ts";
 import { sampleOf, storeSample } from "./row-sample.ts";
-
-/** etcd 3.4 has no revision of its users. Its lists show every change except a password, and `auth enable`. */
-async function listUsers({ auth }: Client, signal: AbortSignal): Promise<unknown[]> {
-  const all: unknown[] = [];
-  for (const user of (await auth.userList({ signal })).users)
-    all.push(user, (await auth.userGet(user, { signal })).roles);
-  for (const role of (await auth.roleList({ signal })).roles)
-    all.push(role, (await auth.roleGet(role, { signal })).perm);
-  return all;
-}
-
-/** Returns a digest of the things that only a new snapshot brings into the target. */
-export async function readSetup({ client, target, signal }: AgentContext): Promise<string> {
-  const users = await client.auth.status({ signal }).then(
-    ({ enabled, authRevision }) => `${enabled} ${authRevision}`,
-    (error: unknown) => {
-      if (error instanceof ClientError && error.status === Status.unimplemented) return listUsers(client, signal);
-      throw error;
-    },
-  );
-  return digestOf(JSON.stringify([users, target.recipients.toSorted()]));
-}
+import { readSetup } from "./user-checks.ts";
 
 export interface SnapshotDestination {
   readonly timeline: string;
@@ -47,7 +26,7 @@ export async function saveSnapshot(
   chooseDestination: (revision: number, path: string) => Promise<SnapshotDestination>,
 ): Promise<BaseSnapshot & Pick<SnapshotDestination, "timeline">> {
   const { client, target, signal, clock } = context;
-  const setup = await readSetup(context);
+  const { setup } = await readSetup(context, { signal });
   let lastMs = 0;
   let receivedBytes = 0;
   /** The last message is the SHA-256 of the others. */

@@ -14,6 +14,9 @@ export interface RowChange {
   readonly row: Uint8Array;
 }
 
+/** The values of `users` that name no state of the users. */
+export const UsersState = { off: "off", unknown: "" } as const;
+
 /** One revision, as the agent has received it. */
 export interface Recorded {
   readonly revision: number;
@@ -22,6 +25,11 @@ export interface Recorded {
   readonly isLate: boolean;
   /** From `encodeChanges`. */
   readonly changes: Buffer;
+  /**
+   * What the cluster has told about its users after this revision: their revision, from etcd 3.4 the `setup` of a
+   * snapshot, or a `UsersState`. Segments of 0.10.0 and earlier releases lack it.
+   */
+  readonly users?: string | undefined;
 }
 
 export interface Events {
@@ -65,6 +73,9 @@ export function encodeEvents({ previous, snapshotMs, leases, revisions }: Events
     previous,
     snapshotMs,
     leases: [...leases].map(([id, seconds]) => [hexId(id), seconds]),
+    users: revisions.flatMap(({ revision, users }, at) =>
+      users === revisions[at - 1]?.users ? [] : [[revision, users]],
+    ),
   });
   const bytes = revisions.reduce((sum, { changes }) => sum + revisionHeadBytes + changes.length, 4 + header.length);
   const out = Buffer.allocUnsafe(bytes);
@@ -86,14 +97,17 @@ export function decodeEvents(bytes: Buffer, first: number): Events {
     previous: string;
     snapshotMs: number;
     leases: [string, number][];
+    users?: [number, string][];
   };
+  const usersFrom = new Map(header.users);
   const revisions: Recorded[] = [];
   for (let revision = first; at < bytes.length; revision++) {
     const end = at + revisionHeadBytes + bytes.readUInt32BE(at + 7);
     const changes = bytes.subarray(at + revisionHeadBytes, end);
-    revisions.push({ revision, atMs: bytes.readUIntBE(at, 6), isLate: bytes[at + 6] === 1, changes });
+    const users = usersFrom.get(revision) ?? revisions.at(-1)?.users;
+    revisions.push({ revision, atMs: bytes.readUIntBE(at, 6), isLate: bytes[at + 6] === 1, changes, users });
     at = end;
   }
   const leases = new Map(header.leases.map(([id, seconds]) => [toLeaseId(BigInt(`0x${id}`)), seconds]));
-  return { ...header, leases, revisions };
+  return { previous: header.previous, snapshotMs: header.snapshotMs, leases, revisions };
 }

@@ -6,6 +6,7 @@ import type { LongTask } from "../work.ts";
 import { chooseSafely } from "./choice.ts";
 import type { RestoreRequest } from "./point.ts";
 import { rebuild, type Rebuilt } from "./rebuild.ts";
+import { fitUsers } from "./users.ts";
 
 /** Writes an ordinary snapshot file. An existing file is replaced only by a complete one. @throws BackupError */
 export async function exportSnapshot(
@@ -17,8 +18,9 @@ export async function exportSnapshot(
   const timeline = await chooseSafely(target, await target.existingTimelines(), request, work);
   const write = async (part: string): Promise<Rebuilt> => {
     const rebuilt = await rebuild(target, timeline, request, part, work);
+    const warnings = [...rebuilt.warnings, ...(await fitUsers(target, timeline, rebuilt, part, work))];
     await sealDatabase(part, work);
-    return rebuilt;
+    return { ...rebuilt, warnings };
   };
   return await publishFile(path, write, await newPartPath(path));
 }

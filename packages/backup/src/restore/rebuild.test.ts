@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { decodeKeyValue, encodeKeyValue } from "@quorate/api";
+import { authpb, decodeKeyValue, encodeKeyValue } from "@quorate/api";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { allKeys } from "@quorate/keys";
@@ -26,6 +26,7 @@ import type { RestoreRequest } from "./point.ts";
 import { exportSnapshot } from "./export.ts";
 import { checkSegments } from "./verify-segments.ts";
 import { rebuild } from "./rebuild.ts";
+import { sharedPermission } from "./users.ts";
 
 const timeline = timelineName(1, "a");
 const work = { signal: new AbortController().signal, onProgress: () => undefined };
@@ -52,11 +53,58 @@ function eventsFrom(first: number, last: number): Events {
 const events = async (first: number, last: number, more: Partial<Events> = {}): Promise<string> =>
   join(dir, (await target.writeEvents(timeline, { ...eventsFrom(first, last), ...more })).path);
 
-async function snapshot(revision: number, setup = noMark): Promise<string> {
+interface Access {
+  authRevision: number;
+  /** The password, and then the roles. */
+  users: Record<string, string[]>;
+  /** The range that each role reads. */
+  roles: Record<string, string>;
+}
+
+function putAccess({ batch }, { authRevision, users, roles }: Access): void {
+  const put = (bucket, key, row) => batch.put(batch.createBucket(Buffer.from(bucket)), Buffer.from(key), row);
+  put("auth", "authEnabled", Uint8Array.of(1));
+  put("auth", "authRevision", Uint8Array.of(0, 0, 0, 0, 0, 0, 0, authRevision));
+  for (const [name, [password, ...own]] of Object.entries(users))
+    put("authUsers", name, authpb.encodeUser({ name: Buffer.from(name), password: Buffer.from(password), roles: own }));
+  for (const [name, range] of Object.entries(roles))
+    put("authRoles", name, authpb.encodeRole({ name: Buffer.from(name), keyPermission: [permission(`0 ${range}`)] }));
+}
+
+function permission(text: string) {
+  const [type, key, end = ""] = text.split(" ");
+  return { permType: Number(type), key: Buffer.from(key), rangeEnd: Buffer.from(end) };
+}
+
+const exportedAccess = () =>
+  withDatabase(join(dir, "out.db"), "read", ({ batch }) => {
+    const lines: string[] = [];
+    const each = (bucket, text) =>
+      batch.range(
+        Buffer.from(bucket),
+        Buffer.of(),
+        undefined,
+        (key, row) => void lines.push(`${Buffer.from(key).toString()} ${text(Buffer.from(row))}`),
+      );
+    each(
+      "authUsers",
+      (row) => `${Buffer.from(authpb.decodeUser(row).password).toString()} [${authpb.decodeUser(row).roles.join()}]`,
+    );
+    each("authRoles", (row) =>
+      authpb
+        .decodeRole(row)
+        .keyPermission.map(({ key, rangeEnd }) => `${Buffer.from(key).toString()}-${Buffer.from(rangeEnd).toString()}`),
+    );
+    return lines;
+  });
+
+async function snapshot(revision: number, setup = noMark, access?: Access): Promise<string> {
   const path = join(dir, `${revision}.db`);
   const tail = await withDatabase(path, "write", (database) => {
-    for (const name of ["key", "meta", "lease"]) database.batch.createBucket(Buffer.from(name));
+    for (const name of ["key", "meta", "lease", "auth", "authUsers", "authRoles"])
+      database.batch.createBucket(Buffer.from(name));
     addRevision(database, recorded(revision), new Map());
+    if (access !== undefined) putAccess(database, access);
     return databaseTail(database);
   });
   const bytes = readFileSync(path);
@@ -119,14 +167,52 @@ test.each([
   },
 );
 
-test("an older snapshot replaces a damaged or missing one, with a warning about the users", async () => {
+test("an older snapshot replaces a damaged or missing one only if the events say that its users still fit", async () => {
   await Promise.all([snapshot(2), events(3, 6), events(7, 9, { snapshotMs: 5 })]);
   const newer = await snapshot(5, digestOf("other users"));
   expect(await exported()).toBe("9");
   truncateSync(newer, 100);
-  expect(await exported({ revision: 5 })).toMatch(/^5; .*snapshot-0+5-.*users and roles are those of revision 2/);
+  expect(await exported({ revision: 5 })).toContain("The last safe revision is 2.");
   rmSync(newer);
-  expect(await exported()).toMatch(/^9; the snapshot of .* is lost/);
+  expect(await exported()).toContain("The last safe revision is 2.");
+  const revisions = eventsFrom(3, 10).revisions.map((one) => ({ ...one, users: "off" }));
+  await events(3, 10, { snapshotMs: 5, revisions });
+  expect(await exported()).toMatch(/^10; the snapshot of .* is lost$/);
+});
+
+test("keys from after a change of users are exported only with the rights that both snapshots have", async () => {
+  await snapshot(2, noMark, { authRevision: 7, users: { ada: ["old", "r"], eve: ["e", "r"] }, roles: { r: "a m" } });
+  const told = ["7", "", "7", "", "9"];
+  await events(3, 7, { revisions: told.map((users, at) => ({ ...recorded(at + 3), users })) });
+  expect(await exported({ revision: 5 })).toBe("5");
+  expect(await exportedAccess()).toEqual(["ada old [r]", "eve e [r]", "r a-m"]);
+  expect(await exported({ revision: 4 })).toContain("The last safe revision is 3.");
+  for (const request of [{}, { revision: 6 }, { atMs: 7 }])
+    expect(await exported(request)).toContain("The last safe revision is 5.");
+  // Undo and verify need only the keys.
+  expect(await rebuild(target, (await target.timelines())[0], {}, join(dir, "keys.db"), work)).toMatchObject({
+    revision: 7,
+    warnings: [],
+  });
+
+  const users = { ada: ["new", "r", "s"], bob: ["b", "r"] };
+  await snapshot(9, noMark, { authRevision: 12, users, roles: { r: "c z", s: "a z" } });
+  expect(await exported({ revision: 7 })).toMatch(/^7; .* left out: user ada, user bob, role r, role s$/);
+  expect(await exportedAccess()).toEqual(["ada new [r]", "r c-m"]);
+});
+
+test.each([
+  ["2 a m", "0 c z", "0 c m"],
+  ["1 a \0", "2 c \0", "1 c \0"],
+  ["0 a \0", "0 c d", "0 c d"],
+  ["2 c", "2 a \0", "2 c"],
+  ["0 c", "0 c d", "0 c"],
+  ["0 c", "0 d", undefined],
+  ["0 a c", "0 c d", undefined],
+  ["0 a z", "1 a z", undefined],
+])("the permissions %j and %j share %j", (a, b, shared) => {
+  expect(sharedPermission(permission(a), permission(b))).toEqual(shared && permission(shared));
+  expect(sharedPermission(permission(b), permission(a))).toEqual(shared && permission(shared));
 });
 
 test("events of another timeline are not joined to a segment with the same revisions", async () => {

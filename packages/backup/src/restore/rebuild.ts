@@ -2,7 +2,8 @@
 import type { Backend } from "@quorate/backend";
 import { mapAhead } from "@quorate/base";
 import { BackupError, LockedSegmentError, SegmentError, UnrestorableError } from "../errors.ts";
-import { addRevision, markExport, withDatabase, writeDatabase } from "../format/database.ts";
+import { addRevision, authStateOf, markExport, withDatabase, writeDatabase } from "../format/database.ts";
+import { UsersState } from "../format/events.ts";
 import {
   digestOf,
   eventsOf,
@@ -22,6 +23,8 @@ import { type RestorePoint, pointAt, type RestoreRequest } from "./point.ts";
 
 export interface Rebuilt {
   readonly revision: number;
+  /** The last revision up to `revision` for which the users in the database are known to be right. */
+  readonly usersRevision: number;
   readonly warnings: readonly string[];
   readonly timeline: TimelineName;
   /** When the agent has received the revision. */
@@ -33,7 +36,7 @@ export interface Rebuilt {
 /** Number of segments that are read at once. */
 export const readsMax = 8;
 
-async function* download(
+export async function* download(
   target: BackupTarget,
   snapshot: SnapshotSegment,
   work: LongTask,
@@ -47,17 +50,21 @@ async function* download(
   }
 }
 
-/** @returns the time of `goal`, and `snapshotMs` of its segment. */
+/** @returns the time of `goal`, `snapshotMs` of its segment, and `usersRevision`, unless the segments have no `users`. */
 async function replay(
   target: BackupTarget,
   route: RestoreRoute,
   goal: number,
   database: Backend,
   work: LongTask,
-): Promise<{ atMs: number; snapshotMs: number }> {
+): Promise<{ atMs: number; snapshotMs: number; usersRevision: number | undefined }> {
   const base = route.snapshot.last;
   let { last, lastMs, mark } = route.snapshot;
   let newestMs = 0;
+  const { enabled, authRevision } = authStateOf(database);
+  const sameUsers = [UsersState.off, route.snapshot.setup, ...(enabled ? [`${authRevision}`] : [])];
+  let usersRevision = base;
+  let tellsUsers = true;
   const read = async (segment: EventsSegment) => ({ segment, ...(await target.readEvents(segment)) });
   for await (const { segment, previous, snapshotMs, leases, revisions } of mapAhead(route.events, readsMax, read)) {
     work.signal.throwIfAborted();
@@ -70,13 +77,22 @@ async function replay(
       if (database.isFull) await database.commit();
       last = recorded.revision;
       lastMs = recorded.atMs;
+      tellsUsers = recorded.users !== undefined;
+      if (recorded.users !== undefined && sameUsers.includes(recorded.users)) usersRevision = last;
     }
     mark = segment.mark;
     newestMs = snapshotMs;
     work.onProgress("Adding revisions:", last - base, goal - base, "items");
   }
   if (last > base) markExport(database, base, last);
-  return { atMs: lastMs, snapshotMs: newestMs };
+  return { atMs: lastMs, snapshotMs: newestMs, usersRevision: tellsUsers ? usersRevision : undefined };
+}
+
+/** Tells whether a snapshot after `base` has other users, up to the first one that contains `revision`. */
+function changesSetup({ segments }: Timeline, base: SnapshotSegment, revision: number): boolean {
+  const later = snapshotsOf(segments).filter(({ last }) => last > base.last);
+  const end = later.find(({ last }) => last >= revision)?.last ?? revision;
+  return later.some(({ last, setup }) => last <= end && setup !== base.setup);
 }
 
 export const identityAdvice = "Name the file with the secret key that belongs to the agent's --encrypt-to.";
@@ -108,18 +124,16 @@ export async function rebuild(
         ...(point.doubt === undefined ? [] : [point.doubt]),
         ...damage().map((text) => `${text}; other segments were used`),
       ];
-      if (route.snapshot.setup !== routeTo(listed.segments, revision, request.atMs)?.snapshot.setup)
-        warnings.push(`the users and roles are those of revision ${route.snapshot.last}, and may have changed since`);
       await writeDatabase(path, download(target, route.snapshot, work));
-      const { atMs, snapshotMs } = await withDatabase(path, "write", (database) =>
+      const { atMs, snapshotMs, usersRevision } = await withDatabase(path, "write", (database) =>
         replay(target, route, revision, database, work),
       );
-      if (
+      const isLost =
         snapshotMs > route.snapshot.lastMs &&
-        !snapshotsOf(timeline.segments).some(({ lastMs }) => lastMs === snapshotMs)
-      )
-        warnings.push(`the snapshot of ${timeText(snapshotMs)} is lost, so users and roles may be older than the keys`);
-      return { timeline, revision, atMs, warnings, doubt: point.doubt };
+        !snapshotsOf(timeline.segments).some(({ lastMs }) => lastMs === snapshotMs);
+      if (isLost) warnings.push(`the snapshot of ${timeText(snapshotMs)} is lost`);
+      const bySnapshots = isLost || changesSetup(listed, route.snapshot, revision) ? route.snapshot.last : revision;
+      return { timeline, revision, usersRevision: usersRevision ?? bySnapshots, atMs, warnings, doubt: point.doubt };
     } catch (error) {
       if (!(error instanceof SegmentError)) throw error;
       failed.set(error.path, error);

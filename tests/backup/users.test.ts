@@ -1,0 +1,81 @@
+/** A restore to a revision between a change of users and the snapshot that has this change. */
+import { join } from "node:path";
+import { afterEach, expect, test } from "vitest";
+import { etcdVersions, ownBinary, runProgram, Scope, ServerCluster, serverCommand } from "../support/index.ts";
+import { Operator } from "./support.ts";
+
+const scope = new Scope();
+afterEach(() => scope.close());
+
+const flags = ["--bcrypt-cost=4"];
+const asRoot = { ETCDCTL_USER: "root:r" };
+
+async function restored(from: Operator, to: string): Promise<{ root: Operator; anybody: Operator }> {
+  const file = join(scope.dir(), "state.db");
+  await from.ctl(`backup export TARGET ${file} ${to}`);
+  const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1, flags });
+  const [member] = cluster.members;
+  const own = [
+    `--name=${member.name}`,
+    `--data-dir=${member.dataDir}`,
+    `--initial-advertise-peer-urls=${member.peerUrl}`,
+  ];
+  const restore = ["snapshot", "restore", file, ...own, `--initial-cluster=${member.name}=${member.peerUrl}`];
+  expect(await runProgram(ownBinary("quorateutl"), restore)).toMatchObject({ code: 0 });
+  member.start();
+  await member.ready();
+  const { endpoints } = cluster;
+  return { root: new Operator(scope, endpoints, from.target, asRoot), anybody: new Operator(scope, endpoints) };
+}
+
+for (const program of ["quorate", ...etcdVersions])
+  test.skipIf(serverCommand(program) === undefined)(
+    `a deleted user and an old password of ${program} read no later secret after a restore`,
+    { timeout: 180_000 },
+    async () => {
+      const { endpoints } = await ServerCluster.start(scope, { program, members: 1, flags });
+      const anybody = new Operator(scope, endpoints);
+      await anybody.ctl("role add app");
+      await anybody.ctl("role grant-permission app read app/ --prefix");
+      for (const name of ["ada", "eve"]) {
+        await anybody.ctl(`user add ${name}:old`);
+        await anybody.ctl(`user grant-role ${name} app`);
+      }
+      await anybody.ctl("user add root:r");
+      await anybody.ctl("auth enable");
+      const operator = new Operator(scope, endpoints, undefined, asRoot);
+      // With this folder for temporary files, the second agent ships events, but saves no snapshot.
+      const withoutSnapshots = new Operator(scope, endpoints, operator.target, { ...asRoot, TMPDIR: "/dev/null" });
+      const first = operator.startAgent();
+      await operator.shipped(1);
+      await operator.ctl("put app/k public");
+      await operator.shipped(2);
+      await first.stop();
+      const second = withoutSnapshots.startAgent();
+      await operator.ctl("user delete eve");
+      const passwd = ["user", "passwd", "ada", "--interactive=false"];
+      await runProgram(ownBinary("quoratectl"), passwd, { env: operator.env, input: "new\n" });
+      await operator.ctl("put app/k secret");
+      await operator.shipped(3);
+      await second.stop();
+
+      const refusal = await operator.ctl(`backup export TARGET ${join(scope.dir(), "state.db")}`, 1);
+      const [safe] = /--to-revision 2/.exec(refusal);
+      const old = await restored(operator, safe);
+      expect(await old.anybody.ctl("get app/k --user eve:old")).toBe("app/k\npublic\n");
+      await old.root.ctl("user delete eve");
+      await old.root.ctl(`${/`quoratectl (undo .*)`/.exec(refusal)[1]} --yes`);
+      expect(await old.root.ctl("get app/k")).toBe("app/k\nsecret\n");
+
+      await operator.ctl("del app/k");
+      await operator.ctl("user add bob:b");
+      await operator.ctl("user grant-role bob app");
+      const third = operator.startAgent();
+      await third.waitForOutput(/saved a snapshot/);
+      await operator.ctl("backup verify TARGET");
+      const { anybody: client } = await restored(operator, "--to-revision 3");
+      for (const login of ["eve:old", "ada:old", "bob:b"])
+        expect(await client.ctl(`get app/k --user ${login}`, 2)).toContain("authentication failed");
+      expect(await client.ctl("get app/k --user ada:new")).toBe("app/k\nsecret\n");
+    },
+  );
