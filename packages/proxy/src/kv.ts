@@ -293,7 +293,7 @@ export class KvProxy {
   ): void {
     this.#cache.invalidate(writes);
     (this.#leasing as Leasing)
-      .write(txn, writes, this.#sendAs(call))
+      .write(txn, writes, this.#sendAs(call), tokenOf(call))
       .finally(() => this.#cache.invalidate(writes))
       .then((response) => call.respond(encode(response)))
       .catch((error: unknown) => failCall(this.#context, call, error));

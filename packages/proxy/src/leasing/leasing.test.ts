@@ -190,6 +190,18 @@ test("a proxy with leasing answers the second read of a key from memory, in each
   expect(await proxy.read("a", {}, { token: "other" })).toBe("1 from cluster");
 });
 
+test("a proxy with leasing gives a value that one user has written to no other user from memory", async () => {
+  const proxy = await start();
+  const ann = { token: "ann" };
+  const putAs = (metadata: object, value: string) =>
+    proxy.finish(proxy.begin(KVMethods.put, encodePutRequest({ key: bytes("a"), value: bytes(value) }), { metadata }));
+  await proxy.read("a", {}, ann);
+  await putAs(ann, "own");
+  expect(await proxy.read("a", {}, ann)).toBe("own from memory");
+  await putAs({ token: "root" }, "secret");
+  expect(await proxy.read("a", {}, ann)).toBe("secret from cluster");
+});
+
 test("a proxy with leasing forwards reads that the pair of a key cannot answer, and takes no key for them", async () => {
   const proxy = await start();
   await proxy.read("a");

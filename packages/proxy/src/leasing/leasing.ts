@@ -225,11 +225,12 @@ export class Leasing {
    *
    * @throws the error of the cluster, or KvError for a transaction that writes too much.
    */
-  async write(txn: TxnRequest, writes: readonly EncodedRange[], send: Send): Promise<TxnResponse> {
+  async write(txn: TxnRequest, writes: readonly EncodedRange[], send: Send, user: string): Promise<TxnResponse> {
     const deletedRanges = writes.filter(({ rangeEnd }) => rangeEnd.length > 0).length;
     if (deletedRanges > deletedRangesMax) throw new KvError("tooManyOps");
     for (let revision = 0; ; ) {
-      const { header = newResponseHeader(), succeeded, responses } = await this.#tryWrite(txn, writes, send, revision);
+      const response = await this.#tryWrite(txn, writes, send, user, revision);
+      const { header = newResponseHeader(), succeeded, responses } = response;
       this.#learn(header);
       const [first] = responses;
       if (succeeded && first?.responseTxn !== undefined) return { ...first.responseTxn, header };
@@ -246,6 +247,7 @@ export class Leasing {
     txn: TxnRequest,
     writes: readonly EncodedRange[],
     send: Send,
+    user: string,
     revision: number,
   ): Promise<TxnResponse> {
     // A client that writes the leasing keys takes them from all proxies.
@@ -259,7 +261,7 @@ export class Leasing {
       : this.#requests.write(txn, writes, kept, revision);
     try {
       const response = await send(request);
-      if (response.succeeded) this.#update(kept, response);
+      if (response.succeeded) this.#update(kept, response, user);
       return response;
     } catch (error) {
       // The write may still be applied. It fails if the proxy takes the key again before.
@@ -270,11 +272,14 @@ export class Leasing {
     }
   }
 
-  /** Takes the new pairs of the written keys, which follow the response of the client. */
-  #update(kept: readonly LeasedKey[], { header, responses }: TxnResponse): void {
+  /**
+   * Takes the new pairs of the written keys, which follow the response of the client. Another user than the writer may
+   * just have lost its permission, so it must get a new value from the cluster.
+   */
+  #update(kept: readonly LeasedKey[], { header, responses }: TxnResponse, writer: string): void {
     for (const [i, known] of kept.entries()) {
       const pair = responses[i + 1]?.responseRange?.kvs[0];
-      const isKept = pair !== undefined && decodeKeyValue(pair).lease === 0n;
+      const isKept = pair !== undefined && known.user === writer && decodeKeyValue(pair).lease === 0n;
       this.#giveUp(isKept ? this.#keys.update(known, pair, header?.revision ?? 0) : [known]);
     }
   }

@@ -169,6 +169,25 @@ describe("identifying the user of a call", () => {
     ]);
   });
 
+  test("a JSON web token of a deleted user admits no call", async () => {
+    const jwt = await newJwt();
+    const { admitted, auth } = await lagging(jwt);
+    const call = callWith({ token: await jwt.sign({ username: "ann", authRevision: 1 }, hash) });
+    auth.onChange();
+    expect(await admitted(call, "user")).toBe("ann");
+    auth.users.delete("ann");
+    expect(await admitted(call, "user")).toBe("invalidAuthToken");
+  });
+
+  test("an open call with a certificate outlasts `auth enable` and a new password", async () => {
+    const { users, auth } = await lagging();
+    auth.setEnabled(false);
+    const find = users.lasting(callWith({}, "ann"));
+    auth.setEnabled(true);
+    auth.users.put({ name: "ann", hash: "other", roles: [], hasNoPassword: false });
+    expect(find()?.username).toBe("ann");
+  });
+
   test("a call is identified again only after a change of users or roles", async () => {
     const { users, auth } = await lagging();
     const call = callWith({ token: "ann.1" });

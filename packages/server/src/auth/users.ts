@@ -66,12 +66,12 @@ export class Users {
     return username === undefined ? undefined : { username, authRevision: auth.revision };
   }
 
-  /** An administrator may use a token after other changes of users, but not after a change of the own password. */
+  /** An administrator may use a token after other changes of users, but no token outlasts its user or its password. */
   #findByJwt(jwt: JwtTokens, token: string, call: CallCredentials): Requester | undefined {
     const who = jwt.known(token, call);
     if (who === undefined || who.authRevision >= this.auth.revision) return who;
     const user = this.auth.users.get(who.username);
-    return user !== undefined && jwt.isOfOtherPassword(token, call, user.hash) ? undefined : who;
+    return user === undefined || jwt.isOfOtherPassword(token, call, user.hash) ? undefined : who;
   }
 
   /** @throws KvError if the key in `--auth-token` is unusable, so that nobody could log in here. */
@@ -92,6 +92,23 @@ export class Users {
   /** Identifies the user again if users or roles have changed since `who` was found. */
   current(call: CallCredentials, who: Requester): Requester {
     return who.authRevision === this.auth.revision ? who : this.identify(call);
+  }
+
+  /**
+   * Returns a function that finds the user of an admitted call that stays open. A login outlasts the expiry of its token,
+   * and a snapshot from the leader, which ends all simple tokens. It ends with its user or its password: then the function
+   * returns undefined.
+   */
+  lasting(call: CallCredentials): () => Requester | undefined {
+    if (tokenOf(call) === undefined) return () => this.#find(call);
+    const username = this.#find(call)?.username ?? "";
+    const hash = this.auth.users.get(username)?.hash;
+    return () => {
+      const { auth } = this;
+      if (!auth.isEnabled) return anonymous;
+      const isValid = username !== "" && auth.users.get(username)?.hash === hash;
+      return isValid ? { username, authRevision: auth.revision } : undefined;
+    };
   }
 
   #denial(who: Requester | undefined, access: Access): Denial {

@@ -2,6 +2,7 @@ import type { Call, Clock, Scheduler } from "@quorate/base";
 import type { FailContext, Routes, FairWriteQueue } from "@quorate/calls";
 import type { KeyWait, Member, Requester } from "@quorate/member";
 import type { AuditLog } from "../audit/audit-log.ts";
+import type { OpenAccess } from "../auth/open-access.ts";
 import type { Users } from "../auth/users.ts";
 import type { RequestMetrics } from "../metrics/requests.ts";
 import type { Traffic } from "../traffic/traffic.ts";
@@ -21,6 +22,7 @@ export interface CallContext extends FailContext {
   readonly refusals: Refusals;
   readonly redirects: Redirects;
   readonly users: Users;
+  readonly access: OpenAccess;
   whenElected(): Promise<void>;
   readonly headers: Headers;
   readonly writeQueue: FairWriteQueue;

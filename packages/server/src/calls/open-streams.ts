@@ -2,6 +2,7 @@ import { KvError, LeaseMethods } from "@quorate/api";
 import { noMember, type StreamCall, type Timer } from "@quorate/base";
 import { failCall, type FailContext, requiresLeader, type StreamReceiver } from "@quorate/calls";
 import type { Member } from "@quorate/member";
+import type { AccessCheck, AccessGuard, OpenAccess } from "../auth/open-access.ts";
 import { ReplicationCheck } from "./replication-check.ts";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
@@ -10,6 +11,9 @@ export const looksWithoutLeaderMax = 3;
 /** Ends a stream with an error. Called once. */
 export type EndStream = (error: Error) => void;
 
+/** Lets a stream end as soon as `check` denies its user. Returns `AccessGuard.holds`. Call it at most once. */
+export type KeepChecking = (check: AccessCheck) => () => boolean;
+
 /**
  * The open streaming calls. The server ends them when it stops. It also ends a stream when the member has no leader, or
  * gets no entries from it, and the client requires one (`hasleader` in its metadata).
@@ -17,6 +21,7 @@ export type EndStream = (error: Error) => void;
 export class OpenStreams {
   readonly #member: Member;
   readonly #failures: FailContext;
+  readonly #access: OpenAccess;
   readonly #replication: ReplicationCheck;
   readonly #streams: Map<StreamCall, EndStream> = new Map();
   /** Streams whose clients require a leader. */
@@ -27,7 +32,8 @@ export class OpenStreams {
   #looksWithoutLeader = 0;
   #isClosed = false;
 
-  constructor(member: Member, failures: FailContext) {
+  constructor(member: Member, failures: FailContext, access: OpenAccess) {
+    this.#access = access;
     this.#failures = failures;
     this.#member = member;
     this.#replication = new ReplicationCheck(member);
@@ -56,10 +62,12 @@ export class OpenStreams {
    */
   serve<Request>(
     stream: StreamCall,
-    run: (request: Request, signal: AbortSignal) => Promise<void>,
+    run: (request: Request, signal: AbortSignal, keepChecking: KeepChecking) => Promise<void>,
   ): StreamReceiver<Request> {
     const controller = new AbortController();
+    let guard: AccessGuard | undefined;
     const close = (): void => {
+      guard?.release();
       this.remove(stream);
       controller.abort();
     };
@@ -71,8 +79,12 @@ export class OpenStreams {
       stream.end();
       close();
     };
+    const keepChecking: KeepChecking = (check) => {
+      guard = this.#access.guard(stream, check, fail);
+      return guard.holds;
+    };
     this.add(stream, fail);
-    return { take: (request) => void run(request, controller.signal).then(end, fail), close };
+    return { take: (request) => void run(request, controller.signal, keepChecking).then(end, fail), close };
   }
 
   /**

@@ -2,6 +2,7 @@ import { type Answers, type CallServer, type Random, writeWindowBytes } from "@q
 import { Routes, FairWriteQueue } from "@quorate/calls";
 import { LockQueue } from "@quorate/locks";
 import type { KeyRing } from "@quorate/platform/cluster-key";
+import { OpenAccess } from "../auth/open-access.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import { admit } from "../calls/admit.ts";
 import type { CallContext } from "../calls/context.ts";
@@ -33,7 +34,7 @@ import { registerWatch } from "./watch/watch.ts";
 
 /** What the services need of their server. */
 export interface ServiceParts
-  extends Omit<CallContext, "headers" | "quota" | "redirects" | "streams" | "writeQueue" | "whenElected"> {
+  extends Omit<CallContext, "access" | "headers" | "quota" | "redirects" | "streams" | "writeQueue" | "whenElected"> {
   readonly config: ServerConfig;
   readonly random: Random;
   readonly answers: Answers;
@@ -49,9 +50,11 @@ export interface ServiceParts
  */
 export function registerServices(servers: readonly CallServer[], parts: ServiceParts): OpenStreams {
   const { member, config } = parts;
-  const streams = new OpenStreams(member, parts);
+  const access = new OpenAccess(member, parts.users, (error) => parts.onFatal?.(error));
+  const streams = new OpenStreams(member, parts, access);
   const context: CallContext = {
     ...parts,
+    access,
     headers: new Headers(member),
     quota: new Quota(member),
     streams,

@@ -6,15 +6,19 @@ import {
   TrafficMethods,
   type TrafficResponse,
 } from "@quorate/api";
+import type { Call } from "@quorate/base";
 import { failCall, signalOf } from "@quorate/calls";
+import { refuse } from "../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 import { TrafficSample } from "../traffic/sample.ts";
 
 /** Each running sample adds work to every call. */
 const samplesMax = 8;
 
-async function takeSample(context: CallContext, durationMs: number, signal: AbortSignal): Promise<TrafficResponse> {
+async function takeSample(context: CallContext, call: Call, durationMs: number): Promise<TrafficResponse> {
   const { traffic, clock, scheduler, streams, headers } = context;
+  const signal = signalOf(call);
+  const judge = context.access.judgeOf(call);
   const sample = new TrafficSample();
   const ends: (() => void)[] = [];
   traffic.samples.add(sample);
@@ -30,6 +34,8 @@ async function takeSample(context: CallContext, durationMs: number, signal: Abor
     for (const end of ends) end();
   }
   await scheduler.samples.run(traffic.countWatches(sample));
+  // The sample names keys that were written after the call was admitted.
+  refuse(judge((auth, who) => auth.checkAdmin(who)));
   return { header: headers.now(), ...sample.toResponse() };
 }
 
@@ -44,7 +50,7 @@ export function registerTraffic(routes: ServiceRoutes, context: CallContext): vo
         explanation: `This member takes ${samplesMax} samples already. Try again later.`,
       });
     running += 1;
-    takeSample(context, durationMs, signalOf(call))
+    takeSample(context, call, durationMs)
       .finally(() => (running -= 1))
       .then((response) => call.respond(encodeTrafficResponse(response)))
       .catch((error: unknown) => failCall(context, call, error));

@@ -9,9 +9,11 @@ import {
 } from "@quorate/api";
 import type { StreamCall } from "@quorate/base";
 import { checkRange, toRangeQuery } from "@quorate/state";
+import type { AccessCheck } from "../../auth/open-access.ts";
 import { refuse } from "../../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { whenDrained } from "../../calls/drain.ts";
+import type { KeepChecking } from "../../calls/open-streams.ts";
 
 /** Limits for one message. */
 const keysMax = 1000;
@@ -28,6 +30,7 @@ async function sendRange(
   stream: StreamCall,
   request: RangeRequest,
   signal: AbortSignal,
+  keepChecking: KeepChecking,
 ): Promise<void> {
   const { member, headers, users, scheduler } = context;
   refuse(checkRange(request));
@@ -35,7 +38,9 @@ async function sendRange(
   if (unsupported !== undefined)
     return stream.fail(Status.unimplemented, `RangeStream does not support ${unsupported}`);
   if (!request.serializable) await context.redirects.whenLinearizable(stream);
-  refuse(users.auth.checkKeys(users.identify(stream), "read", request.key, request.rangeEnd));
+  const mayRead: AccessCheck = (auth, who) => auth.checkKeys(who, "read", request.key, request.rangeEnd);
+  refuse(mayRead(users.auth, users.identify(stream)));
+  keepChecking(mayRead);
   const cursor = member.stateMachine.store.rangeCursor(toRangeQuery(request), false);
   if ("kind" in cursor) throw new KvError(cursor.kind === "future" ? "futureRev" : "compacted");
   try {
@@ -58,6 +63,6 @@ async function sendRange(
 /** `etcdserverpb.KV/RangeStream`: a range at one revision, read no faster than the client takes it. */
 export function registerRangeStream(routes: ServiceRoutes, context: CallContext): void {
   routes.stream(KVMethods.rangeStream, (stream) =>
-    context.streams.serve(stream, (request, signal) => sendRange(context, stream, request, signal)),
+    context.streams.serve(stream, (...parts) => sendRange(context, stream, ...parts)),
   );
 }

@@ -6,7 +6,7 @@ import {
   newDeleteRangeRequest,
   newPutRequest,
 } from "@quorate/api";
-import { type Call, copyBytes, emptyBytes, equalBytes, type LeaseId, type StreamCall } from "@quorate/base";
+import { AbortError, copyBytes, emptyBytes, equalBytes, type LeaseId, type StreamCall } from "@quorate/base";
 import type { Requester } from "@quorate/member";
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/mvcc";
 import {
@@ -18,10 +18,12 @@ import {
   op,
   putKeyOp,
 } from "@quorate/locks";
+import type { AccessCheck } from "../../auth/open-access.ts";
+import { refuse } from "../../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { whenDrained } from "../../calls/drain.ts";
 import type { Headers } from "../../calls/header.ts";
-import { contestRoutes, failContest } from "./lock-errors.ts";
+import { contestRoutes, failContest, whenFirstIfPermitted } from "./lock-errors.ts";
 
 const noLease = 0n as LeaseId;
 
@@ -51,10 +53,10 @@ async function enterElection(
 
 /** `v3electionpb.Election`. */
 export function registerElection(routes: ServiceRoutes, context: CallContext, contest: LockQueue): void {
-  const { headers, streams } = context;
-  const mayRead = (call: Call, name: Uint8Array): Promise<unknown> => {
+  const { headers, streams, users } = context;
+  const mayRead = (name: Uint8Array): AccessCheck => {
     const prefix = contest.prefixOf(name);
-    return context.users.permitted(call, (auth, who) => auth.checkKeys(who, "read", prefix, queueRangeEnd(prefix)));
+    return (auth, who) => auth.checkKeys(who, "read", prefix, queueRangeEnd(prefix));
   };
   const serve = contestRoutes(routes, context);
   serve(ElectionMethods.campaign, async (request, { signal, call, who }) => {
@@ -65,7 +67,7 @@ export function registerElection(routes: ServiceRoutes, context: CallContext, co
     request.name = name;
     request.value = emptyBytes;
     call.forgetMessage(name.length);
-    const won = await contest.whenFirst(name, entry, signal);
+    const won = await whenFirstIfPermitted(context, contest, { call, signal }, name, entry);
     if (won === undefined) throw new LockQueueError("election: session is expired");
     return { header: headers.at(entry.enteredAt), leader: { name, key, rev: revision, lease } };
   });
@@ -85,8 +87,12 @@ export function registerElection(routes: ServiceRoutes, context: CallContext, co
     return { header: headers.at(revision) };
   });
   serve(ElectionMethods.leader, async ({ name }, { call }) => {
-    await mayRead(call, name);
+    const check = mayRead(name);
+    await users.permitted(call, check);
+    const judge = context.access.judgeOf(call);
     const { row, revision } = await contest.oldest(name);
+    // The read has waited until this member was up to date.
+    refuse(judge(check));
     if (row === undefined) throw new LockQueueError("election: no leader");
     return { header: headers.at(revision), kv: encodeRow(row) };
   });
@@ -97,10 +103,11 @@ export function registerElection(routes: ServiceRoutes, context: CallContext, co
     return { header: headers.at(revision) };
   });
   routes.stream(ElectionMethods.observe, (stream) =>
-    streams.serve(stream, async ({ name }, signal) => {
+    streams.serve(stream, async ({ name }, signal, keepChecking) => {
       try {
-        await mayRead(stream, name);
-        await new Observer(stream, headers, contest, signal).run(name);
+        const check = mayRead(name);
+        await users.permitted(stream, check);
+        await new Observer(stream, headers, contest, signal, keepChecking(check)).run(name);
       } catch (error) {
         failContest(context, stream, error);
       }
@@ -120,12 +127,14 @@ class Observer {
   readonly #headers: Headers;
   readonly #contest: LockQueue;
   readonly #signal: AbortSignal;
+  readonly #mayRead: () => boolean;
 
-  constructor(stream: StreamCall, headers: Headers, contest: LockQueue, signal: AbortSignal) {
+  constructor(stream: StreamCall, headers: Headers, contest: LockQueue, signal: AbortSignal, mayRead: () => boolean) {
     this.#stream = stream;
     this.#headers = headers;
     this.#contest = contest;
     this.#signal = signal;
+    this.#mayRead = mayRead;
   }
 
   async run(name: Uint8Array): Promise<never> {
@@ -170,6 +179,7 @@ class Observer {
   }
 
   async #send(kv: Uint8Array, revision: number): Promise<void> {
+    if (!this.#mayRead()) throw new AbortError("the access has ended");
     if (this.#stream.write(encodeLeaderResponse({ header: this.#headers.at(revision), kv }))) return;
     await whenDrained(this.#stream, this.#signal);
   }

@@ -3,7 +3,7 @@ import { copyBytes, emptyBytes } from "@quorate/base";
 import { checkDeleteRange, RequestKind } from "@quorate/state";
 import { type LockQueue, LockQueueError } from "@quorate/locks";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
-import { contestRoutes } from "./lock-errors.ts";
+import { contestRoutes, whenFirstIfPermitted } from "./lock-errors.ts";
 
 /** `v3lockpb.Lock`. */
 export function registerLock(routes: ServiceRoutes, context: CallContext, contest: LockQueue): void {
@@ -15,7 +15,7 @@ export function registerLock(routes: ServiceRoutes, context: CallContext, contes
     // This function keeps the request while it waits, so the request must not keep the message.
     request.name = name;
     call.forgetMessage(name.length);
-    const revision = await contest.whenFirst(name, entry, signal);
+    const revision = await whenFirstIfPermitted(context, contest, { call, signal }, name, entry);
     if (revision === undefined) throw new LockQueueError("mutex: session is expired");
     return { header: headers.at(revision), key: entry.key };
   });

@@ -155,9 +155,18 @@ export function registerSnapshot(routes: ServiceRoutes, shared: CallContext): vo
   routes.stream(MaintenanceMethods.snapshot, (stream) => {
     let database: DatabaseStream | undefined;
     let isOver = false;
+    const guard = context.access.guard(
+      stream,
+      (auth, who) => auth.checkAdmin(who),
+      (error) => fail(error),
+    );
+    const forget = (): void => {
+      guard.release();
+      reading.delete(stream);
+    };
     const close = (): void => {
       isOver = true;
-      reading.delete(stream);
+      forget();
       database?.close();
     };
     const begin = async (): Promise<void> => {
@@ -165,8 +174,8 @@ export function registerSnapshot(routes: ServiceRoutes, shared: CallContext): vo
       reading.add(stream);
       // The copy must contain everything that was acknowledged before this call.
       await context.member.storage.commit();
-      if (isOver) return;
-      database = new DatabaseStream(context, stream, () => reading.delete(stream));
+      if (isOver || !guard.holds()) return;
+      database = new DatabaseStream(context, stream, forget);
       context.logger.log("info", "sending database snapshot to client", { "total-bytes": database.size });
       stream.onDrain(database.send);
       context.scheduler.clients.start(database.send);

@@ -82,6 +82,9 @@ export function registerMembership(
     return { settings: stored };
   });
   routes.stream(MembershipMethods.watch, (stream) =>
-    streams.serve(stream, ({ id }, signal) => sendChanges(context, stream, id, signal)),
+    streams.serve(stream, ({ id }, signal, keepChecking) => {
+      keepChecking((auth, who) => auth.checkUser(who));
+      return sendChanges(context, stream, id, signal);
+    }),
   );
 }

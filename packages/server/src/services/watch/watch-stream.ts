@@ -1,12 +1,23 @@
 import {
   encodeWatchResponse,
   KvError,
+  Status,
   type WatchCreateRequest,
   type WatchRequest,
   type WatchResponse,
   watchDenialText,
 } from "@quorate/api";
-import { budgets, type CallPeer, IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
+import {
+  budgets,
+  bytesOfText,
+  type CallPeer,
+  IdMap,
+  type Random,
+  type Steps,
+  type StreamCall,
+  type Timer,
+  TurnBudget,
+} from "@quorate/base";
 import {
   bytesPerDelivery,
   type EventBatch,
@@ -15,6 +26,7 @@ import {
   type WatchRefusal,
   type WatchSink,
 } from "@quorate/watch";
+import type { OpenAccess } from "../../auth/open-access.ts";
 import { refuse } from "../../auth/users.ts";
 import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
@@ -82,6 +94,11 @@ export class ServerWatchStream implements WatchSink {
   /** Reasons to read no requests: the client does not read, or a request waits for a later turn. */
   #isUnread = false;
   #hasWaiting = false;
+  /** Undefined until a watcher was permitted. */
+  #judge: ReturnType<OpenAccess["judgeOf"]> | undefined;
+  /** The version of users and roles that permits all watchers. */
+  #permittedAt: number;
+  readonly #unfollow: () => void;
 
   constructor(stream: StreamCall, parts: SharedParts) {
     this.peer = stream.peer;
@@ -90,6 +107,8 @@ export class ServerWatchStream implements WatchSink {
     this.#channel = parts.context.member.watches.open(this);
     parts.context.traffic.watchStreams.set(stream, this.#channel);
     stream.onDrain(() => this.#resume());
+    this.#permittedAt = parts.context.access.version;
+    this.#unfollow = parts.context.access.follow(() => this.#review());
   }
 
   // Requests
@@ -154,11 +173,11 @@ export class ServerWatchStream implements WatchSink {
     this.#answer({ watchId: watcher.id, created: true });
   }
 
-  /** As in etcd, a watch continues when its permission is revoked later. */
   #denial(key: Uint8Array, rangeEnd: Uint8Array): KvError | undefined {
-    const { users } = this.#parts.context;
+    const { access, users } = this.#parts.context;
     try {
       refuse(users.auth.checkKeys(users.identify(this.#stream), "read", key, rangeEnd));
+      this.#judge ??= access.judgeOf(this.#stream);
       return undefined;
     } catch (error) {
       if (error instanceof KvError) return error;
@@ -170,16 +189,44 @@ export class ServerWatchStream implements WatchSink {
     this.#answer({ watchId: noWatcher, created: true, canceled: true, cancelReason });
   }
 
-  #cancel(watchId: number): void {
+  #cancel(watchId: number, cancelReason = ""): void {
     const watcher = this.#channel.cancel(watchId);
     if (watcher === undefined) return;
     this.#notified.delete(watchId);
     this.#fragmented.delete(watchId);
-    this.#answer({ watchId, canceled: true });
+    this.#answer({ watchId, canceled: true, cancelReason });
   }
 
   #requestProgress(): void {
     this.#channel.requestProgress(this.#parts.context.member.stateMachine.store.revision);
+  }
+
+  // Changes of users and roles
+
+  *#review(): Steps<void> {
+    const { version } = this.#parts.context.access;
+    for (const watcher of [...this.#channel.watchers]) {
+      if (!watcher.isClosed) this.#keepsAccess(watcher);
+      yield;
+    }
+    this.#permittedAt = version;
+  }
+
+  /**
+   * Cancels a watcher that is no longer permitted. If no other one can stay, the stream ends as unavailable instead.
+   * Go's client reports no reason for a cancelled watch, but after this status it logs in, and resumes or reports the refusal.
+   */
+  #keepsAccess({ id, key, rangeEnd }: HubWatcher): boolean {
+    const end = rangeEnd === "" ? zeroKey : bytesOfText(rangeEnd ?? "");
+    const denial = this.#judge?.((auth, who) => auth.checkKeys(who, "read", bytesOfText(key), end));
+    if (denial === undefined) return true;
+    const error = new KvError(denial);
+    if (denial === "permissionDenied" && this.#channel.size > 1) this.#cancel(id, watchDenialText(error));
+    else {
+      this.close();
+      this.#parts.context.refusals.refuse(this.#stream, error, Status.unavailable);
+    }
+    return false;
   }
 
   // Answers
@@ -206,6 +253,7 @@ export class ServerWatchStream implements WatchSink {
   }
 
   deliver(watcher: HubWatcher, batch: EventBatch, revision: number): boolean {
+    if (this.#permittedAt !== this.#parts.context.access.version && !this.#keepsAccess(watcher)) return !this.#isUnread;
     const { id } = watcher;
     this.#parts.context.traffic.onEvents(watcher.key, batch.byteLength);
     const notified = this.#notified.size > 0 ? this.#notified.get(id) : undefined;
@@ -294,6 +342,7 @@ export class ServerWatchStream implements WatchSink {
   /** Called when the stream has ended. Idempotent. */
   close(): void {
     this.#isClosed = true;
+    this.#unfollow();
     this.#parts.context.streams.remove(this.#stream);
     this.#parts.context.traffic.watchStreams.delete(this.#stream);
     this.#progressTimer?.cancel();
