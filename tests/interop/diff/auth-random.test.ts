@@ -2,7 +2,7 @@
 import { AuthMethods } from "@quorate/api";
 import { afterEach, expect, test } from "vitest";
 import { realBinary, Scope, seeds } from "../../support/index.ts";
-import { enableAuth, randomAuthRequest, Tokens } from "./auth-requests.ts";
+import { completeGrant, enableAuth, isIgnoredPassword, randomAuthRequest, Tokens } from "./auth-requests.ts";
 import { Dice } from "./generate.ts";
 import { overGrpc, overJson } from "./json-calls.ts";
 import { Pair } from "./pair.ts";
@@ -27,6 +27,7 @@ test.each(runs.filter(({ oracle }) => realBinary(oracle) !== undefined))(
     const seen = new Set<string>();
     for (let count = 0; count < 1200; count++) {
       const request = randomAuthRequest(dice);
+      if (await isIgnoredPassword(pair.sides[0], request)) continue;
       const send = dice.chance(50) ? overGrpc : overJson;
       const [theirs, ours] = await Promise.all(
         pair.sides.map(async (side, at) => {
@@ -35,6 +36,8 @@ test.each(runs.filter(({ oracle }) => realBinary(oracle) !== undefined))(
           if (token.includes(" ")) return { message: token };
           const reply = await send(side, request.path, request.body, token);
           if (reply.code === 16) own.forget(request.user);
+          if (at === 0 && reply.code === 0 && request.path === AuthMethods.roleGrantPermission)
+            await completeGrant(side, request, await own.of(side, "root"));
           const status = await overJson(side, AuthMethods.authStatus, {}, await own.of(side, "root"));
           return { ...reply, authRevision: status.body?.["authRevision"] };
         }),

@@ -41,14 +41,16 @@ export function randomAuthRequest(dice: Dice): AuthRequest {
   // The test needs its root.
   const other = name === "root" ? "ann" : name;
   const perm = { permType: dice.pick([0, 1, 2, 2, 2]), ...range(dice) };
+  // Quorate refuses to limit the role root, and a password together with `no_password`.
+  const grant = { name: role, perm: role === "root" ? { ...perm, permType: 2 } : perm };
   const changes: [string, object][] = [
-    [AuthMethods.userAdd, { name, password: "pw", ...(dice.chance(10) && { options: { no_password: true } }) }],
+    [AuthMethods.userAdd, { name, ...(dice.chance(10) ? { options: { no_password: true } } : { password: "pw" }) }],
     [AuthMethods.userGrantRole, { user: name, role }],
     [AuthMethods.userGrantRole, { user: name, role: dice.pick(roles.slice(1)) }],
     [AuthMethods.roleAdd, { name: role }],
-    [AuthMethods.roleGrantPermission, { name: role, perm }],
-    [AuthMethods.roleGrantPermission, { name: role, perm }],
-    [AuthMethods.roleRevokePermission, { role, ...range(dice) }],
+    [AuthMethods.roleGrantPermission, grant],
+    [AuthMethods.roleGrantPermission, grant],
+    [AuthMethods.roleRevokePermission, { role: role === "root" ? "r1" : role, ...range(dice) }],
     [AuthMethods.userRevokeRole, { name, role: dice.pick(["root", role]) }],
     dice.pick([
       [AuthMethods.userDelete, { name }],
@@ -90,6 +92,27 @@ export async function enableAuth(side: Side): Promise<void> {
   await overGrpc(side, AuthMethods.userGrantRole, { user: "root", role: "root" });
   const { code, message } = await overGrpc(side, AuthMethods.authEnable, {});
   if (code !== 0) throw new Error(message);
+}
+
+/** Tells whether a request gives a password to a user that cannot have one. Only etcd reports success for that. */
+export async function isIgnoredPassword(etcd: Side, { path, body }: AuthRequest): Promise<boolean> {
+  const { name, password } = body as { name: string; password: string };
+  if (path !== AuthMethods.userChangePassword || password === "") return false;
+  const { message } = await overGrpc(etcd, AuthMethods.authenticate, { name, password: "wrong" });
+  return message.includes("no password user");
+}
+
+/** After a grant, takes from etcd the wider permissions for the same range, as Quorate does within that call. */
+export async function completeGrant(etcd: Side, { body }: AuthRequest, token: string): Promise<void> {
+  const { name, perm } = body as { name: string; perm: { permType: number; key: string; range_end?: string } };
+  const role = await overGrpc(etcd, AuthMethods.roleGet, { role: name }, token);
+  const all = (role.body?.["perm"] ?? []) as (typeof perm & { permType?: string })[];
+  const types = all
+    .filter((one) => one.key === perm.key && one.range_end === perm.range_end)
+    .map((one) => one.permType);
+  if (perm.permType === 2 || new Set(types).size < 2) return;
+  await overGrpc(etcd, AuthMethods.roleRevokePermission, { role: name, ...perm }, token);
+  await overGrpc(etcd, AuthMethods.roleGrantPermission, body, token);
 }
 
 /** Keeps the token of each user, as a client does. */

@@ -19,6 +19,10 @@ const idleMs = 10_000;
 /** bcrypt ignores further bytes. */
 const passwordBytesMax = 72;
 
+/** bcrypt repeats a password with a zero byte after it. So zero bytes match the hash of the empty password. */
+export const isEmptyPassword = (password: string): boolean =>
+  password.slice(0, passwordBytesMax).replaceAll("\0", "") === "";
+
 const bytesOf = ({ password }: PasswordJob): number => jobBytes + password.length;
 
 export interface PasswordThread {

@@ -340,7 +340,7 @@ describe("the service Auth", () => {
       const { ask, member } = await started();
       member.stateMachine.membership.setClusterVersion(version);
       const proposals = vi.spyOn(member, "whenProposed");
-      await ask("userAdd", { name: "bob", password: "new", hashedPassword: btoa(hash) });
+      await ask("userAdd", { name: "bob", password: "new" });
       await ask("userChangePassword", { name: "ann", password: "new" });
       const [added, changed] = proposals.mock.calls.map(([, body]) => body) as [Uint8Array, Uint8Array];
       expect([decodeAuthUserAddRequest(added).password, decodeAuthUserChangePasswordRequest(changed).password]).toEqual(
@@ -354,15 +354,79 @@ describe("the service Auth", () => {
     },
   );
 
-  test("a change without a password keeps the hash of the client, and a user without a password gets no hash", async () => {
-    const { ask, auth, member } = await started();
-    await ask("userChangePassword", { name: "ann", hashedPassword: btoa("own hash") });
-    expect(auth.users.get("ann")?.hash).toBe("own hash");
-    const proposals = vi.spyOn(member, "whenProposed");
-    await ask("userAdd", { name: "bob", password: "p", options: { no_password: true } });
-    expect(proposals.mock.calls.map(([, body]) => decodeAuthUserAddRequest(body))).toMatchObject([
-      { password: "", hashedPassword: "" },
-    ]);
+  test.each(["userAdd", "userChangePassword"] as const)("%s takes the hash of a client", async (method) => {
+    const { ask } = await started();
+    const name = method === "userAdd" ? "bob" : "ann";
+    expect(await ask(method, { name, hashedPassword: btoa(hashPassword("own", 4)) })).toEqual({});
+    expect(await ask("authenticate", { name, password: "own" }, "")).toHaveProperty("token");
+  });
+
+  test.for([
+    ["userAdd", { name: "bob", password: "p", options: { no_password: true } }, /no password user/],
+    ["userAdd", { name: "bob", hashedPassword: "no hash" }, /invalid auth management/],
+    ["userChangePassword", { name: "cert", password: "p" }, /no password user/],
+    ["userChangePassword", { name: "ann", password: "p", hashedPassword: btoa(hash) }, /invalid auth management/],
+    ["roleGrantPermission", { name: "app", perm: { permType: 3, key: "YQ==" } }, /invalid auth management/],
+    ["roleGrantPermission", { name: "root", perm: { permType: "READ", key: "YQ==" } }, /invalid auth management/],
+    ["roleRevokePermission", { role: "root", key: "YQ==" }, /invalid auth management/],
+  ] as const)("%s with %j cannot have its effect, and never reaches the log", async ([method, request, text]) => {
+    const { ask, member } = await started();
+    const { applied } = member;
+    expect([await ask(method, request), member.applied]).toEqual([expect.stringMatching(text), applied]);
+  });
+
+  test.each(["3.4.0", "3.6.0"])(
+    "in a cluster of version %s, an empty password is stored as one that no member of etcd would accept either",
+    async (version) => {
+      const { ask, auth, member } = await started();
+      member.stateMachine.membership.setClusterVersion(version);
+      const proposals = vi.spyOn(member, "whenProposed");
+      await ask("userAdd", { name: "bob" });
+      await ask("userChangePassword", { name: "ann" });
+      const [added, changed] = proposals.mock.calls.map(([, body]) => body) as [Uint8Array, Uint8Array];
+      const sent = [decodeAuthUserAddRequest(added), decodeAuthUserChangePasswordRequest(changed)];
+      expect(sent.map(({ password }) => password !== "")).toEqual([version === "3.4.0", version === "3.4.0"]);
+      for (const name of ["bob", "ann"])
+        expect(runJob({ password: "", hash: auth.users.get(name)?.hash as string })).toBe(false);
+      await ask("userChangePassword", { name: "bob", password: "later" });
+      expect(await ask("authenticate", { name: "bob", password: "later" }, "")).toHaveProperty("token");
+    },
+  );
+
+  test.each(["", "\0", `${"\0".repeat(72)}x`])(
+    "the password %j does not log in a user that was stored with an empty one",
+    async (password) => {
+      const { ask, auth } = await started();
+      const empty = hashPassword("", 4);
+      auth.users.put({ name: "old", hash: empty, roles: [], hasNoPassword: false });
+      expect(runJob({ password, hash: empty })).toBe(true);
+      expect(await ask("authenticate", { name: "old", password }, "")).toBe(failedLogin);
+    },
+  );
+
+  test.for([
+    [["READWRITE", "READ"], ["READ"]],
+    [["READ", "WRITE"], ["WRITE"]],
+    [["READWRITE", "READWRITE", "READ"], ["READ"]],
+    // These have their effect without a correction, and keep the entries that etcd has.
+    [
+      ["READ", "READWRITE"],
+      ["READ", "READWRITE"],
+    ],
+    [
+      ["WRITE", "WRITE"],
+      ["WRITE", "WRITE"],
+    ],
+  ])("grants of %j for a prefix leave %j, next to a permission for its first key", async ([granted, left]) => {
+    const { ask } = await started();
+    const key = btoa("shop/");
+    await ask("roleGrantPermission", { name: "app", perm: { permType: "READWRITE", key } });
+    for (const permType of granted)
+      expect(
+        await ask("roleGrantPermission", { name: "app", perm: { permType, key, range_end: btoa("shop0") } }),
+      ).toEqual({});
+    const { perm } = await ask("roleGet", { role: "app" });
+    expect(perm.map(({ permType = "READ" }) => permType)).toEqual(["READWRITE", ...left]);
   });
 
   test("a wrong name or password is refused, and is logged without the name", async () => {

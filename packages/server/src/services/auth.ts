@@ -1,7 +1,9 @@
 import type { PathOf, MethodRequest } from "@quorate/calls";
-import { randomInt } from "node:crypto";
+import { randomInt, randomUUID } from "node:crypto";
 import {
   AuthMethods,
+  encodeAuthRoleGrantPermissionRequest,
+  encodeAuthRoleRevokePermissionRequest,
   encodeAuthUserAddRequest,
   encodeAuthUserChangePasswordRequest,
   encodeInternalAuthenticateRequest,
@@ -11,6 +13,7 @@ import {
   PermissionType,
 } from "@quorate/api";
 import { type Call, emptyBytes, LogLimit } from "@quorate/base";
+import { patientCaller, type Proposer } from "@quorate/member";
 import {
   anonymous,
   type AuthStore,
@@ -23,8 +26,9 @@ import {
   type Requester,
   rootName,
 } from "@quorate/state";
+import { allowMoreThan, type PasswordFields, passwordRefusal, permissionRefusal, typesFor } from "../auth/change-rules.ts";
 import { checkPassword } from "../auth/login.ts";
-import type { Passwords } from "../auth/passwords.ts";
+import { isEmptyPassword, type Passwords } from "../auth/passwords.ts";
 import { refuse, storedName } from "../auth/users.ts";
 import { proposerOf } from "../calls/author.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
@@ -41,15 +45,46 @@ const plainChanges = [
   [AuthMethods.userRevokeRole, RequestKind.authUserRevokeRole],
   [AuthMethods.roleAdd, RequestKind.authRoleAdd],
   [AuthMethods.roleDelete, RequestKind.authRoleDelete],
-  [AuthMethods.roleGrantPermission, RequestKind.authRoleGrantPermission],
-  [AuthMethods.roleRevokePermission, RequestKind.authRoleRevokePermission],
 ] as const;
 
 const minorOf = ({ member }: CallContext): number =>
   parseVersion(member.stateMachine.membership.clusterVersion)?.minor ?? 0;
 
+function throwIf(refusal: KvError | undefined): void {
+  if (refusal !== undefined) throw refusal;
+}
+
+/**
+ * Replaces all permissions of a role for one range with the granted one.
+ *
+ * A grant replaces a permission only if that is the first one with its key. Otherwise it adds a second one. So a role
+ * with the key `shop/` and the prefix `shop/` would still write after a grant of `read` for that prefix.
+ */
+async function replacePermission(
+  { member, users }: CallContext,
+  name: string,
+  perm: Permission,
+  proposer: Proposer,
+): Promise<void> {
+  const { key, rangeEnd, permType } = perm;
+  const ignoreMissing = (error: unknown): void => {
+    if (!(error instanceof KvError && error.code === "permissionNotGranted")) throw error;
+  };
+  // The role must get its permission back even if the client gives up.
+  const who = { ...proposer, caller: patientCaller };
+  const revocation = encodeAuthRoleRevokePermissionRequest({ role: name, key, rangeEnd });
+  const grant = encodeAuthRoleGrantPermissionRequest({ name, perm });
+  // Both are proposed in one turn, so that no request of the role's users comes between them.
+  while (allowMoreThan(typesFor(users.auth, storedName(name), perm), permType)) {
+    await Promise.all([
+      member.whenProposed(RequestKind.authRoleRevokePermission, revocation, who).catch(ignoreMissing),
+      member.whenProposed(RequestKind.authRoleGrantPermission, grant, who),
+    ]);
+  }
+}
+
 function registerChanges(routes: ServiceRoutes, context: CallContext, passwords: Passwords): void {
-  const { member, headers } = context;
+  const { member, headers, users } = context;
   const change = async (
     kind: number,
     body: Uint8Array,
@@ -60,7 +95,7 @@ function registerChanges(routes: ServiceRoutes, context: CallContext, passwords:
       throw new KvError("requestTooLarge", { explanation: `A name can have at most ${nameBytesMax} bytes.` });
     }
     checkAuthRequest(body, kind);
-    if (kind === RequestKind.authEnable) context.users.checkKey();
+    if (kind === RequestKind.authEnable) users.checkKey();
     return { header: headers.at((await member.whenProposed(kind, body, proposerOf(call, who))).revision) };
   };
   for (const [path, kind] of plainChanges) {
@@ -68,26 +103,44 @@ function registerChanges(routes: ServiceRoutes, context: CallContext, passwords:
       change(kind, call.message, { call, who }, "name" in request ? request.name : ""),
     );
   }
-  const hashed = async (
-    password: string,
+  routes.async(AuthMethods.roleGrantPermission, async ({ name, perm }, { call, who }) => {
+    throwIf(perm && permissionRefusal(name, perm.permType));
+    const response = await change(RequestKind.authRoleGrantPermission, call.message, { call, who }, name);
+    if (perm !== undefined) await replacePermission(context, name, perm, proposerOf(call, who));
+    return response;
+  });
+  routes.async(AuthMethods.roleRevokePermission, async ({ role }, { call, who }) => {
+    throwIf(permissionRefusal(role, undefined));
+    return await change(RequestKind.authRoleRevokePermission, call.message, { call, who });
+  });
+  const secretOf = async (
+    request: PasswordFields,
+    hasNoPassword: boolean,
     signal: AbortSignal,
-  ): Promise<{ password: string; hashedPassword: string }> => ({
-    hashedPassword: Buffer.from(await passwords.hash(password, signal)).toString("base64"),
-    // etcd 3.4 ignores the hash. Without the password, it would let the user log in with an empty one.
-    password: minorOf(context) < 5 ? password : "",
+  ): Promise<PasswordFields> => {
+    throwIf(passwordRefusal(request, hasNoPassword, minorOf(context)));
+    if (hasNoPassword || request.hashedPassword !== "") return request;
+    // Members of etcd would let anybody log in with an empty password. So the user gets one that nobody knows.
+    const password = isEmptyPassword(request.password) ? randomUUID() : request.password;
+    return {
+      hashedPassword: Buffer.from(await passwords.hash(password, signal)).toString("base64"),
+      // etcd 3.4 ignores the hash.
+      password: minorOf(context) < 5 ? password : "",
+    };
+  };
+  routes.async(AuthMethods.userAdd, async (request, { call, who, signal }) => {
+    const secret = await secretOf(request, request.options?.noPassword === true, signal);
+    const body = encodeAuthUserAddRequest({ ...request, ...secret });
+    return await change(RequestKind.authUserAdd, body, { call, who }, request.name);
   });
-  routes.async(AuthMethods.userAdd, async ({ name, password, options }, { call, who, signal }) => {
-    const secret = options?.noPassword === true ? {} : await hashed(password, signal);
-    return await change(
-      RequestKind.authUserAdd,
-      encodeAuthUserAddRequest({ name, options, ...secret }),
-      { call, who },
-      name,
-    );
-  });
-  routes.async(AuthMethods.userChangePassword, async (request, { call, who, signal }) => {
-    const secret = request.password === "" ? {} : await hashed(request.password, signal);
-    const body = encodeAuthUserChangePasswordRequest({ ...request, ...secret });
+  routes.async(AuthMethods.userChangePassword, async (request, { call, signal }) => {
+    await context.redirects.whenLinearizable(call);
+    const who = users.identify(call);
+    const hasNoPassword = users.auth.users.get(storedName(request.name))?.hasNoPassword === true;
+    const body = encodeAuthUserChangePasswordRequest({
+      ...request,
+      ...(await secretOf(request, hasNoPassword, signal)),
+    });
     return await change(RequestKind.authUserChangePassword, body, { call, who });
   });
 }
