@@ -29,7 +29,7 @@ const serverTls = (): string[] => [
 async function startWithOwnCertificates(): Promise<string> {
   const [member] = (await ServerCluster.create(scope, { program: "quorate", members: 1 })).members;
   const own = member.flags.map((flag) => (flag.includes("client-urls") ? secured(flag) : flag));
-  member.flags = [...own, ...serverTls(), "--client-cert-auth", "--enable-v2"];
+  member.flags = [...own, ...serverTls(), "--client-cert-auth", "--enable-v2", "--cors=*"];
   member.start();
   return secured(member.clientUrl);
 }
@@ -78,7 +78,7 @@ const send = (url: string, method: string, body: object): Promise<{ status: numb
 
 describe.skipIf(!hasBrowser)("a foreign web page", { timeout: 120_000 }, () => {
   beforeAll(async () => {
-    cluster = await KeyCluster.found(scope, ["quorate"], ["--enable-v2"]);
+    cluster = await KeyCluster.found(scope, ["quorate"], ["--enable-v2", "--cors=*"]);
     await cluster.run(`
       quorateutl cluster-key issue cluster.pem --user root --out root
       quorateutl cluster-key issue cluster.pem --member server --hosts 127.0.0.1 --out server`);
@@ -94,6 +94,23 @@ describe.skipIf(!hasBrowser)("a foreign web page", { timeout: 120_000 }, () => {
   test.each(Object.keys(urls))("a page cannot write over gRPC as the certificate's user, with %s", async (way) => {
     await putOverGrpc(urls[way], way);
     expect(await asRoot(urls[way], `--user=root:secret get '${way}'`)).toBe("");
+  });
+
+  test("a page neither changes nor watches the keys of a member with default settings", async () => {
+    const [url] = (await ServerCluster.start(scope, { program: "quorate", members: 1 })).endpoints;
+    const body = JSON.stringify({ key: btoa("k") });
+    const watch = await page.evaluate(
+      async (call) => {
+        await fetch(`${call.url}/v3/kv/put`, { method: "POST", mode: "no-cors", body: call.body });
+        const socket = new WebSocket(`${call.url}/v3/watch`);
+        return await new Promise((resolve) => {
+          for (const event of ["open", "close"]) socket.addEventListener(event, () => resolve(event));
+        });
+      },
+      { url, body },
+    );
+    const read = await (await fetch(`${url}/v3/kv/range`, { method: "POST", body })).json();
+    expect([watch, read]).toEqual(["close", { header: expect.objectContaining({ revision: "1" }) }]);
   });
 
   test("a page that has logged in writes over gRPC", async () => {

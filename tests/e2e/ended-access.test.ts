@@ -43,7 +43,10 @@ async function openStreams({ second, address }, user) {
   const json = (route, body) =>
     follow(async (take) => {
       for await (const part of (await post(route, body, headers)).body)
-        for (const [, value] of Buffer.from(part).toString().matchAll(/"value":"(.*?)"/g)) take(atob(value));
+        for (const [, value] of Buffer.from(part)
+          .toString()
+          .matchAll(/"value":"(.*?)"/g))
+          take(atob(value));
     });
   const streams = {
     "JSON watch": json("watch", { create_request: { key: btoa("app/leader"), start_revision: 2 } }),

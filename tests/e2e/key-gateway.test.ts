@@ -32,7 +32,7 @@ async function watch(options = {}) {
 
 describe.skipIf(realBinary("curl") === undefined)("the JSON gateway with a cluster key", { timeout: 120_000 }, () => {
   beforeAll(async () => {
-    cluster = await KeyCluster.found(scope, ["quorate"], ["--enable-v2"]);
+    cluster = await KeyCluster.found(scope, ["quorate"], ["--enable-v2", "--cors=https://example.com"]);
     url = secured(cluster.servers.endpoints[0]);
     await cluster.run(`
       issue="quorateutl cluster-key issue cluster.pem"

@@ -162,6 +162,7 @@ export class QuorateServer {
       health: metrics.health,
       enableV2: config.enableV2,
       cors: config.cors,
+      advertisedUrls: config.advertiseClientUrls.map(({ text }) => text),
       hosts: config.hostWhitelist,
       versionJson,
       metricsText: () => this.#metricsText(),

@@ -118,6 +118,7 @@ async function openClientPort(): Promise<ClientPort> {
     health: new HealthCounters(),
     enableV2: true,
     cors: ["http://a"],
+    advertisedUrls: ["http://b:2379"],
     hosts: ["a"],
     versionJson: () => "{}",
     admitAdmin: () => Promise.resolve(),

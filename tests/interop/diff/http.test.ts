@@ -89,7 +89,7 @@ const methods = ["GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "PATCH"];
 describe.skipIf(realBinary(oracle) === undefined)(`the client port answers HTTP requests like ${oracle}`, () => {
   let pair: Pair;
   beforeAll(async () => {
-    pair = await Pair.start(scope, { oracle });
+    pair = await Pair.start(scope, { oracle, flags: ["--cors=*"] });
   });
 
   test("versions and health over HTTP are the same as in etcd", async () => {

@@ -165,7 +165,6 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)("the JSON gateway", () => 
     ["the old prefix", { ...range, path: "/v3beta/kv/range?x=1" }, 200],
     ["a prefix that is gone", { ...range, path: "/v3alpha/kv/range" }, 404],
     ["an allowed origin", { ...range, headers: { Origin: "http://good.test:80" } }, 200],
-    ["another origin", { ...range, headers: { Origin: "http://bad.test" } }, 200],
     ["a preflight", { path: range.path, method: "OPTIONS", headers: { Origin: "http://good.test:80" } }, 200],
     ["another host", { ...range, headers: { Host: "bad.test" } }, 421],
     ["a timeout", { ...range, headers: { "Grpc-Timeout": "5S" } }, 200],
@@ -182,6 +181,11 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)("the JSON gateway", () => 
       ];
     });
     expect(outcome[0]).toBe(status);
+  });
+
+  test("only etcd executes a request with an origin that --cors does not name", async () => {
+    const answers = await pair.http({ ...range, headers: { Origin: "http://bad.test" } });
+    expect(answers.map(({ status }) => status)).toEqual([200, 403]);
   });
 
   test("a watch continues after its request has ended, with one message in each chunk", async () => {

@@ -11,6 +11,12 @@ import { StartedMembers } from "../testing/started-members.ts";
 const scope = new StartedMembers();
 afterEach(() => scope.close());
 
+test("the peer port refuses the request of a web page", async () => {
+  const { url } = await scope.start(0xa1n);
+  const statusWith = async (headers) => (await fetch(`${url}/raft/probing`, { headers })).status;
+  expect([await statusWith({ origin: "https://other.example" }), await statusWith({})]).toEqual([403, 200]);
+});
+
 describe("connections that fail", () => {
   /** Starts two members whose connections all pass a relay. */
   async function relayed(limits = {}) {

@@ -140,6 +140,11 @@ class Listener {
   #newHttpServer(): HttpServer {
     const { handler, limits } = this.#options;
     const http = createHttpServer({ requestTimeout: 0, noDelay: true }, (request, response) => {
+      // A browser lets any web page post here. No member sends this header.
+      if (request.headers.origin !== undefined) {
+        response.writeHead(403, { Connection: "close" }).end("The peer port serves no web pages.\n");
+        return;
+      }
       if (request.url === "/raft/snapshot") this.#uploads.set(request.socket, response);
       if (this.#connections.onRequest(this.#rawSocket(request.socket), request, response)) handler(request, response);
     });

@@ -1,6 +1,6 @@
 import { createServer, request } from "node:http";
 import type { Member } from "@quorate/member";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { HealthCounters } from "../metrics/health-counters.ts";
 import { Router, type RouterParts } from "./router.ts";
 
@@ -10,6 +10,7 @@ const parts: RouterParts = {
   health: new HealthCounters(),
   enableV2: false,
   cors: [],
+  advertisedUrls: [],
   hosts: ["etcd.example", "::1"],
   versionJson: () => "{}",
   admitAdmin: () => Promise.resolve(),
@@ -56,6 +57,31 @@ test("--host-whitelist allows every host if it is empty or contains *, and it do
   expect(await statusFor("evil.example", ["a", "*"], "handle")).toBe(200);
   expect(await statusFor("evil.example", [], "handle")).toBe(200);
   expect(await statusFor("evil.example", ["a"], "handleFromAnywhere")).toBe(200);
+});
+
+test("the request of a foreign web page does not reach the gateway, and the log names its origin", async () => {
+  const handle = vi.fn((call) => call.answer(200, "", {}));
+  const log = vi.fn();
+  const own = { member: { identity: {} }, cors: ["https://app.example"], hosts: [], logger: { log } };
+  const server = createServer(new Router({ ...parts, ...own, gateway: () => ({ handle }) }).handle);
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const url = `http://127.0.0.1:${(server.address() as { port: number }).port}`;
+  const ask = async (method: string, origin?: string) => {
+    const { status, headers } = await fetch(`${url}/v3/kv/put`, { method, headers: origin ? { origin } : {} });
+    return [status, headers.get("access-control-allow-origin")];
+  };
+  try {
+    for (const method of ["POST", "OPTIONS", "GET"])
+      expect(await ask(method, "https://other.example")).toEqual([403, null]);
+    expect([handle.mock.calls, log.mock.calls[0][2].origin]).toEqual([[], "https://other.example"]);
+    expect([await ask("POST"), await ask("POST", url), await ask("POST", "https://app.example")]).toEqual([
+      [200, null],
+      [200, null],
+      [200, "https://app.example"],
+    ]);
+  } finally {
+    server.close().closeAllConnections();
+  }
 });
 
 test("/readyz at a metrics port fails if the member finds its leader during the check, but does not serve yet", async () => {

@@ -7,6 +7,7 @@ import { type JsonGateway, gatewayPath } from "../gateway/gateway.ts";
 import { refuseAsNotReady } from "../gateway/not-ready.ts";
 import { metricsPath } from "../http/extra-listener.ts";
 import { type HttpCall, Http2Call, NodeHttpCall } from "../http/http-call.ts";
+import { originKind, type OriginRules } from "../http/origins.ts";
 import { requestUrl } from "../http/request-url.ts";
 import { allowMethods, sendError, sendJson, sendText } from "../http/responses.ts";
 import type { HealthCounters } from "../metrics/health-counters.ts";
@@ -16,12 +17,11 @@ import { SharedText } from "./shared-text.ts";
 import { handleV2Members } from "./v2-members.ts";
 
 /** What the HTTP side of a client listener needs. */
-export interface RouterParts {
+export interface RouterParts extends OriginRules {
   readonly member: Member;
   readonly logger: Logger;
   readonly health: HealthCounters;
   readonly enableV2: boolean;
-  readonly cors: readonly string[];
   /** Host names that requests without TLS may address. `*` allows all. */
   readonly hosts: readonly string[];
   versionJson(): string;
@@ -94,10 +94,11 @@ export class Router {
     return false;
   }
 
-  /** @param forPages allow requests from web pages of other origins (CORS), including preflight requests. */
+  /** @param forPages check the origin of web pages (CORS), including preflight requests. */
   #take(call: HttpCall, forPages = true): void {
     if (forPages) {
-      this.#cors(call);
+      if (!this.#admitsOrigin(call))
+        return sendError(call, 403, "The Origin header is not in --cors. Add the origin of this web page to the flag.");
       if (call.method === "OPTIONS") {
         call.answer(200, "", {});
         return;
@@ -179,13 +180,21 @@ export class Router {
     }
   }
 
-  #cors(call: HttpCall): void {
-    const origin = call.header("origin");
-    const { cors } = this.#parts;
+  /** Returns false for a foreign web page. A page in `--cors` gets the headers that let it read the response. */
+  #admitsOrigin(call: HttpCall): boolean {
+    const { cors, logger } = this.#parts;
     const any = cors.includes("*");
-    if (!any && (origin === undefined || !cors.includes(origin))) return;
-    call.setHeader("Access-Control-Allow-Methods", allowedMethods);
-    call.setHeader("Access-Control-Allow-Origin", any ? "*" : (origin as string));
-    call.setHeader("Access-Control-Allow-Headers", allowedHeaders);
+    const origin = any ? "*" : call.header("origin");
+    if (origin === undefined) return true;
+    const kind = originKind(this.#parts, { origin, host: call.header("host") ?? "", isTls: call.isTls });
+    if (kind === "listed") {
+      call.setHeader("Access-Control-Allow-Methods", allowedMethods);
+      call.setHeader("Access-Control-Allow-Origin", origin);
+      call.setHeader("Access-Control-Allow-Headers", allowedHeaders);
+    } else if (kind === "foreign") {
+      const fields = { origin: origin.slice(0, hostLengthMax), "remote-addr": call.peer.address };
+      logger.log("warn", "refused a request whose Origin header is not in --cors", fields);
+    }
+    return kind !== "foreign";
   }
 }

@@ -52,7 +52,7 @@ export const serviceFlags: readonly FlagDefinition[] = [
       "Do not compare the address of another member with the names in its certificate.",
     ],
     ["cipher-suites", "strings", "", "Allowed TLS 1.2 cipher suites, by their IANA names."],
-    ["cors", "strings", "*", "Origins of web pages that may send requests."],
+    ["cors", "strings", "", "Origins of web pages that may send requests. * allows all."],
     ["host-whitelist", "strings", "*", "Host names that HTTP requests without TLS may address."],
     ["tls-min-version", "string", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."],
     ["tls-max-version", "string", "", "Maximum TLS version: TLS1.2 or TLS1.3."],

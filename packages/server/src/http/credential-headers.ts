@@ -5,13 +5,13 @@
 const pageHeaders: readonly string[] = ["origin", "sec-fetch-site"];
 
 /** A browser's origin has a scheme, or is `null`. */
-const isPlainName = (origin: string): boolean => /^[^:]+$/.test(origin) && !/\bnull\b/i.test(origin);
+export const isPageOrigin = (origin: string): boolean => !/^[^:]+$/.test(origin) || /\bnull\b/i.test(origin);
 
 /** Returns the header by which a request may come from a web page. */
 export function pageHeaderIn(metadata: { get(name: string): string | undefined }): string | undefined {
   return pageHeaders.find((name) => {
     const value = metadata.get(name);
-    return value !== undefined && !(name === "origin" && isPlainName(value));
+    return value !== undefined && (name !== "origin" || isPageOrigin(value));
   });
 }
 

@@ -25,6 +25,7 @@ export interface HttpCall {
   readonly signal: AbortSignal;
   /** `commonName` is that of a verified client certificate. */
   readonly peer: Call["peer"];
+  readonly isTls: boolean;
   /** Use this instead of `body` and `answer` to read and to respond in parts. */
   stream(): HttpStream;
   /** Completes the handshake of a WebSocket. Undefined if the request is malformed. Absent over HTTP/2. */
@@ -62,7 +63,11 @@ export class NodeHttpCall implements HttpCall {
     return this.#gone.signal;
   }
 
-  get peer(): Call["peer"] {
+  get isTls(): boolean {
+    return this.peer.isTls;
+  }
+
+  get peer(): RemoteEnd {
     const { socket } = this.#req;
     const peer = peers.get(socket) ?? new RemoteEnd(socket);
     peers.set(socket, peer);
@@ -146,6 +151,10 @@ export class Http2Call implements HttpCall {
     return this.#gone.signal;
   }
 
+  get isTls(): boolean {
+    return this.#exchange.peer.isTls;
+  }
+
   get peer(): Call["peer"] {
     return this.#exchange.peer;
   }
@@ -155,6 +164,7 @@ export class Http2Call implements HttpCall {
   }
 
   header(name: string): string | undefined {
+    if (name === "host") return this.#exchange.authority;
     return this.#exchange.fields.find((field) => field.name === name)?.value;
   }
 

@@ -26,7 +26,13 @@ import {
   type Requester,
   rootName,
 } from "@quorate/state";
-import { allowMoreThan, type PasswordFields, passwordRefusal, permissionRefusal, typesFor } from "../auth/change-rules.ts";
+import {
+  allowMoreThan,
+  type PasswordFields,
+  passwordRefusal,
+  permissionRefusal,
+  typesFor,
+} from "../auth/change-rules.ts";
 import { checkPassword } from "../auth/login.ts";
 import { isEmptyPassword, type Passwords } from "../auth/passwords.ts";
 import { refuse, storedName } from "../auth/users.ts";
