@@ -44,7 +44,7 @@ export class UserChecks {
   #wanted = 0;
   #answered = 0;
   #isOff = false;
-  #isAsking = false;
+  #asking: Promise<void> | undefined;
 
   /** @param read returns `users` of `Recorded`. */
   constructor(read: () => Promise<string>) {
@@ -63,12 +63,11 @@ export class UserChecks {
 
   #ask(revision: number): void {
     this.#wanted = Math.max(this.#wanted, revision);
-    if (!this.#isAsking) void this.#askAll();
+    if (this.#answered < this.#wanted) this.#asking ??= this.#askAll();
   }
 
   /** Never rejects. */
   async #askAll(): Promise<void> {
-    this.#isAsking = true;
     while (this.#answered < this.#wanted) {
       const revision = this.#wanted;
       const startedMs = performance.now();
@@ -82,7 +81,7 @@ export class UserChecks {
       const restMs = Math.min(Math.max(pauseMs.min, 3 * (performance.now() - startedMs)), pauseMs.max);
       if (!this.#isOff) await sleep(restMs);
     }
-    this.#isAsking = false;
+    this.#asking = undefined;
   }
 
   /** Returns the revisions with their `users`. Later calls must not have earlier revisions. */
