@@ -35,7 +35,7 @@ test.runIf(library)(
     const issue = () => cluster.run("quorateutl cluster-key issue cluster.pem --user=root --out=root --days=365");
     await issue();
     const credentials = `--credentials=${join(cluster.folder, "root")}`;
-    const proxy = await startFront(scope, { program: "grpc-proxy", endpoints, flags: [credentials] });
+    const proxy = await startFront(scope, { program: "grpc-proxy", endpoints, flags: [credentials, "--insecure"] });
     const { client } = clientOfTest({ endpoints: [proxy.address] });
     const operators = [credentials, `--cluster-key=${join(cluster.folder, "cluster.pem")}`].map((flag) => {
       const operator = new Operator(scope, endpoints);

@@ -157,11 +157,13 @@ describe.each(kinds)("%s", (program) => {
     expect((await doctor([url], ...flags)).names).toEqual(["no-answer", `certificate-expired ${url}`]);
     use("good");
     expect(await doctor([url], ...flags)).toMatchObject({ names: ["peer-port-weaker"], unchecked: [] });
-    member.flags = plain;
+    // Quorate does not start with the flags for clients.
+    const unenforced =
+      program === "quorate" ? [`--peer-trusted-ca-file=${files.path("ca.pem")}`] : tls.slice(2).toReversed();
+    member.flags = [...plain.filter((flag) => !tls.slice(2).includes(flag)), ...unenforced];
     await restart(member);
-    expect((await doctor(cluster.endpoints)).findings).toMatchObject([
-      { code: "tls-not-enforced", evidence: [expect.stringContaining("--client-cert-auth"), expect.anything()] },
-    ]);
+    const evidence = unenforced.map((flag) => expect.stringContaining(flag.replace(/=.*/, "")));
+    expect((await doctor(cluster.endpoints)).findings).toMatchObject([{ code: "tls-not-enforced", evidence }]);
   });
 });
 

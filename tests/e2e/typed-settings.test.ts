@@ -64,19 +64,23 @@ test("a member with data-dir: 010 in a UTF-16 file finds its data in 8, and afte
   }
 });
 
-test("a member with http URLs starts with TLS flags, and warns that nothing is enforced", async () => {
+test("a member with http URLs starts with unused TLS files, but not with --client-cert-auth", async () => {
   const { url, settings } = await urlSettings();
-  const member = start(
-    scope.dir("plain"),
+  const flags = [
     ...settings.map((pair) => `--${pair.join("=")}`),
-    ...["--client-cert-auth", `--cert-file=${file("one.pem")}`, `--key-file=${file("two.key")}`],
+    ...[`--cert-file=${file("one.pem")}`, `--key-file=${file("two.key")}`],
     ...[`--client-cert-file=${file("one.pem")}`, `--peer-client-cert-file=${file("one.pem")}`],
-    ...["--peer-client-cert-auth", `--peer-cert-file=${file("one.pem")}`, `--peer-key-file=${file("one.key")}`],
+    ...[`--peer-cert-file=${file("one.pem")}`, `--peer-key-file=${file("one.key")}`],
     "--cipher-suites=TLS_RSA_WITH_RC4_128_SHA",
-  );
+  ];
+  const cwd = scope.dir("plain");
+  for (const flag of ["--client-cert-auth", "--peer-client-cert-auth"]) {
+    const refused = start(cwd, ...flags, flag);
+    expect((await refused.waitForExit()).code).toBe(1);
+    expect(refused.output).toContain(`${flag} cannot be enforced`);
+  }
+  const member = start(cwd, ...flags);
   expect(await ask(member, url, "put", "k", "v")).toBe("OK\n");
-  expect(member.output).toContain("--client-cert-auth is not enforced: no client URL uses TLS");
-  expect(member.output).toContain("--peer-client-cert-auth is not enforced: no peer URL uses TLS");
   expect(member.output).toContain("cannot use the client TLS files");
   await member.stop();
 });

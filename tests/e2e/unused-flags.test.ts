@@ -11,7 +11,7 @@ files.createCa("ca");
 
 const discovery = "--discovery-srv-name=a --insecure-discovery";
 const tls =
-  "--client-crl-file=missing --listen-cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 --tls-min-version=TLS1.2 --tls-max-version=TLS1.3";
+  "--listen-cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 --tls-min-version=TLS1.2 --tls-max-version=TLS1.3";
 
 test.each([
   ["gateway", `${discovery} --trusted-ca-file=missing`, []],

@@ -107,7 +107,14 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
     ).toContain("certificate required");
     expect((await machines.a.run(quoratectl, "--cluster-key=cluster.pem", "get", "k")).stdout).toBe("k\nfirst\n");
 
-    const proxy = machines.desk.spawn(quorate, "grpc-proxy", "start", "--endpoints=a:2379", "--credentials=root");
+    const proxy = machines.desk.spawn(
+      quorate,
+      "grpc-proxy",
+      "start",
+      "--endpoints=a:2379",
+      "--credentials=root",
+      "--insecure",
+    );
     await proxy.waitForOutput(/started gRPC proxy/);
     const through = (...args: string[]) => machines.desk.run(etcdctl, ...at("127.0.0.1", 23790), ...args);
     expect(await through("--user=root:secret", "get", "k", "--consistency=s")).toEqual({

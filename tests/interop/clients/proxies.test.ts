@@ -198,6 +198,7 @@ test("with a cluster key, the documented proxy refuses strangers, and an open on
   expect(proxy.output).not.toContain("anonymous clients");
 
   const line = `quorate grpc-proxy start --credentials=app-credentials --listen-addr=${open} --endpoints=${member}`;
-  await (await startProxy(line)).waitForOutput(/anonymous clients/);
+  expect(await cluster.attempt(line)).toMatchObject({ code: 1, stderr: expect.stringContaining("--insecure") });
+  await (await startProxy(`${line} --insecure`)).waitForOutput(/anonymous clients/);
   expect((await get(open)).stdout).toBe("greeting\nhello\n");
 });

@@ -121,10 +121,26 @@ function checkCombinations(options: Options): void {
   }
 }
 
+/** Refuses a proxy that would look protected, but accept everyone. */
+function checkProtection(options: Options): void {
+  const isInsecure = options.bool("insecure");
+  if (options.string("trusted-ca-file") !== "") {
+    if (isInsecure) fail("--insecure contradicts --trusted-ca-file; leave one out");
+  } else if (options.string("client-crl-file") !== "") {
+    fail("--client-crl-file cannot be enforced: the proxy requests no certificates; set --trusted-ca-file");
+  } else if (options.given("credentials") && !isInsecure) {
+    fail(
+      "with --credentials, this proxy would open the cluster to everyone who reaches it; set --cert-file, --key-file " +
+        "and --trusted-ca-file, or --insecure if only local programs reach it",
+    );
+  }
+}
+
 async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<GrpcProxySettings> {
   const { options } = c;
   checkNumbers(options);
   checkCombinations(options);
+  checkProtection(options);
   for (const warning of unusedProxyFlags(options)) logger.log("warn", warning);
   const isSelfSigned = options.bool("auto-tls") && options.string("cert-file") === "";
   const tls = renewedTls(

@@ -24,6 +24,16 @@ test.each([
   expect(io.errors).toBe(`Error: ${message}\n`);
 });
 
+test.each([
+  [["--credentials=c"], "would open the cluster to everyone"],
+  [["--credentials=c", "--auto-tls"], "would open the cluster to everyone"],
+  [["--client-crl-file=list", "--auto-tls"], "--client-crl-file cannot be enforced"],
+  [["--insecure", "--trusted-ca-file=ca.pem", "--auto-tls"], "--insecure contradicts --trusted-ca-file"],
+])("grpc-proxy start %s is refused, because it does not say who may connect", async (args, message) => {
+  const io = new FakeIo();
+  expect([await runGrpcProxy(["start", ...args], io), io.errors]).toEqual([1, expect.stringContaining(message)]);
+});
+
 test("grpc-proxy start refuses a file of CAs without a certificate", async () => {
   const io = new FakeIo();
   io.readFile = () => Buffer.from("root:x:0:0\n");

@@ -48,6 +48,7 @@ const rows: readonly (readonly [name: string, kind: OptionKind, fallback: string
     "",
     "Folder from quorateutl cluster-key issue, in place of these three. Clients never act as its user",
   ],
+  ["insecure", "bool", "false", "With --credentials, accept clients without a certificate. Only for local programs"],
   ["insecure-skip-tls-verify", "bool", "false", "Do not verify the certificates of the members. Only for tests"],
   ["cert-file", "string", "", "Certificate of this proxy for its clients"],
   ["key-file", "string", "", "Key of --cert-file"],

@@ -14,7 +14,7 @@ function warningsOf(options: Options, rules: readonly Rule[]): string[] {
 export function unusedProxyFlags(options: Options): string[] {
   const hasFile = options.string("cert-file") !== "";
   const isAuto = options.bool("auto-tls");
-  const forTls = ["client-crl-file", "listen-cipher-suites", "tls-min-version", "tls-max-version"];
+  const forTls = ["listen-cipher-suites", "tls-min-version", "tls-max-version"];
   const forAutoTls = ["data-dir", "self-signed-cert-validity"];
   return warningsOf(options, [
     [forTls, !hasFile && !isAuto, "without --cert-file or --auto-tls"],

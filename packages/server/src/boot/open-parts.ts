@@ -11,6 +11,7 @@ import {
 } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
 import { CpuShortage, NodeClock, NodeDisk, NodeRandom, type ZapLogger } from "@quorate/platform";
+import { checkRequiredAuth } from "../auth/required-auth.ts";
 import { checkTokens, type OpenedTokens, openTokens } from "../auth/token-opening.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { openWaitingPorts } from "../listeners/waiting-ports.ts";
@@ -100,6 +101,7 @@ export async function openServerParts(
   await hold?.(ports);
   warnOfMode(config.dataDir, ports.disk, logger);
   const isNew = !hasWalFiles(config, ports.disk);
+  if (isNew) checkRequiredAuth(overrides.authVariable, false);
   const discovers =
     isNew && hooks === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
   if (discovers) overrides.onStarted?.();
@@ -113,6 +115,7 @@ export async function openServerParts(
   const quiet = { ...ports, directory: createPeerQueries(scheduler, silentLogger, dial) };
   const keyWait = new KeyWait(options, quiet, storage);
   try {
+    checkRequiredAuth(overrides.authVariable, storage.stateMachine.auth.isEnabled);
     checkTokens(jwt, storage.stateMachine.auth, logger);
     // This process has just run the member, and the lost ones would only delay it.
     if (options.isRecovering !== true) {

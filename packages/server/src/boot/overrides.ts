@@ -14,6 +14,8 @@ export interface ServerOverrides extends Pick<DialSettings, "portFor"> {
   readonly once?: Partial<MemberOptions> | undefined;
   /** The target of `--audit-log`. It belongs to the process, which may run several members one after the other. */
   readonly audit?: AuditOutput | undefined;
+  /** The variable of the process that asks for authentication. */
+  readonly authVariable?: string | undefined;
   readonly clock?: NodeClock;
   readonly disk?: Disk;
   /** Replaces the files of the TLS flags. */

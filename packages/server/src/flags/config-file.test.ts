@@ -53,7 +53,9 @@ socket-options: {reuse-port: true}
   });
 
   test("a configuration file can limit the common names of clients", () => {
-    const f = 'client-transport-security: {allowed-cn: [a, "Example, Inc."]}';
+    const f = `listen-client-urls: https://127.0.0.1:1
+advertise-client-urls: https://127.0.0.1:1
+client-transport-security: {cert-file: f, key-file: f, trusted-ca-file: f, allowed-cn: [a, "Example, Inc."]}`;
     expect(config(["--config-file=f"], {}, { f }).clientTls.allowedCommonNames).toEqual(["a", "Example, Inc."]);
   });
 

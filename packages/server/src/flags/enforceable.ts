@@ -1,6 +1,7 @@
 /** Finds flags that restrict who may connect but cannot take effect. The operator may rely on them. */
 import type { ServerConfig, TlsConfig } from "./config.ts";
 import type { FlagProblem, Notice } from "./outcome.ts";
+import type { MemberUrl } from "./urls.ts";
 import { securedUrls } from "./verify.ts";
 
 interface Restriction {
@@ -35,44 +36,58 @@ export function listensWithTls(config: ServerConfig, portKind: "client" | "peer"
   return securedUrls(portKind === "client" ? clientUrls : config.listenPeerUrls).length > 0;
 }
 
-/** Refuses a restriction on a port with a self-signed certificate. Such a port looks protected, but accepts everyone. */
-export function selfSignedProblem(config: ServerConfig): FlagProblem | undefined {
-  for (const [portKind, tls, prefix] of [
-    ["client", config.clientTls, "--"],
-    ["peer", config.peerTls, "--peer-"],
-  ] as const) {
-    const flag = restrictions(portKind, tls)[0]?.flag;
-    if (flag === undefined || !isSelfSigned(tls) || !listensWithTls(config, portKind)) continue;
-    const why = `${prefix}auto-tls accepts every client certificate; set ${prefix}cert-file instead of ${prefix}auto-tls`;
-    return { stage: "start", flag, message: `${flag} cannot be enforced: ${why}` };
-  }
-  return undefined;
+/** A restriction that keeps nobody from its port. */
+interface Unenforced extends Pick<Restriction, "flag" | "dials"> {
+  readonly why: string;
 }
 
-/** Returns a warning for each restriction that has no effect. etcd starts with them too. */
-export function unenforcedNotices(config: ServerConfig): Notice[] {
-  const notices: Notice[] = [];
-  for (const [portKind, tls, prefix] of [
-    ["client", config.clientTls, "--"],
-    ["peer", config.peerTls, "--peer-"],
-  ] as const) {
-    const given = restrictions(portKind, tls);
-    const isAsking = given.some(({ asks }) => asks);
-    for (const { flag, dials } of given) {
-      const warn = (why: string): void => {
-        const rest = dials ? "; it applies only to this member's connections to https:// URLs" : "";
-        notices.push({ level: "warn", message: `${flag} is not enforced: ${why}${rest}`, fields: { flag } });
-      };
-      if (!listensWithTls(config, portKind)) {
-        warn(
-          `no ${portKind} URL uses TLS, so everyone can connect without a certificate; use https:// in --listen-${portKind}-urls`,
-        );
-      } else if (!isAsking) {
-        warn(
-          `the server does not request certificates from ${portKind}s, so everyone can connect; set ${prefix}trusted-ca-file`,
-        );
-      }
-    }
-  }
-  return notices;
+const isForThisMachine = ({ scheme, text }: MemberUrl): boolean =>
+  scheme === "unix" || /^http:\/\/(127\.[\d.]+|localhost|\[::1\]):/.test(text);
+
+/** TLS only for metrics protects no keys. That is meant only if no other machine can reach them. */
+function hasTlsPort(config: ServerConfig, portKind: "client" | "peer"): boolean {
+  const urls = [...config.listenClientUrls, ...config.listenClientHttpUrls];
+  const isOpen = portKind === "client" && securedUrls(urls).length === 0 && !urls.every(isForThisMachine);
+  return listensWithTls(config, portKind) && !isOpen;
 }
+
+function unenforcedAt(config: ServerConfig, portKind: "client" | "peer"): Unenforced[] {
+  const [tls, prefix] = portKind === "client" ? [config.clientTls, "--"] : [config.peerTls, "--peer-"];
+  const given = restrictions(portKind, tls);
+  const because = (why: string): Unenforced[] => given.map(({ flag, dials }) => ({ flag, dials, why }));
+  if (!hasTlsPort(config, portKind)) {
+    return because(
+      `no ${portKind} URL uses TLS, so everyone can connect without a certificate; use https:// in --listen-${portKind}-urls`,
+    );
+  }
+  if (isSelfSigned(tls)) {
+    const why = `${prefix}auto-tls accepts every client certificate; set ${prefix}cert-file instead of ${prefix}auto-tls`;
+    // The member then verifies no server either.
+    return given.map(({ flag }) => ({ flag, dials: false, why }));
+  }
+  if (given.some(({ asks }) => asks)) return [];
+  return because(
+    `the server does not request certificates from ${portKind}s, so everyone can connect; set ${prefix}trusted-ca-file`,
+  );
+}
+
+const unenforced = (config: ServerConfig): Unenforced[] => [
+  ...unenforcedAt(config, "client"),
+  ...unenforcedAt(config, "peer"),
+];
+
+/** Refuses a restriction without any effect. Its port would look protected, but accept everyone. */
+export function unenforcedProblem(config: ServerConfig): FlagProblem | undefined {
+  const first = unenforced(config).find(({ dials }) => !dials);
+  if (first === undefined) return undefined;
+  const { flag, why } = first;
+  return { stage: "start", flag, message: `${flag} cannot be enforced: ${why}, or remove ${flag}` };
+}
+
+/** Warns of each restriction that applies only to outgoing connections, as while a cluster moves to TLS. */
+export const unenforcedNotices = (config: ServerConfig): Notice[] =>
+  unenforced(config).map(({ flag, why }) => ({
+    level: "warn",
+    message: `${flag} is not enforced: ${why}; it applies only to this member's connections to https:// URLs`,
+    fields: { flag },
+  }));

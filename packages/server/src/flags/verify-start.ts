@@ -2,7 +2,7 @@
 import { getCiphers } from "node:tls";
 import { quoteSetting } from "@quorate/base";
 import type { ServerConfig, TlsConfig } from "./config.ts";
-import { isSelfSigned, listensWithTls, selfSignedProblem, unenforcedNotices } from "./enforceable.ts";
+import { isSelfSigned, listensWithTls, unenforcedNotices, unenforcedProblem } from "./enforceable.ts";
 import type { FlagProblem, Notice } from "./outcome.ts";
 import { opensslCipher } from "./tls-names.ts";
 import type { MemberUrl } from "./urls.ts";
@@ -102,7 +102,7 @@ export function verifyTls(config: ServerConfig, readable: FileProblem): FlagProb
   return (
     certificateProblem("peer", peerTls, readable) ??
     certificateProblem("client", clientTls, readable) ??
-    selfSignedProblem(config)
+    unenforcedProblem(config)
   );
 }
 

@@ -82,22 +82,9 @@ describe("checks before anything starts", () => {
       : ["--listen-peer-urls=https://127.0.0.1:1", "--initial-advertise-peer-urls=https://127.0.0.1:1"];
   const clientPair = ["--cert-file=c", "--key-file=k"];
   const peerPair = ["--peer-cert-file=c", "--peer-key-file=k"];
+  const tlsForMetrics = [...clientPair, "--client-cert-auth", "--listen-metrics-urls=https://0.0.0.0:2"];
   test.each([
-    [["--client-cert-auth"], /^--client-cert-auth is not enforced: no client URL uses TLS, so everyone can connect/],
-    [["--client-cert-auth", "--auto-tls"], /^--client-cert-auth is not enforced: no client URL uses TLS/],
-    [["--trusted-ca-file=ca", ...clientPair], /^--trusted-ca-file is not enforced: no client URL uses TLS/],
-    [["--peer-client-cert-auth", ...peerPair], /^--peer-client-cert-auth is not enforced: no peer URL uses TLS/],
-    [["--peer-cert-allowed-cn=a", ...peerPair], /^--peer-cert-allowed-cn is not enforced: no peer URL uses TLS/],
     [["--peer-trusted-ca-file=ca"], /^--peer-trusted-ca-file is not enforced: .* only to this member's connections/],
-    [
-      [...secure("client"), ...clientPair, "--client-crl-file=crl"],
-      /^--client-crl-file is not enforced: .* does not request certificates from clients/,
-    ],
-    [
-      [...secure("client"), ...clientPair, "--client-cert-allowed-hostname=a"],
-      /hostname is not enforced: .* does not request certificates from /,
-    ],
-    [[...secure("peer"), ...peerPair, "--peer-cert-allowed-hostname=a"], /hostname .* --peer-trusted-ca-file$/],
     [["--client-cert-file=c"], /^--client-cert-file is given without --client-key-file; .* enforces nothing/],
     [["--peer-client-key-file=k"], /^--peer-client-key-file is given without --peer-client-cert-file; .* no effect/],
     [["--cipher-suites=TLS_RSA_WITH_RC4_128_SHA"], /does not support some of the cipher suites/],
@@ -111,6 +98,27 @@ describe("checks before anything starts", () => {
   });
 
   test.each([
+    [["--client-cert-auth"], /^--client-cert-auth cannot be enforced: no client URL uses TLS, so everyone can connect/],
+    [["--client-cert-auth", "--auto-tls"], /^--client-cert-auth cannot be enforced: no client URL uses TLS/],
+    [["--trusted-ca-file=ca", ...clientPair], /^--trusted-ca-file cannot be enforced: no client URL uses TLS/],
+    [["--peer-client-cert-auth", ...peerPair], /^--peer-client-cert-auth cannot be enforced: no peer URL uses TLS/],
+    [["--peer-cert-allowed-cn=a", ...peerPair], /^--peer-cert-allowed-cn cannot be enforced: no peer URL uses TLS/],
+    [
+      [...secure("client"), ...clientPair, "--client-crl-file=crl"],
+      /^--client-crl-file cannot be enforced: .* does not request certificates from clients/,
+    ],
+    [
+      [...secure("client"), ...clientPair, "--client-cert-allowed-hostname=a"],
+      /hostname cannot be enforced: .* does not request certificates from /,
+    ],
+    [
+      [...secure("peer"), ...peerPair, "--peer-cert-allowed-hostname=a"],
+      /hostname .* --peer-trusted-ca-file, or remove/,
+    ],
+    [
+      [...tlsForMetrics, "--listen-client-urls=http://0.0.0.0:1", "--advertise-client-urls=http://10.0.0.1:1"],
+      /^--client-cert-auth cannot be enforced: no client URL uses TLS/,
+    ],
     [[...secure("client"), "--auto-tls", "--client-cert-auth"], /--auto-tls accepts every client certificate/],
     [
       [...secure("peer"), "--peer-auto-tls", "--peer-trusted-ca-file=ca"],
@@ -136,6 +144,7 @@ describe("checks before anything starts", () => {
     const urls = [`--listen-client-urls=${mixed}`, `--advertise-client-urls=${mixed}`];
     expect(load([...urls, ...clientPair, "--client-cert-auth"], {}, files).kind).toBe("serve");
     expect(load([...secure("client"), "--auto-tls"], {}, files).kind).toBe("serve");
+    expect(load(tlsForMetrics, {}, files).kind).toBe("serve");
   });
 
   test("an empty --log-outputs is refused, because the member would run without a log", () => {

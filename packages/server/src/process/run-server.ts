@@ -4,6 +4,7 @@ import { BootError, diskErrorText, type MemberStopReason } from "@quorate/member
 import { LogOutputs, NodeDisk, notifyReady, notifyStarted, tuneV8, ZapLogger } from "@quorate/platform";
 import { AuditOutput } from "../audit/audit-output.ts";
 import { hasWalFiles } from "../boot/member-options.ts";
+import { authVariableIn } from "../auth/required-auth.ts";
 import type { ServerOverrides } from "../boot/overrides.ts";
 import type { StartHooks } from "../boot/start-hooks.ts";
 import {
@@ -144,7 +145,9 @@ async function serve(
   }
   const onStarted = (): void => notifyStarted(env, logger);
   for (let once: Restart["once"]; ; ) {
-    const end = await serveOnce(config, logger, env, { hooks, once, audit, onStarted }, terminal);
+    // A member that joins again has no data, but its cluster has passed this check.
+    const authVariable = once === undefined ? authVariableIn(env) : undefined;
+    const end = await serveOnce(config, logger, env, { hooks, once, audit, onStarted, authVariable }, terminal);
     if (typeof end === "number") {
       await audit?.drain();
       // A request to a peer may still fail, and its line would hide the cause of the exit.
