@@ -4,7 +4,7 @@
  * The writer fills its buffer from the end to the start. So it writes a nested message before the length of this message,
  * and needs no extra pass to compute lengths.
  */
-import { expectCounter, invariant, isUtf8, utf8Decode, utf8Encode } from "@quorate/base";
+import { expectCounter, invariant, utf8DecodeStrictly, utf8Encode } from "@quorate/base";
 
 /** A malformed message. */
 export class ProtoError extends Error {
@@ -388,8 +388,9 @@ export class Reader {
   string(): string {
     const bytes = this.bytes();
     if (bytes.length > stringBytesMax && !this.isTolerant) throw new ProtoError("string is too long");
-    if (!isUtf8(bytes)) throw new ProtoError("string is not UTF-8");
-    return utf8Decode(bytes);
+    const text = utf8DecodeStrictly(bytes);
+    if (text === undefined) throw new ProtoError("string is not UTF-8");
+    return text;
   }
 
   /**

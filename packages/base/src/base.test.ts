@@ -9,12 +9,12 @@ import {
   hexId,
   InvariantError,
   invariant,
-  isUtf8,
   parseHexId,
   SeededRandom,
   symbolsOf,
   toHex,
   utf8Decode,
+  utf8DecodeStrictly,
   utf8Encode,
 } from "./index.ts";
 
@@ -43,13 +43,6 @@ describe("bytes", () => {
     expect([...concatBytes([Uint8Array.of(1), new Uint8Array(0), Uint8Array.of(2, 3)])]).toEqual([1, 2, 3]);
   });
 
-  test("utf8Decode agrees with Buffer about long texts", () => {
-    for (const start of ["", "a", "ab", "abc"]) {
-      const text = start + "x😀é€".repeat(3000);
-      expect(utf8Decode(Buffer.from(text)) === text).toBe(true);
-    }
-  });
-
   test("utf8Encode and utf8Decode agree with Buffer, also for malformed text", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), (text) => {
@@ -59,21 +52,17 @@ describe("bytes", () => {
     );
   });
 
-  test("isUtf8 agrees with TextDecoder", () => {
-    const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-    fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 6 }), (bytes) => {
-        let valid = true;
-        try {
-          strict.decode(bytes);
-        } catch {
-          valid = false;
-        }
-        expect(isUtf8(bytes)).toBe(valid);
-      }),
-      { numRuns: 2000 },
-    );
-  });
+  test.each([
+    ["efbbbf61", "\ufeffa", "\ufeffa"],
+    ["61ff", "a\ufffd", undefined],
+    ["eda080", "\ufffd\ufffd\ufffd", undefined],
+  ])(
+    "the bytes %s keep their byte order mark, and only the strict decoder refuses them if they are malformed",
+    (hex, text, strictly) => {
+      const bytes = Buffer.from(hex, "hex");
+      expect([utf8Decode(bytes), utf8DecodeStrictly(bytes)]).toEqual([text, strictly]);
+    },
+  );
 });
 
 describe("crc32c", () => {

@@ -55,6 +55,7 @@ export * from "./typed-text.ts";
 export * from "./utf8-symbols.ts";
 export * from "./wrap-words.ts";
 export * from "./sparse-bytes.ts";
+export * from "./utf8.ts";
 export * from "./integer-map.ts";
 export * from "./id-map.ts";
 export * from "./secrets.ts";

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { utf8Decode, utf8Encode } from "./bytes.ts";
+import { utf8Decode, utf8Encode } from "./utf8.ts";
 import { JsonScanner } from "./json-scanner.ts";
 import { runAtOnce } from "./steps.ts";
 

@@ -1,4 +1,4 @@
-import { utf8Decode } from "./bytes.ts";
+import { utf8Decode } from "./utf8.ts";
 import { PartMeter, type Steps } from "./steps.ts";
 
 const quote = 0x22;

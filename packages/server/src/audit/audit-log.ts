@@ -2,8 +2,9 @@
  * Turns changes into the JSON lines of `--audit-log`. Each line is built from the fields that are named here, so no
  * value and no password can appear.
  */
+import { isUtf8 } from "node:buffer";
 import { decodeCommitted, readDeleteRangeRequest, readLeaseRevokeRequest } from "@quorate/api";
-import { bytesOfText, hexId, isUtf8, leaseHex, type LogIndex, utf8Decode } from "@quorate/base";
+import { bytesOfText, hexId, leaseHex, type LogIndex, utf8Decode } from "@quorate/base";
 import type { ApplyListener, Author, Member } from "@quorate/member";
 import { decodeKeyValue } from "@quorate/mvcc";
 import {
