@@ -61,7 +61,7 @@ test("members with peers wait for init, follow a rotation with their clients, an
   const clusterKey = join(folder, "cluster.pem");
   const from = join(folder, "backup.db");
   let key = [await createGeneration(1)];
-  saveKey(clusterKey, key);
+  await saveKey(clusterKey, key);
   let loads = 0;
   const log = ({ msg }) => (loads += Number(msg.startsWith("issued the certificates")));
   const peers = (await freePorts(2)).map((port) => `https://127.0.0.1:${port}`);
@@ -80,7 +80,7 @@ test("members with peers wait for init, follow a rotation with their clients, an
   for (let step = 0; step < 3; step++) {
     key = await rotated(key);
     loads = 0;
-    saveKey(clusterKey, key);
+    await saveKey(clusterKey, key);
     await waitFor("both members to load the key", () => loads === 2);
   }
   const etcd = members[1].client({ timeoutMs: 20_000 });

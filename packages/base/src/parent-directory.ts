@@ -15,14 +15,16 @@ export function parentDirectory(path: string): string {
   return slash < 0 || plain.length <= root.length ? "." : path.slice(0, Math.max(slash, root.length, 1));
 }
 
+const cannotSync: readonly string[] = ["EACCES", "EPERM", "EINVAL", "ENOTSUP", "EROFS"];
+
 /**
  * Makes the name `path` durable, in a directory that is not our own. We may lack the permission to read that directory,
  * or its file system cannot fsync one, such as squashfs. Neither is an error.
  */
-export async function syncParent(disk: Disk, path: string): Promise<void> {
+export async function syncParent(disk: Pick<Disk, "syncDirectory">, path: string): Promise<void> {
   try {
     await disk.syncDirectory(parentDirectory(path));
   } catch (error) {
-    if (!(error instanceof DiskError) || !["EACCES", "EINVAL", "EROFS"].includes(error.code)) throw error;
+    if (!(error instanceof DiskError) || !cannotSync.includes(error.code)) throw error;
   }
 }

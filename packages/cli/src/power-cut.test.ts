@@ -79,14 +79,17 @@ const key = [await createGeneration(1)];
 
 describe.skipIf(process.platform === "win32")("a power cut", () => {
   test("a new and a changed cluster key survive a power cut", async () => {
-    saveNewKey(join(root, "key"), key);
+    await saveNewKey(join(root, "key"), key);
     expect(survivors()).toEqual(["key"]);
-    saveKey(join(root, "key"), [...key, await createGeneration(2)]);
+    await saveKey(join(root, "key"), [...key, await createGeneration(2)]);
     expect(survivors()).toEqual(["key"]);
   });
 
   test("issued credentials survive a power cut in a new folder", async () => {
-    saveCredentials(join(root, "a/b"), await clientCredentials(key, "user", { generation: key[0], validDays: 1 }));
+    await saveCredentials(
+      join(root, "a/b"),
+      await clientCredentials(key, "user", { generation: key[0], validDays: 1 }),
+    );
     expect(survivors()).toEqual(["a/", "a/b/", "a/b/ca.pem", "a/b/cert.pem", "a/b/key.pem"]);
   });
 
@@ -123,14 +126,14 @@ describe.skipIf(process.platform === "win32")("a power cut", () => {
     expect(found).toEqual([expect.stringMatching(/^audit-.*\.log\.gz$/)]);
   });
 
-  test("a cluster key is saved on a file system that cannot fsync a folder", () => {
+  test("a cluster key is saved on a file system that cannot fsync a folder", async () => {
     disk.failure = "EINVAL";
-    saveKey(join(root, "key"), key);
+    await saveKey(join(root, "key"), key);
     expect(readFileSync(join(root, "key"), "utf8")).toContain("PRIVATE KEY");
   });
 
-  test("saving a cluster key fails if the disk fails during the fsync of its folder", () => {
+  test("saving a cluster key fails if the disk fails during the fsync of its folder", async () => {
     disk.failure = "EIO";
-    expect(() => saveKey(join(root, "key"), key)).toThrow("EIO");
+    await expect(saveKey(join(root, "key"), key)).rejects.toThrow("EIO");
   });
 });

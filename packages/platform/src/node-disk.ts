@@ -14,13 +14,15 @@ import {
   type OpenMode,
 } from "@quorate/base";
 import { inheritedDescriptor, runOnDescriptor } from "./descriptor-command.ts";
+import { fsyncDirectory } from "./directory-sync.ts";
+import { diskError } from "./disk-error.ts";
 import { fileIdentityOf, overlayType } from "./file-identity.ts";
 import { lockPath } from "./locks/lock.ts";
 import { isLockSocket, onRenamed } from "./locks/sockets.ts";
 import { isRootOfHost, residentBytes } from "./process-facts.ts";
 import { RunningOperations } from "./running-operations.ts";
 import { makeDirectories } from "./small-files.ts";
-import { cannotSyncDirectory, finishReplacing, isReplacedName, renameOnWindows } from "./windows-files.ts";
+import { finishReplacing, isReplacedName, renameOnWindows } from "./windows-files.ts";
 
 /** Linux accepts at most this many buffers in one `writev`. */
 const partsPerWriteMax = 1024;
@@ -44,12 +46,6 @@ const openFlags: Readonly<Record<OpenMode, number>> = {
 };
 
 const isWindows = (): boolean => process.platform === "win32";
-
-function diskError(operation: string, path: string, cause: unknown): DiskError {
-  if (cause instanceof DiskError) return cause;
-  const code = (cause as NodeJS.ErrnoException | undefined)?.code;
-  return new DiskError(operation, path, typeof code === "string" ? code : "EIO", { cause });
-}
 
 /** Runs a function of `node:fs` and converts its errors. */
 function run<T>(operation: string, path: string, body: () => T): T {
@@ -160,27 +156,13 @@ export class NodeDisk implements Disk {
     run("removeTree", path, () => fs.rmSync(path, { recursive: true, force: true }));
   }
 
-  syncDirectory(path: string): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const fail = (error: unknown): void => {
-        if (isWindows() && cannotSyncDirectory(error)) resolve();
-        else reject(diskError("syncDirectory", path, error));
-      };
-      let descriptor: number;
-      try {
-        descriptor = fs.openSync(path, isWindows() ? O_RDWR : O_RDONLY);
-      } catch (error) {
-        fail(error);
-        return;
-      }
-      const end = this.#running.begin("sync", path);
-      fs.fsync(descriptor, (error) => {
-        end();
-        fs.closeSync(descriptor);
-        if (error === null) resolve();
-        else fail(error);
-      });
-    });
+  async syncDirectory(path: string): Promise<void> {
+    const end = this.#running.begin("sync", path);
+    try {
+      await fsyncDirectory(path);
+    } finally {
+      end();
+    }
   }
 
   lock(file: DiskFile): Promise<FileLock | undefined> {

@@ -1,8 +1,7 @@
 import { createReadStream, createWriteStream, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { syncParent } from "@quorate/base";
-import { NodeDisk } from "./node-disk.ts";
+import { syncName } from "./directory-sync.ts";
 import { Appender, hideFromOthers } from "./small-files.ts";
 
 export interface Rotation {
@@ -106,7 +105,7 @@ export class RotatingFile {
           createGzip(),
           createWriteStream(`${path}.gz`, { mode: statSync(path).mode, flush: true }),
         );
-        await syncParent(new NodeDisk(), path);
+        await syncName(path);
         rmSync(path);
       }
     }

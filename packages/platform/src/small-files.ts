@@ -16,6 +16,9 @@ import {
   writeSync,
 } from "node:fs";
 import { dirname } from "node:path";
+import { syncName } from "./directory-sync.ts";
+
+export { syncName };
 
 /** A second read of a pipe would be empty, or would wait for ever. */
 const pipes: Map<string, Buffer> = new Map();
@@ -41,24 +44,6 @@ export function realPath(path: string): string {
   return realpathSync(path);
 }
 
-/** Throws the error of a folder's fsync if the disk has failed. Some systems cannot open or fsync a folder at all. */
-export function throwIfDiskFailed(error: unknown): undefined {
-  if (["EIO", "ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
-}
-
-/** Makes the name of a file or folder durable, where the system can do that. */
-export function syncName(path: string): void {
-  let descriptor: number | undefined;
-  try {
-    descriptor = openSync(dirname(path), "r");
-    fsyncSync(descriptor);
-  } catch (error) {
-    throwIfDiskFailed(error);
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
-  }
-}
-
 /** Creates a directory with its parents. Node's own recursive option never returns below /proc. This function throws. */
 export function makeDirectories(path: string, mode: number, onMade?: (path: string) => void): void {
   try {
@@ -75,7 +60,11 @@ export function makeDirectories(path: string, mode: number, onMade?: (path: stri
 }
 
 /** Creates a private folder with its parents, so that they survive a power cut. @throws the system's error. */
-export const makeDurableFolder = (path: string): void => makeDirectories(path, 0o700, syncName);
+export async function makeDurableFolder(path: string): Promise<void> {
+  const made: string[] = [];
+  makeDirectories(path, 0o700, (one) => made.push(one));
+  for (const one of made) await syncName(one);
+}
 
 /** @param prepare runs before the fsync. */
 function writeSynced(path: string, flag: string, text: string, mode: number, prepare?: (open: number) => void): void {
@@ -90,9 +79,9 @@ function writeSynced(path: string, flag: string, text: string, mode: number, pre
 }
 
 /** Writes a new file durably. @throws the system's error, with the code EEXIST if the file exists. */
-export function writeNewFile(path: string, text: string, mode: number): void {
+export async function writeNewFile(path: string, text: string, mode: number): Promise<void> {
   writeSynced(path, "wx", text, mode);
-  syncName(path);
+  await syncName(path);
 }
 
 /**
@@ -102,12 +91,12 @@ export function writeNewFile(path: string, text: string, mode: number): void {
  * @param keepsMode false gives `mode` to an existing file too.
  * @throws the system's error.
  */
-export function replaceFile(
+export async function replaceFile(
   path: string,
   text: string,
   mode: number,
   { keepsMode = true }: { readonly keepsMode?: boolean } = {},
-): void {
+): Promise<void> {
   const old = statSync(path, { throwIfNoEntry: false });
   if (old?.isFIFO() === true) throw new Error(`${path} is a pipe, so it cannot be changed; name the file itself`);
   const target = old === undefined ? path : realpathSync(path);
@@ -118,7 +107,7 @@ export function replaceFile(
     if (process.getuid?.() === 0) fchownSync(descriptor, old.uid, old.gid);
   });
   renameSync(draft, target);
-  syncName(target);
+  await syncName(target);
 }
 
 /** Takes the rights of other users from a regular file. A file of another owner keeps the mode that this owner chose. */

@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { mkdir, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { DiskError, syncParent } from "@quorate/base";
-import { NodeDisk } from "@quorate/platform";
+import { DiskError } from "@quorate/base";
+import { syncName } from "@quorate/platform";
 import { StoreError } from "../errors.ts";
 import type { Chunks, ObjectStore } from "./store.ts";
 
@@ -14,7 +14,7 @@ async function makeFolders(path: string): Promise<void> {
   const parent = dirname(path);
   if (parent !== path) await stat(parent).catch(() => makeFolders(parent));
   await mkdir(path, { recursive: true, mode: 0o700 });
-  await syncParent(new NodeDisk(), path);
+  await syncName(path);
 }
 
 /** Gives a file its name only after `write` has made it complete and durable under a temporary one. */
@@ -26,7 +26,7 @@ export async function publishFile<Result>(
   try {
     const result = await write(part);
     await rename(part, path);
-    await syncParent(new NodeDisk(), path);
+    await syncName(path);
     return result;
   } catch (error) {
     await rm(part, { force: true }).catch(() => undefined);

@@ -9,10 +9,10 @@ import { isPortFree } from "./free-port.ts";
 import { type DevPlan, makeDevPlan, parsePlan } from "./plan.ts";
 
 /** Creates the folder of a cluster, and hides it from git. An existing folder may have the user's files, so it stays visible. */
-export function createDevFolder(folder: string): void {
+export async function createDevFolder(folder: string): Promise<void> {
   const isNew = !existsSync(folder);
-  makeDurableFolder(folder);
-  if (isNew) replaceFile(`${folder}/.gitignore`, "# Created by quorate dev.\n*\n", 0o666);
+  await makeDurableFolder(folder);
+  if (isNew) await replaceFile(`${folder}/.gitignore`, "# Created by quorate dev.\n*\n", 0o666);
 }
 
 /** Reads the plan from the directory, or creates one. */
@@ -20,9 +20,9 @@ export async function loadPlan(folder: string): Promise<{ readonly plan: DevPlan
   const path = `${folder}/cluster.json`;
   try {
     if (existsSync(path)) return { plan: parsePlan(readFileSync(path, "utf8"), path), isNew: false };
-    createDevFolder(folder);
+    await createDevFolder(folder);
     const plan = await makeDevPlan(`${devTokenPrefix}${randomBytes(4).toString("hex")}`, isPortFree);
-    replaceFile(path, `${JSON.stringify(plan, undefined, 2)}\n`, 0o600);
+    await replaceFile(path, `${JSON.stringify(plan, undefined, 2)}\n`, 0o600);
     return { plan, isNew: true };
   } catch (error) {
     if (error instanceof CommandError) throw error;

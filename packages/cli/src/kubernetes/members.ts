@@ -18,7 +18,7 @@ export async function withKeyFlags<T>(key: ClusterKey | undefined, use: (flags: 
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   try {
     const file = join(folder, "cluster.pem");
-    saveNewKey(file, key);
+    await saveNewKey(file, key);
     return await use([`--cluster-key=${file}`]);
   } finally {
     rmSync(folder, { recursive: true });

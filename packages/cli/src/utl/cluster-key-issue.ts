@@ -84,7 +84,7 @@ export async function issueClient(c: UtlContext, path: string, key: ClusterKey):
   if (c.disk.info(credentialPaths(out, "peer-").cert) !== undefined)
     throw new CommandError(Exit.error, `${out} has the certificates of a member; name another folder`);
   checkOutputFolder(c, path, key, { "": user });
-  saveCredentials(out, await clientCredentials(key, user, { generation: newest(key), validDays }));
+  await saveCredentials(out, await clientCredentials(key, user, { generation: newest(key), validDays }));
   const paths = credentialPaths(out);
   return [
     `Wrote the credentials of ${user === "" ? "a client without a user" : `the user ${JSON.stringify(user)}`}. Use them with:`,
@@ -111,8 +111,8 @@ export async function issueMember(c: UtlContext, path: string, key: ClusterKey):
   checkOutputFolder(c, path, key, { "": "", "peer-": name });
   const hosts = [...given, "localhost", "127.0.0.1", "::1"];
   const { clients, members } = await memberCredentials(key, { name, hosts, validDays });
-  saveCredentials(out, clients);
-  saveCredentials(out, members, "peer-");
+  await saveCredentials(out, clients);
+  await saveCredentials(out, members, "peer-");
   const flags = ["", "peer-"].map((prefix) => {
     const paths = credentialPaths(out, prefix);
     const all = [`trusted-ca-file=${paths.ca}`, `cert-file=${paths.cert}`, `key-file=${paths.key}`, "client-cert-auth"];

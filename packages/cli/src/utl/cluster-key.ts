@@ -70,7 +70,7 @@ export async function create({ disk }: UtlContext, path: string): Promise<string
     const advice = `Nothing was changed. To replace the key of a cluster, begin with ${rotateCommand(path, "trust")}.`;
     throw new CommandError(Exit.error, `${path} exists already`, advice);
   }
-  saveNewKey(path, [await createGeneration(1)]);
+  await saveNewKey(path, [await createGeneration(1)]);
   return `Wrote ${path}. Copy it to each member, and keep it secret: it is root access to the cluster.\n`;
 }
 
@@ -82,7 +82,7 @@ export async function issueCredentials(c: UtlContext, path: string): Promise<str
   return await (options.given("member") || options.given("hosts") ? issueMember : issueClient)(c, path, read(c, path));
 }
 
-function addRevocations(c: UtlContext, path: string): string {
+async function addRevocations(c: UtlContext, path: string): Promise<string> {
   const isByUser = c.options.given("user");
   const texts = c.options.strings(isByUser ? "user" : "cert").map((text) => cleanSetting(text));
   if (isByUser === c.options.given("cert") || texts.includes(""))
@@ -97,7 +97,7 @@ function addRevocations(c: UtlContext, path: string): string {
   const revocations = isByUser
     ? [...new Set(texts.flatMap(usersIn))].map((user) => userRevocation(user))
     : texts.flatMap((cert) => readIssued(key, cert).map(certificateRevocation));
-  saveKey(
+  await saveKey(
     path,
     revocations.reduce((sum, one) => withRevocation(sum, one), key),
   );
@@ -138,7 +138,7 @@ async function takeStep(c: UtlContext, path: string): Promise<string> {
     );
   }
   const result = await rotated(key);
-  saveKey(path, result);
+  await saveKey(path, result);
   const then = `When \`quoratectl doctor\` says that it is safe, run ${rotateCommand(path, nextStep(result))}.\n`;
   return `${stateText(path, result)}\nCopy it to every member; they need no restart. ${afterwards[next]}\n${next === "drop" ? "" : then}`;
 }

@@ -2,7 +2,7 @@
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { newPartPath } from "@quorate/platform/part-files";
-import { throwIfDiskFailed } from "@quorate/platform/small-files";
+import { syncName } from "@quorate/platform/small-files";
 import { checkedSnapshot } from "../checked-snapshot.ts";
 import { within } from "../limits.ts";
 import type { Calls } from "./calls.ts";
@@ -12,16 +12,6 @@ import { type CallLimits, checkName, checkOptions, demand } from "./input.ts";
 export interface SavedSnapshot {
   readonly path: string;
   readonly bytes: number;
-}
-
-/** Some systems cannot sync a directory. The file itself is durable then. */
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r").catch(throwIfDiskFailed);
-  try {
-    await directory?.sync().catch(throwIfDiskFailed);
-  } finally {
-    await directory?.close();
-  }
 }
 
 export class Maintenance {
@@ -52,7 +42,7 @@ export class Maintenance {
         within(calls, options, (end) => this.#receive(part, end)),
       );
       await rename(part, path);
-      await syncDirectory(dirname(path));
+      await syncName(path);
       return { path, bytes };
     } finally {
       await rm(part, { force: true });

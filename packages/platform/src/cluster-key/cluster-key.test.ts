@@ -181,7 +181,7 @@ test.each(["app,CN=root", "#0c04726f6f74", '"root"', "r\\6Fot", "Zoë"])("the us
 
 test.runIf(isPosix)("a running machine keeps its key while the file is cut short or foreign", async () => {
   const logged = [];
-  saveKey(machine.file, stages[0]);
+  await saveKey(machine.file, stages[0]);
   const ring = await KeyRing.open(machine, { log: (_level, _message, { error }) => error && logged.push(error) });
   const before = ring.policy("members").material();
   const logs = (cause) => vi.waitFor(() => expect(logged.at(-1)).toContain(cause), 10_000);
@@ -194,7 +194,7 @@ test.runIf(isPosix)("a running machine keeps its key while the file is cut short
     expect([ring.isFileRefused, ring.policy("members").material() === before]).toEqual([true, true]);
   }
   chmodSync(machine.file, 0o644);
-  saveKey(machine.file, stages[1]);
+  await saveKey(machine.file, stages[1]);
   await logs("all users of this machine can read");
   expect([ring.isFileRefused, statSync(machine.file).mode & 0o777]).toEqual([false, 0o644]);
   expect(ring.generations()).toMatchObject([

@@ -5,12 +5,12 @@ import type { PemCredentials } from "./credentials.ts";
 import { type ClusterKey, clusterKeyText, isReadableByAll } from "./key-file.ts";
 
 /** @throws the system's error, with the code EEXIST if the file exists. */
-export function saveNewKey(path: string, key: ClusterKey): void {
-  writeNewFile(path, clusterKeyText(key), 0o600);
+export async function saveNewKey(path: string, key: ClusterKey): Promise<void> {
+  await writeNewFile(path, clusterKeyText(key), 0o600);
 }
 
-export function saveKey(path: string, key: ClusterKey): void {
-  replaceFile(path, clusterKeyText(key), 0o600);
+export async function saveKey(path: string, key: ClusterKey): Promise<void> {
+  await replaceFile(path, clusterKeyText(key), 0o600);
 }
 
 export type CredentialPaths = Readonly<Record<keyof PemCredentials, string>>;
@@ -22,10 +22,10 @@ export const credentialPaths = (folder: string, prefix = ""): CredentialPaths =>
   key: join(folder, `${prefix}key.pem`),
 });
 
-export function saveCredentials(folder: string, { ca, cert, key }: PemCredentials, prefix = ""): void {
+export async function saveCredentials(folder: string, { ca, cert, key }: PemCredentials, prefix = ""): Promise<void> {
   const paths = credentialPaths(folder, prefix);
-  makeDurableFolder(folder);
-  replaceFile(paths.ca, ca, 0o644);
-  replaceFile(paths.key, key, 0o600, { keepsMode: !isReadableByAll(paths.key) });
-  replaceFile(paths.cert, cert, 0o644);
+  await makeDurableFolder(folder);
+  await replaceFile(paths.ca, ca, 0o644);
+  await replaceFile(paths.key, key, 0o600, { keepsMode: !isReadableByAll(paths.key) });
+  await replaceFile(paths.cert, cert, 0o644);
 }

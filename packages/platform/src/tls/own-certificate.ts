@@ -33,9 +33,9 @@ export async function ownCertificate(
   const notBefore = new Date();
   const notAfter = new Date(notBefore.getTime() + validityYears * yearMs);
   const { cert, key } = await createSelfSigned(hosts, { notBefore, notAfter });
-  makeDurableFolder(folder);
-  replaceFile(files.keyFile, key, 0o600);
-  replaceFile(files.certFile, cert, 0o644);
+  await makeDurableFolder(folder);
+  await replaceFile(files.keyFile, key, 0o600);
+  await replaceFile(files.certFile, cert, 0o644);
   return { ...files, isNew: true, notAfter };
 }
 
