@@ -29,7 +29,6 @@ export async function buildAll({ quiet, forPacking = false }) {
     const client = {
       index: "packages/client/src/index.ts",
       protocol: "packages/client/src/protocol.ts",
-      testing: "packages/client/src/testing/index.ts",
     };
     const hosted = "packages/hosted/src";
     const libraries = { testing: `${hosted}/test-cluster/index.ts`, embed: `${hosted}/embed/index.ts` };

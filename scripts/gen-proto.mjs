@@ -61,18 +61,6 @@ const identities = {
   "Lease.ID": "LeaseId",
 };
 
-/** Fields that a released message has gained. They are optional, so that the literals of older programs compile. */
-const addedLater = new Set([
-  "MemberHealth.transfer",
-  "CatchUp.transfer",
-  "MemberHealth.slowness",
-  "MemberHealth.starts",
-  "ClusterStatusResponse.write_stall",
-  "ClusterStatusResponse.leader_losses",
-  "KeyStatus.cross_certificates",
-  "KeyStatus.cross_certificates_max",
-]);
-
 /** Texts with a fixed set of words. */
 const worded = new Set(["MemberHealth.role", "MemberHealth.state"]);
 
@@ -322,7 +310,7 @@ function readField(f, fields) {
         "}",
       );
     }
-    lines.push(`case ${tag}:`, `  ${addedLater.has(f.key) ? `(${at} ??= [])` : at}.push(${readValue(f)});`);
+    lines.push(`case ${tag}:`, `  ${at}.push(${readValue(f)});`);
     lines.push(wireTypeOf(f) === 0 ? "  break;" : "  continue;");
     return lines;
   }
@@ -361,7 +349,7 @@ function generateMessage(type) {
   const n = type.name;
   const out = [];
   out.push(`/** \`${type.fullName.slice(1)}\` */`, `export interface ${n} {`);
-  for (const f of fields) out.push(`  ${f.name}${addedLater.has(f.key) ? "?" : ""}: ${tsType(f)};`);
+  for (const f of fields) out.push(`  ${f.name}: ${tsType(f)};`);
   out.push("}", "");
   out.push(`/** Returns a \`${n}\` with every field at its default. */`);
   out.push(`export function new${n}(): ${n} {`);

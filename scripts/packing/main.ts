@@ -7,7 +7,7 @@ import { removeGlobalLink } from "./global-link.ts";
 
 /** Both packages contain the client. */
 function declareClient(root: string): void {
-  const entries = ["index", "protocol", "testing/index"].map((name) => join(root, `packages/client/src/${name}.ts`));
+  const entries = ["index", "protocol"].map((name) => join(root, `packages/client/src/${name}.ts`));
   writeDeclarations(entries, join(root, "packages"), join(root, "packages/client/dist/types"));
 }
 

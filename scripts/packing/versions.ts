@@ -17,7 +17,7 @@ function placesIn(root: string): Place[] {
   const inJson = new RegExp(`${ownVersion.source}|${dependency.source}`);
   return [
     ...["package.json", "package-lock.json", ...manifests].map((path): Place => [path, inJson]),
-    ["packages/server/src/flags/version.ts", /quorateVersion = "/],
+    ["packages/base/src/release.ts", /quorateVersion = "/],
     ["deploy/chart/Chart.yaml", /^(?:version|appVersion): /],
     ["deploy/Dockerfile", fileOrImage],
     ["deploy/kubernetes.yaml", fileOrImage],

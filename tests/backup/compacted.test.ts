@@ -5,14 +5,13 @@ import { openTarget } from "@quorate/backup";
 import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
 import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
-import { buildRelease, hasRelease } from "../releases/program.ts";
+import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
 import { ownBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { Operator, patient, put, restart, runAgentHere } from "./support.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
 const slow = { timeout: 240_000 };
-const release = "52c47564";
 
 async function setUp(kind) {
   const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
@@ -32,13 +31,13 @@ async function setUp(kind) {
   return { member: cluster.members[0], client: clientOf(scope, cluster.members), operator, keyFile, flags, snapshotAt };
 }
 
-test.runIf(hasRelease(release))(
-  "the agents of 0.4.0 and of today continue and restore each other's target",
+test.runIf(hasRelease(previousRelease))(
+  "the agents of the previous release and of this one continue and restore each other's target",
   slow,
   async () => {
     const { client, operator, keyFile, flags, snapshotAt } = await setUp("encrypted");
     const { env, target } = operator;
-    const old = (await buildRelease(scope, release)).replace(/quorate\.mjs$/, "quoratectl.mjs");
+    const old = (await buildRelease(scope, previousRelease)).replace(/quorate\.mjs$/, "quoratectl.mjs");
     const today = ownBinary("quoratectl");
     const sizes = [];
     let revision = 1;
@@ -50,7 +49,7 @@ test.runIf(hasRelease(release))(
       sizes.push((await snapshotAt(revision)).bytes);
       await agent.stop();
     }
-    expect(sizes.map((bytes) => bytes < 100_000)).toEqual([false, true, false, true]);
+    expect(sizes.map((bytes) => bytes < 100_000)).toEqual([true, true, true, true]);
     expect(await operator.spans()).toMatchObject([[{ state: "restorable", first: 1, last: revision }]]);
     const run = async (command, ...args) => {
       const { code, stdout, stderr } = await runProgram(command, [...args, `--identity=${keyFile}`], {

@@ -1,13 +1,12 @@
 /** Other ways into the chart than `helm install`. Each has its own release, on a node without a zone. */
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { expect } from "vitest";
+import { previousRelease } from "../releases/program.ts";
 import { realBinary, repositoryRoot, waitFor } from "../support/index.ts";
 import { commandsOf, patient, read, refusalOf } from "./commands.ts";
 import { plainNode } from "./control-plane.ts";
 import type { Host } from "./host.ts";
 import { hostAddress } from "./programs/objects.ts";
-
-export const firstChart = "b8a1d962";
 
 const placed = { nodeSelector: { name: plainNode }, spread: { nodes: "ScheduleAnyway" }, minReadySeconds: 0 };
 
@@ -66,14 +65,14 @@ export async function leaveBitnami(host: Host): Promise<void> {
   await host.run("helm uninstall store");
 }
 
-export async function upgradeFirstChart(host: Host): Promise<void> {
-  // The first chart asks for the image of its own release, which is not built here.
+export async function upgradePreviousChart(host: Host): Promise<void> {
+  // That chart asks for the image of its own release, which is not built here.
   const { version } = JSON.parse(read("package.json")) as { version: string };
   const values = valuesFile(host, "old", { ...placed, replicas: 1, image: { tag: version } });
   const ctl = "podman exec old-quorate-0 quoratectl --command-timeout=1m";
   await host.run(`
-    git archive --prefix=first/ ${firstChart}:deploy/chart | tar x -C ~
-    helm install old ~/first -f ${values} --wait --wait-for-jobs
+    git archive --prefix=previous/ ${previousRelease}:deploy/chart | tar x -C ~
+    helm install old ~/previous -f ${values} --wait --wait-for-jobs
     ${ctl} put k kept`);
   const upgrade = "helm upgrade old deploy/chart --reuse-values --wait --wait-for-jobs";
   expect(await refusalOf(host, "other-prepare", host.run(`${upgrade} --set fullnameOverride=other`))).toContain(

@@ -5,10 +5,10 @@
 import { writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { hasRelease } from "../releases/program.ts";
+import { hasRelease, previousRelease } from "../releases/program.ts";
 import { ownBinary, type Program, realBinary, Scope, waitFor } from "../support/index.ts";
 import { scaled } from "../support/scale.ts";
-import { firstChart, installAsSubchart, leaveBitnami, syncRestoredNamespace, upgradeFirstChart } from "./arrivals.ts";
+import { installAsSubchart, leaveBitnami, syncRestoredNamespace, upgradePreviousChart } from "./arrivals.ts";
 import { commandsOf, patient, read, refusalOf } from "./commands.ts";
 import { cacheNames, plainNode, startKubernetes } from "./control-plane.ts";
 import { allowsContainers, Host, printWarnings } from "./host.ts";
@@ -144,7 +144,7 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await Promise.all([buildImage(host, image), startKubernetes(host)]);
   }, timeout);
 
-  test("Compose bootstraps three members on Node 24, and keeps their data and that of 0.1.0", inTurn, async () => {
+  test("Compose bootstraps three members on Node 24, and keeps their data", inTurn, async () => {
     const socket = "unix:///run/podman.sock";
     host.spawn("podman", "podman", "system", "service", "--time=0", socket);
     const compose = (words: string) =>
@@ -162,14 +162,6 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await compose("up --detach");
     await waitFor("the health check", () => host.run("podman healthcheck run quorate-m3-1"), patient);
     expect(await host.run("podman exec quorate-m3-1 quoratectl --command-timeout=1m get k")).toBe("k\nkept\n");
-    await compose("down --volumes");
-
-    // The file of 0.1.0 runs the new image, and the new file continues with its volumes.
-    await host.run(`DOCKER_HOST=${socket} docker-compose -f tests/releases/compose-7aa57b88.yaml up --detach`);
-    await host.run("quoratectl --endpoints=127.0.0.1:23791 --dial-timeout=1m --command-timeout=1m put k earlier");
-    await compose("up --detach");
-    await waitFor("the health check", () => host.run("podman healthcheck run quorate-m3-1"), patient);
-    expect(await host.run("podman exec quorate-m3-1 quoratectl --command-timeout=1m get k")).toBe("k\nearlier\n");
     await compose("down --volumes");
   });
 
@@ -209,10 +201,10 @@ function separateTests(): void {
     inTurn,
     withLogs(leaveBitnami),
   );
-  test.skipIf(!hasRelease(firstChart))(
-    "a release of the first chart upgrades, and refuses a new name and a restore over kept volumes",
+  test.skipIf(!hasRelease(previousRelease))(
+    "a release of the previous chart upgrades, and refuses a new name and a restore over kept volumes",
     inTurn,
-    withLogs(upgradeFirstChart),
+    withLogs(upgradePreviousChart),
   );
   test("a parent chart supplies the key in the same installation", inTurn, withLogs(installAsSubchart));
   test("a sync with helm template repeats a failed init", inTurn, withLogs(syncRestoredNamespace));

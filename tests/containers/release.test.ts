@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { blocksOf, documentedSettings, read } from "../e2e/support/machines.ts";
 import { scopeOfTest } from "../library/support.ts";
 import { copyRepository, run as runHere } from "../packages/install.ts";
-import { buildRelease, hasRelease } from "../releases/program.ts";
+import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
 import { realBinary, repositoryRoot, Scope } from "../support/index.ts";
 import { allowsContainers } from "./host.ts";
 import {
@@ -27,7 +27,6 @@ const canRun =
   allowsContainers && ["podman", "systemctl", "apt", "helm"].every((name) => realBinary(name) !== undefined);
 const timeout = 900_000;
 const scope = new Scope();
-const lastWithoutPackage = "52c47564";
 const { version } = JSON.parse(readFileSync(join(repositoryRoot, "package.json"), "utf8"));
 const image = "registry.example.com:5000/team/quorate";
 let files = "";
@@ -203,10 +202,10 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
     expect(await run("pgrep -x etcd || true; find /var/lib -name db -printf '%u\\n'")).toBe(`${unit}\n`);
   });
 
-  test.skipIf(!hasRelease(lastWithoutPackage))(
-    "the package takes over a machine with the archive of 0.4.0, and keeps an edited unit",
+  test.skipIf(!hasRelease(previousRelease))(
+    "the package takes over a machine with the archive of the previous release, and keeps an edited unit",
     async () => {
-      const old = join(await buildRelease(scope, lastWithoutPackage), "../../../..");
+      const old = join(await buildRelease(scope, previousRelease), "../../../..");
       const outfile = join(old, "archive.mjs");
       mkdirSync(join(old, "docs"));
       await build({
@@ -217,11 +216,10 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
         format: "esm",
       });
       await runHere(old, process.execPath, outfile, old);
-      const guide = await runHere(repositoryRoot, "git", "show", `${lastWithoutPackage}:docs/install.md`);
+      const guide = await runHere(repositoryRoot, "git", "show", `${previousRelease}:docs/install.md`);
       const { run } = await newMachine(`mv '${old}/dist' root/old`);
       await run(
-        `(cd old; ${/```sh\n(.*?)```/s.exec(guide)[1]})`,
-        "useradd quorate; mkdir /etc/quorate; cp /opt/quorate-0.4.0/deploy/*.service /etc/systemd/system",
+        `(cd old; ${/## On servers without Node.*?```sh\n(.*?)```/s.exec(guide)[1]})`,
         "echo '# edited' >> /etc/systemd/system/quorate-backup.service; systemctl enable quorate-backup",
         ...setUp,
       );
@@ -235,7 +233,7 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
       await run(dropCopy.replaceAll("quorate", "quorate-backup"));
       expect(await run("realpath -e /etc/systemd/system/multi-user.target.wants/*")).toMatch(/^(\/usr\/lib\/.*\n){2}$/);
       expect(await run(restart("quorate", serves), commandLine)).toContain("/lib/quorate/builds/");
-      expect(await run("rm -r /opt/quorate-0.4.0", variables, "quoratectl get k")).toBe("k\nv\n");
+      expect(await run("rm -r /opt/quorate-*", variables, "quoratectl get k")).toBe("k\nv\n");
 
       await run("apt purge quorate", installArchive, restart("quorate", serves));
       expect(await run(variables, "quoratectl get k")).toBe("k\nv\n");

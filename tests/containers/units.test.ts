@@ -213,7 +213,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run("cat /var/quorate.log")).not.toContain(serves);
   });
 
-  test("the member's unit keeps a program running that does not report its start, as earlier releases", async () => {
+  test("the member's unit keeps a program running that does not report its start", async () => {
     await run(
       member(""),
       "cd /etc/systemd/system; mkdir quorate.service.d",

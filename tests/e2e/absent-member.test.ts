@@ -1,10 +1,10 @@
 /** A member has no stream to a leader that has joined while it was off, so its entries arrive as posts. */
 import { expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
-import { buildRelease, hasRelease } from "../releases/program.ts";
+import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
 import { ownBinary, runProgram, scaled, ServerCluster, waitFor } from "../support/index.ts";
 
-test.for(scaled(["quorate"], ["quorate", "b8a1d962"]))(
+test.for(scaled(["quorate"], ["quorate", previousRelease]))(
   "a voter that has missed a joint change catches up from a leader of %s that it does not know",
   { timeout: 300_000 },
   async (release, { skip }) => {

@@ -252,7 +252,7 @@ test("with one CA and users, only root and the members can forward an operation 
       stdout: "",
       stderr: expect.stringMatching(endings.distrusted),
     });
-  // An earlier release of the command does not look at the refusal in the report.
+  // A caller may skip the report, which has the refusal.
   const order = { pause: { badge: "", term: 9 } };
   for (const request of [order, { operation: { clusterId: "1", call: "plan", request: "" } }]) {
     const curl = wordsOf(

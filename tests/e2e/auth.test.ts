@@ -346,10 +346,3 @@ test("the common name of a certificate is a user over gRPC, but not for the gate
     '"created":true',
   );
 });
-
-test("a password in --user still counts if --password is given too", async () => {
-  const [, m1] = await start(1);
-  expect(await ctlAs(app, m1, "--password=other", "put", "app/k", "v")).toMatchObject({ code: 0, stdout: "OK\n" });
-  const refused = await ctlAs({ ...app, password: "wrong" }, m1, "--password=other", "put", "app/k", "v");
-  expect(refused.stderr).toContain("authentication failed");
-});

@@ -242,7 +242,7 @@ describe.skipIf(serverCommand(etcd) === undefined)("with etcd", () => {
       const backup = join(scopeOfTest().dir(), "backup.db");
       await ctlAt(m1, "snapshot", "save", backup);
       expect(await succeed("init", members)).toContain("exists already");
-      await expectRefusal(/run etcd or an earlier release/, "recover", members, "--yes");
+      await expectRefusal(/run etcd/, "recover", members, "--yes");
       const fourth = useOneLine(await cluster.join(), members);
       await fourth.start().waitForOutput(/All members that answer run etcd/);
       for (const member of members) {

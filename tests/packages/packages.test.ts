@@ -178,8 +178,7 @@ test.each([
     ["--module", "commonjs", "--target", "es2020", "--typeRoots", "none"],
   ],
 ])("the types pass tsc --strict without those of Node, and refuse wrong calls: %s", async (file, tsc, flags) => {
-  const fakes = file === "typed.ts" ? "" : 'export { fakeConnect } from "@quorate/client/testing";';
-  expect(await node(tsc, "--strict", "--noEmit", ...flags, write(file, typed + fakes))).toBe("");
+  expect(await node(tsc, "--strict", "--noEmit", ...flags, write(file, typed))).toBe("");
 });
 
 test("under other names in a registry, npm's aliases keep the imports, the types and the commands", {

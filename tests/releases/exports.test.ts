@@ -28,7 +28,6 @@ function compile(files: readonly string[], more: ts.CompilerOptions = {}) {
 
 const ofClient = {
   "@quorate/client": "client/src/index.ts",
-  "@quorate/client/testing": "client/src/testing/index.ts",
   "@quorate/client/protocol": "client/src/protocol.ts",
 };
 const ofServer = {
@@ -39,15 +38,15 @@ const client = compile(Object.values(ofClient));
 // These two files list their exports by name. Their imports would lead through the whole server.
 const server = compile(Object.values(ofServer), { noResolve: true });
 
-/** Each paragraph has the name of a library, and then the exports that earlier files lack. Never remove one. */
-const paragraphs = ["7aa57b88", "52c47564", "0745835f", "c88a8a48", "f03ff5d2"]
-  .flatMap((release) => readFileSync(join(import.meta.dirname, `exports-${release}.txt`), "utf8").split("\n\n"))
+/** Each paragraph has the name of a library, and then its exports that the manual of the previous release shows. */
+const paragraphs = readFileSync(join(import.meta.dirname, "exports.txt"), "utf8")
+  .split("\n\n")
   .map((paragraph) => paragraph.trim().split(/\s+/));
 
 test.each([
   ...Object.entries(ofClient).map(([library, file]) => [library, client.exportsOf(file)] as const),
   ...Object.entries(ofServer).map(([library, file]) => [library, server.exportsOf(file)] as const),
-])("%s exports every value and type that it exported in an earlier release", (library, symbols) => {
+])("%s exports every value and type that the manual of the previous release shows", (library, symbols) => {
   const earlier = paragraphs.flatMap(([name, ...exported]) => (name === library ? exported : []));
   const present = new Set(symbols.map(({ name }) => name));
   expect(earlier).not.toEqual([]);

@@ -2,14 +2,11 @@
 import { expect, onTestFinished, test } from "vitest";
 import { leaderFaults, noHarm, steadyCalls } from "../e2e/support/steady-calls.ts";
 import { haveCtl, transferLeadership } from "../interop/etcd/support.ts";
-import { etcdVersions, realBinary, scaled, Scope, ServerCluster } from "../support/index.ts";
-import { buildRelease, hasRelease } from "./program.ts";
+import { etcdVersions, realBinary, Scope, ServerCluster } from "../support/index.ts";
+import { buildRelease, hasRelease, previousRelease } from "./program.ts";
 
-const latest = ["bf08261d", "0745835f", "c88a8a48", "f03ff5d2", "2e058788"];
-const releases = scaled(latest, ["f625f28", "b358a180", "7aa57b88", "b8a1d962", "911ef1ac", "52c47564", ...latest]);
-
-for (const name of [...etcdVersions, ...releases]) {
-  const isRelease = releases.includes(name);
+for (const name of [...etcdVersions, previousRelease]) {
+  const isRelease = name === previousRelease;
   const isPresent = haveCtl && (isRelease ? hasRelease(name) : realBinary(name) !== undefined);
 
   test.skipIf(!isPresent)(

@@ -1,32 +1,31 @@
-/** Repairs a cluster in which members and commands of an earlier release meet those of this one. */
+/** Repairs a cluster in which members and commands of the previous release meet those of this one. */
 import { cpSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ownBinary, Scope, waitFor } from "../support/index.ts";
 import { canHaveOwnNetwork, OwnNetwork } from "../support/own-network.ts";
-import { buildRelease, hasRelease } from "./program.ts";
+import { buildRelease, hasRelease, previousRelease } from "./program.ts";
 
-const releases = ["911ef1ac", "52c47564", "bf08261d", "0745835f", "c88a8a48", "f03ff5d2", "2e058788"];
-const canRun = canHaveOwnNetwork && releases.every(hasRelease);
+const canRun = canHaveOwnNetwork && hasRelease(previousRelease);
 const patient = { timeoutMs: 90_000, intervalMs: 500 };
 const serves = /ready to serve client requests/;
 
 const builds = new Scope();
-const commandsOf = {};
+let oldCommands = "";
 beforeAll(async () => {
-  if (canRun) for (const release of releases) commandsOf[release] = dirname(await buildRelease(builds, release));
+  if (canRun) oldCommands = dirname(await buildRelease(builds, previousRelease));
 }, 240_000);
 afterAll(() => builds.close());
 
-const mixes = releases.flatMap((release) => [
-  { release, old: "ac", now: "bs" },
-  { release, old: "bs", now: "ac" },
-]);
+const mixes = [
+  { old: "ac", now: "bs" },
+  { old: "bs", now: "ac" },
+];
 
 describe.runIf(canRun).each(mixes)(
-  "machines $old with $release, and $now with this release",
+  "machines $old with the previous release, and $now with this release",
   { timeout: 240_000 },
-  ({ release, old }) => {
+  ({ old }) => {
     const scope = new Scope();
     const network = new OwnNetwork(scope);
     const machines = {};
@@ -36,7 +35,7 @@ describe.runIf(canRun).each(mixes)(
     /** Each machine has the commands of its own release. */
     function words(name, line) {
       const [command, ...args] = line.trim().split(" ");
-      return [old.includes(name) ? join(commandsOf[release], `${command}.mjs`) : ownBinary(command), ...args];
+      return [old.includes(name) ? join(oldCommands, `${command}.mjs`) : ownBinary(command), ...args];
     }
 
     async function succeed(name, line) {

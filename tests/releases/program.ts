@@ -4,12 +4,15 @@ import { mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot, runProgram, type Scope } from "../support/index.ts";
 
+/** The commit of 0.10.0, which is the only release with which this one must form a cluster. */
+export const previousRelease = "22880e87";
+
 /** Tells whether the history has the commit of a release. A shallow clone or an export lacks it. */
 export const hasRelease = (commit: string): boolean =>
   spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: repositoryRoot, timeout: 10_000 }).status === 0;
 
 /** Returns a folder with the source of a release. It has today's libraries, so nothing is downloaded. */
-export async function unpackRelease(scope: Scope, commit: string): Promise<string> {
+async function unpackRelease(scope: Scope, commit: string): Promise<string> {
   const root = scope.dir(commit);
   const archive = join(root, "source.tar");
   await run(repositoryRoot, "git", "archive", `--output=${archive}`, commit, ".", ":!tests", ":!docs");

@@ -1,10 +1,11 @@
-/** Follows docs/upgrade.md with earlier releases. The oldest, b358a180, lacks zones and identities. */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { addUsers, clientAs } from "../e2e/support/users.ts";
+/** Follows docs/upgrade.md with the previous release, and with etcd, which lacks zones and identities. */
+import { afterAll, expect, test } from "vitest";
+import { clientAs } from "../e2e/support/users.ts";
 import { Writers } from "../e2e/support/writers.ts";
 import { assignZones, expectAgreement, quickElections, swapProgram } from "../interop/etcd/mixed-states.ts";
 import { allKeys, haveCtl, putMany, shortLog, transferLeadership } from "../interop/etcd/support.ts";
 import {
+  realBinary,
   scaled,
   Scope,
   ServerCluster,
@@ -13,12 +14,10 @@ import {
   waitFor,
   writeUntilCompacted,
 } from "../support/index.ts";
-import { buildRelease, hasRelease } from "./program.ts";
+import { buildRelease, hasRelease, previousRelease } from "./program.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
-
-const release = "b358a180";
 
 /** Replaces the program of each member under writes, and checks the cluster after each one. */
 async function roll(
@@ -44,13 +43,44 @@ async function roll(
   }
 }
 
-describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () => {
-  let old = "";
-  beforeAll(async () => {
-    old = await buildRelease(scope, release);
-  });
+test.skipIf(!haveCtl || !hasRelease(previousRelease))(
+  "a rolling upgrade from the previous release and the way back keep writes, zones and the operations of both releases",
+  async () => {
+    const old = await buildRelease(scope, previousRelease);
+    const cluster = await ServerCluster.create(scope, { program: old, flags: quickElections });
+    const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
+    assignZones(cluster, "zone");
+    for (const member of cluster.members) member.start();
+    for (const member of cluster.members) await member.ready();
+    const change = async (leader: ServerMember, action: "demote" | "promote"): Promise<void> => {
+      await transferLeadership(cluster, leader);
+      const request = { id: action, edits: [{ action, member: m2.name }], allowLowerTolerance: true };
+      for await (const { state } of clientAs(scope, [leader.clientUrl]).membership.change(request)) {
+        expect(["running", "succeeded"]).toContain(state);
+      }
+    };
 
-  test(`a rolling upgrade from ${release}, back and up again loses no write and fences no member`, async () => {
+    await roll(cluster, [m1], "quorate", "stop", true);
+    // Each release leads one operation, and the other one applies its entries.
+    await change(m3, "demote");
+    await change(m1, "promote");
+    await roll(cluster, [m2, m3], "quorate", "kill", true);
+    await roll(cluster, [m1], old, "stop", true);
+
+    const [first, ...others] = await Promise.all(
+      cluster.members.map(({ clientUrl }) => clientAs(scope, [clientUrl]).membership.history()),
+    );
+    expect(first?.map(({ id, state }) => `${id} ${state}`).sort()).toEqual(["demote succeeded", "promote succeeded"]);
+    expect(others).toEqual([first, first]);
+    await roll(cluster, [m2, m3], old, "stop", true);
+  },
+  180_000,
+);
+
+test.skipIf(!haveCtl || realBinary("etcd-3.6") === undefined)(
+  "members that have run as etcd in between lose no write, and their stale buckets fence no member",
+  async () => {
+    const old = "etcd-3.6";
     const cluster = await ServerCluster.start(scope, {
       program: old,
       flags: [...quickElections, ...shortLog("quorate")],
@@ -75,59 +105,6 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
     await m2.ready();
     await expectAgreement(cluster);
     await roll(cluster, [m3], "quorate", "kill");
-  }, 180_000);
-
-  test(`users are refused while a member runs ${release}, which would stop at their entries`, async () => {
-    const members = ["quorate", "quorate", old];
-    const cluster = await ServerCluster.start(scope, { program: "quorate", members, flags: quickElections });
-    const [m1, , m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
-    const client = clientAs(scope, [m1.clientUrl]);
-    await expect(addUsers(client)).rejects.toMatchObject({
-      explanation: expect.stringMatching(/m3.*early release/) as unknown,
-    });
-    await swapProgram(m3, "quorate", "stop");
-    await waitFor("the users", () => addUsers(client).then(() => true));
-  }, 120_000);
-});
-
-describe.each(["7aa57b88", "52c47564", "bf08261d", "0745835f", "c88a8a48", "f03ff5d2", "2e058788"])(
-  "a cluster of %s",
-  (commit) => {
-    test.skipIf(!haveCtl || !hasRelease(commit))(
-      `a rolling upgrade from ${commit} and the way back keep writes, zones and the operations of both releases`,
-      async () => {
-        const old = await buildRelease(scope, commit);
-        const cluster = await ServerCluster.create(scope, { program: old, flags: quickElections });
-        const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
-        assignZones(cluster, "zone");
-        for (const member of cluster.members) member.start();
-        for (const member of cluster.members) await member.ready();
-        const change = async (leader: ServerMember, action: "demote" | "promote"): Promise<void> => {
-          await transferLeadership(cluster, leader);
-          const request = { id: action, edits: [{ action, member: m2.name }], allowLowerTolerance: true };
-          for await (const { state } of clientAs(scope, [leader.clientUrl]).membership.change(request)) {
-            expect(["running", "succeeded"]).toContain(state);
-          }
-        };
-
-        await roll(cluster, [m1], "quorate", "stop", true);
-        // Each release leads one operation, and the other one applies its entries.
-        await change(m3, "demote");
-        await change(m1, "promote");
-        await roll(cluster, [m2, m3], "quorate", "kill", true);
-        await roll(cluster, [m1], old, "stop", true);
-
-        const [first, ...others] = await Promise.all(
-          cluster.members.map(({ clientUrl }) => clientAs(scope, [clientUrl]).membership.history()),
-        );
-        expect(first?.map(({ id, state }) => `${id} ${state}`).sort()).toEqual([
-          "demote succeeded",
-          "promote succeeded",
-        ]);
-        expect(others).toEqual([first, first]);
-        await roll(cluster, [m2, m3], old, "stop", true);
-      },
-      180_000,
-    );
   },
+  180_000,
 );

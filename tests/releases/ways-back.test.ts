@@ -2,28 +2,23 @@
 import { afterAll, expect, test } from "vitest";
 import { blocksOf, canPlayMachines, forMember, Machines, names } from "../e2e/support/machines.ts";
 import { ownBinary, realBinary, Scope, waitFor } from "../support/index.ts";
-import { buildRelease, hasRelease } from "./program.ts";
+import { buildRelease, hasRelease, previousRelease } from "./program.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
 
-const release = "7aa57b88";
-const lastRelease = "2e058788";
 const [etcd35 = "", etcd36 = "", etcdctl = "", curl = ""] = ["etcd-3.5", "etcd-3.6", "etcdctl-3.6", "curl"].map(
   (name) => realBinary(name),
 );
 const patient = { timeoutMs: 120_000, intervalMs: 500 };
 
-test.skipIf(
-  !canPlayMachines || ![lastRelease, release].every(hasRelease) || [etcd35, etcd36, etcdctl, curl].includes(""),
-)(
-  `a cluster with a key goes back to ${lastRelease} and ${release}, returns, and goes back to etcd, with its writes and credentials`,
+test.skipIf(!canPlayMachines || !hasRelease(previousRelease) || [etcd35, etcd36, etcdctl, curl].includes(""))(
+  "a cluster with a key goes back to the previous release, returns, and goes back to etcd, with its writes and credentials",
   { timeout: 600_000 },
   async () => {
     const [credentials, leave, comeBack] = blocksOf("reference/downgrade.md", "Switch to etcd's flags");
     const [version, health, downgrade] = blocksOf("reference/downgrade.md", "Back to etcd");
-    const old = await buildRelease(scope, release);
-    const last = await buildRelease(scope, lastRelease);
+    const last = await buildRelease(scope, previousRelease);
     const machines = await Machines.found(scope, 1000);
     const run = (block: string): Promise<string> => machines.run(block.replaceAll(/\betcdctl /g, `'${etcdctl}' `));
     const until = (block: string, wanted = /^/): Promise<boolean> =>
@@ -53,12 +48,6 @@ test.skipIf(
     for (const name of names) await replace(name, last);
     await machines.healthy();
     for (const name of names) await replace(name, ownBinary("quorate"));
-
-    await machines.onEach(leave);
-    for (const name of names) await replace(name, old);
-    await until(`${old.replace(/quorate\.mjs$/, "quoratectl.mjs")} member status`, /(healthy.*){3}/s);
-    for (const name of names) await replace(name);
-    await machines.healthy();
 
     await machines.onEach(leave);
     expect(await run(version)).toContain('"etcdcluster":"3.6.0"');

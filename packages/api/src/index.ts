@@ -46,6 +46,7 @@ export * from "./traffic-amounts.ts";
 export * from "./txn-size.ts";
 export * from "./user-agent.ts";
 export * from "./wire.ts";
+export * from "./fence.ts";
 export * from "./wire-texts.ts";
 export { newPermission, type Permission, PermissionType } from "./gen/auth.gen.ts";
 export * from "./watch-denial.ts";

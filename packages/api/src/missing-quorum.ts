@@ -1,10 +1,12 @@
 /** Names the members that are missing for a quorum. Members and clients use the same words. */
 import { hexId, type MemberId } from "@quorate/base";
+import { upgradeAdvice } from "@quorate/base/release";
 import { ctlAdvice, memberText } from "./advice.ts";
 import { halvesOf } from "./cluster-status.ts";
 import type { Explained } from "./errors.ts";
 import type { MemberHealth } from "./gen/quorate.gen.ts";
 import { lastResortOf } from "./remedy/remedy-text.ts";
+import { runsOldRelease } from "./remedy/status-holders.ts";
 import { quorumOf } from "./tolerance.ts";
 import { connectionErrorOf } from "./wire-texts.ts";
 
@@ -51,7 +53,9 @@ export function explainQuorum(
       ? []
       : [`Start ${startable.length > needed ? `${needed} of ` : ""}${names}, or repair the network.`]),
     `${ctlAdvice(endpoints, "member", "status")} shows who is back.`,
-    `Only if they are lost for good: ${lastResortOf(members, memberText)}.`,
+    missing.some(runsOldRelease)
+      ? upgradeAdvice
+      : `Only if they are lost for good: ${lastResortOf(members, memberText)}.`,
   ];
   const idsOf = (some: readonly MemberHealth[]): string => some.map(({ id }) => hexId(id)).join();
   return {

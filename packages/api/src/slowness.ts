@@ -37,9 +37,9 @@ const isKnown = (one: Slowness): one is KnownSlowness => Object.hasOwn(slowCause
 /** Returns the reports of `member` that point at its own machine. A link has two ends, so most others must be fast. */
 export function slownessOf(member: MemberHealth, members: readonly MemberHealth[]): KnownSlowness[] {
   const others = members.filter(({ id, isForeign, state }) => id !== member.id && !isForeign && state === "healthy");
-  const fast = others.filter(({ slowness = [] }) => slowness.length === 0).length;
+  const fast = others.filter(({ slowness }) => slowness.length === 0).length;
   const isOwnLink = fast >= 2 && 2 * fast > others.length;
-  return (member.slowness ?? [])
+  return member.slowness
     .filter(isKnown)
     .filter(({ cause }) => (cause === "network" ? isOwnLink : cause === "cpu" || member.state !== "stalled"));
 }

@@ -1,45 +1,20 @@
 import { expect, test } from "vitest";
 import { ctlAdvice } from "./advice.ts";
 import {
-  applyAdviceWords,
   cancelledReason,
   connectionErrorOf,
   connectionFaultOf,
   connectionReason,
-  copyCauses,
   dnsTimeoutText,
-  fenceKindOf,
-  fenceText,
   hasRemark,
   splitAtCommands,
   stepTexts,
   withRemark,
 } from "./wire-texts.ts";
 
-// The literal texts in this file are those of 0.3.0. Its members still send and expect them.
+// The literal texts in this file are those of 0.10.0. Its members send and expect them.
 
-test.each([
-  [{ kind: "lost" }, "its data is lost: the cluster knows another disk for it", "other"],
-  [{ kind: "stopped" }, "it has stopped serving, because it has met another side of its cluster", "stopped"],
-  [
-    { kind: "copy", cause: copyCauses.files },
-    "its data directory may be an older copy, because its files were copied",
-    "copy",
-  ],
-  [
-    { kind: "copy", cause: copyCauses.flag },
-    "its data directory may be an older copy, because it was started with --restored",
-    "copy",
-  ],
-] as const)("the fence %j is written and read as in 0.3.0", (fence, text, kind) => {
-  expect([fenceText(fence), fenceKindOf(text)]).toEqual([text, kind]);
-});
-
-test("a member without the text of a fence is not fenced", () => {
-  expect([fenceKindOf(undefined), fenceKindOf("")]).toEqual(["none", "other"]);
-});
-
-test("the reason of an unreachable member has its connection error as in 0.3.0", () => {
+test("the reason of an unreachable member has its connection error as in 0.10.0", () => {
   const reason = "connections to it fail: lookup m1: DNS does not answer";
   expect(connectionReason(dnsTimeoutText("m1"))).toBe(reason);
   expect([reason, "it is silent"].map((reason) => connectionErrorOf({ reason }))).toEqual([
@@ -48,14 +23,10 @@ test("the reason of an unreachable member has its connection error as in 0.3.0",
   ]);
 });
 
-test("the reason of a cancelled operation has its remark as in 0.3.0", () => {
+test("the reason of a cancelled operation has its remark as in 0.10.0", () => {
   const reasons = [withRemark(cancelledReason, undefined), withRemark(cancelledReason, "m4 stays")];
   expect(reasons).toEqual(["it was cancelled", "it was cancelled; m4 stays"]);
   expect(reasons.map(hasRemark)).toEqual([false, true]);
-});
-
-test("advice about the flags of member apply starts where quorate join of 0.2.0 cuts it", () => {
-  expect(Object.values(applyAdviceWords)).toEqual(["Choose another", "If you want that"]);
 });
 
 test("an explanation splits into its text and its commands", () => {
@@ -95,6 +66,6 @@ test.each([
   [stepTexts.enterJoint(), "enter the joint configuration"],
   [stepTexts.leaveJoint([], []), "leave it"],
   [stepTexts.leaveJoint(["m1", "m2"], ["m3"]), "leave it; remove m1, m2; demote m3"],
-])("the step '%s' is described as in 0.3.0", (description, expected) => {
+])("the step '%s' is described as in 0.10.0", (description, expected) => {
   expect(description).toBe(expected);
 });

@@ -1,38 +1,10 @@
 /**
- * The sentences that are part of the protocol. Members and commands of 0.1.0 to 0.3.0 send them without a code, store them,
- * or search for their words. Do not reword them.
+ * The sentences that are part of the protocol. Stored files contain them, and the members and commands of 0.10.0 send them
+ * without a code, or search for their words. Do not reword them.
  *
  * Only this module writes and reads them. A reader returns a code, and all decisions use that code.
  */
 import type { MemberHealth, PlanStep } from "./gen/quorate.gen.ts";
-
-/** Why a member has fenced itself. */
-export type Fence =
-  /** The cluster knows another disk for it. */
-  | { readonly kind: "lost" }
-  /** Its data directory may be an older copy. */
-  | { readonly kind: "copy"; readonly cause: string }
-  /** It has stopped serving after a split brain. */
-  | { readonly kind: "stopped" };
-
-const copyWords = "older copy";
-const stoppedText = "it has stopped serving, because it has met another side of its cluster";
-
-/** Returns the `fence` of a handshake, which is also the `reason` of a fenced member in the status. */
-export function fenceText(fence: Fence): string {
-  if (fence.kind === "copy") return `its data directory may be an ${copyWords}, because ${fence.cause}`;
-  return fence.kind === "stopped" ? stoppedText : "its data is lost: the cluster knows another disk for it";
-}
-
-/**
- * Reads such a text. `other` is a lost disk, or a conflict that another member has found. The text of a conflict must not
- * contain the words "older copy".
- */
-export function fenceKindOf(text: string | undefined): "none" | "copy" | "stopped" | "other" {
-  if (text === undefined) return "none";
-  if (text === stoppedText) return "stopped";
-  return text.includes(copyWords) ? "copy" : "other";
-}
 
 /** The causes of the fence `copy` that a member finds at its start. The identity file stores them. */
 export const copyCauses = { files: "its files were copied", flag: "it was started with --restored" } as const;
@@ -70,12 +42,6 @@ export const withRemark = (reason: string, remark: string | undefined): string =
   remark === undefined ? reason : `${reason}; ${remark}`;
 
 export const hasRemark = (reason: string): boolean => reason.includes(";");
-
-/**
- * The first words of the sentences in a refusal that advise flags of `member apply`. `quorate join` of 0.1.0 and 0.2.0 lacks
- * these flags, so it cuts the explanation there.
- */
-export const applyAdviceWords = { taken: "Choose another", lowersTolerance: "If you want that" } as const;
 
 /** The start of a command of `quoratectl` in an explanation. */
 export interface AdvisedCommand {

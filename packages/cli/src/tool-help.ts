@@ -37,16 +37,10 @@ export function wordsAt(args: readonly string[], options: readonly Option[]): nu
   return words;
 }
 
-/**
- * Commands that later releases added, oldest group first. An abbreviation prefers the older command, so `comp` still
- * means `compaction`.
- */
-const laterCommands: readonly (readonly string[])[] = [
-  ["auth", "check", "completion", "make-mirror", "role", "user"],
-  ["undo", "usage"],
-  ["export", "history", "import", "ls"],
-];
-const arrivalOf = ({ path }: CommandShape): number => laterCommands.findIndex((names) => names.includes(path[0] ?? ""));
+/** An abbreviation prefers the other commands, so that it means the same as for etcdctl, and `comp` is `compaction`. */
+const lessPreferred: ReadonlySet<string> = new Set(
+  "backup cluster completion doctor export history import ls top undo usage".split(" "),
+);
 
 /** Finds commands by one word of their path: an exact match, or a prefix that only one name has. */
 function candidates<T extends CommandShape>(commands: readonly T[], depth: number, word: string): readonly T[] {
@@ -58,8 +52,8 @@ function candidates<T extends CommandShape>(commands: readonly T[], depth: numbe
   const exact = commands.filter((command) => names(command).includes(word));
   if (exact.length > 0) return exact;
   const all = commands.filter((command) => names(command).some((name) => name.startsWith(word)));
-  const earliest = Math.min(...all.map(arrivalOf));
-  const begun = all.filter((command) => arrivalOf(command) === earliest);
+  const preferred = all.filter(({ path }) => !lessPreferred.has(path[depth] ?? ""));
+  const begun = preferred.length > 0 ? preferred : all;
   return new Set(begun.map((command) => command.path[depth])).size === 1 ? begun : [];
 }
 

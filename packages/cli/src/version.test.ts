@@ -20,6 +20,17 @@ test.each([
     expect(await run(program, ...args)).toEqual({ code: 0, out, err: "" });
 });
 
+test.each([
+  ["comp", "compaction"],
+  ["u list", "user list"],
+  ["t", "txn"],
+  ["auth e", "auth enable"],
+  ["doc", "doctor"],
+])("the abbreviation '%s' means %s, as for etcdctl if that has such a command", async (words, command) => {
+  const { out } = await run("quoratectl", ...words.split(" "), "--help");
+  expect(out).toContain(`quoratectl ${command} `);
+});
+
 test("a command of quoratectl refuses --version, and does not print the version instead of running", async () => {
   expect(await run("quoratectl", "put", "k", "v", "--version")).toMatchObject({
     code: 1,

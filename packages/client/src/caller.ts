@@ -13,7 +13,7 @@ import { isStaleToken, Login } from "./login.ts";
 import type { Repeat } from "./repeating.ts";
 import { expectManyListeners, firstOf, unlessAborted } from "./signals.ts";
 import { globalTime, realTime, sleep, type Time } from "./time.ts";
-import { type Failure, type Fields, requireLeader, type StreamTransport } from "./transport.ts";
+import { type Failure, type Fields, requireLeader, type Transport } from "./transport.ts";
 
 const requestBytesMaxDefault = 2 * 1024 * 1024;
 const timeoutMsDefault = 5000;
@@ -27,7 +27,7 @@ export class Caller {
   readonly #failover: Failover;
   readonly #login: Login | undefined;
   readonly #closing = new AbortController();
-  readonly #forStatus: Map<string, StreamTransport> = new Map();
+  readonly #forStatus: Map<string, Transport> = new Map();
   /** Set by an owner that reads the status again and again. @internal */
   keepsStatusConnections = false;
   /** Explains why members close new connections. `Client` sets it. */
@@ -84,12 +84,12 @@ export class Caller {
   }
 
   /** Opens a separate connection, which a member accepts also before it is ready. The caller closes it. */
-  connectForStatus(endpoint: Endpoint): StreamTransport {
+  connectForStatus(endpoint: Endpoint): Transport {
     return this.#failover.dialer.dial(endpoint, { isForStatus: true }, () => undefined);
   }
 
   /** Like `connectForStatus`, but the connection is shared, and closes with the client. @internal */
-  keptForStatus(endpoint: Endpoint): StreamTransport {
+  keptForStatus(endpoint: Endpoint): Transport {
     const transport = this.#forStatus.get(endpoint.text) ?? this.connectForStatus(endpoint);
     this.#forStatus.set(endpoint.text, transport);
     return transport;

@@ -18,7 +18,7 @@ import { hexId } from "@quorate/base";
 import type { Endpoint } from "./endpoint.ts";
 import { expectManyListeners, firstOf } from "./signals.ts";
 import type { Time } from "./time.ts";
-import type { Failure, Outcome, StreamTransport } from "./transport.ts";
+import type { Failure, Outcome, Transport } from "./transport.ts";
 
 /** What a server tells about its cluster. */
 export interface ClusterFacts {
@@ -37,7 +37,7 @@ export interface GuardOwner {
   /** The addresses that the members advertise. */
   learnt(): readonly Endpoint[];
   /** Opens a connection without a guard. */
-  connect(endpoint: Endpoint): StreamTransport;
+  connect(endpoint: Endpoint): Transport;
 }
 
 const askTimeoutMs = 2000;
@@ -55,7 +55,7 @@ export const notSent = (message: string, status: number = Status.unavailable): F
 });
 
 /** Asks without a user and without a leader. A failure is one of the call that waits for the answer. */
-export async function askCluster(transport: StreamTransport, signal: AbortSignal): Promise<ClusterFacts | Failure> {
+export async function askCluster(transport: Transport, signal: AbortSignal): Promise<ClusterFacts | Failure> {
   const ask = (path: string, message: Uint8Array): Promise<Outcome> =>
     new Promise((resolve) =>
       transport.unary(path, message, { metadata: [], timeoutMs: askTimeoutMs, signal }, resolve),

@@ -1,34 +1,12 @@
 /** How a `Caller` connects, follows the list of members and leaves silent members, against scripted servers. */
 import { Status } from "@quorate/api";
 import { describe, expect, test, vi } from "vitest";
-import { Caller } from "./caller.ts";
-import { UnaryTransport } from "./custom-connect.ts";
 import { call, empty, hostsOf, listen, method, path, serveCluster, timesOf } from "./testing/caller-steps.ts";
 import { failed } from "./testing/index.ts";
-import {
-  answer,
-  hang,
-  inNetwork,
-  listenersOf,
-  lost,
-  refusal,
-  refused,
-  type TestNetwork,
-} from "./testing/test-network.ts";
-import { type Connect, type Outcome } from "./transport.ts";
+import { answer, hang, inNetwork, lost, refusal, refused, type TestNetwork } from "./testing/test-network.ts";
+import type { Outcome } from "./transport.ts";
 
 describe("connections", () => {
-  test("a transport of the older form ends an aborted call once, although its answer arrives later", () => {
-    const unary = vi.fn();
-    const done = vi.fn();
-    const controller = new AbortController();
-    const transport = new UnaryTransport({ unary, close: async () => undefined });
-    transport.unary(path, empty, { metadata: [], timeoutMs: 1, signal: controller.signal }, done);
-    controller.abort();
-    unary.mock.calls[0]?.[3](answer());
-    expect(done.mock.calls).toMatchObject([[{ status: Status.canceled }]]);
-  });
-
   test(
     "a connection gets the limits of the client, and TLS options only if its endpoint uses TLS",
     inNetwork(async (net) => {
@@ -61,51 +39,15 @@ describe("connections", () => {
     }),
   );
 
-  test.each(["returns", "throws"])(
-    "a connect of the older form that %s for an object gets the dial timeout as a number, and signals",
-    inNetwork(async (net, kind) => {
-      serveCluster(net, "a b c");
-      const seen: unknown[] = [];
-      const connect: Connect = (endpoint, tls, dialTimeoutMs) => {
-        seen.push(`${typeof dialTimeoutMs} ${Number(dialTimeoutMs)}`);
-        if (kind === "throws" && typeof dialTimeoutMs !== "number") throw new TypeError("not a number");
-        const inner = net.connect(endpoint, tls, dialTimeoutMs, undefined);
-        return {
-          unary: (to, message, options, done) => inner.unary(to, message, { ...options, signal: undefined }, done),
-          close: () => inner.close(),
-        };
-      };
-      const caller = new Caller({ endpoints: ["a", "b"], connect, dialTimeoutMs: 70 });
-      const controller = new AbortController();
-      net.on(method, lost, 1);
-      await call(caller, "read", { signal: controller.signal });
-      await net.sleep(1);
-      expect([seen, net.calls.length, listenersOf(controller.signal)]).toEqual([
-        ["object 70", "number 70", "number 70"],
-        2,
-        0,
-      ]);
-      net.on(method, hang, 1);
-      const aborted = call(caller, "read", { signal: controller.signal });
-      controller.abort();
-      expect(await net.failure(aborted)).toMatchObject({ error: { name: "AbortError" }, afterMs: 0 });
-      await caller.close();
-      const following = net.caller({ endpoints: ["a"], connect, followMembers: true });
-      await following.findMembers();
-      expect(following.endpoints).toHaveLength(3);
-    }),
-  );
-
-  test.each([3, 4])(
-    "a connect with %i parameters and streams is called once for each endpoint, and its error ends the call",
-    inNetwork(async (net, length) => {
+  test(
+    "a custom connect is called once for each endpoint, and its error ends the call",
+    inNetwork(async (net) => {
       net.serve("a", () => refused);
       const connect = vi
         .fn(net.connect)
         .mockImplementation((endpoint, ...rest) =>
           endpoint.host === "a" ? net.connect(endpoint, ...rest) : expect.unreachable("no route"),
         );
-      Object.defineProperty(connect, "length", { value: length });
       await expect(call(net.caller({ endpoints: ["a", "b"], connect }))).rejects.toThrow("no route");
       expect(connect.mock.calls.map(([{ host }, , limits]) => `${host} ${typeof limits}`)).toEqual([
         "a object",

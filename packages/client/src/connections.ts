@@ -1,9 +1,9 @@
 /** The addresses that a client uses, each with its connection. */
 import type { Endpoint } from "./endpoint.ts";
-import type { StreamTransport } from "./transport.ts";
+import type { Transport } from "./transport.ts";
 
 /** Creates the transport of a connection. */
-export type ConnectTo = (connection: EndpointConnection) => StreamTransport;
+export type ConnectTo = (connection: EndpointConnection) => Transport;
 
 /** One address of the cluster. */
 export class EndpointConnection {
@@ -17,7 +17,7 @@ export class EndpointConnection {
   isSilent = false;
   /** True for a learnt address that could not be dialled. It is used again after it has answered a search. */
   isDown = false;
-  #transport: StreamTransport | undefined = undefined;
+  #transport: Transport | undefined = undefined;
 
   constructor(endpoint: Endpoint, isGiven: boolean, connect: ConnectTo) {
     this.endpoint = endpoint;
@@ -25,7 +25,7 @@ export class EndpointConnection {
     this.#connect = connect;
   }
 
-  get transport(): StreamTransport {
+  get transport(): Transport {
     this.#transport ??= this.#connect(this);
     return this.#transport;
   }

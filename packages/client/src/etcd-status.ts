@@ -46,7 +46,7 @@ const stallReason =
   "it is behind, and has applied nothing for a second; its disk hangs, unless it is receiving a snapshot";
 
 const missingGuarantees: readonly string[] = [
-  "The members run etcd or an earlier release of Quorate, so this status comes from one call to each client URL. A member that only this machine cannot reach counts as unreachable.",
+  "The members run etcd, so this status comes from one call to each client URL. A member that only this machine cannot reach counts as unreachable.",
   "Zones, reconnections and crash loops are unknown. Each member counts as a zone of its own.",
   "A member with a wiped disk or an older copy is not fenced, and a voter counts for the quorum as soon as it is added.",
 ];
@@ -254,5 +254,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     clusterKey: undefined,
     policy: undefined,
     operation: "",
+    writeStall: "",
+    leaderLosses: [],
   };
 }

@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { isPosix } from "../../../tests/support/system.ts";
 import { parseEndpoint } from "./endpoint.ts";
 import { grpcConnect, toNodeTls } from "./grpc-transport.ts";
-import type { CallOptions, Outcome, StreamTransport } from "./transport.ts";
+import type { CallOptions, Outcome, Transport } from "./transport.ts";
 
 const limits = { dialTimeoutMs: 2000, keepaliveTimeMs: 10_000, keepaliveTimeoutMs: 6000 };
 let folder: string;
@@ -128,7 +128,7 @@ test.runIf(isPosix)("a response above the limit fails", async () => {
   await server.close({ graceMs: 0 });
 });
 
-const say = (transport: StreamTransport, options: Partial<CallOptions> = {}): Promise<Outcome> =>
+const say = (transport: Transport, options: Partial<CallOptions> = {}): Promise<Outcome> =>
   new Promise((resolve) =>
     transport.unary("/test.Echo/Say", Uint8Array.of(7), { metadata: [], timeoutMs: 60_000, ...options }, resolve),
   );
@@ -146,7 +146,7 @@ test("a call over TCP carries its deadline, and its failure has the server's exp
   });
   const { port } = (await server.listen({ host: "127.0.0.1", port: 0 })).address() as { port: number };
   const onLost = vi.fn();
-  const transport = grpcConnect(parseEndpoint(`127.0.0.1:${port}`), undefined, 2000, onLost);
+  const transport = grpcConnect(parseEndpoint(`127.0.0.1:${port}`), undefined, limits, onLost);
   expect(await say(transport)).toMatchObject({
     message: "down",
     explanation: "Start m2.",

@@ -23,7 +23,7 @@ import type {
   Outcome,
   Stream,
   StreamListener,
-  StreamTransport,
+  Transport,
   TlsOptions,
 } from "./transport.ts";
 
@@ -129,7 +129,7 @@ interface PooledConnection {
   calls: number;
 }
 
-class GrpcTransport implements StreamTransport {
+class GrpcTransport implements Transport {
   readonly #options: GrpcClientOptions;
   readonly #onLost: (() => void) | undefined;
   /** The first one stays. The others exist while all before them are full. */
@@ -222,17 +222,12 @@ class GrpcTransport implements StreamTransport {
   }
 }
 
-/**
- * Connects over HTTP/2. This is the default `Connect`.
- *
- * @param limits or only the dial timeout.
- */
+/** Connects over HTTP/2. This is the default `Connect`. */
 export function grpcConnect(
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
-  limits: ConnectionLimits | number,
+  limits: ConnectionLimits,
   onLost?: () => void,
-): StreamTransport {
-  const all = typeof limits === "number" ? { ...limitsDefault, dialTimeoutMs: limits } : limits;
-  return new GrpcTransport(endpoint, tls, all, onLost);
+): Transport {
+  return new GrpcTransport(endpoint, tls, limits, onLost);
 }

@@ -3,7 +3,7 @@ import { Status } from "@quorate/api";
 import { askCluster, type ClusterFacts, type ClusterGuard, notSent } from "./cluster-guard.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { soon, type Time } from "./time.ts";
-import type { CallOptions, Failure, Fields, Outcome, Stream, StreamListener, StreamTransport } from "./transport.ts";
+import type { CallOptions, Failure, Fields, Outcome, Stream, StreamListener, Transport } from "./transport.ts";
 
 const cancelled: Failure = { ...notSent("context canceled", Status.canceled), unsent: false };
 
@@ -15,9 +15,9 @@ export interface GuardedOptions {
   readonly isForStatus: boolean;
 }
 
-export class GuardedTransport implements StreamTransport {
+export class GuardedTransport implements Transport {
   readonly #options: GuardedOptions;
-  readonly #inner: StreamTransport;
+  readonly #inner: Transport;
   readonly #closing: AbortController = new AbortController();
   /** Each sends or fails a call that waits. */
   readonly #waiting: Set<(refusal: Failure | undefined) => void> = new Set();
@@ -27,7 +27,7 @@ export class GuardedTransport implements StreamTransport {
   #losses = 0;
 
   /** @param connect opens the connection, which calls `onLost` when it ends. */
-  constructor(options: GuardedOptions, connect: (onLost: () => void) => StreamTransport) {
+  constructor(options: GuardedOptions, connect: (onLost: () => void) => Transport) {
     this.#options = options;
     this.#inner = connect(() => {
       this.#accepted = undefined;

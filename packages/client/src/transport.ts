@@ -78,18 +78,14 @@ export interface Stream {
 export interface Transport {
   /** Calls `done` exactly once, and not before it returns. */
   unary(path: string, message: Uint8Array, options: CallOptions, done: (outcome: Outcome) => void): void;
-  /**
-   * Opens a stream. Does not call the listener before it returns. Without a connection, the stream ends with `unsent`.
-   *
-   * Without this method, watches and snapshots fail, and by default the client uses only the endpoints from its options.
-   */
-  stream?(path: string, metadata: Fields, listener: StreamListener): Stream;
+  /** Opens a stream. Does not call the listener before it returns. Without a connection, the stream ends with `unsent`. */
+  stream(path: string, metadata: Fields, listener: StreamListener): Stream;
   /** Refuses new calls, waits for the running ones, and closes the connection. */
   close(): Promise<void>;
 }
 
-/** A transport that has streams. */
-export type StreamTransport = Required<Transport>;
+/** Another name for `Transport`. */
+export type StreamTransport = Transport;
 
 /** Certificates and keys as PEM text. */
 export interface TlsOptions {
@@ -129,12 +125,11 @@ export interface ConnectionLimits {
  * Creates the transport of an endpoint. It may connect only at the first call.
  *
  * @param tls undefined for connections without TLS.
- * @param limits a function whose transports have no streams may take `limits.dialTimeoutMs` here, as a number.
  * @param onLost called when the server ends an established connection, even if no call is running.
  */
 export type Connect = (
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
-  limits: ConnectionLimits & number,
+  limits: ConnectionLimits,
   onLost?: () => void,
 ) => Transport;

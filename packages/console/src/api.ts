@@ -119,7 +119,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
         policy,
         hasQuorum,
         quorumDoubt,
-        writeStall = "",
+        writeStall,
         canLose = { members: 0, zones: 0 },
         members,
         operation: id,

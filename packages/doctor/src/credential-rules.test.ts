@@ -24,7 +24,7 @@ test.each([
     { all: revoking("a"), m2: revoking("b") },
     ["m1", "m2", "m3"].map((name) => lacks(name, name === "m2" ? "a" : "b", "$ sed…")),
   ],
-  ["an earlier release lacks all revocations", { all: revoking("a"), m3: { clusterKey: undefined } }, unable],
+  ["etcd lacks all revocations", { all: revoking("a"), m3: { clusterKey: undefined } }, unable],
   ["etcd lacks all revocations", { all: revoking("a"), m3: { isQuorate: false } }, unable],
   ["a user has all rights", { all: usedBy("app", false) }, [{ name: "warning users-unlimited" }]],
   ["authentication limits a user", { all: usedBy("app", false, true) }, []],

@@ -6,7 +6,7 @@ import type { Observation, ObservedMember } from "./observation.ts";
 
 const usersShownMax = 10;
 
-/** Undefined if the member has not told. Empty for etcd and earlier releases, which read no revocations. */
+/** Undefined if the member has not told. Empty for etcd, which reads no revocations. */
 function revocationsAt({ view, isForeign }: ObservedMember): readonly string[] | undefined {
   if (view?.health !== undefined) return view.health.clusterKey?.revocations ?? [];
   return isForeign && view?.metrics?.samples("quorate_cluster_key_signs").length === 0 ? [] : undefined;

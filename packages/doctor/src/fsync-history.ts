@@ -1,5 +1,5 @@
 /**
- * Judges the disks of etcd and of earlier releases, which do not judge themselves. Their histograms cover the whole life
+ * Judges the disks of etcd, which does not judge them itself. Its histograms cover the whole life
  * of the process, so the recent past is the difference between two observations.
  */
 import type { KnownSlowness } from "@quorate/api";

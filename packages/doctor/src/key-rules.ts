@@ -25,7 +25,7 @@ export interface ClusterKeyState {
 const quietMs = 10 * 60_000;
 const usesShownMax = 20;
 
-/** A client URL may serve no metrics. A member of 0.2.0, or one that refuses its status, tells its key only there. */
+/** A client URL may serve no metrics. A member that refuses its status tells its key only there. */
 function generationsOf({ view }: ObservedMember): readonly KeyGeneration[] {
   const told = view?.health?.clusterKey?.generations ?? [];
   if (told.length > 0) return told;

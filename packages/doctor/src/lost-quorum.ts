@@ -8,6 +8,7 @@ import {
   recoverCommand,
   type Remedy,
   remedyFor,
+  runsOldRelease,
   type StatusHolder,
   statusHolders,
   usesQuorateStart,
@@ -15,6 +16,7 @@ import {
   withoutMissing,
   writeStallAdvice,
 } from "@quorate/api";
+import { upgradeAdvice } from "@quorate/base/release";
 import type { RuleContext } from "./rule-context.ts";
 import { connectionFindings, isAnswering, linkFaultsIn } from "./connection-rules.ts";
 import { counted, critical, type Finding, type Step } from "./finding.ts";
@@ -68,7 +70,7 @@ function lastResortSteps(c: RuleContext, remedy: Remedy<Survivor>, holders: read
   const survivors = holders.filter(({ timeline }) => timeline === 0).map(({ row }) => row);
   const [from] = survivors;
   const [command] = survivors.map(recoverCommand);
-  // A survivor lacks the command if it runs etcd or an earlier release.
+  // A survivor lacks the command if it runs etcd.
   if (isRecoverable(last) && from !== undefined && command !== undefined && survivors.every(recoverCommand)) {
     const text = "Continue with the running members. This shows its plan, and asks.";
     const after = last.kind === "force" ? returnSteps(c, from, survivors) : [again];
@@ -144,6 +146,8 @@ export function lostQuorum(c: RuleContext): Finding {
   if (blocked !== undefined) return blocked;
   if (waitsForDisks(members))
     return critical("no-quorum", "", { title, evidence, steps: [{ text: writeStallAdvice }] });
+  if (missing.some(runsOldRelease))
+    return critical("no-quorum", "", { title, evidence, steps: [{ text: upgradeAdvice }] });
   const remedy = remedyFor(holders);
   const lacking = status.quorum - voters.length + missing.length;
   if (lacking <= 0 || remedy.kind === "start") {

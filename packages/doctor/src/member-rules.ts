@@ -58,11 +58,11 @@ function flappingEvidence(c: RuleContext, member: ObservedMember): string | unde
   const restarts = processesIn(views).length - 1;
   if (restarts >= 2) return `it has restarted ${restarts} times while doctor watched`;
   // Connections also break without a restart, for example with a wrong MTU.
-  const { starts = 0 } = member;
+  const { starts } = member;
   if (starts > 0 && starts - 1 <= disconnectsMax) return undefined;
   if (member.view !== undefined && ageOf(member.view) > youngSeconds) return undefined;
   // One process has lived through these outages, so they were no restarts.
-  if ((member.view?.health?.leaderLosses?.length ?? 0) > disconnectsMax) return undefined;
+  if ((member.view?.health?.leaderLosses.length ?? 0) > disconnectsMax) return undefined;
   const witnesses = c.observation.members
     .filter(({ id, view }) => id !== member.id && view !== undefined)
     .map(({ label, view }) => ({

@@ -56,7 +56,7 @@ export const addressOf = ({ tls, host, port }: Endpoint): string => `${tls} ${ho
 export const hasLeader = ({ status, metrics }: EndpointView): boolean =>
   status === undefined ? metrics?.value("etcd_server_has_leader") === 1 : status.leader !== noMember;
 
-/** etcd and earlier releases of Quorate do not try new connections for doctor. */
+/** etcd does not try new connections for doctor. */
 export const checksConnections = (view: EndpointView | undefined): boolean =>
   (view?.health?.connections.length ?? 0) > 0;
 
@@ -67,11 +67,10 @@ export const startOf = (view: EndpointView | undefined): number | undefined =>
 export const ageSecondsOf = ({ wallMs }: Observation, view: EndpointView | undefined): number =>
   (wallMs + (view?.clockAheadMs ?? 0)) / 1000 - (startOf(view) ?? 0);
 
-/** Returns one start time for each process. Earlier releases of Quorate tell it with an error of a few milliseconds. */
-export const processesIn = (views: readonly (EndpointView | undefined)[]): number[] =>
-  views
-    .flatMap((view) => startOf(view) ?? [])
-    .filter((start, at, all) => all.findIndex((other) => Math.abs(other - start) < 0.008) === at);
+/** Returns one start time for each process. */
+export const processesIn = (views: readonly (EndpointView | undefined)[]): number[] => [
+  ...new Set(views.flatMap((view) => startOf(view) ?? [])),
+];
 
 const usefulness = ({ canRead, status }: EndpointView): number => Number(canRead) * 2 ** 52 + (status?.raftIndex ?? 0);
 
@@ -183,9 +182,7 @@ export async function observeCluster(
         isLagUnknown: view?.status === undefined,
       };
       const state = health === undefined ? { ...stateOf(member, view, peers, hasQuorum), ...lag } : {};
-      // A leader of an earlier release does not pass on what a member reports.
-      const slowness = (view?.health?.members.find(({ id }) => id === member.id) ?? member).slowness ?? [];
-      return { ...member, ...state, slowness, label: member.name || hexId(member.id), view, peers, hash, trust };
+      return { ...member, ...state, label: member.name || hexId(member.id), view, peers, hash, trust };
     }),
   );
   members.sort((a, b) => a.label.localeCompare(b.label, "en", { numeric: true }));

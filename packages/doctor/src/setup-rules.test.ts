@@ -9,6 +9,7 @@ async function check(_, facts, findings) {
   expectFindings((await examined(facts)).report.findings, findings);
 }
 
+const running = (release) => ({ ...quorate, metrics: { [`quorate_version_info{version="${release}"}`]: 1 } });
 const versions = (...evidence) => [{ name: "warning different-versions", evidence, steps: ["Finish the upgrade…"] }];
 
 test.each([
@@ -19,6 +20,17 @@ test.each([
     "Quorate tells another minor version than etcd",
     { m3: { ...quorate, version: "3.5.1" } },
     versions("m1, m2: etcd 3.6.1", "m3: Quorate as etcd 3.5.1"),
+  ],
+  ["all members run one release", { all: running("0.11.0") }, []],
+  [
+    "the releases of Quorate differ",
+    { all: running("0.11.0"), m3: running("0.10.0") },
+    versions("m1, m2: Quorate 0.11.0 as etcd 3.6.1", "m3: Quorate 0.10.0 as etcd 3.6.1"),
+  ],
+  [
+    "a release is too old for another one",
+    { all: running("0.11.0"), m3: running("0.9.0") },
+    [{ name: "warning different-versions", steps: ["Take all members to Quorate 0.10.0 first…"] }],
   ],
 ])("versions: %s", check);
 

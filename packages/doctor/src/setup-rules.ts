@@ -1,5 +1,6 @@
 /** Finds different versions, and TLS flags that enforce nothing. */
 import { plural } from "@quorate/base";
+import { isTooOld, oldestPeerRelease, upgradeAdvice } from "@quorate/base/release";
 import { certificateFindings } from "./certificate-rules.ts";
 import { type RuleContext, flagOf } from "./rule-context.ts";
 import { type Finding, groupsOf, warning } from "./finding.ts";
@@ -11,8 +12,12 @@ function versionFindings({ observation }: RuleContext): Finding[] {
   const running = observation.members.filter(({ view }) => view?.status !== undefined);
   const versionOf = ({ view }: ObservedMember): string => view?.status?.version ?? "";
   const isQuorate = ({ view }: ObservedMember): boolean => view?.health !== undefined;
+  const releaseOf = ({ view }: ObservedMember): string | undefined =>
+    view?.metrics?.samples("quorate_version_info")[0]?.labels["version"];
+  const releases = new Set(running.flatMap((member) => releaseOf(member) ?? []));
   // Quorate reports the minor version of its cluster, with a patch of its own choice.
   const differs =
+    releases.size > 1 ||
     groupsOf(running, (member) => versionOf(member).split(".", 2).join()).length > 1 ||
     groupsOf(
       running.filter((member) => !isQuorate(member)),
@@ -20,15 +25,17 @@ function versionFindings({ observation }: RuleContext): Finding[] {
     ).length > 1;
   if (!differs) return [];
   const textOf = (member: ObservedMember): string =>
-    `${isQuorate(member) ? "Quorate as " : ""}etcd ${versionOf(member)}`;
+    [...(isQuorate(member) ? ["Quorate", releaseOf(member) ?? [], "as"].flat() : []), "etcd", versionOf(member)].join(
+      " ",
+    );
   const evidence = groupsOf(running, textOf).map(
     (members) => `${members.map(({ label }) => label).join(", ")}: ${textOf(members[0])}`,
   );
-  const steps = [
-    {
-      text: "Finish the upgrade: save a backup, then restart one member at a time with the same program and --etcd-version, and the leader last.",
-    },
-  ];
+  const finish =
+    "Finish the upgrade: save a backup, then restart one member at a time with the same program and --etcd-version, and the leader last.";
+  const hasGap =
+    [...releases].some(isTooOld) && [...releases].some((one) => one !== oldestPeerRelease && !isTooOld(one));
+  const steps = [{ text: hasGap ? upgradeAdvice : finish }];
   return [warning("different-versions", "", { title: "the members run different versions", evidence, steps })];
 }
 

@@ -14,7 +14,7 @@ const causesOf = (c: RuleContext, member: ObservedMember): KnownSlowness[] => [
 ];
 
 /** Such a member also answers late, and loses its leader, although its network works. */
-export const lacksCpu = ({ slowness = [] }: ObservedMember): boolean => slowness.some(({ cause }) => cause === "cpu");
+export const lacksCpu = ({ slowness }: ObservedMember): boolean => slowness.some(({ cause }) => cause === "cpu");
 
 /** For a finding that the slowness of its member explains. Empty if the member is not slow. */
 export function slownessSteps(c: RuleContext, member: ObservedMember): Step[] {

@@ -43,6 +43,7 @@ export { salvageBackup } from "./inspection/salvage.ts";
 export { loggedMemberId, type StoredMember, storedMember } from "./inspection/stored-member.ts";
 export { ownFeatures } from "./records/features.ts";
 export { clusterIdFor, memberIdFor } from "./records/ids.ts";
+export { handshakeFence } from "./peer-rpc/handshake.ts";
 export { leasePaths } from "./peer-rpc/lease-paths.ts";
 export { checkedPeerUrls } from "./records/member-data.ts";
 export { isSpare, isStandby } from "./records/spares.ts";

@@ -276,10 +276,8 @@ export interface RemoteCluster {
 export interface RemoteVersions {
   readonly server: string;
   readonly cluster: string;
-  /** See `features.ts`. Absent if the server announces none: etcd, and Quorate up to b358a180. */
+  /** See `features.ts`. Absent if the server announces none, like etcd. */
   readonly features?: readonly string[];
-  /** The response has a header that Node sends, but Go does not. */
-  readonly isFromNode?: boolean;
 }
 
 /**
@@ -318,7 +316,7 @@ export interface ClusterDirectory {
 
 export type ConnectionUse = "kept" | "new";
 
-/** The response at `/quorate/identity`. etcd has the status 404 there, and an earlier release 400 for a later question. */
+/** The response at `/quorate/identity`. etcd has the status 404 there, and the previous release 400 for a later question. */
 export type IdentityAnswer = Asked<{ readonly status: number; readonly body: string }>;
 
 /** The leader's response about a lease: status 200 with a protobuf message, or an HTTP error with a text. */

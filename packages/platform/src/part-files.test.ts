@@ -6,7 +6,6 @@ import { newPartPath } from "./part-files.ts";
 
 const ofEnded = (part) => part.replace(/\d+\.part$/, "2000000000.part");
 const ofOtherHost = (part) => ofEnded(part).replace(/-\w{6}(?=-\d+\.part$)/, "-000000");
-const ofEarlierRelease = (part) => part.replace(/-\w{6}-\d+\.part$/, ".part");
 
 test.each([
   ["removes the file of an ended process", ofEnded, 0, false],
@@ -14,8 +13,6 @@ test.each([
   ["removes an idle file whose process ID is in use again", (part) => part, 11, false],
   ["keeps a recent file of another host", ofOtherHost, 9, true],
   ["removes an idle file of another host", ofOtherHost, 11, false],
-  ["keeps a recent file of an earlier release", ofEarlierRelease, 9, true],
-  ["removes an idle file of an earlier release", ofEarlierRelease, 11, false],
   ["keeps the file for another path", (part) => ofEnded(part).replace("a.db.", "b.db."), 11, true],
   ["keeps the file of etcdctl", (part) => part.replace(/a\.db\..*/, "a.db.part"), 11, true],
   ["keeps a finished file", (part) => part.replace(/a\.db\..*/, "a.db.20300101"), 11, true],

@@ -30,8 +30,7 @@ export async function newPartPath(path: string): Promise<string> {
   const ownHost = createHash("sha256").update(hostname()).digest("hex").slice(0, 6);
   const start = `${basename(path)}.`;
   for (const name of await readdir(dirname(path)).catch(() => [])) {
-    // Earlier releases wrote only the random part.
-    const [found, host, pid] = /^[\da-f]{8}(?:-([\da-f]{6})-(\d+))?\.part$/.exec(name.slice(start.length)) ?? [];
+    const [found, host, pid] = /^[\da-f]{8}-([\da-f]{6})-(\d+)\.part$/.exec(name.slice(start.length)) ?? [];
     if (!name.startsWith(start) || found === undefined) continue;
     const part = join(dirname(path), name);
     const isIdle = await stat(part).then(

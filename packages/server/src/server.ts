@@ -346,7 +346,9 @@ export class QuorateServer {
     const reason = this.#keyWait.reason ?? this.#drain.refusal;
     if (reason !== undefined) return reason;
     const { fence } = this.member.identity;
-    return this.#listeners.isServing && fence === undefined ? undefined : whyNotReady(this.#status.latest, fence);
+    return this.#listeners.isServing && fence === undefined
+      ? undefined
+      : whyNotReady(this.#status.latest, fence?.reason);
   }
 
   #metricsText(): string {

@@ -2,7 +2,7 @@ import { utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
 import { ExtensionState } from "./extension-state.ts";
 
-test("the last write survives a restart, and each entry counts after an earlier release has used the database", () => {
+test("the last write survives a restart, and each entry counts after etcd has used the database", () => {
   const rows = new Map();
   const table = { get: (key) => rows.get(String(key)), put: (key, value) => rows.set(String(key), value) };
   const stampAt = (index) => ({ index, term: 2, revision: 3 });

@@ -9,7 +9,7 @@
  * exported  "<applied index> <its revision> <last revision>"   see `ExportMark`
  * ```
  *
- * etcd and earlier releases keep the bucket, but do not update it. They send it in snapshots, and restore it into other
+ * etcd keeps the bucket, but does not update it. It sends it in snapshots, and restores it into other
  * clusters. So it counts only if its stamp matches the rest of the database. For the same reason, these rows never
  * decide the outcome of an entry that etcd applies too.
  */

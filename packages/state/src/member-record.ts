@@ -40,7 +40,7 @@ export interface ParsedMember {
   readonly marks?: ChangeMarks;
 }
 
-/** What Quorate adds to the JSON of an entry that changes members. etcd and earlier releases ignore it. */
+/** What Quorate adds to the JSON of an entry that changes members. etcd ignores it. */
 export interface ChangeMarks {
   /** The added learner is a pending voter. */
   readonly isPending?: boolean;

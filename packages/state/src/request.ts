@@ -43,7 +43,7 @@ export const RequestKind = {
 } as const;
 
 /**
- * The field of `InternalRaftRequest` with an `ExtensionChange`. etcd and earlier releases skip it if it follows
+ * The field of `InternalRaftRequest` with an `ExtensionChange`. etcd skips it if it follows
  * a request that they know. Alone, it would stop them. So a change without another request follows an empty range, which they skip too.
  */
 const extensionField = 20_000;

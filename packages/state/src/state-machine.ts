@@ -336,7 +336,7 @@ export class StateMachine {
     const announcement = announcementOf(request);
     if (announcement?.kind === "attributes") {
       this.membership.setAttributes(announcement.id, announcement.name, announcement.clientUrls);
-      // The member runs as etcd or as an earlier release now.
+      // The member runs as etcd now.
       if (request.extension === undefined) this.extension.put(memberKey(profileKind, announcement.id), "", index);
     } else if (announcement?.kind === "clusterVersion") this.#setClusterVersion(announcement.text);
     else if (announcement?.kind === "downgrade") this.downgrade.set(announcement.targetVersion);

@@ -211,8 +211,8 @@ export interface KeyStatus {
   isAuthEnabled: boolean;
   generations: KeyGeneration[];
   isFileRefused: boolean;
-  crossCertificates?: number;
-  crossCertificatesMax?: number;
+  crossCertificates: number;
+  crossCertificatesMax: number;
 }
 
 /** Returns a `KeyStatus` with every field at its default. */
@@ -479,9 +479,10 @@ export interface MemberHealth {
   cutFrom: MemberId[];
   outdatedKey: string;
   dataDir: string;
-  transfer?: Transfer | undefined;
-  slowness?: Slowness[];
-  starts?: number;
+  transfer: Transfer | undefined;
+  slowness: Slowness[];
+  starts: number;
+  fenceKind: string;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -517,11 +518,13 @@ export function newMemberHealth(): MemberHealth {
     transfer: undefined,
     slowness: [],
     starts: 0,
+    fenceKind: "",
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  w.stringField(322, m.fenceKind);
   w.numberField(240, m.starts);
   if (m.slowness !== undefined) {
     for (let i = m.slowness.length - 1; i >= 0; i--) {
@@ -695,16 +698,19 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
         m.transfer = readTransfer(r, r.lengthEnd());
         break;
       case 234:
-        (m.slowness ??= []).push(readSlowness(r, r.lengthEnd()));
+        m.slowness.push(readSlowness(r, r.lengthEnd()));
         continue;
       case 240:
         m.starts = r.uint32();
         break;
+      case 322:
+        m.fenceKind = r.string();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 40]);
     }
     fields += 1;
-    if (fields > 24) r.countExtraField();
+    if (fields > 25) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -1032,8 +1038,8 @@ export interface ClusterStatusResponse {
   clusterKey: KeyStatus | undefined;
   alarms: AlarmMember[];
   listsAlarms: boolean;
-  writeStall?: string;
-  leaderLosses?: LeaderLoss[];
+  writeStall: string;
+  leaderLosses: LeaderLoss[];
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -1206,7 +1212,7 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
         m.writeStall = r.string();
         break;
       case 154:
-        (m.leaderLosses ??= []).push(readLeaderLoss(r, r.lengthEnd()));
+        m.leaderLosses.push(readLeaderLoss(r, r.lengthEnd()));
         continue;
       default:
         r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
@@ -1752,7 +1758,7 @@ export interface CatchUp {
   unit: string;
   done: number;
   total: number;
-  transfer?: Transfer | undefined;
+  transfer: Transfer | undefined;
 }
 
 /** Returns a `CatchUp` with every field at its default. */

@@ -3,7 +3,6 @@ import { hexId, noMember, parseHexId, quoteExcerpt } from "@quorate/base";
 import { memberText, shellWord } from "../advice.ts";
 import { KvError, type KvErrorCode, type RefusalReason } from "../errors.ts";
 import type { MemberEdit } from "../gen/quorate.gen.ts";
-import { applyAdviceWords } from "../wire-texts.ts";
 import type { LayoutMember } from "./layout.ts";
 import { actionOf, type EditAction, isKnownEdit, type KnownEdit } from "./states.ts";
 
@@ -114,13 +113,13 @@ function checkFree(edit: MemberEdit, staying: readonly LayoutMember[], earlier: 
   const atUrl = staying.find(sharesUrl);
   if (atUrl !== undefined) {
     const taken = `${memberText(atUrl)} is at ${atUrl.peerUrls.join()} already.`;
-    refuse("peerUrlExist", `${taken} ${applyAdviceWords.taken} URL, ${replace(atUrl)}`, undefined, atUrl);
+    refuse("peerUrlExist", `${taken} Choose another URL, ${replace(atUrl)}`, undefined, atUrl);
   }
   const named = staying.find(({ name }) => name === edit.member);
   if (named !== undefined) {
     refuse(
       "changeRefused",
-      `${memberText(named)} has this name. ${applyAdviceWords.taken}, ${replace(named)}`,
+      `${memberText(named)} has this name. Choose another, ${replace(named)}`,
       "NAME_TAKEN",
       named,
     );

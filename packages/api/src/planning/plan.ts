@@ -2,7 +2,6 @@
 import { hexId, type MemberId, plural } from "@quorate/base";
 import { KvError } from "../errors.ts";
 import type { ApplyRequest, MemberEdit, Plan, PlanStep } from "../gen/quorate.gen.ts";
-import { applyAdviceWords } from "../wire-texts.ts";
 import { resolveEdits } from "./edits.ts";
 import {
   canLoseText,
@@ -54,7 +53,7 @@ export function makePlan(layout: Layout, given: readonly MemberEdit[]): KnownPla
   const edits = resolveEdits(layout.members, given);
   if (layout.isSingleSteps && edits.some(({ action }) => action === "demote")) {
     const explanation =
-      "Members of etcd and of earlier releases cannot turn a voter into a learner. Remove the member, and add it again with --add-learner.";
+      "Members of etcd cannot turn a voter into a learner. Remove the member, and add it again with --add-learner.";
     throw new KvError("changeRefused", { reason: "DEMOTION_UNSUPPORTED", explanation });
   }
   const fatal = stepsFor(layout, edits).find(({ keepsQuorum }) => !keepsQuorum);
@@ -105,7 +104,7 @@ export function checkTolerance({ before, after }: Plan, request: Pick<ApplyReque
   if (request.allowLowerTolerance || !survivesLess(after, before)) return;
   throw new KvError("changeRefused", {
     reason: "LOWERS_TOLERANCE",
-    explanation: `The cluster can lose ${canLoseText(before)} now, but only ${canLoseText(after)} after this change. ${applyAdviceWords.lowersTolerance}, add --allow-lower-tolerance.`,
+    explanation: `The cluster can lose ${canLoseText(before)} now, but only ${canLoseText(after)} after this change. If you want that, add --allow-lower-tolerance.`,
     details: {
       membersBefore: `${before?.canLose?.members}`,
       zonesBefore: `${before?.canLose?.zones}`,

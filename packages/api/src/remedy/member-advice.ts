@@ -1,8 +1,9 @@
 /** Chooses what to do about one member that does not work. The status and doctor print the same verdict. */
 import { hexId } from "@quorate/base";
+import { upgradeAdvice } from "@quorate/base/release";
 import { shellCommand } from "../advice.ts";
+import { fenceOfRow } from "../fence.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
-import { fenceKindOf } from "../wire-texts.ts";
 import { dataDirWords, newMachineWords, podAt, usesQuorateStart } from "./machine.ts";
 import type { OperatorAction, Advice, AdviceStep } from "./printer.ts";
 import { writesAtRisk } from "./status-holders.ts";
@@ -40,7 +41,9 @@ function succession(rows: Rows, { id, name, role, zone, isForeign, peerUrls }: M
 }
 
 function forFenced(rows: Rows, member: MemberHealth, hasQuorum: boolean): Advice[] {
-  if (fenceKindOf(member.reason) === "copy")
+  const kind = fenceOfRow(member)?.kind;
+  if (kind === "outdated") return [{ text: upgradeAdvice }];
+  if (kind === "copy")
     return [{ text: "Start the other members. It votes again by itself when enough of them have told it their logs." }];
   const atRisk = writesAtRisk(rows, member);
   const text = `${member.name || "It"} has keys, and the other members have none. Keep its data directory in place.`;

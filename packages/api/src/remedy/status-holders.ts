@@ -1,7 +1,7 @@
 /** Turns the status of a running cluster into the facts for `remedyFor`. */
 import { halvesOf } from "../cluster-status.ts";
+import { fenceOfRow } from "../fence.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
-import { fenceKindOf } from "../wire-texts.ts";
 import type { Holder } from "./holder.ts";
 import { remedyFor } from "./remedy.ts";
 
@@ -9,19 +9,27 @@ export interface StatusHolder<Row> extends Holder {
   readonly row: Row;
 }
 
-/** A fenced member that is no copy has another disk or timeline. */
-const isDiverged = ({ state, reason }: MemberHealth): boolean => state === "fenced" && fenceKindOf(reason) !== "copy";
+/** Tells whether a member has another disk or timeline. */
+function isDiverged(row: MemberHealth): boolean {
+  const kind = fenceOfRow(row)?.kind;
+  return kind === "lost" || kind === "stopped";
+}
+
+/** Tells whether a member is refused because its release is too old. Its data is intact, so an upgrade brings it back. */
+export const runsOldRelease = (row: MemberHealth): boolean => fenceOfRow(row)?.kind === "outdated";
 
 /**
- * Returns a holder for each member that runs.
+ * Returns a holder for each member that runs and is not too old.
  *
- * @param positionOf compares the logs if a member does not tell its last entry, as etcd and earlier releases do not.
+ * @param positionOf compares the logs if a member does not tell its last entry, as etcd does not.
  */
 export function statusHolders<Row extends MemberHealth>(
   rows: readonly Row[],
   positionOf: (row: Row) => number = ({ lagEntries }) => Number.MAX_SAFE_INTEGER - lagEntries,
 ): StatusHolder<Row>[] {
-  const running = rows.filter(({ state }) => state !== "unreachable" && state !== "unstarted");
+  const running = rows.filter(
+    (row) => row.state !== "unreachable" && row.state !== "unstarted" && !runsOldRelease(row),
+  );
   const isExact = running.every((row) => isDiverged(row) || row.lastTerm > 0);
   const voters = halvesOf(rows).map((half) => half.map(({ id }) => id));
   const learners = rows.flatMap(({ id, role }) => (role === "voter" ? [] : id));

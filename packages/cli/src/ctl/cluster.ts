@@ -40,11 +40,7 @@ function formOf({ options }: Context): Form {
 function explain(error: unknown): never {
   if (!isUnsupported(error)) throw toCommandError(error);
   const why = "The settings apply to members that run `quorate start`.";
-  throw new CommandError(
-    Exit.badFeature,
-    "this member runs etcd or an earlier release of Quorate, which has no settings",
-    why,
-  );
+  throw new CommandError(Exit.badFeature, "this member runs etcd, which has no settings", why);
 }
 
 const example = "Example: quoratectl cluster set voters=3 replace-after=5m leader-zone=none";

@@ -146,11 +146,6 @@ export class Context {
     try {
       await client.logIn();
     } catch (error) {
-      // With --password, etcdctl takes all of `--user a:b` as the name. Earlier releases took b as the password.
-      const [, name, password] = /^([^:]*):(.+)$/s.exec(options.user?.name ?? "") ?? [];
-      if (error instanceof KvError && error.code === "authFailed" && name !== undefined && password !== undefined) {
-        return await this.#loggedIn({ ...options, user: { name, password } });
-      }
       throw toCommandError(error, Exit.badConnection);
     }
     return client;

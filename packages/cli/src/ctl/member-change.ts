@@ -50,11 +50,7 @@ async function askQuorate<T>(call: Promise<T>, instead: string): Promise<T> {
     return await call;
   } catch (error) {
     if (!isUnsupported(error)) throw toCommandError(error);
-    throw new CommandError(
-      Exit.badFeature,
-      "members run etcd or an earlier release of Quorate, which store no operations",
-      instead,
-    );
+    throw new CommandError(Exit.badFeature, "members run etcd, which stores no operations", instead);
   }
 }
 

@@ -127,7 +127,7 @@ export class OperationView {
   }
 
   /**
-   * Returns the progress bar of a learner. Leaders that run etcd or an earlier release do not report the remaining
+   * Returns the progress bar of a learner. Leaders that run etcd do not report the remaining
    * time, so this method estimates it from how fast the lag shrinks.
    */
   #bar({ member, unit, done, total, transfer }: CatchUp): string {

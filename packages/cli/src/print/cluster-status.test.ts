@@ -3,7 +3,6 @@ import {
   type ClusterStatusResponse,
   countVoters,
   encodeClusterStatusResponse,
-  encodeStatusResponse,
   type MemberHealth,
   newClusterStatusResponse,
   newMemberHealth,
@@ -37,6 +36,13 @@ function statusOf(hasQuorum: boolean, ...changes: Partial<MemberHealth>[]): Clus
 }
 
 const invocation = { isBoxed: false, endpoints: ["h:1"] };
+
+test("next to members that are too old, the status advises their upgrade, and no replacement or recovery", () => {
+  const old = { state: "fenced", fenceKind: "outdated", reason: "it is too old", revision: 9 } as const;
+  const text = statusText(statusOf(false, {}, old, old), invocation);
+  expect(text).toMatch(/m2 is fenced: it is too old.\s+Take all members to Quorate 0.10.0 first.*Next: upgrade/s);
+  expect(text).not.toMatch(/rejoin|recover|force|remove/);
+});
 
 test("member status -w json has the documented fields, with IDs in hexadecimal", () => {
   expect(JSON.parse(clusterStatusJson(statusOf(true, { zone: "a" }, {}, {})))).toMatchObject({
@@ -136,14 +142,4 @@ test.each([false, true])("the table of member status fits 80 columns (boxed: %s)
 test("without a quorum, member status points to a member with a newer log", () => {
   const status = statusOf(false, { lastIndex: 5 }, { lastIndex: 9, clientUrls: ["h:2"] }, dead);
   expect(statusText(status, invocation)).toMatch(/m2 has a newer log.*--endpoints h:2 member status/);
-});
-
-test("member status asks an earlier release for its alarms", async () => {
-  const answers = [
-    encodeClusterStatusResponse({ ...statusOf(true, {}), listsAlarms: false }),
-    encodeStatusResponse({ errors: ["memberID:161 alarm:CORRUPT "] }),
-  ];
-  const io = new FakeIo({ connect: fakeConnect({ unary: () => ({ ok: true, message: answers.shift() }) }) });
-  expect(await runCtl(["member", "status"], io), io.errors).toBe(0);
-  expect(String(io.output)).toMatch(/^ALARM.*CORRUPT is active for m1/s);
 });

@@ -17,6 +17,7 @@ import {
   memberAdvice,
   type MemberHealth,
   remedyFor,
+  runsOldRelease,
   shellCommand,
   slowCauses,
   slownessOf,
@@ -82,6 +83,7 @@ function newerLogLines({ members, header }: ClusterStatusResponse): string[] {
 function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
   const lacking = quorum - members.filter(isWorkingVoter).length;
   if (members.length === 0) return ["This member knows no members yet. Ask another endpoint."];
+  if (members.some(runsOldRelease)) return ["Next: upgrade the members that are too old."];
   if (waitsForDisks(members)) return [`Next: ${writeStallAdvice}`];
   if (members.every(({ state }) => state === "healthy" || state === "unstarted") && lacking > 0) {
     return [`Next: start ${lacking} of the missing voters. If they run already, check their peer URLs and their logs.`];

@@ -1,11 +1,10 @@
 /** Chooses the member for the next attempt. Starts with the first endpoint, and changes to the next one after a failure. */
 import { type EndpointConnection, EndpointConnections } from "../connections.ts";
-import { UnaryTransport } from "../custom-connect.ts";
 import { parseEndpoint } from "../endpoint.ts";
 import { MemberDiscovery } from "../member-list.ts";
 import { SilenceMonitor } from "../silence-monitor.ts";
 import type { Time } from "../time.ts";
-import type { CallOptions, Fields, Outcome, StreamTransport } from "../transport.ts";
+import type { CallOptions, Fields, Outcome, Transport } from "../transport.ts";
 import { Contact } from "./contact.ts";
 import { EndpointDialer } from "./dialer.ts";
 import type { CallerOptions } from "./options.ts";
@@ -28,14 +27,12 @@ export class Failover {
   readonly dialer: EndpointDialer;
   readonly connections: EndpointConnections;
   readonly silence: SilenceMonitor;
-  readonly #options: CallerOptions;
   /** Undefined if the client does not follow the members. */
-  #members: MemberDiscovery | undefined;
+  readonly #members: MemberDiscovery | undefined;
 
   constructor(options: CallerOptions, owner: FailoverOwner) {
     const { time, closing } = owner;
     const given = options.endpoints.map((text) => parseEndpoint(text, options.tls !== undefined));
-    this.#options = options;
     this.dialer = new EndpointDialer(options, { time, closing, given, learnt: () => this.#members?.addresses ?? [] });
     this.connections = new EndpointConnections(given, (connection) => this.#connect(connection));
     if (options.followMembers !== false) {
@@ -50,18 +47,12 @@ export class Failover {
     });
   }
 
-  #connect(connection: EndpointConnection): StreamTransport {
-    const transport = this.dialer.dial(connection.endpoint, {}, () => {
+  #connect(connection: EndpointConnection): Transport {
+    return this.dialer.dial(connection.endpoint, {}, () => {
       this.onTrouble(connection);
       this.connections.leave(connection);
       this.#members?.onLost();
     });
-    // Its `Connect` may know only the endpoints from the options.
-    if (transport instanceof UnaryTransport && this.#options.followMembers === undefined) {
-      this.#members?.close();
-      this.#members = undefined;
-    }
-    return transport;
   }
 
   /** @param mayMove if the member is silent, another one gets the call too. */

@@ -3,7 +3,7 @@ import { getEventListeners } from "node:events";
 import { Status } from "@quorate/api";
 import { expect, test } from "vitest";
 import type { FakeCall, FakeServers, FakeServerStream } from "../testing/index.ts";
-import type { Outcome, Stream, StreamEnd, StreamListener, StreamTransport } from "../transport.ts";
+import type { Outcome, Stream, StreamEnd, StreamListener, Transport } from "../transport.ts";
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const bytes = (words: string): Uint8Array => Buffer.from(words);
@@ -54,7 +54,7 @@ class Recorder implements StreamListener {
 }
 
 /** Starts a server with these handlers, and returns a transport to it. */
-export type MakeTransport = (servers: FakeServers, onLost?: () => void) => Promise<StreamTransport>;
+export type MakeTransport = (servers: FakeServers, onLost?: () => void) => Promise<Transport>;
 
 /** Registers the tests. */
 export function transportConformance(name: string, make: MakeTransport): void {

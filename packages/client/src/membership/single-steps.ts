@@ -47,7 +47,7 @@ const moveLeaderMs = 5000;
 const undoMs = 15_000;
 
 const takenByClient: readonly string[] = [
-  "Members run etcd or an earlier release of Quorate, which cannot apply a joint change. So the voters change one at a time.",
+  "Members run etcd, which cannot apply a joint change. So the voters change one at a time.",
   "The client takes the steps, and they stop with it. The cluster does not store the change.",
 ];
 

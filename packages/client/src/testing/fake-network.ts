@@ -9,7 +9,7 @@ import type {
   Stream,
   StreamEnd,
   StreamListener,
-  StreamTransport,
+  Transport,
 } from "../transport.ts";
 
 /** Returns the outcome of a failed call. */
@@ -195,7 +195,7 @@ class FakeStream implements Stream, FakeServerStream {
   }
 }
 
-class FakeTransport implements StreamTransport {
+class FakeTransport implements Transport {
   readonly #endpoint: string;
   readonly #servers: FakeServers;
   readonly #onLost: (() => void) | undefined;

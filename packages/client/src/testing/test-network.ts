@@ -18,7 +18,7 @@ import type {
   Outcome,
   Stream,
   StreamListener,
-  StreamTransport,
+  Transport,
   TlsOptions,
 } from "../transport.ts";
 import { Etcd } from "../typed/etcd.ts";
@@ -217,7 +217,7 @@ export class TestNetwork {
     tls: TlsOptions | undefined,
     limits: ConnectionLimits,
     onLost: (() => void) | undefined,
-  ): StreamTransport => {
+  ): Transport => {
     const dial: Dial = { host: endpoint.host, tls, limits, onLost, isClosed: false };
     this.dials.push(dial);
     return {

@@ -164,7 +164,7 @@ test(
     await net.sleep(3000);
     expect(await authorsOf(members, revisions)).toEqual(["127.0.0.1 at m1", "m3 has started or restarted since"]);
     net.on("Authors/Find", (call) => (call.host === "m3" ? unimplemented : call.forward()));
-    expect((await authorsOf(members, revisions))[1]).toMatch(/^m3 cannot be asked: it runs etcd or an earlier release/);
+    expect((await authorsOf(members, revisions))[1]).toMatch(/^m3 cannot be asked: it runs etcd/);
     expect((await authorsOf(members, revisions, at("m3")))[0]).toMatch(/^the endpoint cannot confirm the timeline: it/);
   }),
 );

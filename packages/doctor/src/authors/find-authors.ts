@@ -17,7 +17,7 @@ const authorsRequest = (
   signal: AbortSignal | undefined,
 ): MemberRequest<AuthorsResponse> => ({
   signal,
-  unsupported: "it runs etcd or an earlier release of Quorate, which keep no authors",
+  unsupported: "it runs etcd, which keeps no authors",
   send: async (caller) => {
     const ask = async (from: number): Promise<AuthorsResponse> => {
       const request = encodeAuthorsRequest({ revisions: revisions.slice(from, from + revisionsPerAuthorsRequestMax) });

@@ -13,7 +13,7 @@ export interface SampleOptions {
 
 const sampleRequest = ({ durationMs, signal }: SampleOptions): MemberRequest<TrafficResponse> => ({
   signal,
-  unsupported: "it runs etcd or an earlier release of Quorate, which take no samples",
+  unsupported: "it runs etcd, which takes no samples",
   send: async (caller) => {
     const options = { timeoutMs: durationMs + caller.timeoutMs, signal };
     return decodeTrafficResponse(

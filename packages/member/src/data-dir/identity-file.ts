@@ -5,7 +5,7 @@
  * <data-dir>/member/identity    one line of JSON (`DiskRecord`), and one with its CRC-32C
  * ```
  *
- * etcd and earlier releases ignore the file. It records the file identities (inode and birth time) of itself and of the
+ * etcd ignores the file. It records the file identities (inode and birth time) of itself and of the
  * WAL, which differ in a copy. The member replaces the file by a rename, at each start and stop too. So even a copy
  * that is written into the original files is noticed: its content names an earlier inode.
  */

@@ -28,9 +28,9 @@ export interface RemovalMarker {
   readonly former: FormerMember;
   /** The peer URLs of the members that the removed member knew. `--peers` may not have them. */
   readonly seedPeers: readonly string[];
-  /** The last handshake of its member, as JSON. Earlier releases have not stored it. */
+  /** The last handshake of its member, as JSON. A stored marker may lack it. */
   readonly handshake?: string | undefined;
-  /** The name and peer URLs of the removed member. Earlier releases have not stored them. */
+  /** The name and peer URLs of the removed member. A stored marker may lack them. */
   readonly own?: { readonly name: string; readonly peerUrls: readonly string[] } | undefined;
 }
 

@@ -37,7 +37,7 @@ const jumpKey = "revision-jump";
 /** The jump also passes the revision in this row, which clients of another branch may have seen. */
 export const revisionFloorKey = "revision-floor";
 
-/** Returns the entry that records a jump at this time, and further rows. etcd and earlier releases skip it. */
+/** Returns the entry that records a jump at this time, and further rows. etcd skips it. */
 export function jumpEntry(wallMs: number, more: readonly ExtensionRow[] = []): Pick<Entry, "type" | "data"> {
   const carrier = encodeRaftRequest(RequestKind.range, emptyBytes, { origin: 0, serial: 1, ...anonymous });
   const change = encodeExtensionChange({ rows: [{ key: jumpKey, value: String(Math.floor(wallMs)) }, ...more] });

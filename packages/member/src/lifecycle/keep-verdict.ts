@@ -1,5 +1,4 @@
 /** Decides from the reports of all machines what `quorate recover --keep` does. */
-import { fenceKindOf } from "@quorate/api";
 import { compareIds, hexId, type MemberId } from "@quorate/base";
 import { byNewestLog, type Handshake, isEmpty } from "../peer-rpc/handshake.ts";
 import { type At, ofKind, type DivergedMember } from "../peer-rpc/reports.ts";
@@ -35,8 +34,8 @@ export type KeepVerdict =
  */
 const droppedSpansMax = 16;
 
-const isIntact = ({ fence }: Handshake): boolean => ["none", "stopped"].includes(fenceKindOf(fence));
-const isUsable = ({ fence }: Handshake): boolean => fenceKindOf(fence) !== "other";
+const isIntact = ({ fenceKind }: Handshake): boolean => fenceKind === undefined || fenceKind === "stopped";
+const isUsable = (handshake: Handshake): boolean => isIntact(handshake) || handshake.fenceKind === "copy";
 
 /** Sorts the newest log first. Of equal logs, the leader's goes first, because it may still grow. */
 const bestFirst = ({ handshake: a }: Survivor, { handshake: b }: Survivor): number =>

@@ -48,7 +48,7 @@ export function recoveryErrorOf(
       );
     case "foreign":
       return unchangedError(
-        `the members at ${verdict.urls.join(", ")} run etcd or an earlier release of Quorate`,
+        `the members at ${verdict.urls.join(", ")} run etcd`,
         "Start this release on their directories, or take the steps that `quoratectl doctor` prints.",
       );
     case "other-key":

@@ -47,6 +47,6 @@ export async function order<Kind extends OrderKind>(
   workMs = 0,
 ): Promise<OrderReply> {
   const result = await machines.ask([url], kind, request, { onceMs: machines.deadlines.lastMs + workMs, over: "new" });
-  if (result.kind === "foreign") return { kind: "refused", why: "it runs etcd or an earlier release" };
+  if (result.kind === "foreign") return { kind: "refused", why: "it runs etcd" };
   return result.kind === "answer" ? result.value : { kind: "unknown", why: whyUnanswered(result) };
 }

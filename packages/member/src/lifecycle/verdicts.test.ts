@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { clusterOf } from "../peer-rpc/init-plan.ts";
-import { unknownBranch } from "../peer-rpc/branch.ts";
+import { bareBranch } from "../testing/handshakes.ts";
 import { decideOnSeedPeer } from "../running/seed-peers/verdict.ts";
 import {
   aheadHandshake,
@@ -25,7 +25,7 @@ function handshake(n, more = {}) {
     ...{ runId: `b${n}`, clusterId: 7n, id: BigInt(n), disk: { id: BigInt(n), starts: 1 }, lead: 0n, term: lastTerm },
     ...{ commit: 10, commitTerm: 2, applied: 10, lastIndex, lastTerm, reach: { index: lastIndex, term: lastTerm } },
     ...{ isPublished: true, isConfirmed: true, revision: 5, hasWrites: true, bootstrapIndex: 0, spans: [] },
-    ...{ voters, laterVoters: voters, isJoint: false, branch: unknownBranch(lastIndex) },
+    ...{ voters, laterVoters: voters, isJoint: false, branch: bareBranch(lastIndex) },
     ...more,
   };
 }
@@ -53,7 +53,7 @@ const initOfAll = (reports) =>
     reports.map(({ url }) => url),
     reports,
   );
-const calling = (...numbers) => ({ branch: { ...unknownBranch(20), seedPeers: numbers.map(urlOf) } });
+const calling = (...numbers) => ({ branch: { ...bareBranch(20), seedPeers: numbers.map(urlOf) } });
 const neighbour = (members) => member(5, { clusterId: 8n, lead: 5n }, { members });
 const decided = { ...reservation, isDecided: true };
 
@@ -282,7 +282,7 @@ test.each([
   ],
   [
     "a fenced copy",
-    [member(1, { lastIndex: 21 }), member(2, { fence: "its data directory may be an older copy" })],
+    [member(1, { lastIndex: 21 }), member(2, { fence: "a copy", fenceKind: "copy" })],
     "trust-copy from m1 without m3",
   ],
 ])("recover with %s", (_, reports, expected) => {

@@ -52,7 +52,7 @@ function needText(options: MemberOptions, need: Need, reports: readonly At[]): s
     case "one-cluster":
       return `The seed peers belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
     case "own-member":
-      return `All members that answer run etcd or an earlier release, which add no machine by themselves. Upgrade one of them, or run \`${shellCommand("quoratectl", "member", "add", name, `--peer-urls=${urls}`)}\` for an empty directory. If it replaces a dead member, remove that one first.`;
+      return `All members that answer run etcd, which adds no machine automatically. Upgrade one of them, or run \`${shellCommand("quoratectl", "member", "add", name, `--peer-urls=${urls}`)}\` for an empty directory. If it replaces a dead member, remove that one first.`;
     case "operator":
       return `This member was removed, and stays out. To add it again, run \`${shellCommand("quoratectl", "member", "apply", "--add", `${name}=${urls}`)}\`. Otherwise disable its service, because a new process with an empty directory joins.`;
   }

@@ -58,21 +58,6 @@ export interface DivergentWrites {
   readonly access?: number;
 }
 
-/** Returns the branch for an earlier release, whose handshake has none. Each of its entries counts as a write. */
-export const unknownBranch = (lastIndex: LogIndex): Branch => ({
-  writtenAt: lastIndex,
-  members: [],
-  recovery: undefined,
-  ancestor: undefined,
-  evictedPeers: [],
-  drops: [],
-  removedMembers: [],
-  seedPeers: undefined,
-  leftUrls: [],
-  isStopped: false,
-  isQuorumDisconnected: false,
-});
-
 export const branchSchema: JsonSchema<Branch> = object({
   writtenAt: count,
   members: v.array(object({ id: memberId, name: v.string(), peerUrls: strings })),

@@ -1,5 +1,5 @@
 /** Turns what running members tell each other into the facts for `remedyFor`. */
-import { fenceKindOf, type Holder } from "@quorate/api";
+import type { Holder } from "@quorate/api";
 import { type Handshake, isEmpty } from "./handshake.ts";
 
 export interface HandshakeHolder extends Holder {
@@ -8,8 +8,8 @@ export interface HandshakeHolder extends Holder {
 
 /** @param timeline 0 for this member, and for those that are in no conflict with it. */
 export function handshakeHolder(handshake: Handshake, timeline: number): HandshakeHolder {
-  const { id, fence, voters, laterVoters } = handshake;
-  const ofFence = fence === undefined ? "intact" : fenceKindOf(fence) === "copy" ? "copy" : "replaced";
+  const { id, fenceKind, voters, laterVoters } = handshake;
+  const ofFence = fenceKind === undefined ? "intact" : fenceKind === "copy" ? "copy" : "replaced";
   return {
     handshake,
     id,

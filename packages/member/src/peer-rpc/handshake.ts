@@ -1,4 +1,5 @@
 /** What members tell each other about their disks and timelines. It travels as JSON, with hexadecimal IDs. */
+import { type Fence, type FenceKind, readFence } from "@quorate/api";
 import { type ClusterId, type LogIndex, type MemberId, noMember, parseHexId, type Term } from "@quorate/base";
 import type { Span } from "@quorate/state";
 import * as v from "valibot";
@@ -8,7 +9,6 @@ import {
   count,
   id64,
   type JsonSchema,
-  listOrEmpty,
   maybe,
   memberId,
   memberIdList,
@@ -16,7 +16,7 @@ import {
   spans,
   strings,
 } from "../records/json.ts";
-import { type Branch, branchSchema, unknownBranch } from "./branch.ts";
+import { type Branch, branchSchema } from "./branch.ts";
 
 /** What the sender of a handshake knows about its receiver. */
 export interface Knowledge {
@@ -44,6 +44,8 @@ export interface Knowledge {
 export interface Handshake {
   /** Names the process of the sender. Each of its Raft connections has this text too. */
   readonly runId: string;
+  /** The version of Quorate that the sender runs. */
+  readonly release: string;
   /** Later handshakes of a process have higher numbers. */
   readonly serial: number;
   readonly clusterId: ClusterId;
@@ -77,10 +79,11 @@ export interface Handshake {
   readonly laterVoters: readonly MemberId[];
   /** Whether the configuration is joint, as applied or after an entry of the log. The lists then have both halves. */
   readonly isJoint: boolean;
-  /** See `features.ts`. Undefined for a release whose handshakes do not list them. */
-  readonly features: readonly string[] | undefined;
-  /** Why the sender neither votes nor acknowledges. */
+  /** See `features.ts`. */
+  readonly features: readonly string[];
+  /** Why the sender neither votes nor acknowledges, as a sentence and as a code. */
   readonly fence: string | undefined;
+  readonly fenceKind: FenceKind | undefined;
   readonly branch: Branch;
   /** Undefined if the sender does not know who is at the URL that it calls. */
   readonly about: Knowledge | undefined;
@@ -97,9 +100,12 @@ export const isEmpty = (handshake: Pick<Handshake, "lastTerm" | "hasWrites">): b
 export const isAlone = ({ voters, id }: Pick<Handshake, "id" | "voters">): boolean =>
   voters.length === 1 && voters[0] === id;
 
-/** Tells whether the sender is a voter with a leader. Learners do not count: up to 0.5.0, they never forget a leader. */
+/** Tells whether the sender is a voter with a leader. A learner does not count, because it is no part of a quorum. */
 export const showsQuorum = ({ id, lead, voters }: Pick<Handshake, "id" | "lead" | "voters">): boolean =>
   lead !== noMember && voters.includes(id);
+
+export const handshakeFence = ({ fence, fenceKind }: Handshake): Fence | undefined =>
+  fence === undefined || fenceKind === undefined ? undefined : { kind: fenceKind, reason: fence };
 
 /** Sorts the newest log first. */
 export const byNewestLog = (a: Handshake, b: Handshake): number => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
@@ -116,29 +122,24 @@ const diskSchema: JsonSchema<Incarnation> = object({
 
 export const positionSchema: JsonSchema<EntryPosition> = object({ term: count, index: count });
 
-const knowledgeSchema: JsonSchema<Knowledge> = v.pipe(
-  object({
-    id: memberId,
-    standing: v.pipe(v.string(), v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
-    claim: maybe(v.fallback(v.nullable(v.picklist(["started", "awaited", "none"])), "none")),
-    peerUrls: listOrEmpty(v.string()),
-    runId: v.string(),
-    disk: maybe(diskSchema),
-    isPublished: boolean,
-    isAwaitedInitialMember: boolean,
-    forcedAt: count,
-    acknowledged: count,
-  }),
-  // Version 0.1.0 sends no claim, and knows members only by their IDs.
-  v.transform((about) => ({
-    ...about,
-    claim: about.claim ?? (about.isPublished ? "started" : about.isAwaitedInitialMember ? "awaited" : "none"),
-  })),
-);
+const knowledgeSchema: JsonSchema<Knowledge> = object({
+  id: memberId,
+  standing: v.pipe(v.string(), v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
+  claim: v.pipe(v.string(), v.fallback(v.picklist(["started", "awaited", "none"]), "none")),
+  peerUrls: strings,
+  runId: v.string(),
+  disk: maybe(diskSchema),
+  isPublished: boolean,
+  isAwaitedInitialMember: boolean,
+  forcedAt: count,
+  acknowledged: count,
+});
 
 export const handshakeSchema: JsonSchema<Handshake> = v.pipe(
   object({
     runId: v.string(),
+    // The releases from 0.3.0 to 0.10.0 send the same handshake, which does not name them.
+    release: v.optional(v.string(), "0.10.0"),
     serial: count,
     clusterId: id64 as JsonSchema<ClusterId>,
     id: memberId,
@@ -157,20 +158,20 @@ export const handshakeSchema: JsonSchema<Handshake> = v.pipe(
     lastTerm: count,
     revision: count,
     hasWrites: boolean,
-    bootstrapIndex: v.optional(count, 0),
+    bootstrapIndex: count,
     reach: positionSchema,
     spans,
     voters: memberIdList,
     laterVoters: memberIdList,
     isJoint: boolean,
-    features: maybe(strings),
+    features: strings,
     fence: maybe(v.string()),
-    branch: maybe(branchSchema),
+    fenceKind: v.optional(v.string(), ""),
+    branch: branchSchema,
     about: maybe(knowledgeSchema),
   }),
   v.transform((handshake) => ({
     ...handshake,
-    hasWrites: handshake.hasWrites || handshake.revision > 1,
-    branch: handshake.branch ?? unknownBranch(handshake.lastIndex),
+    fenceKind: handshake.fence === undefined ? undefined : readFence(handshake.fenceKind, handshake.fence).kind,
   })),
 );

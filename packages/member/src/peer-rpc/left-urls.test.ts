@@ -28,7 +28,6 @@ test.each([
   ["lists a member", { seedPeers: [urlOf(2)] }, ""],
   ["has the former address of a member, and lists only itself", { url: urlOf(2) }, "3"],
   ["finds a member under another name", { confirming: oldHandshake(2) }, ""],
-  ["finds a member of an earlier release", { confirming: oldHandshake(2, { branch: { members: [] } }) }, ""],
   ["finds another cluster", { confirming: oldHandshake(2, { clusterId: 8n }) }, "2,3"],
   ["finds another copy", { confirming: oldHandshake(2, { branch: { leftUrls: [1, 2, 3].map(urlOf) } }) }, "2,3"],
   [

@@ -55,8 +55,7 @@ export class LeftUrls {
   /** Allows the URLs that a peer calls. The peer must be a seed peer, or expect this member at its new address. */
   onConfirmingPeer({ clusterId, branch }: Handshake): void {
     if (clusterId !== this.#storage.clusterId) return;
-    // An earlier release lists no members, and calls them all.
-    const called = branch.members.length === 0 ? this.urls : branch.members.flatMap(({ peerUrls }) => peerUrls);
+    const called = branch.members.flatMap(({ peerUrls }) => peerUrls);
     this.#set(this.urls.filter((url) => !called.includes(url) || branch.leftUrls.includes(url)));
   }
 }

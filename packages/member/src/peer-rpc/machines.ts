@@ -20,12 +20,13 @@ import type {
 } from "../options.ts";
 import { toJson } from "../records/json.ts";
 import type { LeftUrls } from "./left-urls.ts";
+import { type OutdatedAnswer, outdatedSenderOf } from "./outdated.ts";
 import { parseResponse, type QuestionKind, type RequestOf, type ResponseOf } from "./questions.ts";
 
 type Urls = readonly string[];
 
-/** `foreign`: the server does not know the question. It is etcd, an earlier release, or another program. */
-export type Heard<T> = Asked<T> | { readonly kind: "foreign" };
+/** `foreign`: the server does not know the question. It is etcd, the previous release, or another program. */
+export type Heard<T> = Asked<T> | OutdatedAnswer | { readonly kind: "foreign" };
 
 export interface How extends Wait {
   /** Which connection to use. Only a new one proves that an address works, and delivers an order at most once. */
@@ -90,7 +91,9 @@ export class Machines {
     // 400 means an unknown kind of request, except for handshakes, which each release with this path knows.
     if (status === 404 || (status === 400 && kind !== "handshake")) return { kind: "foreign" };
     if (status !== 200) return brokenOff(`it answers with the status ${status}`, true);
-    return parseResponse(kind, body) ?? brokenOff("it is starting, waiting or stopping", true);
+    return (
+      outdatedSenderOf(body) ?? parseResponse(kind, body) ?? brokenOff("it is starting, waiting or stopping", true)
+    );
   }
 
   members(urls: Urls, wait?: Wait): Promise<Asked<RemoteCluster>> {

@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { toJson } from "../records/json.ts";
+import { outdatedSenderOf } from "./outdated.ts";
 import { parseRequest, parseResponse } from "./questions.ts";
 
-/** Each file has questions and answers that the members of a release have exchanged in its simulator. */
+/** Each file has questions and answers that the members of a release have exchanged. Those of 0.3.0 may be stored. */
 const recorded = (release: string) =>
   readFileSync(new URL(`testdata/${release}.jsonl`, import.meta.url), "utf8")
     .trim()
@@ -15,7 +16,7 @@ const requestOf = (json: unknown) => parseRequest(JSON.stringify(json));
 const responseOf = (kind, json: unknown) => parseResponse(kind, JSON.stringify(json))?.value;
 const handshakeOf = (release: string) => recorded(release).find(({ kind }) => kind === "card").request.card;
 
-test.each(["0.1.0", "0.2.0", "0.3.0"].flatMap(recorded))(
+test.each(["0.3.0", "0.10.0"].flatMap(recorded))(
   "the question $kind of $release and its answer are read, and written again with the same fields",
   ({ request, response }) => {
     const parsed = requestOf(request);
@@ -48,26 +49,32 @@ test("the joiner in the request for a report is called applicant in JSON", () =>
   expect(requestOf({ report: { applicant: joiner } }).request).toMatchObject({ joiner });
 });
 
-test("the handshake of 0.1.0 gets defaults for the fields of later releases", () => {
-  const card = handshakeOf("0.1.0");
-  const about = { ...card.about, isPublished: true };
-  expect([card.side, card.foundedAt, about.claim]).toEqual([undefined, undefined, undefined]);
-  expect(requestOf({ card: { ...card, about, revision: 2 } }).request).toMatchObject({
-    runId: card.badge,
-    bootstrapIndex: 0,
-    hasWrites: true,
-    branch: { writtenAt: card.lastIndex, members: [], isStopped: false },
-    about: { claim: "started", peerUrls: [] },
-  });
+test.each([
+  ["0.2.0", {}, "it runs Quorate 0.2.0 or earlier, which is too old for this release"],
+  ["0.10.0", { release: "0.9.0" }, "it runs Quorate 0.9.0, which is too old for this release"],
+  ["0.10.0", {}, undefined],
+  ["0.10.0", { release: "0.10.1" }, undefined],
+  ["0.10.0", { release: "0.100.0" }, undefined],
+  ["0.10.0", { release: "1.0.0" }, undefined],
+])("a handshake of %s with %j is refused because: %s", (release, changes, why) => {
+  const body = JSON.stringify({ card: { ...handshakeOf(release), ...changes } });
+  expect([outdatedSenderOf(body)?.why, parseRequest(body) === undefined]).toEqual([why, why !== undefined]);
+});
+
+test("the fences in the handshakes of 0.10.0 get their codes, and a code outranks the sentence", () => {
+  const cards = recorded("0.10.0").flatMap(({ kind, response }) => (kind === "card" ? response.card : []));
+  const kindOf = (card) => requestOf({ card }).request.fenceKind;
+  expect(cards.map(kindOf)).toEqual([undefined, "copy", "stopped", "lost"]);
+  expect(kindOf({ ...cards[1], fenceKind: "lost" })).toBe("lost");
 });
 
 test("unknown fields are ignored, also those that have the name of a field in the code", () => {
-  const card = handshakeOf("0.3.0");
+  const card = handshakeOf("0.10.0");
   expect(requestOf({ card: { ...card, later: 1, branch: 7, runId: 7 } })).toEqual(requestOf({ card }));
 });
 
 test("unknown values of a later release count as the most cautious known one", () => {
-  const card = handshakeOf("0.3.0");
+  const card = handshakeOf("0.10.0");
   const about = { ...card.about, standing: "later", claim: "later" };
   expect(requestOf({ card: { ...card, about } }).request.about).toMatchObject({ standing: "unknown", claim: "none" });
   expect(responseOf("rejoin", { kind: "later", reason: "why" })).toEqual({ kind: "wait", reason: "why" });
@@ -82,7 +89,7 @@ test.each([
   ["a lineage with texts", { spans: [["1"]] }],
   ["a branch that is null", { side: null }],
 ])("a handshake with %s is refused", (_, changes) => {
-  expect(requestOf({ card: { ...handshakeOf("0.3.0"), ...changes } })).toBeUndefined();
+  expect(requestOf({ card: { ...handshakeOf("0.10.0"), ...changes } })).toBeUndefined();
 });
 
 test.each(["", "null", "[]", "{}", '{"later":{}}', '{"limits":null}'])("the request '%s' is refused", (body) => {

@@ -30,6 +30,7 @@ import {
   type OrderReply,
   replySchema,
 } from "./orders.ts";
+import { outdatedSenderOf } from "./outdated.ts";
 import {
   type JoinerInfo,
   joinerSchema,
@@ -168,8 +169,9 @@ export type ParsedRequest<Kinds extends QuestionKind = QuestionKind> = {
 const kinds = Object.keys(schemas) as QuestionKind[];
 const requestSchema = object(Object.fromEntries(kinds.map((kind) => [kind, v.exactOptional(schemas[kind][0])])));
 
-/** Returns undefined if the request is malformed, or of an unknown kind. */
+/** Returns undefined if the request is malformed, of an unknown kind, or from a release that is too old. */
 export function parseRequest(body: string): ParsedRequest | undefined {
+  if (outdatedSenderOf(body) !== undefined) return undefined;
   const [kind, request] = Object.entries(fromJson(requestSchema, body) ?? {})[0] ?? [];
   return kind === undefined ? undefined : ({ kind, request } as ParsedRequest);
 }

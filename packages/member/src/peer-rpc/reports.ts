@@ -77,14 +77,14 @@ export interface MemberReport {
   /** The members of other branches that the sender remembers. Empty in the answer to a member. */
   readonly divergedMembers: readonly DivergedMember[];
   readonly compactRevision: number;
-  /** What the sender's cluster key trusts, if the request asks. Undefined without a key, and for releases up to 0.3.0. */
+  /** What the sender's cluster key trusts, if the request asks. Undefined without a key. */
   readonly trust?: KeyTrust | undefined;
 }
 
 export type Report =
   | WaitingReport
   | MemberReport
-  /** A member of etcd or of an earlier release, which tells only its members. */
+  /** A member of etcd, which tells only its members. */
   | ({ readonly kind: "foreign" } & RemoteCluster)
   /** `isUnknown`: a member may run there. Otherwise the port is closed, or belongs to another program. */
   | { readonly kind: "silent"; readonly why: string; readonly isUnknown: boolean };
@@ -133,7 +133,7 @@ const memberReportSchema: JsonSchema<MemberReport> = object({
   refusal: maybe(v.string()),
   divergentWrites: maybe(divergentWritesSchema),
   divergedMembers: listOrEmpty(divergedMemberSchema),
-  compactRevision: v.optional(count, 0),
+  compactRevision: count,
   trust: maybe(v.array(object({ fingerprint: v.string(), revocations: strings }))),
 });
 
@@ -145,13 +145,12 @@ const waitingReportSchema: JsonSchema<WaitingReport> = v.pipe(
     zone: v.string(),
     isStandby: boolean,
     peerUrls: strings,
-    peers: maybe(strings),
+    peers: strings,
     seedPeers: strings,
     condition: v.picklist(conditions),
     reservation: maybe(reservationSchema),
   }),
-  // An earlier release sends only one list.
-  v.transform((report) => ({ ...report, kind: "waiting" as const, peers: report.peers ?? report.seedPeers })),
+  v.transform((report) => ({ ...report, kind: "waiting" as const })),
 );
 
 export const reportSchema: JsonSchema<WaitingReport | MemberReport> = v.union([
@@ -179,6 +178,6 @@ export function clustersIn(reports: readonly At[]): SeenCluster[] {
   return [...urls].map(([clusterId, some]) => ({ clusterId, urls: some }));
 }
 
-/** Tells whether a member leads, or is connected to its leader. Up to 0.5.0, a learner never forgets a dead leader. */
+/** Tells whether a member leads, or is connected to its leader. Raft forgets a dead leader only later. */
 export const isLed = ({ handshake, connected }: MemberReport): boolean =>
   handshake.lead !== noMember && (handshake.lead === handshake.id || connected.includes(handshake.lead));

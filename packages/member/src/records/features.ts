@@ -9,44 +9,23 @@ import { invariant } from "@quorate/base";
 import { compareMinor, RequestKind, type StateMachine, type SemanticVersion } from "@quorate/state";
 
 /** Members announce these names to each other. Never change the meaning of one. */
-export type Feature =
-  | "auth"
-  | "downgrade"
-  | "extra-voters"
-  | "large-entries"
-  | "operations"
-  | "pending-voters"
-  | "spares";
+export type Feature = "downgrade" | "extra-voters" | "operations" | "pending-voters" | "spares";
 
 interface FeatureRule {
   /** The name of the feature in the text of a refusal. */
   readonly description: string;
-  /**
-   * Tells whether a server that announces nothing has the feature. This is etcd, or the release b358a180, which reports
-   * the version 3.6. A feature that b358a180 lacks must not be concluded from this version.
-   */
-  isImpliedBy(version: SemanticVersion, isFromNode: boolean): boolean;
+  /** Tells whether this version of etcd has the feature. etcd announces none. */
+  isImpliedBy(version: SemanticVersion): boolean;
   /** Tells whether the log may have such entries already. Then a member that does not answer is no obstacle. */
   isInUse(stateMachine: StateMachine): boolean;
 }
 
 export const features: Readonly<Record<Feature, FeatureRule>> = {
-  auth: {
-    description: "users and roles",
-    isImpliedBy: (_version, isFromNode) => !isFromNode,
-    isInUse: ({ auth }) => auth.revision > 1,
-  },
   downgrade: {
     description: "a downgrade",
     isImpliedBy: (version) => compareMinor(version, { major: 3, minor: 5, patch: 0 }) >= 0,
     // An operator must be able to cancel a downgrade after which a member does not start.
     isInUse: ({ downgrade }) => downgrade.isEnabled,
-  },
-  "large-entries": {
-    description: "a request of 10 MiB or more",
-    isImpliedBy: () => true,
-    // Clusters with a high --max-request-bytes rely on such writes, also while a member is down.
-    isInUse: () => true,
   },
   // Only the leader proposes these entries. It checks the handshakes of the members instead of asking them.
   operations: { description: "joint changes of members", isImpliedBy: () => false, isInUse: () => false },
@@ -60,17 +39,14 @@ export const features: Readonly<Record<Feature, FeatureRule>> = {
   "pending-voters": { description: "pending voters", isImpliedBy: () => false, isInUse: () => false },
 };
 
-/** The features of this version. */
-export const ownFeatures: readonly string[] = Object.keys(features);
-
 /**
- * The largest request that needs no feature. The WAL of release f625f28 accepts only records below 10 MiB, and a record
- * is slightly larger than its request.
+ * The features that this release announces. Every supported server has the first two, but 0.10.0 refuses users, roles
+ * and writes of 10 MiB next to a member of Quorate that does not announce them.
  */
-const smallRequestBytesMax = 10 * 1024 * 1024 - 1024;
+export const ownFeatures: readonly string[] = ["auth", "large-entries", ...Object.keys(features)];
 
 /**
- * The feature that each kind of request needs. `common`: every release applies the kind. `unused`: Quorate does not
+ * The feature that each kind of request needs. `common`: every server applies the kind. `unused`: Quorate does not
  * propose it. A new kind does not compile without a row.
  */
 const featureByKind: Readonly<Record<keyof typeof RequestKind, Feature | "common" | "unused">> = {
@@ -86,18 +62,17 @@ const featureByKind: Readonly<Record<keyof typeof RequestKind, Feature | "common
   alarm: "common",
   leaseCheckpoint: "common",
   header: "unused",
-  authEnable: "auth",
-  authDisable: "auth",
-  authUserAdd: "auth",
-  authUserDelete: "auth",
-  authUserChangePassword: "auth",
-  authUserGrantRole: "auth",
-  authUserRevokeRole: "auth",
-  authRoleAdd: "auth",
-  authRoleDelete: "auth",
-  authRoleGrantPermission: "auth",
-  authRoleRevokePermission: "auth",
-  // A login needs no check: a member without the feature `auth` has stopped before authentication was enabled.
+  authEnable: "common",
+  authDisable: "common",
+  authUserAdd: "common",
+  authUserDelete: "common",
+  authUserChangePassword: "common",
+  authUserGrantRole: "common",
+  authUserRevokeRole: "common",
+  authRoleAdd: "common",
+  authRoleDelete: "common",
+  authRoleGrantPermission: "common",
+  authRoleRevokePermission: "common",
   authenticate: "common",
   authStatus: "unused",
   authUserGet: "unused",
@@ -117,14 +92,13 @@ const featureByNumber = new Map(
 );
 
 /**
- * Returns the feature that all members need for an entry. Undefined if every release can apply it.
+ * Returns the feature that all members need for an entry. Undefined if every server can apply it.
  *
  * @param kind field number of the request in `InternalRaftRequest`.
  * @throws InvariantError if Quorate must not propose this kind.
  */
-export function neededFeature(kind: number, requestBytes: number): Feature | undefined {
+export function neededFeature(kind: number): Feature | undefined {
   const feature = featureByNumber.get(kind) ?? "unused";
   invariant(feature !== "unused", "it is not recorded which members can apply this request", () => ({ kind }));
-  if (feature !== "common") return feature;
-  return requestBytes > smallRequestBytesMax ? "large-entries" : undefined;
+  return feature === "common" ? undefined : feature;
 }

@@ -2,8 +2,8 @@
  * The JSON of the questions between machines, and of small files and rows. Each message has a valibot schema next to its
  * type. `isolatedDeclarations` cannot derive an exported type from a schema, so the compiler checks one against the other.
  *
- * Releases must understand each other. So a schema ignores unknown fields, and has a default for each field that an earlier
- * release does not send.
+ * Releases must understand each other. So a schema ignores unknown fields, and has a default for each field that the
+ * previous release does not send, or that stored data may lack.
  */
 import { hexId, type MemberId, parseHexId } from "@quorate/base";
 import { type Span, spansFromJson, spansToJson } from "@quorate/state";
@@ -11,7 +11,7 @@ import * as v from "valibot";
 
 export type JsonSchema<T> = v.GenericSchema<unknown, T>;
 
-/** The fields that have another name in JSON than in the code, in all messages. Earlier releases know only the JSON name. */
+/** The fields that have another name in JSON than in the code, in all messages. Stored files and the previous release use them. */
 const jsonNames: ReadonlyMap<string, string> = new Map([
   ["bootstrap", "found"],
   ["bootstrapIndex", "foundedAt"],

@@ -6,7 +6,7 @@
  *                     └────────(MemberRemove)──► removed
  * ```
  *
- * The entry of the addition carries the mark, so a member is never added without it. To etcd and to earlier releases, a
+ * The entry of the addition carries the mark, so a member is never added without it. To etcd, a
  * pending voter is an ordinary learner. Above `--max-learners`, the entry is a joint one (`capacity.ts`).
  */
 import type { MemberId } from "@quorate/base";

@@ -11,7 +11,7 @@ export interface Profile {
   readonly zone: string;
   readonly features: readonly string[];
   readonly reserve?: Reserve | undefined;
-  /** See `MemberOptions` for this field and the next. Earlier releases publish neither. */
+  /** See `MemberOptions` for this field and the next. A stored profile may lack both. */
   readonly requiresCertificates?: boolean | undefined;
   readonly certificateNames?: readonly string[] | undefined;
 }
@@ -36,7 +36,7 @@ export function profileRow(localId: MemberId, options: MemberOptions): Extension
 }
 
 /**
- * Returns the profile of a member. Undefined if the member has last run as etcd or as an earlier release, or has never
+ * Returns the profile of a member. Undefined if the member has last run as etcd, or has never
  * published.
  */
 export function profileOf({ extension }: Pick<StateMachine, "extension">, id: MemberId): Profile | undefined {

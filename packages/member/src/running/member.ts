@@ -385,7 +385,7 @@ export class Member {
    * Handles a Raft message from another member. Ignores removed members.
    *
    * @param channel posted messages are checked more strictly, because anybody can send them.
-   * @param runId of the sender's connection. Undefined for etcd and earlier releases.
+   * @param runId of the sender's connection. Undefined for etcd.
    * @returns why the message was refused. Undefined if it was accepted or ignored.
    */
   step(message: Message, channel: MessageChannel = "streamed", runId?: string): MessageRefusal {

@@ -33,7 +33,7 @@ export class Node {
   member: Member | undefined;
   stopped: MemberStopReason | undefined;
   /** What the member tells others about its program. */
-  program: { readonly server: string; readonly features?: readonly string[]; readonly hasLeases?: false } = {
+  program: { readonly server: string; readonly features?: readonly string[]; readonly release?: string } = {
     server: "3.6.14",
     features: ownFeatures,
   };
@@ -304,8 +304,10 @@ export class MemoryCluster {
         if (member === undefined) return { kind: "closed" };
         if (programOf(member).features === undefined || from.program.features === undefined)
           return answered({ status: 404, body: "" });
-        const answer = await member.answerIdentity(body);
-        return answered({ status: answer === undefined ? 400 : 200, body: answer ?? "" });
+        const as = ({ release }: Node["program"], json: string): string =>
+          release === undefined ? json : json.replace(/(?<="release":")[^"]*/, release);
+        const answer = await member.answerIdentity(as(from.program, body));
+        return answered({ status: answer === undefined ? 400 : 200, body: as(programOf(member), answer ?? "") });
       },
       sameUrls: (a, b) =>
         Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: `${a.join()} != ${b.join()}` }),
@@ -322,8 +324,6 @@ export class MemoryCluster {
       lease: (urls, path, body) => {
         const member = at(urls);
         if (member === undefined) return Promise.reject(new Error("no member answers"));
-        if (programOf(member).hasLeases === false)
-          return Promise.resolve({ status: 404, body: "404 page not found\n" });
         return member.leases.answer(path, body);
       },
     };

@@ -1,7 +1,7 @@
 /** Handshakes of members whose timelines part after entry 10. */
 import type { Span } from "@quorate/state";
 import type { Handshake } from "../peer-rpc/handshake.ts";
-import { type Branch, unknownBranch } from "../peer-rpc/branch.ts";
+import type { Branch } from "../peer-rpc/branch.ts";
 
 type Changes = Partial<
   Omit<Handshake, "branch"> & { branch: Partial<Branch>; to: number; wallMs: number; survivors: bigint[] }
@@ -23,6 +23,21 @@ export const span = (term: number, from: number, to: number, more = {}) => ({
   ...more,
 });
 
+/** A branch without members or recoveries, in which each entry is a write. */
+export const bareBranch = (lastIndex: number): Branch => ({
+  writtenAt: lastIndex,
+  members: [],
+  recovery: undefined,
+  ancestor: undefined,
+  evictedPeers: [],
+  drops: [],
+  removedMembers: [],
+  seedPeers: undefined,
+  leftUrls: [],
+  isStopped: false,
+  isQuorumDisconnected: false,
+});
+
 export const commonSpans = [span(1, 1, 3, { markIndex: 1, mark: 0 }), span(2, 4, 10)];
 
 /** By default, an old member with `quorate start` that has no quorum, and nothing after the fork. m4 is the standby. */
@@ -33,6 +48,8 @@ export function oldHandshake(n: number, { branch = {}, spans = commonSpans, ...m
     ...{
       ...membersOf(n)[0],
       runId: `b${n}`,
+      release: "0.10.0",
+      features: [],
       serial: 1,
       zone: "",
       clusterId: 7n,
@@ -48,7 +65,7 @@ export function oldHandshake(n: number, { branch = {}, spans = commonSpans, ...m
       reach: { term, index: to },
     },
     ...{ voters, laterVoters: voters, isJoint: false, ...more },
-    branch: { ...unknownBranch(10), members: membersOf(1, 2, 3, 4), seedPeers: [], ...branch },
+    branch: { ...bareBranch(10), members: membersOf(1, 2, 3, 4), seedPeers: [], ...branch },
   };
 }
 

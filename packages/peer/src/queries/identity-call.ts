@@ -19,7 +19,7 @@ export function callIdentity(
   const headers = { "Content-Type": "application/json" };
   const body = Buffer.from(json);
   const question = { method: "POST", path: identityPath, headers, body, answerBytesMax: identityBytesMax };
-  // Earlier releases and waiting machines do not name themselves.
+  // Waiting machines do not name themselves.
   const isOther = (from: string | undefined): boolean =>
     from !== undefined && member !== undefined && from !== hexId(member);
   return raceUrls(urls, {

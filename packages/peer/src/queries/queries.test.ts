@@ -39,7 +39,7 @@ describe("queries to members", () => {
   });
 
   test("versions, a downgrade in progress, and the hash of the keys are read from a member", async () => {
-    const versions = { server: "3.6.0", cluster: "3.6.0", storage: "3.6.0", isFromNode: true };
+    const versions = { server: "3.6.0", cluster: "3.6.0", storage: "3.6.0" };
     expect((await fetchVersions([member.url], options)).value).toEqual(versions);
     expect((await fetchVersions(["http://127.0.0.1:1", member.url], options)).value).toEqual(versions);
     expect((await fetchVersions(["http://127.0.0.1:1"], options)).value).toBeUndefined();

@@ -46,8 +46,6 @@ export interface PeerVersions {
   readonly storage?: string;
   /** Absent if the server announces no features, like etcd. */
   readonly features?: readonly string[];
-  /** True for a server without features that sends `Keep-Alive`, as Node does. Go never sends it. */
-  readonly isFromNode?: boolean;
 }
 
 /** The response to a query. */
@@ -74,7 +72,7 @@ export async function fetchMembers(
 
 /** Requests the versions from the member at `peerUrls`. */
 export async function fetchVersions(peerUrls: readonly string[], options: QueryOptions): Promise<Asked<PeerVersions>> {
-  return await firstOf(peerUrls, "/version", options, { headers: { Connection: "keep-alive" } }, (answer) => {
+  return await firstOf(peerUrls, "/version", options, {}, (answer) => {
     const fields = JSON.parse(answer.body) as Partial<Record<string, unknown>> | null;
     const text = (name: string): string => (typeof fields?.[name] === "string" ? fields[name] : "");
     const storage = text("storage");
@@ -84,7 +82,6 @@ export async function fetchVersions(peerUrls: readonly string[], options: QueryO
       cluster: text("etcdcluster"),
       ...(storage === "" ? {} : { storage }),
       ...(features === undefined ? {} : { features }),
-      ...(headerOf(answer.headers, "keep-alive") === undefined || features !== undefined ? {} : { isFromNode: true }),
     };
   });
 }

@@ -165,12 +165,9 @@ class FileLoader {
         [...new Set(value.map(wordOf).map(cleanSetting))].filter((item) => item !== ""),
       );
     }
-    const earlier = value instanceof YamlWord ? String(value.value) : text;
-    if (key === flag.name) this.#values.earlier.set(flag.name, [earlier, text]);
-    if (flag.name === "initial-cluster-token" && earlier !== text) {
-      const cause = `earlier versions read the token ${text} as ${earlier}, which gives a new cluster other IDs`;
-      this.#warn(`${cause}; put the token in quotation marks on all members`, key);
-    }
+    // Stored directories may be named after the number that a value such as `010` means in YAML.
+    if (key === flag.name)
+      this.#values.etcdReadings.set(flag.name, value instanceof YamlWord ? [text, String(value.value)] : [text]);
   }
 
   group(key: string, keys: ReadonlyMap<string, string>, value: YamlValue): void {

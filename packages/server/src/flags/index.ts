@@ -1,6 +1,6 @@
 export * from "./config.ts";
 export { isSelfSigned, listensWithTls, unenforcedNotices } from "./enforceable.ts";
-export { findMember } from "./earlier-location.ts";
+export { findMember } from "./etcd-location.ts";
 export { helpText, usageText } from "./help.ts";
 export { serverFlags, variableOf } from "./table.ts";
 export { ownFlags } from "./table-own.ts";

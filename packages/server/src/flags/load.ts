@@ -2,7 +2,7 @@
 import { errorText, invariant } from "@quorate/base";
 import { buildConfig } from "./build.ts";
 import { parseConfigFile, type YamlParser } from "./config-file.ts";
-import { type FindMember, keepEarlierLocation } from "./earlier-location.ts";
+import { type FindMember, keepEtcdLocation } from "./etcd-location.ts";
 import { helpText } from "./help.ts";
 import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "./outcome.ts";
 import { configFilePath, parseOwnVariables, parseVariables, takeCommandLine } from "./parse.ts";
@@ -144,16 +144,16 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
     notices.push(...parseOwnVariables(env.variables, values));
     for (const { name } of ownFlags) if (values.isGiven(name)) used.give(name, values.get(name));
     if (!values.isGiven("config-file") && env.variables["ETCD_CONFIG_FILE"] === undefined) {
-      // The name of the variable has stray characters, so earlier versions used the flags and the other variables.
-      used.earlier.clear();
+      // The name of the variable has stray characters, so etcd uses the flags and the other variables.
+      used.etcdReadings.clear();
       for (const { name } of serverFlags) {
-        const text = values.earlier.get(name)?.[0] ?? env.variables[variableOf(name)] ?? "";
-        if (text !== "") used.earlier.set(name, [text]);
+        const text = values.etcdReadings.get(name)?.[0] ?? env.variables[variableOf(name)] ?? "";
+        if (text !== "") used.etcdReadings.set(name, [text]);
       }
     }
   }
   complete(used, env.completeFlags ?? withoutStart, notices);
-  notices.push(...used.notices, ...keepEarlierLocation(used, env.findMember));
+  notices.push(...used.notices, ...keepEtcdLocation(used, env.findMember));
   const conflicts = verifyOlderNames(used);
   notices.push(...applyOlderNames(used));
   const problems = [...conflicts, ...verify(used, path === "" ? "flags" : "file")];

@@ -17,7 +17,7 @@ function usage(flag: string, message: string): FlagFailure {
 function set(values: FlagValues, flag: FlagDefinition, text: string): void {
   try {
     values.read(flag, text, `--${flag.name}`);
-    values.earlier.set(flag.name, [text]);
+    values.etcdReadings.set(flag.name, [text]);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     const name = flag.name;
@@ -108,7 +108,7 @@ function takeVariables(env: Environment, values: FlagValues, flags: readonly Fla
     const typedName = typedVariableName(env, variable);
     const text = env[typedName] ?? "";
     if (text === "" || knownVariables.has(variable)) continue;
-    if (typedName === variable) values.earlier.set(flag.name, [text]);
+    if (typedName === variable) values.etcdReadings.set(flag.name, [text]);
     if (meantText(flag, text) === "") continue;
     if (onCommandLine.has(flag.name)) {
       const message = `${shadowed}: ${variable} and --${flag.name} are both set`;

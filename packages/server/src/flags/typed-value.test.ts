@@ -104,10 +104,6 @@ describe("the configuration file", () => {
     expect(config(fromFile, {}, { f })).toMatchObject(expected);
   });
 
-  test("a token that earlier versions read as another number gets a warning", () => {
-    expect(warnings(fromFile, {}, { f: "initial-cluster-token: 1.10" })).toContain("read the token 1.10 as 1.1");
-  });
-
   test("keys of a configuration file can have any case, and the spelling in lower case wins, as in etcd", () => {
     const f = "Data-Dir: d\nname: a\nNAME: b\nPeer-Transport-Security: {Auto-TLS: true}";
     expect(config(fromFile, {}, { f })).toMatchObject({ dataDir: "d", name: "a", peerTls: { autoTls: true } });
@@ -152,7 +148,7 @@ describe("a member that has run with an odd setting", () => {
     expect(flagRefusal(args, variables, { f, [old]: "a", [fresh]: "b" })[0]).toContain("both contain a member");
   });
 
-  test("a member keeps its WAL if an earlier version ignored the key Wal-Dir", () => {
+  test("a member keeps a WAL in its data directory although the file has the key Wal-Dir", () => {
     const c = config(fromFile, {}, { f: "data-dir: d\nWal-Dir: w", "d/member/wal": "a" });
     expect([c.dataDir, c.walDir]).toEqual(["d", ""]);
   });

@@ -113,8 +113,8 @@ export class FlagValues {
   readonly #values: Map<string, FlagValue> = new Map();
   /** Flags from the command line, variables or the configuration file. */
   readonly given: Set<string> = new Set();
-  /** Given values as earlier versions read them. It lacks the settings that they did not recognize. */
-  readonly earlier: Map<string, readonly string[]> = new Map();
+  /** Given values as etcd reads them, for `etcd-location.ts`. It lacks the variables that etcd ignores. */
+  readonly etcdReadings: Map<string, readonly string[]> = new Map();
   /** Warnings about the way in which values were typed. */
   readonly notices: Notice[] = [];
 

@@ -1,4 +1,7 @@
-// This file imports nothing, so that `--version` of the commands loads nothing else.
+// This file imports only the release, so that `--version` of the commands loads nothing else.
+import { quorateVersion } from "@quorate/base/release";
+
+export { quorateVersion };
 
 /** The version of etcd that this program reports by default to clients, peers and scripts, and writes to disk. */
 export const etcdVersion = "3.6.14";
@@ -8,9 +11,6 @@ export const etcdVersionLine = "3.6";
 
 /** The version that a member reports for each value of `--etcd-version`. */
 export const etcdVersionsByLine: Readonly<Record<string, string>> = { [etcdVersionLine]: etcdVersion, "3.7": "3.7.3" };
-
-/** The version of Quorate. */
-export const quorateVersion = "0.10.0";
 
 /** The build replaces this name by a text. */
 declare const SOURCE_COMMIT: string | undefined;

@@ -5,7 +5,7 @@
  * ~/.local/state/quorate/<hash>    three lines: its --peers, the absolute path, and the name of the member
  * ```
  *
- * Release 0.3.0 wrote no name, kept a note for each directory, and started from the noted one.
+ * A stored note may lack the name. The directory then gives it, so that such a note stops a start too.
  */
 import { createHash } from "node:crypto";
 import { basename, join, resolve } from "node:path";
@@ -17,8 +17,6 @@ export interface DirectoryNote {
   readonly file: string;
   readonly path: string;
   readonly name: string;
-  /** Release 0.3.0 has written it. */
-  readonly isLegacy: boolean;
   readonly modifiedMs: number;
 }
 
@@ -49,7 +47,7 @@ function readNotes({ seedPeers }: CommandLine): DirectoryNote[] {
     const [words = "", path = "", name = ""] = utf8Decode(readBytes(file)).split("\n");
     if (path === "" || !seedPeers.some((one) => words.split(",").includes(wordOf(one)))) return [];
     const modifiedMs = disk.info(file)?.modifiedMs ?? 0;
-    return [{ file, path, name: name || basename(path, ".etcd"), isLegacy: name === "", modifiedMs }];
+    return [{ file, path, name: name || basename(path, ".etcd"), modifiedMs }];
   };
   return orNone(() => disk.list(folder()))
     .flatMap((name) => orNone(() => read(join(folder(), name))))
@@ -68,7 +66,7 @@ async function overwrite(path: string, bytes: Uint8Array): Promise<void> {
     file.writeAt(bytes, 0);
     file.truncate(bytes.length);
     await file.sync();
-    syncName(path);
+    await syncName(path);
   } finally {
     file.close();
   }
@@ -87,7 +85,7 @@ export async function noteDirectory(
   const earlier = readNotes(commandLine).filter((note) => isSameName(commandLine, note.name, name));
   if (earlier.length === 0 && !commandLine.isDirectoryDefault) return;
   try {
-    makeDurableFolder(folder());
+    await makeDurableFolder(folder());
     const bytes = utf8Encode(`${commandLine.seedPeers.map(wordOf).join()}\n${path}\n${name}\n`);
     const own = join(folder(), createHash("sha256").update(bytes).digest("hex").slice(0, 16));
     for (const target of earlier.length > 0 ? earlier.map(({ file }) => file) : [own]) await overwrite(target, bytes);

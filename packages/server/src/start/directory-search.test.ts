@@ -82,7 +82,7 @@ test.each([true, false])(
   },
 );
 
-test("a start follows the newest note of 0.3.0, and no older one after that directory is gone", async () => {
+test("the newest note without a name stops a start, and no older one does after that directory is gone", async () => {
   vi.stubEnv("XDG_STATE_HOME", scope.dir());
   mkdirSync(`${stateHome()}/quorate`);
   const [, newest] = [1, 3, 2].map((seconds) => {
@@ -92,10 +92,7 @@ test("a start follows the newest note of 0.3.0, and no older one after that dire
     utimesSync(`${stateHome()}/quorate/${seconds}`, seconds, seconds);
     return path;
   });
-  expect(await start()).toMatchObject({
-    command: { config: { dataDir: newest } },
-    settings: { followsLegacyNote: true },
-  });
+  expect((await start()).command.problems[0].message).toContain(`the last start has used ${newest};`);
   rmSync(newest, { recursive: true });
   expect((await start()).command.config.dataDir).toBe("a.etcd");
 });

@@ -89,9 +89,7 @@ export class DirectorySearch {
     const near = namesIn(resolve())
       .filter((one) => one.endsWith(suffix))
       .map((one) => ({ path: resolve(one), name: basename(one, suffix), source: "working-directory" }) as const);
-    const noted = lastNotes(question).map(
-      (one) => ({ ...one, source: one.isLegacy ? "legacy-note" : "note" }) as const,
-    );
+    const noted = lastNotes(question).map((one) => ({ ...one, source: "note" }) as const);
     const candidates = new Map<string, Candidate>();
     for (const { path, name, source } of [...near, ...noted].filter((one) => hasFiles(one.path))) {
       const hasOwnName = isSameName(question, question.name, name);

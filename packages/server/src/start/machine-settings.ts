@@ -36,8 +36,6 @@ export class MachineSettings {
   readonly disk: PinnedDisk;
   /** Other directories that may be meant. */
   unused: readonly string[] = [];
-  /** Only a note of release 0.3.0 leads to the directory. */
-  followsLegacyNote = false;
   /** Other files of the member that ran in this process have taken the place of its own. */
   isSwapped = false;
   onNoFlock: (() => void) | undefined;
@@ -86,7 +84,6 @@ export class MachineSettings {
     if (message !== undefined) return { command: read(() => ({ flag: "--data-dir", message })) };
     const settings = new MachineSettings(commandLine, isUsual ? usual : (found[0]?.path ?? usual), directories);
     if (isUsual) settings.unused = found.map(({ path }) => path).filter((path) => path !== resolve(usual));
-    else settings.followsLegacyNote = found[0]?.source === "legacy-note";
     return { settings, command: await settings.#complete(read) };
   }
 

@@ -7,7 +7,7 @@ export interface Candidate {
   /** It is named after this machine. */
   readonly hasOwnName: boolean;
   /** What leads to it. Machines may share notes, with their home. */
-  readonly source: "working-directory" | "note" | "legacy-note";
+  readonly source: "working-directory" | "note";
   /** Where its member has run. `elsewhere` includes another process on this machine. */
   readonly ran: "here" | "elsewhere" | "unknown";
 }

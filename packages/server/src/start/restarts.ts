@@ -1,6 +1,5 @@
 /** Looks at the machine in each round, and starts the server again when its `MachineSettings` no longer fit. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { shellWord } from "@quorate/api";
 import { errorText, InvariantError, type Logger, type MemberId } from "@quorate/base";
 import { BootError, DirectoryChanged, type MemberPorts, type MemberStopReason } from "@quorate/member";
 import { warnOfNoFlock } from "../boot/directory-warnings.ts";
@@ -60,7 +59,7 @@ export class Restarts {
           isChanged,
         });
         // A start that fails or only waits must not hide where the data is.
-        if (!this.#settings.followsLegacyNote) await noteDirectory(this.#config, this.#settings.commandLine, logger);
+        await noteDirectory(this.#config, this.#settings.commandLine, logger);
         this.#memberId = await this.#settings.memberId();
         this.#onChange = () => void (server.isClosing || stop({ kind: "rejoin" }));
         return server;
@@ -92,10 +91,6 @@ export class Restarts {
     const { dataDir } = this.#config;
     this.#watched = settings;
     settings.onNoFlock = () => warnOfNoFlock(logger);
-    if (settings.followsLegacyNote) {
-      const fields = { "data-dir": dataDir, advice: `keep that folder, and add --data-dir ${shellWord(dataDir)}` };
-      logger.log("warn", "a note of release 0.3.0 has chosen a data directory outside the working directory", fields);
-    }
     if (settings.unused.length > 0) {
       const fields = { "data-dir": dataDir, unused: settings.unused, advice: "set --data-dir to the right one" };
       logger.log("warn", "several directories hold a member of this machine", fields);

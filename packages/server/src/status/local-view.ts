@@ -3,7 +3,8 @@ import { resolve } from "node:path";
 import {
   type ClusterStatusResponse,
   countVoters,
-  fenceKindOf,
+  type Fence,
+  fenceOfRow,
   halvesOf,
   hasQuorum,
   isAddition,
@@ -16,6 +17,7 @@ import {
 } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, noMember } from "@quorate/base";
 import {
+  handshakeFence,
   isPendingVoter,
   isSpare,
   isStandby,
@@ -35,7 +37,8 @@ export type PeerViewAnswers = ReadonlyMap<MemberId, PeerViewAnswer>;
 type KnownMember = RemoteMember & { readonly zone?: string };
 
 /** The evidence about one member, with the facts that its row shows. */
-interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
+interface Findings extends Pick<Evidence, "silence" | "stall"> {
+  readonly fence: Fence | undefined;
   readonly outdatedKey: string;
   readonly isDiskSlow: boolean;
   readonly slowness: readonly Slowness[];
@@ -70,7 +73,7 @@ function missingGuarantees(rows: readonly MemberHealth[]): string[] {
   const names = rows.filter(({ isForeign }) => isForeign).map(({ name, id }) => name || id.toString(16));
   if (names.length === 0) return [];
   return [
-    `These members run etcd or an earlier release of Quorate: ${names.join(", ")}. Each counts as a zone of its own.`,
+    `These members run etcd: ${names.join(", ")}. Each counts as a zone of its own.`,
     "They are not fenced after a wiped disk or an older copy, and they fence nobody.",
     "While one of them is a voter, a new voter counts for the quorum as soon as it is added.",
   ];
@@ -200,7 +203,7 @@ export class LocalView {
     );
     // Without a leader, the longest log shows which member is the best one to keep.
     const compared = findings.filter(
-      ({ fence }) => leader === noMember && (fence === undefined || fenceKindOf(fence) === "copy"),
+      ({ fence }) => leader === noMember && (fence === undefined || fence.kind === "copy"),
     );
     const indexes = compared.map(({ index }) => index ?? 0);
     const commitIndex = Math.max(raft.commit, ...indexes);
@@ -222,6 +225,7 @@ export class LocalView {
       choice: member.identity.branches.choice ?? "",
       alarms: [...member.stateMachine.alarms.list()],
       listsAlarms: true,
+      leaderLosses: [],
       members: rows,
       commitIndex,
       missingGuarantees: missingGuarantees(rows),
@@ -233,18 +237,20 @@ export class LocalView {
   }
 
   /** Returns why another member has fenced `id`. The word of a member that is fenced here does not count. */
-  #fenceIn(answers: PeerViewAnswers, id: MemberId): string | undefined {
+  #fenceIn(answers: PeerViewAnswers, id: MemberId): Fence | undefined {
     const trusted = [...answers].filter(([from]) => from === id || this.#fenceOf(from) === undefined);
-    return trusted.map(([, answer]) => rowIn(answer, id)).find((row) => row?.state === "fenced")?.reason;
+    const row = trusted.map(([, answer]) => rowIn(answer, id)).find((one) => one?.state === "fenced");
+    return row && fenceOfRow(row);
   }
 
-  #fenceOf(id: MemberId): string | undefined {
+  #fenceOf(id: MemberId): Fence | undefined {
     const { identity } = this.#member;
-    const { hasConflict, reason, handshake } = identity.peer(id);
+    const { hasConflict, fence, handshake } = identity.peer(id);
+    if (fence?.kind === "outdated") return fence;
     // A wiped member is in conflict with all others, but the fault is its own.
-    if (hasConflict && identity.fence === undefined) return reason;
+    if (hasConflict && identity.fence === undefined) return fence;
     // A copy that has stopped is only unreachable.
-    return this.#isHeard(id) ? handshake?.fence : undefined;
+    return this.#isHeard(id) && handshake !== undefined ? handshakeFence(handshake) : undefined;
   }
 
   #ofSelf(index: LogIndex, answers: PeerViewAnswers): Findings {
@@ -347,6 +353,7 @@ export class LocalView {
     const isBlocked = one.name === "" && this.#parts.activeSince(id) > 0 && sent?.obstacle === "blocked";
     const { state, reason } = judge({
       ...found,
+      fence: found.fence?.reason,
       silence: isBlocked ? undefined : found.silence,
       dialError: this.#parts.dialError(id),
       // The first members have their names from the flags.
@@ -363,6 +370,7 @@ export class LocalView {
       zone: found.zone || zoneOf(member.stateMachine, id) || (one.zone ?? ""),
       state,
       reason: transfer === undefined ? reason : transferText(transfer),
+      fenceKind: state === "fenced" ? (found.fence?.kind ?? "") : "",
       transfer,
       lagEntries: Math.max(0, commitIndex - (found.index ?? 0)),
       lagMs: Math.round(this.#lagMs(id, found)),

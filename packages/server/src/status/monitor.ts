@@ -78,7 +78,7 @@ export class StatusMonitor {
       committed === lastIndex &&
       this.#latest?.hasQuorum === true &&
       !this.#latest.writeStall &&
-      this.#latest.members.every(({ state, slowness = [] }) => state === "healthy" && slowness.length === 0) &&
+      this.#latest.members.every(({ state, slowness }) => state === "healthy" && slowness.length === 0) &&
       (this.#parts.slowness?.() ?? []).length === 0 &&
       this.#member.links.missing.length === 0;
     this.#idleRounds = isHealthy && leader !== id && this.#evidence === before ? this.#idleRounds + 1 : 0;
@@ -113,7 +113,7 @@ export class StatusMonitor {
   /**
    * Returns this member's view for a peer, without asking other members.
    *
-   * @param report the result of the peer's `#report`. Earlier releases mostly send no bytes.
+   * @param report the result of the peer's `#report`.
    */
   ownView(report: Uint8Array): Uint8Array {
     const row = reportIn(report);
@@ -214,20 +214,15 @@ export class StatusMonitor {
   #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
     // Keep the reports of broken links, because this member may be the next leader.
     for (const { id, cutFrom } of ofLeader.members) this.#member.links.onReport(id, cutFrom);
-    const { header, members, choice: ownChoice, alarms } = this.#view.status();
+    const { header, members, choice: ownChoice } = this.#view.status();
     const choice = ownChoice || ofLeader.choice;
     const slowness = [...(this.#parts.slowness?.() ?? [])];
     const told = ofLeader.members.map((row) => (row.id === this.#member.id ? { ...row, slowness } : row));
-    const status = {
-      ...ofLeader,
-      members: told,
-      header,
-      choice,
-      ...(!ofLeader.listsAlarms && { alarms, listsAlarms: true }),
-    };
+    const status = { ...ofLeader, members: told, header, choice };
     const self = members.find(({ id, state }) => id === this.#member.id && (state === "fenced" || state === "stalled"));
     if (self === undefined) return status;
-    const rows = told.map((row) => (row.id === self.id ? { ...row, state: self.state, reason: self.reason } : row));
+    const { state, reason, fenceKind } = self;
+    const rows = told.map((row) => (row.id === self.id ? { ...row, state, reason, fenceKind } : row));
     return { ...status, members: rows, ...countVoters(rows, true) };
   }
 }

@@ -27,7 +27,7 @@ export class PeerRecord {
   #slowness: { readonly causes: readonly Slowness[]; readonly untilMs: number } = { causes: [], untilMs: 0 };
 
   /** Takes what the member says about itself. */
-  onReport({ state, reason, outdatedKey, slowness = [] }: MemberHealth, nowMs: number): void {
+  onReport({ state, reason, outdatedKey, slowness }: MemberHealth, nowMs: number): void {
     this.#slowness = { causes: slowness, untilMs: nowMs + slownessKeptMs };
     this.outdatedKey = outdatedKey;
     this.#stall = state === "stalled" ? { reason, untilMs: nowMs + 3 * reportMs } : undefined;

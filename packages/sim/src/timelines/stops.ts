@@ -145,6 +145,10 @@ export function checkStart({ name, data }: SimNode, member: Member): void {
 export function checkFence(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
   if (node.data.rollback !== undefined || node.data.hasStayedOut) return;
   const hasReason = mayStayOut(node, member, nodes, network);
-  check(hasReason, "I22", () => `${node.name} is fenced, although it has all its data: ${member.identity.fence}`);
+  check(
+    hasReason,
+    "I22",
+    () => `${node.name} is fenced, although it has all its data: ${member.identity.fence?.reason}`,
+  );
   node.data.hasStayedOut = true;
 }

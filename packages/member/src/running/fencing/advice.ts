@@ -1,5 +1,5 @@
 /** What a member tells its operator about a disk that is lost or older. No advice destroys the last copy of a write. */
-import { type OperatorAction, fenceKindOf, lastResortText, recoverCommand, remedyFor, shellWord } from "@quorate/api";
+import { type OperatorAction, lastResortText, recoverCommand, remedyFor, shellWord } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import { handshakeHolder } from "../../peer-rpc/handshake-holders.ts";
 import type { Handshake } from "../../peer-rpc/handshake.ts";
@@ -39,7 +39,7 @@ function lastResortIn(context: CoreContext, { own, peers }: PeerView): string {
   );
   const remedy = remedyFor([handshakeHolder(own, 0), ...others]);
   // The handshakes do not show for which learners a single voter waits.
-  if (remedy.kind === "start" && fenceKindOf(own.fence) === "copy") return adviseSelf(context.options, "trust-copy");
+  if (remedy.kind === "start" && own.fenceKind === "copy") return adviseSelf(context.options, "trust-copy");
   const recover = peers.some(({ isForeign }) => isForeign) ? undefined : ownRecover(context);
   const isStart = context.options.seedPeers !== undefined;
   return lastResortText(remedy, ({ handshake }) => nameWithId(handshake.id, handshake.name), { recover, isStart });

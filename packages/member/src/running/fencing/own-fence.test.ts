@@ -112,9 +112,9 @@ describe("the vote floor", () => {
     const { fence, clock, identity, seen, lines } = await started(copy);
     fence.lift(floor(5, 3, 20), "a reason", { loss: undefined });
     expect([fence.isUp, fence.allowsVote(9, at(9, 99)), seen.lifts]).toEqual([true, false, 0]);
-    expect(fence.reason).toBe("its data directory may be an older copy, because it was replaced");
+    expect(fence.current?.reason).toBe("its data directory may be an older copy, because it was replaced");
     await clock.settle();
-    expect([fence.isUp, fence.reason, seen.lifts]).toEqual([false, undefined, 1]);
+    expect([fence.isUp, fence.current?.reason, seen.lifts]).toEqual([false, undefined, 1]);
     expect(identity.record).toStrictEqual({ ...disks, copy: undefined, loss: undefined, floor: floor(5, 3, 20) });
     expect(lines.at(-1)).toEqual(["this member is no longer fenced", { reason: "a reason", "needed-index": 20 }]);
   });

@@ -13,7 +13,7 @@
  * The price is availability: m1 and m2 both run, but have no quorum until m3 returns. `--trust-copy` skips the wait,
  * and accepts the loss of writes.
  */
-import { fenceText } from "@quorate/api";
+import { copyFence, type Fence, lostFence } from "@quorate/api";
 import { hexId, invariant, type MemberId, noMember, type Random, type Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
@@ -117,11 +117,11 @@ export class OwnFence {
     return this.#context.storage.identity.record;
   }
 
-  get reason(): string | undefined {
+  get current(): Fence | undefined {
     const state = this.#state;
     if (state.kind === "open") return undefined;
-    if (state.kind === "lost") return fenceText({ kind: "lost" });
-    return fenceText({ kind: "copy", cause: state.kind === "waiting" ? state.why : "it was replaced" });
+    if (state.kind === "lost") return lostFence;
+    return copyFence(state.kind === "waiting" ? state.why : "it was replaced");
   }
 
   /** Called when the first entries are applied. */
@@ -224,7 +224,7 @@ export class OwnFence {
     if (clock.nowMs() < this.#warnAtMs) return;
     this.#warnAtMs = clock.nowMs() + warnMs;
     logger.log("warn", "this member is fenced, and waits for other members", {
-      reason: this.reason,
+      reason: this.current?.reason,
       awaited: labelsOf(this.#context, awaited),
       advice: copyWaitText(this.#context, { own: this.#own.for(), peers: this.#handshakes.all() }),
     });

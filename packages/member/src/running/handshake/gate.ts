@@ -49,14 +49,16 @@ export class Gate {
     this.#log = new LogLimit(context.logger, context.clock);
   }
 
-  /** @param runId of the connection. Undefined for etcd and earlier releases, which cannot be checked. */
+  /** @param runId of the connection. Undefined for etcd, which cannot be checked. */
   check(message: Message, runId: string | undefined): Passage {
     const peer = runId === undefined ? this.#handshakes.find(message.from) : this.#handshakes.withRunId(runId);
     // Without a run ID, the message is not from the process of the handshake.
     if (peer !== undefined && (runId !== undefined || peer.handshake === undefined)) peer.wasHeard = true;
     if (runId === undefined) return "pass";
     if (peer === undefined) {
-      this.#handshakes.want(memberOfRunId(runId) ?? noMember);
+      const id = memberOfRunId(runId) ?? noMember;
+      if (this.#handshakes.find(id)?.outdated !== undefined) return "drop";
+      this.#handshakes.want(id);
       return "hold";
     }
     if (peer.conflict !== undefined) return "drop";

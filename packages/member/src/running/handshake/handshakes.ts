@@ -14,6 +14,7 @@
  * unchecked.
  */
 import { hexId, type MemberId, noMember, backoffMs } from "@quorate/base";
+import { upgradeAdvice } from "@quorate/base/release";
 import type { Handshake } from "../../peer-rpc/handshake.ts";
 import type { Heard, How } from "../../peer-rpc/machines.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";
@@ -155,6 +156,8 @@ export class Handshakes {
     if (!isItself && askedMs >= (peer.startsMs.at(-1) ?? 0)) {
       peer.isReachable = false;
       if (greeting.kind === "foreign") this.#onForeign(peer);
+      if ("outdatedId" in greeting && greeting.outdatedId === id) this.#onOutdated(peer, greeting.why);
+      else if (greeting.kind !== "unknown" || !greeting.isOpen) peer.outdated = undefined;
     }
     peer.wasTried = true;
     peer.closedSinceMs = greeting.kind === "closed" ? (peer.closedSinceMs ?? askedMs) : undefined;
@@ -178,6 +181,20 @@ export class Handshakes {
     peer.isForeign = true;
     peer.hasStartedEmpty = false;
     peer.answeredMs = clock.nowMs();
+  }
+
+  #onOutdated(peer: PeerState, reason: string): void {
+    if (peer.outdated === reason) return;
+    this.#byRunId.delete(peer.runId);
+    peer.endProcess();
+    peer.isForeign = false;
+    peer.outdated = reason;
+    this.#context.logger.log("error", "refused a member whose release is too old", {
+      member: hexId(peer.id),
+      "peer-urls": this.urlsOf(peer.id),
+      reason,
+      advice: upgradeAdvice,
+    });
   }
 
   /** Exchanges handshakes with the process at `urls`. @param id the member that is expected there. */
@@ -232,6 +249,7 @@ export class Handshakes {
     const newest =
       peer.handshake !== undefined && peer.handshake.serial > handshake.serial ? peer.handshake : handshake;
     peer.handshake = newest;
+    peer.outdated = undefined;
     peer.isForeign = false;
     peer.hasStartedEmpty = false;
     peer.isReachable = true;

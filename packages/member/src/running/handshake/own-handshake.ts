@@ -1,5 +1,6 @@
-import { quorumOf } from "@quorate/api";
+import { type Fence, quorumOf } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
+import { quorateVersion } from "@quorate/base/release";
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { Lineage, type StateMachine } from "@quorate/state";
 import type { Handshake, Knowledge } from "../../peer-rpc/handshake.ts";
@@ -76,10 +77,10 @@ export class OwnHandshake {
   seedPeers: readonly string[] | undefined;
   readonly #removedMembers: Set<MemberId> = new Set();
   readonly #context: CoreContext;
-  readonly #fence: () => string | undefined;
+  readonly #fence: () => Fence | undefined;
   #serial = 0;
 
-  constructor(context: CoreContext, nonce: bigint, fence: () => string | undefined) {
+  constructor(context: CoreContext, nonce: bigint, fence: () => Fence | undefined) {
     this.#context = context;
     this.#fence = fence;
     this.runId = `${hexId(context.localId)}.${hexId(nonce)}`;
@@ -98,9 +99,11 @@ export class OwnHandshake {
     for (const entry of entries) lineage.add(entry, 0);
     const last = { index: node.lastIndex, term: node.termAt(node.lastIndex) ?? 0 };
     const voters = stateMachine.membership.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+    const fence = this.#fence();
     this.#serial += 1;
     return {
       runId: this.runId,
+      release: quorateVersion,
       serial: this.#serial,
       clusterId,
       id: localId,
@@ -127,7 +130,8 @@ export class OwnHandshake {
       isJoint:
         stateMachine.membership.joint !== undefined || entries.some(({ type }) => type === EntryType.confChangeV2),
       features: ownFeatures,
-      fence: this.#fence(),
+      fence: fence?.reason,
+      fenceKind: fence?.kind,
       branch: this.#branch(entries),
       about: receiver === undefined ? undefined : this.knowledgeOf(receiver),
     };

@@ -12,8 +12,10 @@ export class PeerState {
   /** The newest handshake of its current process. */
   handshake: Handshake | undefined;
   conflict: Conflict | undefined;
-  /** Whether the peer runs etcd or an earlier release, which have no handshakes. */
+  /** Whether the peer runs etcd, which has no handshakes. */
   isForeign = false;
+  /** Why its process is refused, if it runs a release that is too old. */
+  outdated: string | undefined;
   /** Its last start was refused, because its data directory is empty. */
   hasStartedEmpty = false;
   /** Whether its disk is known durably, so that its messages may count. */

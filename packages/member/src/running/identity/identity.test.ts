@@ -80,7 +80,7 @@ describe("a disk that was rolled back without a trace", () => {
     const { cluster, put, has, leader, a, b } = await rolledBack();
     const member = await cluster.boot(a);
     await cluster.clock.advance(5000);
-    expect(member.identity.fence).toMatch(/knows that it acknowledged entry/);
+    expect(member.identity.fence?.reason).toMatch(/knows that it acknowledged entry/);
     expect(cluster.node(leader).running.identity.peer(member.id).standing).toBe("fenced");
     expect(cluster.leader()).toBeUndefined();
     await cluster.boot(b);
@@ -323,7 +323,7 @@ test("--rejoin replaces a member a second time, although it was wiped while all 
   await put("after");
 });
 
-test("the removed voters of a cluster that an earlier release has forced do not keep each other alive", async () => {
+test("the removed voters of a cluster that etcd has forced do not keep each other alive", async () => {
   const { cluster, leader, a, b } = await started();
   for (const name of [leader, a, b]) cluster.kill(name);
   cluster.node(leader).program = { server: "3.6.14" };
@@ -450,4 +450,28 @@ describe("copies from before the demotion of the only member that has the newest
     await put("after");
     expect([has(a, "before"), has(a, "acknowledged")]).toEqual([true, false]);
   });
+});
+
+test("a member whose release is too old is refused with one error at each peer, until it is upgraded", async () => {
+  const { cluster, lines, put, has, leader, a, b } = await started();
+  const { program } = cluster.node(a);
+  const restartAs = async (next) => {
+    cluster.kill(a);
+    cluster.node(a).program = next;
+    const { id } = await cluster.boot(a);
+    await cluster.clock.advance(5000);
+    return [leader, b].map((name) => cluster.node(name).running.identity.peer(id));
+  };
+  const fence = { kind: "outdated", reason: "it runs Quorate 0.9.0, which is too old for this release" };
+  const refusal = { standing: "unknown", fence };
+  expect(await restartAs({ ...program, release: "0.9.0" })).toMatchObject([refusal, refusal]);
+  const error = expect.stringMatching(/too old.*to Quorate 0.10.0 first/);
+  expect(lines.filter((line) => line.includes("too old"))).toEqual([error, error]);
+  await put("meanwhile");
+  await cluster.clock.advance(1000);
+  expect(has(a, "meanwhile")).toBe(false);
+
+  const welcome = { standing: "trusted", fence: undefined };
+  expect(await restartAs(program)).toMatchObject([welcome, welcome]);
+  expect(has(a, "meanwhile")).toBe(true);
 });

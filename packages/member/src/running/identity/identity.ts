@@ -1,4 +1,4 @@
-import { fenceText } from "@quorate/api";
+import { type Fence, lostFence, stoppedFence } from "@quorate/api";
 import {
   invariant,
   type LogIndex,
@@ -10,7 +10,7 @@ import {
   type Wait,
 } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import { type Handshake, isEmpty, showsQuorum } from "../../peer-rpc/handshake.ts";
+import { type Handshake, handshakeFence, isEmpty, showsQuorum } from "../../peer-rpc/handshake.ts";
 import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { Adoption } from "../fencing/adoption.ts";
@@ -32,9 +32,10 @@ import type { SelfStop } from "../stop-reason.ts";
 
 /** What this member knows about the disk and the process of another one. */
 export interface PeerFacts {
-  /** `foreign`: etcd or an earlier release. `fenced`: another disk or timeline, or a copy that is not safe yet. */
+  /** `foreign`: etcd. `fenced`: another disk or timeline, or a copy that is not safe yet. */
   readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
-  readonly reason: string | undefined;
+  /** Why this member refuses it, or why it has fenced itself. */
+  readonly fence: Fence | undefined;
   /** Whether it has another disk or timeline. Unlike the wait of a copy, this does not end automatically. */
   readonly hasConflict: boolean;
   readonly handshake: Handshake | undefined;
@@ -50,14 +51,15 @@ export interface IdentityListener {
   onSelfStop(reason: SelfStop): void;
 }
 
-function reasonOf({ handshake, conflict, hasStartedEmpty }: PeerState): string | undefined {
-  if (hasStartedEmpty) return "its data is lost: it has tried to start with an empty data directory";
-  if (handshake === undefined || conflict === undefined) return handshake?.fence;
-  if (conflict.isOtherDiskLost && (isEmpty(handshake) || conflict.isRelated)) {
-    return fenceText({ kind: "lost" });
-  }
-  if (conflict.isOwnDiskLost) return "it knows another disk for this member";
-  return conflict.isOtherCluster ? "it runs another cluster" : "it belongs to another timeline";
+function fenceOf({ handshake, conflict, hasStartedEmpty, outdated }: PeerState): Fence | undefined {
+  const lost = (reason: string): Fence => ({ kind: "lost", reason });
+  if (outdated !== undefined) return { kind: "outdated", reason: outdated };
+  if (hasStartedEmpty) return lost("its data is lost: it has tried to start with an empty data directory");
+  if (handshake === undefined) return undefined;
+  if (conflict === undefined) return handshakeFence(handshake);
+  if (conflict.isOtherDiskLost && (isEmpty(handshake) || conflict.isRelated)) return lostFence;
+  if (conflict.isOwnDiskLost) return lost("it knows another disk for this member");
+  return lost(conflict.isOtherCluster ? "it runs another cluster" : "it belongs to another timeline");
 }
 
 /**
@@ -143,8 +145,8 @@ export class Identity {
   }
 
   /** Why this member neither votes nor acknowledges now. */
-  get fence(): string | undefined {
-    return this.#fence.reason ?? (this.branches.isStopped ? fenceText({ kind: "stopped" }) : undefined);
+  get fence(): Fence | undefined {
+    return this.#fence.current ?? (this.branches.isStopped ? stoppedFence : undefined);
   }
 
   /** Number of times that this process was fenced. */
@@ -187,7 +189,7 @@ export class Identity {
     if (peer === undefined)
       return {
         standing: "unknown",
-        reason: undefined,
+        fence: undefined,
         hasConflict: false,
         handshake: undefined,
         heardMs: 0,
@@ -204,7 +206,7 @@ export class Identity {
     const heardMs = peer.wasHeard ? this.#context.clock.nowMs() : peer.heardMs;
     return {
       standing,
-      reason: reasonOf(peer),
+      fence: fenceOf(peer),
       hasConflict: peer.conflict !== undefined || peer.hasStartedEmpty,
       handshake,
       heardMs,
@@ -306,8 +308,8 @@ export class Identity {
 
   #onProgress(): void {
     if (this.#phase === "stopped") return;
-    const conflicting = this.#handshakes.all().filter(({ conflict }) => conflict !== undefined);
-    this.#link.blocked = new Set(conflicting.map(({ id }) => id));
+    const refused = this.#handshakes.all().filter(({ conflict, outdated }) => (conflict ?? outdated) !== undefined);
+    this.#link.blocked = new Set(refused.map(({ id }) => id));
     if (this.#phase === "asking" && this.#witnessesLeft === 0 && this.#hasAsked()) this.#run();
     this.#fence.review();
     this.#gate.release();

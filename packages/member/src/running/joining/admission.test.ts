@@ -1,6 +1,6 @@
 import { forAnyShell } from "@quorate/api";
 import { expect, test } from "vitest";
-import { announcementAdvice, whyDistrusted, whyNoMember, whyNotAdmitted } from "./admission.ts";
+import { announcementAdvice, whyDistrusted, whyNotAdmitted } from "./admission.ts";
 
 const member = (profile, client = "http://a:2379", peer = "http://a:2380") => ({
   name: "a",
@@ -91,10 +91,6 @@ test.each([
   ["a user", flags, client("app"), false],
   ["an unknown name", flags, client("x"), false],
   ["an unknown name next to etcd", member(undefined), client("x"), false],
-  ["an unknown name next to 0.2.0", member({}), client("x"), true],
-  ["a revoked name next to 0.2.0", member({}), client("x", true), false],
-  ["a closed connection next to 0.2.0", member({}), client(""), false],
-  ["a user next to 0.2.0", member({}), client("app"), false],
 ])("only a possible member may forward an operation: %s", (_, other, caller, isAllowed) => {
-  expect(whyNoMember(terms(true, start, other), caller) === undefined).toBe(isAllowed);
+  expect(whyDistrusted(terms(true, start, other), caller) === undefined).toBe(isAllowed);
 });

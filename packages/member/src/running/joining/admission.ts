@@ -39,7 +39,7 @@ export function whyDistrusted(terms: Terms, caller: PeerCaller): string | undefi
   if (caller.kind !== "client" || !terms.hasUsers) return undefined;
   if (caller.isRevoked) return "this certificate is revoked for the client port";
   const user = terms.userOf(caller.name);
-  // etcd and earlier releases do not tell the names in their certificates.
+  // etcd does not tell the names in its certificates.
   const isOwner = ({ name, profile }: Published): boolean =>
     profile?.certificateNames?.includes(caller.name) ?? (name === caller.name && user === "unknown");
   if (user === "root" || terms.members.some(isOwner)) return undefined;
@@ -47,20 +47,6 @@ export function whyDistrusted(terms: Terms, caller: PeerCaller): string | undefi
     `users are on, and the certificate of ${JSON.stringify(caller.name)} is from a CA of the clients; use that of ` +
     "root or of a member, or list its name in --peer-cert-allowed-cn of the members"
   );
-}
-
-/**
- * Like `whyDistrusted`, for a request that members forward. Up to 0.2.0, members did not publish the names in their
- * certificates. So next to such a member, each name counts that is not that of a user.
- */
-export function whyNoMember(terms: Terms, caller: PeerCaller): string | undefined {
-  const hasUnnamed = terms.members.some(
-    ({ profile }) => profile !== undefined && profile.certificateNames === undefined,
-  );
-  // A connection that has closed meanwhile shows no name.
-  const isNoUser =
-    caller.kind === "client" && !caller.isRevoked && caller.name !== "" && terms.userOf(caller.name) === "unknown";
-  return hasUnnamed && isNoUser ? undefined : whyDistrusted(terms, caller);
 }
 
 const isLocalUrl = (url: string): boolean => /^(unixs?:|https?:\/\/(127\.|localhost:|\[::1\]))/.test(url);

@@ -8,7 +8,7 @@ export interface JoiningFacts {
   readonly former: string | undefined;
   /** Its former member was removed just now. After a longer time, a spare may have taken its vote. */
   readonly isSuccessor: boolean;
-  /** It runs `quorate start`, and no member runs etcd or an earlier release. */
+  /** It runs `quorate start`, and no member runs etcd. */
   readonly isUnderPolicy: boolean;
   readonly isStandby: boolean;
 }

@@ -259,7 +259,7 @@ export class Replacement {
     return this.#requests.proposeExtension(keys.map((key) => ({ key, value: role })));
   }
 
-  /** Adds the joiner in its role. Next to members of etcd or of an earlier release, a voter may get its vote at once. */
+  /** Adds the joiner in its role. Next to members of etcd, a voter may get its vote at once. */
   async #add(joiner: JoinerInfo): Promise<MemberRecord> {
     const former = this.#promisedRole(joiner);
     const role = decideJoiningRole({

@@ -1,5 +1,4 @@
 import {
-  ctlAdvice,
   decodeLeaseKeepAliveRequest,
   decodeLeaseKeepAliveResponse,
   encodeLeaseKeepAliveRequest,
@@ -11,22 +10,12 @@ import {
   leasepb,
   ProtoError,
 } from "@quorate/api";
-import {
-  hexId,
-  inGroups,
-  type LeaseId,
-  type MemberId,
-  noMember,
-  PartMeter,
-  Coalescer,
-  type Signal,
-  type Steps,
-} from "@quorate/base";
+import { inGroups, type LeaseId, noMember, PartMeter, Coalescer, type Signal, type Steps } from "@quorate/base";
 import { keyWork } from "@quorate/mvcc";
-import type { MemberRecord, StateMachine } from "@quorate/state";
+import type { StateMachine } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
-import { lacksLeases, leasePaths } from "../../peer-rpc/lease-paths.ts";
+import { leasePaths } from "../../peer-rpc/lease-paths.ts";
 import { decodeTimeToLive, encodeTimeToLive, type LeaseTimeToLive, unknownLease } from "./lease-time-to-live.ts";
 import type { Lessor } from "./lessor.ts";
 import { answerBatch, RenewalBatches } from "./renewal-batches.ts";
@@ -34,10 +23,6 @@ import type { LeaseAnswer } from "../../options.ts";
 import type { Isolation } from "../requests/isolation.ts";
 import type { Requests } from "../requests/requests.ts";
 import { Retries } from "../requests/retries.ts";
-
-const leaderWithoutLeases = (leader: MemberRecord, localId: MemberId): string =>
-  "The leader runs the first build of Quorate 0.1.0, which neither renews nor ends leases. Upgrade it, or run " +
-  `${ctlAdvice(leader.clientUrls.slice(0, 1), "move-leader", hexId(localId))}.`;
 
 /** With these errors, the lessor or its proposal has lost the leadership. */
 const leaderLosses: ReadonlySet<KvErrorCode> = new Set([
@@ -217,7 +202,6 @@ export class LeaseRequests {
     const { clock, requestTimeoutMs, directory } = this.#context;
     const lessor = this.#lessor;
     const endMs = startedMs + requestTimeoutMs;
-    let details: { readonly explanation?: string } = {};
     for (;;) {
       if (!this.#requests.isServing) throw new KvError("stopped");
       if (lessor.isPrimary) {
@@ -236,12 +220,9 @@ export class LeaseRequests {
         const asked = directory.lease(leader.peerUrls, path, request, leftMs);
         const answer = await this.#leadership.untilChange(asked).catch(() => undefined);
         if (answer?.status === 200 && typeof answer.body !== "string") return read(answer.body);
-        // A client that heard "unknown lease" would give up a lease that still has its keys.
-        if (answer !== undefined && lacksLeases(answer)) {
-          details = { explanation: leaderWithoutLeases(leader, this.#context.localId) };
-        } else if (answer?.status === 404) return undefined;
+        if (answer?.status === 404) return undefined;
       }
-      if (clock.nowMs() >= endMs) throw new KvError(this.#context.lead === noMember ? "noLeader" : "timeout", details);
+      if (clock.nowMs() >= endMs) throw new KvError(this.#context.lead === noMember ? "noLeader" : "timeout");
       await this.#retries.next(endMs, signal);
       if (signal?.aborted === true) throw new KvError("noLeader");
     }

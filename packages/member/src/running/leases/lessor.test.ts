@@ -251,22 +251,6 @@ test("a bug in a renewal for another member is not reported as a malformed reque
   await expect(cluster.settle(answer)).rejects.toThrow("a bug");
 });
 
-test("a lease does not count as unknown while the leader runs f625f28, which has no leases", async () => {
-  const cluster = await MemoryCluster.start(3);
-  const follower = followerOf(cluster);
-  await grant(cluster, follower, 60);
-  const leader = cluster.node(cluster.nameOf(leaderOf(cluster)));
-  const { program } = leader;
-  leader.program = { server: "3.6.14", hasLeases: false };
-  const refusal = { code: "timeout", explanation: expect.stringContaining("Quorate 0.1.0") as unknown };
-  await expect(cluster.settle(follower.leases.keepAlive(id))).rejects.toMatchObject(refusal);
-  await expect(cluster.settle(follower.leases.timeToLive(id, false))).rejects.toMatchObject(refusal);
-  const renewed = follower.leases.keepAlive(id);
-  await cluster.clock.advance(1000);
-  leader.program = program;
-  expect(await cluster.settle(renewed)).toBe(60);
-});
-
 test("the response to another member about a lease has a header, because etcd crashes without it", async () => {
   const cluster = await MemoryCluster.start(1);
   await grant(cluster, leaderOf(cluster), 60);

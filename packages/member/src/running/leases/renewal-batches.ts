@@ -19,7 +19,7 @@ import type { Lessor } from "./lessor.ts";
 
 const renewalsMax = 128;
 const fieldBytes = 8;
-/** etcd and earlier releases take no batches. Such a leader may have been upgraded after this time. */
+/** etcd takes no batches. Such a leader may have been upgraded after this time. */
 const unsupportedMs = 60_000;
 
 interface Renewal {

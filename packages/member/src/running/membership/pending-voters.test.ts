@@ -99,7 +99,7 @@ test("of three simultaneous additions to three voters, two are pending, and one 
   expect([votersAt(leader), leader.stateMachine.membership.list().length]).toEqual([3, 5]);
 });
 
-test("a member that returns with an earlier release gets a snapshot instead of the entry of an extra pending voter", async () => {
+test("a member that returns as etcd gets a snapshot instead of the entry of an extra pending voter", async () => {
   const { cluster, leader, lines, add } = await start(5);
   const away = cluster.up().find((member) => member !== leader) as Member;
   const name = cluster.nameOf(away);
@@ -204,7 +204,7 @@ test("a learner is never promoted by itself", async () => {
   expect(votersAt(leader)).toBe(1);
 });
 
-test("next to an earlier release, an addition that would take the quorum is refused, and names the member that holds the learner slot", async () => {
+test("next to etcd, an addition that would take the quorum is refused, and names the member that holds the learner slot", async () => {
   const { cluster, leader, refusalOf } = await start(1, { learnersMax: 2 });
   cluster.nodes.set("m2", new Node("m2"));
   const old = await cluster.settle(leader.changes.add(["http://m2:2380"], true));

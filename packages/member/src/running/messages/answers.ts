@@ -21,7 +21,7 @@ import { laterMembers } from "../handshake/own-handshake.ts";
 import { passedMax } from "../split-brain/branch-watch.ts";
 import { haveDiverged } from "../handshake/divergence.ts";
 import { divergentWritesOf } from "../split-brain/divergent-writes.ts";
-import { termsOf, whyDistrusted, whyNoMember } from "../joining/admission.ts";
+import { termsOf, whyDistrusted } from "../joining/admission.ts";
 import type { MemberParts } from "../parts.ts";
 
 /** Undefined if this member cannot answer, because it stops, or because the question is for another one. */
@@ -35,13 +35,14 @@ type Call<Kind extends QuestionKind> = (
 
 type MemberKind = Exclude<QuestionKind, InitKind>;
 
-/** Who may send a kind of request. `anyone` is each caller that the peer port accepts, which may include clients. */
-type Senders<Kind extends QuestionKind> =
-  | "anyone"
-  | { readonly whyNot: typeof whyDistrusted; readonly refusal: (why: string) => Response<Kind> };
+/**
+ * Who may send a kind of request. `anyone` is each caller that the peer port accepts, which may include clients.
+ * The other kinds need the rights of a member.
+ */
+type Senders<Kind extends QuestionKind> = "anyone" | { readonly refusal: (why: string) => Response<Kind> };
 
 /** The orders of `quorate recover`. */
-const operators: Senders<OrderKind> = { whyNot: whyDistrusted, refusal: (why) => ({ kind: "refused", why }) };
+const operators: Senders<OrderKind> = { refusal: (why) => ({ kind: "refused", why }) };
 
 const senders: { readonly [Kind in MemberKind]: Senders<Kind> } = {
   // A machine sends these before the cluster knows its certificate.
@@ -61,11 +62,10 @@ const senders: { readonly [Kind in MemberKind]: Senders<Kind> } = {
   token: "anyone",
   reach: "anyone",
   operation: {
-    whyNot: whyNoMember,
     refusal: (explanation) => ({ refusal: { code: "permissionDenied", explanation } }),
   },
-  leave: { whyNot: whyDistrusted, refusal: () => ({}) },
-  votes: { whyNot: whyDistrusted, refusal: () => ({ areSettled: false }) },
+  leave: { refusal: () => ({}) },
+  votes: { refusal: () => ({ areSettled: false }) },
   hold: operators,
   recover: operators,
   pause: operators,
@@ -159,7 +159,7 @@ function answer<Kind extends MemberKind>(
 ): ReturnType<Call<Kind>> {
   const allowed: Senders<Kind> = senders[kind];
   if (allowed !== "anyone") {
-    const why = allowed.whyNot(termsOf(parts.context.storage.stateMachine), caller);
+    const why = whyDistrusted(termsOf(parts.context.storage.stateMachine), caller);
     if (why !== undefined) return allowed.refusal(why);
   }
   return calls[kind](request, parts, caller);

@@ -53,7 +53,7 @@ const editsText = ({ plan }: Operation): string => (plan?.edits ?? []).map(editT
 export function operationsUnsupported(names: readonly string[]): KvError {
   return new KvError("changeRefused", {
     reason: "OPERATIONS_UNSUPPORTED",
-    explanation: `The cluster cannot drive a change, because these members run etcd or an earlier release of Quorate: ${names.join(", ")}. \`quoratectl member apply\` takes single steps instead.`,
+    explanation: `The cluster cannot drive a change, because these members run etcd: ${names.join(", ")}. \`quoratectl member apply\` takes single steps instead.`,
     details: { members: names.join() },
   });
 }

@@ -112,7 +112,7 @@ test.each<[string, Partial<Settings>, string]>([
   ["m1 m2 m3:dead | m4", never, "replace-after is never"],
   ["m1 m2 m3:dead:flags | m4", three, ""],
   ["m1 m2 m3:dead | m4:pinned", three, "An operator has demoted m4"],
-  ["m1 m2:etcd m3:dead | m4", {}, "rests while these members run etcd or an earlier release of Quorate: m2"],
+  ["m1 m2:etcd m3:dead | m4", {}, "rests while these members run etcd: m2"],
   ["a1 b1 c1 | c2", three, ""],
   ["a1 a2 a3 | b1", three, ""],
   ["a1:pinned a2:flags b1 | c1", three, ""],

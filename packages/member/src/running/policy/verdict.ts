@@ -25,7 +25,7 @@ export interface PolicyMember extends LayoutMember {
   readonly isSpare: boolean;
   /** Whether an operator has chosen the member's role. */
   readonly isPinned: boolean;
-  /** Whether the member runs etcd or an earlier release. */
+  /** Whether the member runs etcd. */
   readonly isForeign: boolean;
   /** Whether the member could become a voter without weakening the cluster. */
   readonly isReady: boolean;
@@ -232,7 +232,7 @@ export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
   const { members, settings } = facts;
   const foreign = members.filter(({ isForeign }) => isForeign);
   if (foreign.length > 0) {
-    const note = `The policy rests while these members run etcd or an earlier release of Quorate: ${list(foreign)}.`;
+    const note = `The policy rests while these members run etcd: ${list(foreign)}.`;
     return { next: undefined, notes: [note] };
   }
   const mayLead = ({ zone }: PolicyMember): number => Number(zone !== "" && zone === settings.leaderZone);

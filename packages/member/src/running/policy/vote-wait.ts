@@ -84,7 +84,7 @@ export class VoteWait {
     const urls = membership.get(lead)?.peerUrls;
     if (urls === undefined) return false;
     const result = await machines.ask(urls, "votes", { clusterId, id, runId, phase });
-    // A leader of etcd or of an earlier release moves no vote for this member.
+    // A leader of etcd moves no vote for this member.
     return result.kind === "foreign" || (result.kind === "answer" && result.value.areSettled);
   }
 }

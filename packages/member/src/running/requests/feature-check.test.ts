@@ -1,11 +1,10 @@
-import { membershippb } from "@quorate/api";
+import { encodeAuthRoleAddRequest, membershippb } from "@quorate/api";
 import { InvariantError } from "@quorate/base";
 import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
+import { ownFeatures } from "../../records/features.ts";
 import type { Member } from "../member.ts";
 import { type Node, MemoryCluster } from "../../testing/cluster.ts";
-
-const f625f28: Node["program"] = { server: "3.6.14", hasLeases: false };
 
 /** Starts three members. Returns the leader and the node of a follower. */
 async function start(): Promise<{ cluster: MemoryCluster; leader: Member; other: Node }> {
@@ -29,7 +28,6 @@ const refusal = ({ name }: Node, reason: string): object => ({
 });
 
 test.each([
-  ["f625f28", f625f28, "runs the first build of Quorate 0.1.0"],
   ["etcd 3.4", { server: "3.4.23" }, "runs version 3.4.23"],
   ["a release that announces other features", { server: "3.6.14", features: ["other"] }, "runs a release of Quorate"],
 ])("a downgrade does not reach the log until a member with %s is upgraded", async (_name, program, reason) => {
@@ -46,7 +44,7 @@ test.each([
 });
 
 test.each(["3.5.35", "3.6.14", "3.7.3"])(
-  "a member of version %s that announces nothing but has leases supports a downgrade",
+  "a member of version %s that announces nothing supports a downgrade",
   async (server) => {
     const { cluster, leader, other } = await start();
     other.program = { server };
@@ -55,11 +53,11 @@ test.each(["3.5.35", "3.6.14", "3.7.3"])(
   },
 );
 
-test("an earlier answer does not count after a member has started with an older release", async () => {
+test("an earlier answer does not count after a member has started with etcd 3.4", async () => {
   const { cluster, leader, other } = await start();
   await cluster.settle(leader.features.require("downgrade"));
-  other.program = f625f28;
-  await expect(setDowngrade(cluster, leader, true)).rejects.toMatchObject(refusal(other, "runs the first build"));
+  other.program = { server: "3.4.23" };
+  await expect(setDowngrade(cluster, leader, true)).rejects.toMatchObject(refusal(other, "runs version 3.4.23"));
 });
 
 test("a member that is down prevents the start of a downgrade, but not its end", async () => {
@@ -82,14 +80,19 @@ test("a learner that has not started prevents a downgrade", async () => {
   });
 });
 
-test("a request of 10 MiB is refused next to f625f28, whose log cannot take it, and accepted while a member is down", async () => {
+test("the first role and a request of 10 MiB are accepted while a member is down", async () => {
   const { cluster, leader, other } = await start();
-  const put = (bytes: number): Promise<ApplyResult> => cluster.settle(cluster.put(leader, "k", "x".repeat(bytes)));
-  other.program = f625f28;
-  await expect(put(10 * 1024 * 1024)).rejects.toMatchObject(refusal(other, "runs the first build of Quorate 0.1.0"));
-  expect((await put(10 * 1024 * 1024 - 2048)).kind).toBe("put");
   cluster.kill(other.name);
-  expect((await put(10 * 1024 * 1024)).kind).toBe("put");
+  const role = encodeAuthRoleAddRequest({ name: "first" });
+  await cluster.settle(
+    new Promise((settle, fail) => leader.propose(RequestKind.authRoleAdd, role, { settle, fail }, anonymous)),
+  );
+  expect(leader.stateMachine.auth.revision).toBe(2);
+  expect((await cluster.settle(cluster.put(leader, "k", "x".repeat(10 * 1024 * 1024)))).kind).toBe("put");
+});
+
+test("a member announces the features without which 0.10.0 refuses users and large writes", () => {
+  expect(ownFeatures).toEqual(expect.arrayContaining(["auth", "large-entries"]));
 });
 
 test("a kind of request without a recorded feature cannot be proposed", async () => {

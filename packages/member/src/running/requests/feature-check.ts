@@ -1,9 +1,8 @@
 import { KvError } from "@quorate/api";
-import { emptyBytes, hexId, LogLimit, type MemberId } from "@quorate/base";
+import { hexId, LogLimit, type MemberId } from "@quorate/base";
 import { type MemberRecord, parseVersion } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { type Feature, features } from "../../records/features.ts";
-import { lacksLeases, leasePaths } from "../../peer-rpc/lease-paths.ts";
 
 /** Why a member keeps the cluster from using a feature. */
 interface Obstacle {
@@ -71,9 +70,8 @@ export class FeatureCheck {
     feature: Feature,
     deadlineMs: number | undefined,
   ): Promise<Obstacle | undefined> {
-    const { directory, machines } = this.#context;
-    const wait = machines.whileClientWaits(deadlineMs);
-    const result = await machines.versions(peerUrls, wait);
+    const { machines } = this.#context;
+    const result = await machines.versions(peerUrls, machines.whileClientWaits(deadlineMs));
     if (result.kind !== "answer") return silent;
     const answer = result.value;
     const version = parseVersion(result.value.server);
@@ -82,17 +80,8 @@ export class FeatureCheck {
       if (answer.features.includes(feature)) return undefined;
       return { isCertain: true, reason: "runs a release of Quorate without this feature" };
     }
-    const isFromNode = answer.isFromNode === true;
-    if (!features[feature].isImpliedBy(version, isFromNode)) {
-      return {
-        isCertain: true,
-        reason: isFromNode ? "runs an early release of Quorate" : `runs version ${answer.server}`,
-      };
-    }
-    // f625f28 reports the same version as etcd 3.6, but it alone has no leases. No lease has the ID 0 of this renewal.
-    const renewal = await directory.lease(peerUrls, leasePaths.renew, emptyBytes, wait.onceMs).catch(() => undefined);
-    if (renewal === undefined) return silent;
-    return lacksLeases(renewal) ? { isCertain: true, reason: "runs the first build of Quorate 0.1.0" } : undefined;
+    if (features[feature].isImpliedBy(version)) return undefined;
+    return { isCertain: true, reason: `runs version ${answer.server}` };
   }
 
   #refusal(feature: Feature, reasons: readonly string[]): KvError {

@@ -29,7 +29,7 @@ interface HeldProposal {
  * would drop them.
  *
  * If the transfer fails, this leader appends them. If it succeeds, those with a term are dropped, and their senders repeat
- * them (rules 15 and 16). etcd and earlier releases send no term and repeat nothing, so theirs go to the next leader.
+ * them (rules 15 and 16). etcd sends no term and repeats nothing, so its proposals go to the next leader.
  */
 export class ForwardedProposals {
   readonly #node: ProposalNode;

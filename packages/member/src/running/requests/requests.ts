@@ -62,14 +62,14 @@ export class Requests {
   }
 
   /**
-   * Proposes a request. If some releases cannot apply it, the members are asked first (see `features.ts`).
+   * Proposes a request. If some servers cannot apply it, the members are asked first (see `features.ts`).
    *
    * @param kind field number of the request in `InternalRaftRequest`.
    * @param body the encoded request, which is copied.
    * @param onlyTerm if not 0, the request fails unless this member is leader in this term.
    */
   propose(kind: number, body: Uint8Array, waiter: Waiter<ApplyResult>, who: Requester, onlyTerm: Term = 0): void {
-    const feature = neededFeature(kind, body.length);
+    const feature = neededFeature(kind);
     if (feature === undefined || !this.features.mustAsk(feature)) return this.#queue(kind, body, waiter, who, onlyTerm);
     const copy = copyBytes(body);
     this.features

@@ -57,7 +57,7 @@ export const mustAbortSnapshots = ({ heldBytes, freeBytes, isGrowing }: Snapshot
 export interface OtherMember {
   readonly label: string;
   readonly isVoter: boolean;
-  /** `foreign`: etcd or an earlier release answers, which tells nothing. */
+  /** `foreign`: etcd answers, which tells nothing. */
   readonly report: SpaceReport | "foreign" | "silent";
 }
 

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { unknownBranch } from "../../peer-rpc/branch.ts";
+import { bareBranch } from "../../testing/handshakes.ts";
 import { isOutranked } from "./accident-rules.ts";
 import { decideSplitBrain } from "./decide.ts";
 
 const disk = { name: "d", generation: 0 };
 const handshake = (id, more = {}) => ({
   ...{ id, disk, peerUrls: ["here"], voters: [1n, 2n, 3n], lead: 0n, lastTerm: 2 },
-  ...{ revision: 10, hasWrites: true, bootstrapIndex: 0, spans: [], branch: unknownBranch(0), ...more },
+  ...{ revision: 10, hasWrites: true, bootstrapIndex: 0, spans: [], branch: bareBranch(0), ...more },
 });
 const unwritten = { revision: 1, hasWrites: false };
 const empty = { ...unwritten, lastTerm: 1 };

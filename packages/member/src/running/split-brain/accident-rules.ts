@@ -59,8 +59,8 @@ export function isOutranked(own: Only<RankFields>, other: Only<RankFields>, fork
 }
 
 /**
- * Tells whether a peer has a leader, and keeps a quorum without the voters in `leaving`. Only a voter proves this,
- * because up to 0.5.0 a learner never forgets its leader.
+ * Tells whether a peer has a leader, and keeps a quorum without the voters in `leaving`. Only a voter counts as
+ * proof. The previous release must reach the same verdict, so this rule cannot change on one side.
  */
 function hasQuorumWithout(leaving: readonly MemberId[], { id, lead, voters }: Only<"id" | "lead" | "voters">): boolean {
   const staying = voters.filter((voter) => !leaving.includes(voter));

@@ -103,7 +103,7 @@ export class VoterPromoter {
   }
 
   /**
-   * Asks for the promotion if the leader runs etcd or an earlier release. Such a leader does not know pending voters,
+   * Asks for the promotion if the leader runs etcd. Such a leader does not know pending voters,
    * and promotes only on request, by etcd's rule.
    */
   async #askLeader(member: MemberRecord): Promise<string | undefined> {

@@ -30,7 +30,7 @@ export interface LearnerSlotFacts {
  *
  * - `free`: in a free learner slot. Every server applies this entry.
  * - `extra`: above `--max-learners`. This needs a joint entry.
- * - `none`: nowhere, because a member runs etcd or an earlier release.
+ * - `none`: nowhere, because a member runs etcd.
  * - `crowded`: nowhere, because too many added members have not started. etcd refuses such an addition too.
  */
 export type LearnerSlot = "free" | "extra" | "none" | "crowded";
@@ -39,7 +39,7 @@ export function decideLearnerSlot(facts: LearnerSlotFacts): LearnerSlot {
   const { learners, learnersMax, started, unstarted, allSupportExtra } = facts;
   if (learners < learnersMax) return "free";
   if (!allSupportExtra) return "none";
-  // One pending voter does not count against two or more voters, as in version 0.1.0.
+  // One pending voter does not count against two or more voters.
   return unstarted < Math.min(2, started) || started >= quorumOf(started + unstarted + 1) ? "extra" : "crowded";
 }
 
@@ -58,7 +58,7 @@ export function learnerSlotOf(context: MemberContext, leaving: MemberId = noMemb
 }
 
 /**
- * Tells whether no member runs etcd or an earlier release. An initial member that is still starting is assumed to know
+ * Tells whether no member runs etcd. An initial member that is still starting is assumed to know
  * spares.
  */
 export function allKnowSpares(context: MemberContext): boolean {

@@ -71,7 +71,7 @@ export function noLearnerSlot(view: ReconfigurationView): ChangeRefusal {
   const { learnersMax } = view;
   const learners = view.members.filter(({ isLearner }) => isLearner);
   const ordinary = learners.filter(({ id }) => view.spares?.includes(id) !== true);
-  // Spares take slots only while a member runs etcd or an earlier release.
+  // Spares take slots only while a member runs etcd.
   const holders = ordinary.length >= learnersMax ? ordinary : learners;
   const details = { holders: idsOf(holders), learnersMax: `${learnersMax}` };
   const holder = holders.find(({ id }) => !isReachable(view, id)) ?? holders[0];

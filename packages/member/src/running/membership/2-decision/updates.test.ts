@@ -51,7 +51,7 @@ test("of two simultaneous updates to wrong URLs through any members, only one ta
   }
 });
 
-test("URLs that an earlier release has accepted can be repaired one by one, although no quorum answers at them", async () => {
+test("URLs that etcd has accepted can be repaired one by one, although no quorum answers at them", async () => {
   const { cluster, leader } = await start(3);
   const before = urlsAt(leader);
   for (const { id } of cluster.up()) await cluster.settle(leader.changes.recordUrls(id, [`http://wrong-${id}:1`]));

@@ -88,7 +88,7 @@ export class ForwardedChanges {
       : checkAdd(view, type === ConfChangeType.addLearnerNode);
   }
 
-  /** Reports a refusal to the sender. etcd and earlier releases cannot read a report, and retry their proposal. */
+  /** Reports a refusal to the sender. etcd cannot read a report, and retries its proposal. */
   #report(sender: MemberId, id: bigint, refusal: ChangeRefusal): void {
     const { membership, storage } = this.#context;
     for (const other of this.#refused.keys()) if (membership.get(other) === undefined) this.#refused.delete(other);

@@ -4,7 +4,7 @@ import type { MemberContext } from "../../context.ts";
 import { knownDisk } from "../../handshake/own-handshake.ts";
 import { label } from "../advice.ts";
 
-/** Whether a member answers at some URLs. etcd and earlier releases have no handshake. */
+/** Whether a member answers at some URLs. etcd has no handshake. */
 export type Probe =
   | { readonly answers: true; readonly handshake: Handshake | undefined }
   | { readonly answers: false; readonly why: string; readonly isOther: boolean };

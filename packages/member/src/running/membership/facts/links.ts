@@ -11,7 +11,7 @@ export interface LinkEnd {
   readonly id: MemberId;
   /** When the member at this end connected to the local member. 0 without a connection. */
   readonly sinceMs: number;
-  /** The last report of the peers to which this end had no connection. Undefined for etcd and earlier releases. */
+  /** The last report of the peers to which this end had no connection. Undefined for etcd. */
   readonly report: { readonly missing: readonly MemberId[]; readonly atMs: number } | undefined;
 }
 

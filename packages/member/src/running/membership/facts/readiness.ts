@@ -19,7 +19,7 @@ export interface ReadyEvidence {
   readonly dialError?: string | undefined;
   /** How often the member has reconnected. */
   readonly reconnections: number;
-  /** `foreign`: etcd or an earlier release, whose disk has no identity. */
+  /** `foreign`: etcd, whose disk has no identity. */
   readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
   /** The number of committed entries that the member has not stored, or not applied. */
   readonly lagEntries: number;

@@ -10,9 +10,8 @@ export function supports(context: MemberContext, id: MemberId, feature: Feature)
   const { standing, handshake } = context.identity.peer(id);
   if (standing === "foreign") return false;
   // A member that has not published yet proves the features of joint entries with its handshake.
-  // Older handshakes list no features.
   const isJoint = feature === "operations" || feature === "extra-voters" || feature === "spares";
-  if (isJoint && handshake !== undefined) return handshake.features?.includes(feature) === true;
+  if (isJoint && handshake !== undefined) return handshake.features.includes(feature);
   return profileOf(context.storage.stateMachine, id)?.features.includes(feature) === true;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Keeps a member with its data. Earlier versions read some settings differently: `data-dir: 010` as `8`, quotation marks
- * as a part of the path, `Data-Dir:` not at all. A member that has run with such a setting has its data there, and would
- * start empty in the directory that the setting means today.
+ * Keeps a member with its data after a migration. etcd reads some settings literally: quotation marks and a carriage
+ * return are part of a path, and a variable with a stray character in its name is ignored. A member that has run with
+ * such a setting has its data there, and would start empty in the directory that the setting means to Quorate.
  */
 import { quoteSetting } from "@quorate/base";
 import { NodeDisk, realPath } from "@quorate/platform";
@@ -38,24 +38,24 @@ function shown({ dataDir, walDir }: Location): string {
 }
 
 /**
- * Sets `--data-dir` and `--wal-dir` to the directories of an earlier version, if only they contain a member.
+ * Sets `--data-dir` and `--wal-dir` to the directories of another reading, if only they contain a member.
  *
  * @throws FlagFailure if both locations contain a member.
  */
-export function keepEarlierLocation(values: FlagValues, find: FindMember): Notice[] {
+export function keepEtcdLocation(values: FlagValues, find: FindMember): Notice[] {
   const [meant] = locationsOf((name) => [values.string(name)]) as [Location];
   const inMeant = find(meant);
-  const earlier = locationsOf((name) => values.earlier.get(name) ?? [name === "name" ? "default" : ""]).find(
+  const other = locationsOf((name) => values.etcdReadings.get(name) ?? [name === "name" ? "default" : ""]).find(
     (location) => ![undefined, inMeant].includes(find(location)),
   );
-  if (earlier === undefined) return [];
-  const cause = `the settings mean the data directory ${shown(meant)}, but earlier versions read them as ${shown(earlier)}`;
+  if (other === undefined) return [];
+  const cause = `the settings mean the data directory ${shown(meant)}, but another reading of them, as by etcd, leads to ${shown(other)}`;
   if (inMeant !== undefined) {
     const message = `${cause}, and both contain a member; move away the one that you do not need`;
     throw new FlagFailure({ stage: "verify", flag: "--data-dir", message });
   }
-  values.put("data-dir", earlier.dataDir);
-  values.put("wal-dir", earlier.walDir);
+  values.put("data-dir", other.dataDir);
+  values.put("wal-dir", other.walDir);
   const message = `${cause}; the member keeps using its data there; to end this warning, stop the member and move the data`;
-  return [{ level: "warn", message, fields: { "data-dir": earlier.dataDir } }];
+  return [{ level: "warn", message, fields: { "data-dir": other.dataDir } }];
 }
