@@ -14,6 +14,7 @@ import {
   encodeMemberHealth,
   type MemberHealth,
   ProtoError,
+  runsOldRelease,
 } from "@quorate/api";
 import { deadlinesFor, errorText, type Logger, type LogIndex, type MemberId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
@@ -199,10 +200,7 @@ export class StatusMonitor {
       const ofLeader = [...answers.values()]
         .map(viewIn)
         .filter(isOfLeader)
-        // The quorum of another branch is not that of this member.
-        .filter(
-          (view) => !this.#member.identity.branches.diverged.some(({ handshake }) => handshake.id === view.leader),
-        )
+        .filter((view) => !this.#refuses(view.leader))
         .sort((a, b) => termOf(b) - termOf(a))[0];
       if (ofLeader !== undefined) return this.#adopt(ofLeader);
     }
@@ -210,7 +208,14 @@ export class StatusMonitor {
     return status.hasQuorum ? status : { ...status, leader: noMember };
   }
 
-  /** Takes the view of the leader. Only this member may know that it is fenced, stalled or slow. */
+  /** The quorum of another branch, or of a release that is too old, is not that of this member. */
+  #refuses(leader: MemberId): boolean {
+    const { identity } = this.#member;
+    if (identity.peer(leader).fence?.kind === "outdated") return true;
+    return identity.branches.diverged.some(({ handshake }) => handshake.id === leader);
+  }
+
+  /** Takes the view of the leader. Only this member may know that it is fenced, stalled or slow, or whom it finds too old. */
   #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
     // Keep the reports of broken links, because this member may be the next leader.
     for (const { id, cutFrom } of ofLeader.members) this.#member.links.onReport(id, cutFrom);
@@ -219,10 +224,14 @@ export class StatusMonitor {
     const slowness = [...(this.#parts.slowness?.() ?? [])];
     const told = ofLeader.members.map((row) => (row.id === this.#member.id ? { ...row, slowness } : row));
     const status = { ...ofLeader, members: told, header, choice };
-    const self = members.find(({ id, state }) => id === this.#member.id && (state === "fenced" || state === "stalled"));
-    if (self === undefined) return status;
-    const { state, reason, fenceKind } = self;
-    const rows = told.map((row) => (row.id === self.id ? { ...row, state, reason, fenceKind } : row));
+    const known = members.filter((row) =>
+      row.id === this.#member.id ? row.state === "fenced" || row.state === "stalled" : runsOldRelease(row),
+    );
+    if (known.length === 0) return status;
+    const rows = told.map((row) => {
+      const { state, reason, fenceKind } = known.find(({ id }) => id === row.id) ?? row;
+      return { ...row, state, reason, fenceKind };
+    });
     return { ...status, members: rows, ...countVoters(rows, true) };
   }
 }
