@@ -28,7 +28,7 @@ test.each([
   ["doc", "doctor"],
 ])("the abbreviation '%s' means %s, as for etcdctl if that has such a command", async (words, command) => {
   const { out } = await run("quoratectl", ...words.split(" "), "--help");
-  expect(out).toContain(`quoratectl ${command} `);
+  expect(out).toContain(`NAME:\n  ${command} - `);
 });
 
 test("a command of quoratectl refuses --version, and does not print the version instead of running", async () => {

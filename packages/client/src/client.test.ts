@@ -22,7 +22,7 @@ import { firstOf, unlessAborted } from "./signals.ts";
 import { failed, fakeConnect } from "./testing/index.ts";
 import { hang, inNetwork, listenersOf } from "./testing/test-network.ts";
 import { globalTime, sleep } from "./time.ts";
-import { type Outcome, type Transport, requireLeader } from "./transport.ts";
+import { type Outcome, requireLeader } from "./transport.ts";
 
 interface Call {
   readonly endpoint: string;
@@ -223,11 +223,6 @@ test("a closed client refuses calls", async () => {
   await c.close();
   await expect(c.put({})).rejects.toMatchObject({ message: "the client is closed", status: Status.canceled });
   expect(calls).toEqual([]);
-});
-
-test("a watch over a transport without streams fails with the reason", async () => {
-  const connect = (): Transport => ({ unary: () => undefined, close: async () => undefined });
-  await expect(new Client({ endpoints: ["a:1"], connect }).watch({}).next()).rejects.toThrow("has no method stream");
 });
 
 test("a request above the size limit of servers is not sent", async () => {

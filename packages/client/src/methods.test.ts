@@ -1,6 +1,6 @@
 /** Each method of `Client`: what it sends, how it is repeated, and what it returns. */
 import { createHash } from "node:crypto";
-import {
+import fs, {
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -10,7 +10,7 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { open } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as api from "@quorate/api";
@@ -247,8 +247,8 @@ describe("saveSnapshot", () => {
     const path = join(folder, "backup.db");
     writeFileSync(path, "old");
     // A killed program has left this file.
-    writeFileSync(`${path}.0123abcd.part`, "");
-    utimesSync(`${path}.0123abcd.part`, 1, 1);
+    writeFileSync(`${path}.0123abcd-000000-1.part`, "");
+    utimesSync(`${path}.0123abcd-000000-1.part`, 1, 1);
     expect(await save(path, sends("one ", "two", sum))).toEqual({ path, bytes: 39 });
     expect([readFileSync(path), readdirSync(folder)]).toEqual([
       Buffer.concat([Buffer.from("one two"), sum]),
@@ -271,13 +271,14 @@ describe("saveSnapshot", () => {
   });
 
   test("a snapshot fails if the disk cannot store its name, but not if the system cannot fsync a directory", async () => {
-    const handle = await open(join(folder, "any"), "w");
-    const sync = vi.spyOn(Object.getPrototypeOf(handle), "sync");
-    onTestFinished(() => sync.mockRestore());
-    await handle.close();
+    const fsync = vi.spyOn(fs, "fsync");
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      fsync.mockRestore();
+      syncBuiltinESMExports();
+    });
     const saveWith = (code: string) => {
-      // The first fsync is that of the file.
-      sync.mockResolvedValueOnce(undefined).mockRejectedValueOnce(Object.assign(new Error(code), { code }));
+      fsync.mockImplementationOnce((_, done) => done(Object.assign(new Error(code), { code })));
       return save(join(folder, "backup.db"), sends("one ", "two", sum));
     };
     await expect(saveWith("EIO")).rejects.toThrow("EIO");

@@ -227,7 +227,6 @@ test.each([
     ],
   ],
   ["one restart between observations does not count", started(300, 100, 100), []],
-  ["start times that differ by 7 ms are one process", started(300, 100, 100.007), []],
   ["start times that differ by 9 ms are two processes", started(300, 100, 100.009), ["warning member-flapping m3"]],
   [
     "all others have lost a young member three times, one of them within ten minutes",

@@ -132,8 +132,8 @@ function flipped(bytes: Buffer): Buffer {
 
 test("an export removes the temporary file of a killed one", async () => {
   await snapshot(2);
-  writeFileSync(join(dir, "out.db.0123abcd.part"), "");
-  utimesSync(join(dir, "out.db.0123abcd.part"), 1, 1);
+  writeFileSync(join(dir, "out.db.0123abcd-000000-1.part"), "");
+  utimesSync(join(dir, "out.db.0123abcd-000000-1.part"), 1, 1);
   expect(await exported()).toMatch(/^2\b/);
   expect(readdirSync(dir).join()).not.toContain(".part");
 });

@@ -64,8 +64,8 @@ describe("snapshot save", () => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-save-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const path = join(folder, "backup.db");
-    writeFileSync(`${path}.0123abcd.part`, "");
-    utimesSync(`${path}.0123abcd.part`, 1, 1);
+    writeFileSync(`${path}.0123abcd-000000-1.part`, "");
+    utimesSync(`${path}.0123abcd-000000-1.part`, 1, 1);
     expect(await runCtl(["snapshot", "save", path], new FakeIo({ connect: whole, disk: new NodeDisk() }))).toBe(0);
     expect(readdirSync(folder)).toEqual(["backup.db"]);
   });

@@ -215,7 +215,7 @@ describe("the fence", () => {
     ];
     const fences = await Promise.all(records.map(async (record) => (await started(record as never)).fence));
     const lost = "its data is lost: the cluster knows another disk for it";
-    expect(fences.map(({ reason }) => reason)).toEqual([
+    expect(fences.map(({ current }) => current?.reason)).toEqual([
       undefined,
       undefined,
       lost,

@@ -377,7 +377,10 @@ test("a member that has replaced another one and is wiped refuses its start, and
   wipe(a);
   await expect(cluster.boot(a)).rejects.toThrow(`member ${successor.id.toString(16)} has already been bootstrapped`);
   const seen = () => cluster.node(leader).running.identity.peer(successor.id);
-  expect(seen()).toMatchObject({ standing: "fenced", reason: expect.stringContaining("empty data directory") });
+  expect(seen()).toMatchObject({
+    standing: "fenced",
+    fence: { reason: expect.stringContaining("empty data directory") },
+  });
   cluster.nodes.set(a, node);
   await cluster.boot(a);
   await cluster.clock.until(() => seen().standing === "trusted");

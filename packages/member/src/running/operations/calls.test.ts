@@ -91,11 +91,7 @@ describe("the decisions of the leader", () => {
         stateMachine.membership.applyJoint({ kind: "enter", promoted: [], demoted: [], removed: [] }),
       /^OPERATION_RUNNING/,
     ],
-    [
-      "a member runs etcd",
-      (leader) => leader.peer("m2", { program: "etcd" }),
-      /^OPERATIONS_UNSUPPORTED.*Quorate: m2\./,
-    ],
+    ["a member runs etcd", (leader) => leader.peer("m2", { program: "etcd" }), /^OPERATIONS_UNSUPPORTED.*etcd: m2\./],
     [
       "a member that stays is down and ran etcd",
       (leader) => leader.peer("m2", { ...downPeer, program: "etcd" }),
