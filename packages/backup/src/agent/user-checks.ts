@@ -63,7 +63,7 @@ export class UserChecks {
 
   #ask(revision: number): void {
     this.#wanted = Math.max(this.#wanted, revision);
-    if (this.#answered < this.#wanted) this.#asking ??= this.#askAll();
+    if (this.#asking === undefined && this.#answered < this.#wanted) this.#asking = this.#askAll();
   }
 
   /** Never rejects. */
