@@ -157,6 +157,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. Replace its file"
+      - alert: QuorateClientCertificateEnds
+        expr: min by (job) (quorate_client_certificate_expiry_timestamp_seconds{soon="true"}) - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of a client of {{ $labels.job }} expires in {{ $value | humanizeDuration }}. `quoratectl doctor` names its user"
       - alert: QuorateRevocationsDiffer
         expr: max by (job) (quorate_cluster_key_revocations_checksum) != min by (job) (quorate_cluster_key_revocations_checksum)
         for: 5m

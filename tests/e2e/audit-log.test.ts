@@ -91,6 +91,14 @@ test("the audit log has each change of keys, users, roles and members, and no se
       "range-end": "app0",
     },
     { operation: "auth-enable", ...from },
+    {
+      operation: "refused",
+      ...byApp,
+      method: "/etcdserverpb.KV/Put",
+      reason: "PERMISSION_DENIED",
+      permission: "write",
+      key: "other",
+    },
     { operation: "txn", ...byApp, revision: 3, put: [key.toString()], deleted: [] },
     {
       operation: "delete",

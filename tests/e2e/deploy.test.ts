@@ -72,6 +72,7 @@ test("a member or the backup agent has each metric that the alerts and dashboard
   expect(used.delete("quorate_standby_lag_seconds")).toBe(true);
   expect(used.delete("quorate_tls_certificate_expiry_timestamp_seconds")).toBe(true);
   expect(used.delete("quorate_tls_certificate_lifetime_seconds")).toBe(true);
+  expect(used.delete("quorate_client_certificate_expiry_timestamp_seconds")).toBe(true);
   const text = await waitFor("a failed message and a round trip", async () => {
     const metrics = await (await fetch(`${leader.clientUrl}/metrics`)).text();
     return /peer_sent_failures_total/.test(metrics) && /peer_round_trip/.test(metrics) && metrics;
@@ -163,6 +164,15 @@ test.skipIf(promtool === undefined)(
       input_series: [ofCertificate("expiry_timestamp", 14 * 86_400 + 600), ofCertificate("lifetime", 365 * 86_400)],
       promql_expr_test: [firing(10), firing(20, "QuorateCertificateEnds")],
     };
+    const clientEnd = 'quorate_client_certificate_expiry_timestamp_seconds{job="quorate",instance="m1",soon=';
+    const clientCertificates = {
+      interval: "1m",
+      input_series: [
+        { series: `${clientEnd}"false"}`, values: "86400+0x20" },
+        { series: `${clientEnd}"true"}`, values: "_x10 172800+0x10" },
+      ],
+      promql_expr_test: [firing(9), firing(20, "QuorateClientCertificateEnds")],
+    };
     const disks = {
       interval: "1m",
       input_series: [
@@ -251,6 +261,7 @@ test.skipIf(promtool === undefined)(
           keys,
           shortCertificate,
           longCertificate,
+          clientCertificates,
           disks,
           slowness,
           space,

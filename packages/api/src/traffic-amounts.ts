@@ -5,7 +5,7 @@ export type TrafficAmounts = Omit<TrafficRow, "name">;
 
 export const sampleMsMax = 60_000;
 
-const columns = ["calls", "receivedBytes", "sentBytes", "timeMicros", "watches"] as const;
+const columns = ["calls", "receivedBytes", "sentBytes", "timeMicros", "watches", "refused"] as const;
 
 export const noTraffic = (): TrafficAmounts => ({
   calls: 0,
@@ -13,6 +13,7 @@ export const noTraffic = (): TrafficAmounts => ({
   sentBytes: 0,
   timeMicros: 0,
   watches: 0,
+  refused: 0,
 });
 
 export function addTraffic(sum: TrafficAmounts, more: Partial<TrafficAmounts>): void {
@@ -21,6 +22,7 @@ export function addTraffic(sum: TrafficAmounts, more: Partial<TrafficAmounts>): 
   sum.sentBytes += more.sentBytes ?? 0;
   sum.timeMicros += more.timeMicros ?? 0;
   sum.watches += more.watches ?? 0;
+  sum.refused += more.refused ?? 0;
 }
 
 export const isSameTraffic = (a: TrafficAmounts, b: TrafficAmounts): boolean =>

@@ -256,5 +256,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     operation: "",
     writeStall: "",
     leaderLosses: [],
+    refusedClients: [],
+    expiringCertificates: [],
   };
 }

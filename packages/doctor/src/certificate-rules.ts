@@ -7,7 +7,7 @@ import type { RuleContext } from "./rule-context.ts";
 
 const hourMs = 3_600_000;
 
-function expiryText(leftMs: number): string {
+export function expiryText(leftMs: number): string {
   if (leftMs <= 0) return "has expired";
   const hours = Math.ceil(leftMs / hourMs);
   return `expires within ${hours < 24 ? counted(hours, "hour") : counted(Math.ceil(hours / 24), "day")}`;

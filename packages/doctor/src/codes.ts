@@ -38,6 +38,8 @@ export const findingCodes = {
       "Clients use 80 % of a memory budget, such as that for watches. The finding names the largest holder.",
     "certificate-expiring":
       "A certificate of a member or of this client is in the last fifth of its lifetime, and in its last 30 days.",
+    "client-refused":
+      "Members have refused one client at least five times, last within six minutes, for a permission, a login or a certificate.",
     "client-url-unreachable": "A member works, but does not answer at the client URL that it advertises.",
     "clock-differs": "The clock of a member or of this machine differs from the others by more than 30 seconds.",
     "cluster-key-outdated": "A member has started with an outdated cluster key. It votes, but refuses clients.",
@@ -86,6 +88,7 @@ export const findingCodes = {
     "slow-network": "The round trips from one member to all others have become much longer.",
     "tls-files-refused": "A member cannot use its changed certificates, CAs or revocation lists.",
     "tls-not-enforced": "A member has TLS flags that enforce nothing, so everyone can connect.",
+    "user-certificate-expiring": "The certificate of a connected client expires soon, or has expired.",
     "users-unlimited":
       "A user without the role root has connected with credentials of the cluster key, and has all rights because authentication is off. This warning does not change the exit code.",
   },

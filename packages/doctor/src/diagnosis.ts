@@ -8,6 +8,7 @@ import { agreementFindings } from "./agreement-rules.ts";
 import { RuleContext, type CommandStart } from "./rule-context.ts";
 import { withSplitBrain } from "./split-brain-rules.ts";
 import { certificateFinding } from "./certificate-rules.ts";
+import { clientFindings } from "./client-rules.ts";
 import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings, firewallFindings } from "./connection-rules.ts";
 import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations } from "./credential-rules.ts";
@@ -193,7 +194,12 @@ export class Diagnosis {
       ...agreement,
       ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c), ...keyFindings(c)] : []),
       ...(isOneCluster
-        ? [...revocationFindings(c, this.#revocations), ...rightsFindings(c), ...memoryBudgetFindings(c)]
+        ? [
+            ...revocationFindings(c, this.#revocations),
+            ...rightsFindings(c),
+            ...clientFindings(c),
+            ...memoryBudgetFindings(c),
+          ]
         : []),
       ...accessFindings(observation, this.#prober, observation.wallMs),
     ]);

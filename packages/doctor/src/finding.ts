@@ -63,14 +63,22 @@ export interface Top {
   readonly prefixes: readonly (TrafficAmounts & { readonly prefix: string })[];
 }
 
-export const topColumns: readonly string[] = ["Calls", "Received", "Sent", "Time", "Watches"];
+export const topColumns: readonly string[] = ["Calls", "Received", "Sent", "Time", "Watches", "Refused"];
 
-export const topCells = ({ calls, receivedBytes, sentBytes, timeMicros, watches }: TrafficAmounts): string[] => [
+export const topCells = ({
+  calls,
+  receivedBytes,
+  sentBytes,
+  timeMicros,
+  watches,
+  refused,
+}: TrafficAmounts): string[] => [
   calls.toLocaleString("en-US"),
   sizeText(receivedBytes),
   sizeText(sentBytes),
   `${(timeMicros / 1e6).toFixed(3)} s`,
   watches.toLocaleString("en-US"),
+  refused.toLocaleString("en-US"),
 ];
 
 type Details = Pick<Finding, "title" | "evidence" | "steps">;

@@ -32,10 +32,12 @@ import { RemovalDrain } from "./listeners/removal-drain.ts";
 import { DiskMetrics } from "./metrics/disk.ts";
 import { ServerMetrics } from "./metrics/server-metrics.ts";
 import { registerServices } from "./services/register.ts";
+import { observedPolicy } from "./status/client-status.ts";
 import { logClusterVersion } from "./status/cluster-version-log.ts";
 import { StatusMonitor } from "./status/monitor.ts";
 import { podArrival } from "./status/pod-arrival.ts";
 import { whyNotReady } from "./status/readiness.ts";
+import { RefusedClients } from "./status/refused-clients.ts";
 import type { SlownessMeter } from "./status/slowness-meter.ts";
 import { StallHandler } from "./status/stall-handler.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
@@ -174,12 +176,14 @@ export class QuorateServer {
       writeStall: () => this.#status.latest.writeStall,
     });
     const { clock, scheduler } = ports;
+    this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer }, tls.ring);
+    const refused = new RefusedClients(clock);
     this.#listeners = new ClientListeners(config, {
       router,
       logger,
       scheduler,
       memory: this.member.pool,
-      tls,
+      tls: { ...tls, client: tls.client && observedPolicy(tls.client, refused, this.#certificates.clients) },
       observer: metrics.calls,
     });
     const commonNameRule = (): CommonNameRule => {
@@ -189,7 +193,6 @@ export class QuorateServer {
     this.#gateway = config.enableGrpcGateway
       ? new JsonGateway(this.#listeners.grpc, commonNameRule, config.maxTxnOps)
       : undefined;
-    this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer }, tls.ring);
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
     this.member.onRemoved = () => {
@@ -197,7 +200,7 @@ export class QuorateServer {
       this.#status.stop();
       this.#listeners.close(removedGraceMs).catch((error: unknown) => onStop({ kind: "fatal", error }));
     };
-    this.#streams = this.#register(ports, overrides, tls, onStop);
+    this.#streams = this.#register(ports, overrides, tls, refused, onStop);
     this.#drain = new RemovalDrain(this.member, { listeners: this.#listeners, streams: this.#streams, logger });
     this.member.onLeaving = () => this.#drain.begin();
     this.#listeners.onClosing = () => {
@@ -211,10 +214,13 @@ export class QuorateServer {
     { clock, scheduler, random }: MemberPorts,
     { onWrite }: ServerOverrides,
     { ring }: TlsPolicies,
+    clients: RefusedClients,
     onStop: (reason: MemberStopReason) => void,
   ): OpenStreams {
     const { grpc } = this.#listeners;
-    const refusals = new Refusals(this.member, this.#status, this.#logger);
+    const { traffic } = this.#metrics.calls;
+    const audit = this.#audit && new AuditLog(this.member, this.#audit);
+    const refusals = new Refusals(this.member, this.#status, this.#logger, { clients, traffic, audit });
     grpc.beforeDeadline = (call) => refusals.beforeDeadline(call);
     return registerServices(this.#gateway === undefined ? [grpc] : [grpc, this.#gateway], {
       member: this.member,
@@ -225,15 +231,16 @@ export class QuorateServer {
       users: this.#users,
       passwords: this.#passwords,
       answers: grpc.answers,
-      traffic: this.#metrics.calls.traffic,
+      traffic,
       clock,
       scheduler,
       random,
       refusals,
       ring,
+      certificates: this.#certificates.clients,
       keyWait: this.#keyWait,
       onWrite,
-      audit: this.#audit && new AuditLog(this.member, this.#audit),
+      audit,
       onFatal: (error) => onStop({ kind: "fatal", error }),
     });
   }

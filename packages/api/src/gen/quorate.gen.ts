@@ -1019,6 +1019,162 @@ export function decodePolicyStatus(bytes: Uint8Array): PolicyStatus {
   }
 }
 
+/** `quoratepb.RefusedClient` */
+export interface RefusedClient {
+  client: string;
+  user: string;
+  address: string;
+  kind: string;
+  cause: string;
+  count: number;
+  agoMs: number;
+}
+
+/** Returns a `RefusedClient` with every field at its default. */
+export function newRefusedClient(): RefusedClient {
+  return {
+    client: "",
+    user: "",
+    address: "",
+    kind: "",
+    cause: "",
+    count: 0,
+    agoMs: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeRefusedClient(w: Writer, m: Partial<RefusedClient>): void {
+  w.numberField(56, m.agoMs);
+  w.numberField(48, m.count);
+  w.stringField(42, m.cause);
+  w.stringField(34, m.kind);
+  w.stringField(26, m.address);
+  w.stringField(18, m.user);
+  w.stringField(10, m.client);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeRefusedClient(m: Partial<RefusedClient>): Uint8Array {
+  const w = startWriter();
+  writeRefusedClient(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readRefusedClient(r: Reader, end: number): RefusedClient {
+  const m = newRefusedClient();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.client = r.string();
+        break;
+      case 18:
+        m.user = r.string();
+        break;
+      case 26:
+        m.address = r.string();
+        break;
+      case 34:
+        m.kind = r.string();
+        break;
+      case 42:
+        m.cause = r.string();
+        break;
+      case 48:
+        m.count = r.uint64();
+        break;
+      case 56:
+        m.agoMs = r.uint64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
+    }
+    fields += 1;
+    if (fields > 7) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeRefusedClient(bytes: Uint8Array): RefusedClient {
+  const r = startReader(bytes);
+  try {
+    return readRefusedClient(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.ExpiringCertificate` */
+export interface ExpiringCertificate {
+  user: string;
+  address: string;
+  endMs: number;
+}
+
+/** Returns a `ExpiringCertificate` with every field at its default. */
+export function newExpiringCertificate(): ExpiringCertificate {
+  return {
+    user: "",
+    address: "",
+    endMs: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeExpiringCertificate(w: Writer, m: Partial<ExpiringCertificate>): void {
+  w.numberField(24, m.endMs);
+  w.stringField(18, m.address);
+  w.stringField(10, m.user);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeExpiringCertificate(m: Partial<ExpiringCertificate>): Uint8Array {
+  const w = startWriter();
+  writeExpiringCertificate(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readExpiringCertificate(r: Reader, end: number): ExpiringCertificate {
+  const m = newExpiringCertificate();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.user = r.string();
+        break;
+      case 18:
+        m.address = r.string();
+        break;
+      case 24:
+        m.endMs = r.uint64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3]);
+    }
+    fields += 1;
+    if (fields > 3) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeExpiringCertificate(bytes: Uint8Array): ExpiringCertificate {
+  const r = startReader(bytes);
+  try {
+    return readExpiringCertificate(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
 /** `quoratepb.ClusterStatusResponse` */
 export interface ClusterStatusResponse {
   header: ResponseHeader | undefined;
@@ -1040,6 +1196,8 @@ export interface ClusterStatusResponse {
   listsAlarms: boolean;
   writeStall: string;
   leaderLosses: LeaderLoss[];
+  refusedClients: RefusedClient[];
+  expiringCertificates: ExpiringCertificate[];
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -1064,11 +1222,29 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     listsAlarms: false,
     writeStall: "",
     leaderLosses: [],
+    refusedClients: [],
+    expiringCertificates: [],
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  if (m.expiringCertificates !== undefined) {
+    for (let i = m.expiringCertificates.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeExpiringCertificate(w, m.expiringCertificates[i] as ExpiringCertificate);
+      w.uvarint(end - w.mark());
+      w.uvarint(250);
+    }
+  }
+  if (m.refusedClients !== undefined) {
+    for (let i = m.refusedClients.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeRefusedClient(w, m.refusedClients[i] as RefusedClient);
+      w.uvarint(end - w.mark());
+      w.uvarint(242);
+    }
+  }
   if (m.leaderLosses !== undefined) {
     for (let i = m.leaderLosses.length - 1; i >= 0; i--) {
       const end = w.mark();
@@ -1214,8 +1390,14 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 154:
         m.leaderLosses.push(readLeaderLoss(r, r.lengthEnd()));
         continue;
+      case 242:
+        m.refusedClients.push(readRefusedClient(r, r.lengthEnd()));
+        continue;
+      case 250:
+        m.expiringCertificates.push(readExpiringCertificate(r, r.lengthEnd()));
+        continue;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 30, 31]);
     }
     fields += 1;
     if (fields > 14) r.countExtraField();
@@ -2494,6 +2676,7 @@ export interface TrafficRow {
   sentBytes: number;
   timeMicros: number;
   watches: number;
+  refused: number;
 }
 
 /** Returns a `TrafficRow` with every field at its default. */
@@ -2505,11 +2688,13 @@ export function newTrafficRow(): TrafficRow {
     sentBytes: 0,
     timeMicros: 0,
     watches: 0,
+    refused: 0,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeTrafficRow(w: Writer, m: Partial<TrafficRow>): void {
+  w.numberField(56, m.refused);
   w.numberField(48, m.watches);
   w.numberField(40, m.timeMicros);
   w.numberField(32, m.sentBytes);
@@ -2550,11 +2735,14 @@ export function readTrafficRow(r: Reader, end: number): TrafficRow {
       case 48:
         m.watches = r.uint64();
         break;
+      case 56:
+        m.refused = r.uint64();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
     }
     fields += 1;
-    if (fields > 6) r.countExtraField();
+    if (fields > 7) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

@@ -67,6 +67,8 @@ const healthyMember = (key: Name) => ({
   clusterKey: undefined as ClusterStatusResponse["clusterKey"],
   writeStall: "",
   leaderLosses: [] as LeaderLoss[],
+  refusedClients: [] as ClusterStatusResponse["refusedClients"],
+  expiringCertificates: [] as ClusterStatusResponse["expiringCertificates"],
   health: {} as Partial<MemberHealth>,
   /** Replaces parts of its answer. */
   view: {} as Partial<EndpointView>,
@@ -195,7 +197,7 @@ export class FakeProber {
   }
 
   #healthOf(
-    { leader, dials, choice, clusterKey, writeStall, leaderLosses }: Member,
+    { leader, dials, choice, clusterKey, writeStall, leaderLosses, refusedClients, expiringCertificates }: Member,
     listed: readonly Member[],
   ): ClusterStatusResponse {
     const members = listed.map(({ id, name, peerUrls, clientUrls, isLearner, isQuorate, peerPort, health }) => ({
@@ -216,6 +218,8 @@ export class FakeProber {
       clusterKey,
       writeStall,
       leaderLosses,
+      refusedClients,
+      expiringCertificates,
       leader,
       hasQuorum: leader !== 0n,
       members,

@@ -43,19 +43,21 @@ export interface HandshakeFailure {
   readonly text: string;
   /** The client disconnected without an error, like a health check that only tests whether the port is open. */
   readonly isSilent: boolean;
+  /** One side has refused the certificate of the other. */
+  readonly isDistrust?: boolean;
 }
 
 /** @param verificationCode Node's code if the client's certificate was refused, otherwise not a string. */
 export function handshakeFailure(error: Error, verificationCode: unknown): HandshakeFailure {
   if (typeof verificationCode === "string") {
     const why = verification[verificationCode] ?? verificationCode.toLowerCase().replaceAll("_", " ");
-    return { text: `tls: failed to verify certificate: ${why}`, isSilent: false };
+    return { text: `tls: failed to verify certificate: ${why}`, isSilent: false, isDistrust: true };
   }
   const { code = "", reason } = error as NodeJS.ErrnoException & { readonly reason?: string };
   if (code === "ECONNRESET") return { text: "EOF", isSilent: true };
   const alert = /alert (.+)$/.exec(reason ?? "")?.[1];
   const text = alert === undefined ? `tls: ${reason ?? error.message}` : `remote error: tls: ${alert}`;
-  return { text: handshake[code] ?? text, isSilent: false };
+  return { text: handshake[code] ?? text, isSilent: false, isDistrust: /ALERT_(UNKNOWN_CA|\w*CERTIFICATE)/.test(code) };
 }
 
 /** Returns why a call to a peer port has failed, with the likely mistake if the TLS settings of the two sides differ. */

@@ -50,6 +50,8 @@ export interface TlsPolicy {
   readonly ignoresServerName?: boolean;
   /** Learns of each new connection, and dismisses it when it no longer trusts the certificate. */
   follow?(connection: SecureConnection): void;
+  /** Learns of each handshake at a listener in which a certificate has expired, or is not trusted. */
+  onDistrust?(address: string, error: string): void;
 }
 
 export interface SecureConnection {

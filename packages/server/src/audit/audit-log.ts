@@ -121,6 +121,11 @@ export class AuditLog implements ApplyListener {
     this.record(operation, author, { ...fieldsOf?.(body), ...(revision > 0 && this.#changedKeys(revision)) });
   }
 
+  /** @param range an empty key means none. */
+  onRefused(author: Author, fields: Fields, range: Parameters<typeof rangeFields>[0]): void {
+    this.record("refused", author, { ...fields, ...(range.key.length > 0 && rangeFields(range)) });
+  }
+
   /** Reads the keys from the store. A request does not tell which branch has run, or which keys a range had. */
   #changedKeys(revision: number): Fields {
     const put: unknown[] = [];

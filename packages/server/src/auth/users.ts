@@ -2,7 +2,14 @@ import { KvError } from "@quorate/api";
 import { type Call, noMember, textOfBytes, utf8Encode } from "@quorate/base";
 import type { Access } from "@quorate/calls";
 import { BootError, type Member } from "@quorate/member";
-import { anonymous, type AuthStore, type Denial, indexOfToken, type Requester } from "@quorate/state";
+import {
+  anonymous,
+  type AuthStore,
+  type Denial,
+  indexOfToken,
+  type MissingPermission,
+  type Requester,
+} from "@quorate/state";
 import { pageHeaderIn } from "../http/credential-headers.ts";
 import type { JwtTokens } from "./jwt.ts";
 import type { OpenedTokens } from "./token-opening.ts";
@@ -29,6 +36,16 @@ function certificateUser({ metadata, peer }: CallCredentials): string | undefine
 
 export function refuse(denial: Denial): void {
   if (denial !== undefined) throw new KvError(denial);
+}
+
+/** `permissionDenied` with its cause. */
+export class DeniedError extends KvError {
+  readonly missing: MissingPermission | undefined;
+
+  constructor(missing: MissingPermission | undefined) {
+    super("permissionDenied");
+    this.missing = missing;
+  }
 }
 
 /** Finds out who has made a call, from its token or its client certificate. */
@@ -111,6 +128,12 @@ export class Users {
     };
   }
 
+  /** Like `refuse`, for the check that has just run. It keeps the cause, which the next check would replace. */
+  refuse(denial: Denial): void {
+    if (denial === "permissionDenied") throw new DeniedError(this.auth.lastMissing);
+    refuse(denial);
+  }
+
   #denial(who: Requester | undefined, access: Access): Denial {
     if (who === undefined) return "invalidAuthToken";
     return access === "admin" ? this.auth.checkAdmin(who) : access === "user" ? this.auth.checkUser(who) : undefined;
@@ -133,7 +156,7 @@ export class Users {
       await this.catchUp();
       who = this.#find(call);
     }
-    if (access !== "handler") refuse(this.#denial(who, access));
+    if (access !== "handler") this.refuse(this.#denial(who, access));
     return who ?? anonymous;
   }
 
@@ -151,7 +174,7 @@ export class Users {
     if (check(this.auth, first) === undefined) return first;
     await this.catchUp();
     const who = this.identify(call);
-    refuse(check(this.auth, who));
+    this.refuse(check(this.auth, who));
     return who;
   }
 }

@@ -13,6 +13,13 @@ export function certificateMetrics(w: MetricsWriter, watch: CertificateWatch): v
     });
   w.own("quorate_tls_certificate_expiry_timestamp_seconds", seconds("endMs"));
   w.own("quorate_tls_certificate_lifetime_seconds", seconds("lifetimeMs"));
+  const earliest = [true, false].flatMap((isSoon) =>
+    watch.clients
+      .list(isSoon)
+      .slice(0, 1)
+      .map(({ endMs }): Sample => [{ soon: `${isSoon}` }, endMs / 1000]),
+  );
+  w.own("quorate_client_certificate_expiry_timestamp_seconds", earliest);
   w.own("quorate_tls_files_refused", Number(watch.areFilesRefused));
   const generations = ring?.generations() ?? [];
   const each = (field: "signs" | "clients"): Sample[] =>

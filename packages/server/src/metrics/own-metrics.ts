@@ -123,6 +123,11 @@ const table = {
     help: "Time from the issue of each certificate in use to its expiry.",
     labels: ["file", "serial", "side", "subject"],
   },
+  quorate_client_certificate_expiry_timestamp_seconds: {
+    type: "gauge",
+    help: "Earliest expiry among the certificates of connected clients that expire soon, and among the others.",
+    labels: ["soon"],
+  },
   quorate_cluster_key_signs: {
     type: "gauge",
     help: "For each generation of the cluster key that this member trusts: whether it signs with it.",

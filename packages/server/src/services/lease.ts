@@ -11,7 +11,6 @@ import type { Call, LeaseId, Steps, UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { Requester, Waiter } from "@quorate/member";
 import { type ApplyResult, RequestKind } from "@quorate/state";
-import { refuse } from "../auth/users.ts";
 import { authorOf } from "../calls/author.ts";
 import { queueWrite } from "../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
@@ -40,7 +39,7 @@ function answerWhenApplied(
 /** @throws KvError unless the user may read the keys of all leases. */
 function* checkAllLeases({ member, users }: CallContext, call: Call): Steps<void> {
   for (const { id } of member.stateMachine.leases.all()) {
-    refuse(users.auth.checkLease(users.identify(call), "read", id));
+    users.refuse(users.auth.checkLease(users.identify(call), "read", id));
     yield;
   }
 }
@@ -71,7 +70,7 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
   });
   routes.async(LeaseMethods.leaseTimeToLive, async ({ id, keys: withKeys }, { signal, call }) => {
     const { ttlSeconds, grantedTtlSeconds, encodedKeys } = await member.leases.timeToLive(id, withKeys, signal);
-    if (withKeys) refuse(users.auth.checkLease(users.identify(call), "read", id));
+    if (withKeys) users.refuse(users.auth.checkLease(users.identify(call), "read", id));
     const response = { header: headers.now(), id, ttl: ttlSeconds, grantedTtl: grantedTtlSeconds };
     return [encodeLeaseTimeToLiveResponse(response), ...encodedKeys];
   });

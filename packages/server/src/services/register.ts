@@ -1,7 +1,6 @@
 import { type Answers, type CallServer, type Random, writeWindowBytes } from "@quorate/base";
 import { Routes, FairWriteQueue } from "@quorate/calls";
 import { LockQueue } from "@quorate/locks";
-import type { KeyRing } from "@quorate/platform/cluster-key";
 import { OpenAccess } from "../auth/open-access.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import { admit } from "../calls/admit.ts";
@@ -12,7 +11,6 @@ import { OpenStreams } from "../calls/open-streams.ts";
 import { Quota } from "../calls/quota.ts";
 import { Redirects } from "../calls/redirects.ts";
 import type { ServerConfig } from "../flags/index.ts";
-import type { StatusMonitor } from "../status/monitor.ts";
 import { registerAuth } from "./auth.ts";
 import { registerAuthors } from "./authors.ts";
 import { registerHealth } from "./health/health.ts";
@@ -27,20 +25,19 @@ import { registerDowngrade } from "./maintenance/downgrade.ts";
 import { registerMaintenance } from "./maintenance/maintenance.ts";
 import { registerSnapshot } from "./maintenance/snapshot.ts";
 import { registerCluster } from "./members/cluster.ts";
-import { registerMembership } from "./members/membership.ts";
+import { registerMembership, type StatusSources } from "./members/membership.ts";
 import { registerTraffic } from "./traffic-samples.ts";
 import { watchOptions } from "./watch/watch-options.ts";
 import { registerWatch } from "./watch/watch.ts";
 
 /** What the services need of their server. */
 export interface ServiceParts
-  extends Omit<CallContext, "access" | "headers" | "quota" | "redirects" | "streams" | "writeQueue" | "whenElected"> {
+  extends Omit<CallContext, "access" | "headers" | "quota" | "redirects" | "streams" | "writeQueue" | "whenElected">,
+    StatusSources {
   readonly config: ServerConfig;
   readonly random: Random;
   readonly answers: Answers;
-  readonly status: StatusMonitor;
   readonly passwords: Passwords;
-  readonly ring?: KeyRing | undefined;
 }
 
 /**
@@ -72,7 +69,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
   registerAuth(routes, context, parts.passwords);
   registerRangeStream(routes, context);
   registerCluster(routes, context);
-  registerMembership(routes, context, parts.status, parts.ring);
+  registerMembership(routes, context, parts);
   registerMaintenance(routes, context, {
     quotaBytes: config.quotaBackendBytes,
     stoppedByDefrag: config.featureGates.StopGRPCServiceOnDefrag ? serving : undefined,

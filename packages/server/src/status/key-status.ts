@@ -1,7 +1,13 @@
 import type { KeyStatus } from "@quorate/api";
 import type { Member } from "@quorate/member";
 import type { KeyRing } from "@quorate/platform/cluster-key";
-import type { Requester } from "@quorate/state";
+import type { AuthStore, Requester } from "@quorate/state";
+
+/** In a certificate, `app:secret` may have the password of a user, but `system:node:a` is only a name. */
+export function shownUser({ users }: AuthStore, user: string): string {
+  const [name = ""] = user.split(":");
+  return users.get(user) === undefined && users.get(name) !== undefined ? `${name}:***` : user;
+}
 
 /** Returns what doctor needs to know about the cluster key. Only root learns who has connected. */
 export function keyStatus(ring: KeyRing, { stateMachine: { auth } }: Member, who: Requester): KeyStatus {
@@ -18,15 +24,10 @@ export function keyStatus(ring: KeyRing, { stateMachine: { auth } }: Member, who
   };
   if (auth.checkAdmin(who) !== undefined) return { ...forAll, uses: [], watchedMs: 0 };
   const isRoot = (user: string): boolean => user === "root" || auth.users.get(user)?.roles.includes("root") === true;
-  // `app:secret` may have the password of a user, but `system:node:a` is only a name.
-  const shown = (user: string): string => {
-    const [name = ""] = user.split(":");
-    return auth.users.get(user) === undefined && auth.users.get(name) !== undefined ? `${name}:***` : user;
-  };
   const uses = ring
     .generations()
     .flatMap(({ fingerprint, uses }) =>
-      uses.map((use) => ({ ...use, user: shown(use.user), fingerprint, isRoot: isRoot(use.user) })),
+      uses.map((use) => ({ ...use, user: shownUser(auth, use.user), fingerprint, isRoot: isRoot(use.user) })),
     );
   return { ...forAll, uses, watchedMs: ring.watchedMs };
 }

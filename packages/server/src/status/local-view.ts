@@ -226,6 +226,8 @@ export class LocalView {
       alarms: [...member.stateMachine.alarms.list()],
       listsAlarms: true,
       leaderLosses: [],
+      refusedClients: [],
+      expiringCertificates: [],
       members: rows,
       commitIndex,
       missingGuarantees: missingGuarantees(rows),

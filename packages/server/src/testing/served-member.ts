@@ -18,6 +18,7 @@ import {
   type GrpcUnaryHandler,
 } from "@quorate/grpc";
 import { type ClusterDirectory, Member, openMember, type PeerLink, Storage } from "@quorate/member";
+import { AuditLog } from "../audit/audit-log.ts";
 import { runJob } from "../auth/bcrypt.ts";
 import type { JwtTokens } from "../auth/jwt.ts";
 import { Passwords } from "../auth/passwords.ts";
@@ -30,6 +31,8 @@ import { MetricsWriter } from "../metrics/exposition.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
 import { registerServices } from "../services/register.ts";
 import { type MonitorParts, StatusMonitor } from "../status/monitor.ts";
+import { RefusedClients } from "../status/refused-clients.ts";
+import { ClientCertificates } from "../tls/client-certificates.ts";
 import { config as configOf } from "./flags.ts";
 
 /** A small limit, so that a test needs few unread responses to reach it. */
@@ -190,6 +193,7 @@ export class ServedMember {
   readonly #handlers: Map<string, GrpcUnaryHandler> = new Map();
   readonly #streamHandlers: Map<string, GrpcStreamHandler> = new Map();
   readonly streams: OpenStreams;
+  readonly auditLines: string[] = [];
   readonly refusals: Refusals;
   readonly status: StatusMonitor;
 
@@ -217,7 +221,9 @@ export class ServedMember {
       diskState: () => ({ kind: "working" }),
     });
     this.status = status;
-    this.refusals = new Refusals(member, status, logger);
+    const audit = new AuditLog(member, { write: (line) => void this.auditLines.push(line) });
+    const observers = { clients: new RefusedClients(clock), traffic: metrics.calls.traffic, audit };
+    this.refusals = new Refusals(member, status, logger, observers);
     this.answers = new GrpcServer({ clock, memory: poolWith({ responses: answerBytesMax }) }).answers;
     this.streams = registerServices([server], {
       member,
@@ -235,6 +241,7 @@ export class ServedMember {
       ),
       config,
       status,
+      certificates: new ClientCertificates(clock),
       random: new SeededRandom(2),
       answers: this.answers,
       traffic: metrics.calls.traffic,

@@ -8,6 +8,7 @@ import {
   validityOf,
 } from "@quorate/platform";
 import type { KeyRing } from "@quorate/platform/cluster-key";
+import { ClientCertificates } from "./client-certificates.ts";
 
 const dayMs = 24 * 3_600_000;
 const checkMs = 5 * 60_000;
@@ -21,6 +22,7 @@ export const subjectOf = ({ certificate }: CertificateInUse): string => certific
 /** Lists the certificates in use, and warns in the log before they expire, or if OpenSSL will refuse them. */
 export class CertificateWatch {
   readonly ring: KeyRing | undefined;
+  readonly clients: ClientCertificates;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #policies: Readonly<Record<string, TlsPolicy | undefined>>;
@@ -31,6 +33,7 @@ export class CertificateWatch {
   /** @param policies by the side of the server that uses them. */
   constructor(clock: Clock, logger: Logger, policies: Readonly<Record<string, TlsPolicy | undefined>>, ring?: KeyRing) {
     this.ring = ring;
+    this.clients = new ClientCertificates(clock);
     this.#clock = clock;
     this.#logger = logger;
     this.#policies = policies;

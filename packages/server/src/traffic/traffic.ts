@@ -1,5 +1,13 @@
 import type { TrafficAmounts } from "@quorate/api";
-import { type Call, emptyBytes, PartMeter, type Steps, textOfBytes, type UnaryCall } from "@quorate/base";
+import {
+  type Call,
+  type CallPeer,
+  emptyBytes,
+  PartMeter,
+  type Steps,
+  textOfBytes,
+  type UnaryCall,
+} from "@quorate/base";
 import { clientOf, methods } from "@quorate/calls";
 import type { WatchChannel } from "@quorate/watch";
 import { firstKeyOf } from "./request-content.ts";
@@ -37,7 +45,12 @@ export class Traffic {
     for (const sample of this.samples) sample.addKey(key, { sentBytes });
   }
 
-  #add({ peer, user }: Call, key: string, amounts: Partial<TrafficAmounts>): void {
+  /** Counts a call or a watch that was refused for its user. */
+  onRefused(peer: CallPeer, user: string, key: Uint8Array): void {
+    if (this.samples.size > 0) this.#add({ peer, user }, textOfBytes(key.subarray(0, prefixBytesMax)), { refused: 1 });
+  }
+
+  #add({ peer, user }: Pick<Call, "peer" | "user">, key: string, amounts: Partial<TrafficAmounts>): void {
     for (const sample of this.samples) {
       sample.addClient(clientOf(peer, user), amounts);
       sample.addKey(key, amounts);

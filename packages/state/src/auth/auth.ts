@@ -6,7 +6,7 @@ import {
   type RequestOp,
   type TxnRequest,
 } from "@quorate/api";
-import { emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
+import { copyBytes, emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
 import type { Leases } from "../leases.ts";
 import type { ClusterMembership } from "../membership.ts";
 import type { Tables } from "../ports.ts";
@@ -32,6 +32,17 @@ export const rootName = "root";
 /** Why a request is refused. Undefined if it is permitted. */
 export type Denial = KvErrorCode | undefined;
 
+/** What a user has lacked for a request. */
+export interface MissingPermission {
+  readonly username: string;
+  /** `root` is that role, and has no keys. */
+  readonly access: "read" | "write" | "root";
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+  /** The request has named only the lease of this key. */
+  readonly isOfLease?: boolean;
+}
+
 export interface AuthOptions {
   /** A simple token ends after this time without a use. */
   readonly tokenTtlMs: number;
@@ -51,6 +62,7 @@ interface Rights {
 
 const enabledKey = utf8Encode("authEnabled");
 const revisionKey = utf8Encode("authRevision");
+const missingKeyBytesMax = 4096;
 const noLease = 0n as LeaseId;
 
 /** Tells whether a database has authentication enabled. */
@@ -61,6 +73,8 @@ export class AuthStore {
   readonly users: Records<UserRecord>;
   readonly roles: Records<RoleRecord>;
   readonly tokens: SimpleTokens;
+  /** The cause of the latest `permissionDenied`. It only explains that refusal, and is not replicated. */
+  lastMissing: MissingPermission | undefined = undefined;
   readonly #table: Tables["auth"];
   readonly #leases: Leases;
   readonly #isVersion37: () => boolean;
@@ -142,7 +156,7 @@ export class AuthStore {
     if (!this.#isEnabled) return undefined;
     if (username === "") return "userEmpty";
     const rights = this.#rightsOf(username);
-    return rights === undefined ? "userNotFound" : rights.isRoot ? undefined : "permissionDenied";
+    return rights === undefined ? "userNotFound" : rights.isRoot ? undefined : this.#deny(username, "root");
   }
 
   checkKeys(who: Requester, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array = emptyBytes): Denial {
@@ -151,15 +165,29 @@ export class AuthStore {
     const rights = this.#rightsOf(who.username);
     return rights !== undefined && (rights.isRoot || rights[access].contains(key, rangeEnd))
       ? undefined
-      : "permissionDenied";
+      : this.#deny(who.username, access, key, rangeEnd);
+  }
+
+  #deny(
+    username: string,
+    access: MissingPermission["access"],
+    key: Uint8Array = emptyBytes,
+    rangeEnd: Uint8Array = emptyBytes,
+  ): Denial {
+    const kept = (bytes: Uint8Array): Uint8Array =>
+      bytes.length === 0 ? emptyBytes : copyBytes(bytes.subarray(0, missingKeyBytesMax));
+    this.lastMissing = { username, access, key: kept(key), rangeEnd: kept(rangeEnd) };
+    return "permissionDenied";
   }
 
   /** Checks all keys of a lease. */
   checkLease(who: Requester, access: "read" | "write", id: LeaseId): Denial {
-    if (id === noLease || this.checkAdmin(who) === undefined) return undefined;
+    if (id === noLease || !this.#isEnabled || this.#rightsOf(who.username)?.isRoot === true) return undefined;
     for (const slot of this.#leases.slotsOf(id)) {
       const denial = this.checkKeys(who, access, this.#leases.keyAt(slot, id) ?? emptyBytes);
-      if (denial !== undefined) return denial;
+      if (denial === undefined) continue;
+      if (denial === "permissionDenied") this.lastMissing &&= { ...this.lastMissing, isOfLease: true };
+      return denial;
     }
     return undefined;
   }

@@ -30,6 +30,7 @@ import type { Member } from "@quorate/member";
 import { pageHeaderIn } from "../../http/credential-headers.ts";
 import type { StatusMonitor } from "../../status/monitor.ts";
 import { RedirectError } from "../redirect-rules.ts";
+import { type AccessObservers, AccessRefusals } from "./access.ts";
 import { explainCorruption, explainQuota } from "./active-alarms.ts";
 import type { View } from "./members.ts";
 import { explainRevision, type RefusedRequest } from "./revisions.ts";
@@ -81,10 +82,17 @@ export class Refusals {
   readonly #member: Member;
   readonly #status: Pick<StatusMonitor, "latest" | "isConnected">;
   readonly #logger: Logger;
+  readonly access: AccessRefusals;
   readonly #repeats: RepeatFilter;
   #last: (View & { readonly atMs: number; readonly noQuorum: ReturnType<typeof explainQuorum> }) | undefined;
 
-  constructor(member: Member, status: Pick<StatusMonitor, "latest" | "isConnected">, logger: Logger) {
+  constructor(
+    member: Member,
+    status: Pick<StatusMonitor, "latest" | "isConnected">,
+    logger: Logger,
+    observers: AccessObservers,
+  ) {
+    this.access = new AccessRefusals(member, logger, observers);
     this.#member = member;
     this.#status = status;
     this.#logger = logger;
@@ -103,7 +111,9 @@ export class Refusals {
 
   /** Ends a call with a refusal. @param status some services of etcd use another one than its table. */
   refuse(call: Call, error: KvError, status: number = statusOf(call, error)): void {
-    const found = error.explanation === undefined && !call.cancelled ? this.#explain(call, error.code) : undefined;
+    const denied = this.access.note(call, error);
+    const found =
+      error.explanation === undefined && !call.cancelled ? (denied ?? this.#explain(call, error.code)) : undefined;
     const details = refusalDetails(call.metadata.get("user-agent"), status, error, found);
     call.fail(status, error.message, mayBeApplied(error) ? ofUnknownOutcome(call, details) : details);
   }

@@ -39,7 +39,7 @@ async function sendRange(
     return stream.fail(Status.unimplemented, `RangeStream does not support ${unsupported}`);
   if (!request.serializable) await context.redirects.whenLinearizable(stream);
   const mayRead: AccessCheck = (auth, who) => auth.checkKeys(who, "read", request.key, request.rangeEnd);
-  refuse(mayRead(users.auth, users.identify(stream)));
+  users.refuse(mayRead(users.auth, users.identify(stream)));
   keepChecking(mayRead);
   const cursor = member.stateMachine.store.rangeCursor(toRangeQuery(request), false);
   if ("kind" in cursor) throw new KvError(cursor.kind === "future" ? "futureRev" : "compacted");

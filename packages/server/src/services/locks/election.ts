@@ -19,7 +19,6 @@ import {
   putKeyOp,
 } from "@quorate/locks";
 import type { AccessCheck } from "../../auth/open-access.ts";
-import { refuse } from "../../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { whenDrained } from "../../calls/drain.ts";
 import type { Headers } from "../../calls/header.ts";
@@ -92,7 +91,7 @@ export function registerElection(routes: ServiceRoutes, context: CallContext, co
     const judge = context.access.judgeOf(call);
     const { row, revision } = await contest.oldest(name);
     // The read has waited until this member was up to date.
-    refuse(judge(check));
+    users.refuse(judge(check));
     if (row === undefined) throw new LockQueueError("election: no leader");
     return { header: headers.at(revision), kv: encodeRow(row) };
   });

@@ -4,8 +4,10 @@ import type { KeyRing } from "@quorate/platform/cluster-key";
 import { clientName } from "../../calls/admit.ts";
 import { authorOf } from "../../calls/author.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
+import { clientStatus } from "../../status/client-status.ts";
 import { keyStatus } from "../../status/key-status.ts";
 import type { StatusMonitor } from "../../status/monitor.ts";
+import type { ClientCertificates } from "../../tls/client-certificates.ts";
 
 /** A watch asks the leader this often. */
 const watchMs = 100;
@@ -37,19 +39,25 @@ async function sendChanges(
   }
 }
 
+export interface StatusSources {
+  readonly status: StatusMonitor;
+  readonly certificates: ClientCertificates;
+  readonly ring?: KeyRing | undefined;
+}
+
 /** `quoratepb.Membership`. Every member serves the status: also a learner, and one without a leader. */
 export function registerMembership(
   routes: ServiceRoutes,
   context: CallContext,
-  monitor: StatusMonitor,
-  ring: KeyRing | undefined,
+  { status: monitor, ring, certificates }: StatusSources,
 ): void {
   const { member, streams, audit } = context;
   const { operations } = member;
   routes.async(MembershipMethods.status, async ({ checkConnections }, { call, who }) => {
     if (!checkConnections) return await monitor.read();
     const status = await monitor.readWithConnections(call.deadlineMs);
-    return { ...status, clusterKey: ring && keyStatus(ring, member, who) };
+    const clients = clientStatus(context.refusals.access.clients, certificates, member.stateMachine.auth, who);
+    return { ...status, ...clients, clusterKey: ring && keyStatus(ring, member, who) };
   });
   routes.async(MembershipMethods.plan, ({ edits }, { signal }) => operations.plan(edits, signal));
   routes.async(MembershipMethods.apply, (request, { signal, call, who }) => {

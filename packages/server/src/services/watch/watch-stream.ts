@@ -180,8 +180,9 @@ export class ServerWatchStream implements WatchSink {
       this.#judge ??= access.judgeOf(this.#stream);
       return undefined;
     } catch (error) {
-      if (error instanceof KvError) return error;
-      throw error;
+      if (!(error instanceof KvError)) throw error;
+      this.#parts.context.refusals.access.note(this.#stream, error);
+      return error;
     }
   }
 
@@ -221,8 +222,10 @@ export class ServerWatchStream implements WatchSink {
     const denial = this.#judge?.((auth, who) => auth.checkKeys(who, "read", bytesOfText(key), end));
     if (denial === undefined) return true;
     const error = new KvError(denial);
-    if (denial === "permissionDenied" && this.#channel.size > 1) this.#cancel(id, watchDenialText(error));
-    else {
+    if (denial === "permissionDenied" && this.#channel.size > 1) {
+      this.#parts.context.refusals.access.note(this.#stream, error);
+      this.#cancel(id, watchDenialText(error));
+    } else {
       this.close();
       this.#parts.context.refusals.refuse(this.#stream, error, Status.unavailable);
     }
