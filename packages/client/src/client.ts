@@ -94,6 +94,7 @@ import { Outage, outageTimeoutMs } from "./outage.ts";
 import { expectManyListeners, throwIfAborted } from "./signals.ts";
 import { receiveStream } from "./server-stream.ts";
 import type { Time } from "./time.ts";
+import { requireLeader } from "./transport.ts";
 import type { WatchBatch, WatchOptions, WatchRequest } from "./watch/watcher.ts";
 import { WatchStream } from "./watch/watch-stream.ts";
 
@@ -380,22 +381,33 @@ export class Client {
   }
 
   /**
-   * Copies the database of one member, the first endpoint. The member continues to serve, and needs no leader.
+   * Copies the database of one member, the first endpoint. The member continues to serve.
+   *
+   * With `linearizable`, the copy has all acknowledged writes, or the call fails. Otherwise the member needs no leader, and
+   * its data may be outdated.
    *
    * The blobs together are a database file followed by its SHA-256 (32 bytes). A loop that reads slowly holds back the
    * member, so memory stays bounded.
    *
    * @throws (from the loop) KvError or ClientError when the copy is incomplete, AbortError for the caller's signal.
    */
-  snapshot(options: Pick<RequestOptions, "signal"> = {}): AsyncGenerator<SnapshotResponse, void, undefined> {
+  snapshot(
+    options: Pick<RequestOptions, "signal"> & { readonly linearizable?: boolean } = {},
+  ): AsyncGenerator<SnapshotResponse, void, undefined> {
     this.#caller.throwIfClosed();
-    return receiveStream(
-      this.#caller,
-      MaintenanceMethods.snapshot,
-      encodeSnapshotRequest({}),
-      decodeSnapshotResponse,
-      options.signal,
-    );
+    return this.#snapshot(options.linearizable === true, options.signal);
+  }
+
+  async *#snapshot(isLinearizable: boolean, signal?: AbortSignal): AsyncGenerator<SnapshotResponse, void, undefined> {
+    try {
+      // etcd does not catch up before a snapshot. A learner refuses this read, so the stream also requires a leader.
+      if (isLinearizable) await this.range({ key: Uint8Array.of(0), countOnly: true }, { signal });
+    } catch (error) {
+      if (!(error instanceof KvError && error.code === "notSupportedForLearner")) throw error;
+    }
+    const request = encodeSnapshotRequest({});
+    const metadata = isLinearizable ? [requireLeader] : [];
+    yield* receiveStream(this.#caller, MaintenanceMethods.snapshot, request, decodeSnapshotResponse, signal, metadata);
   }
 
   /** Refuses new calls, ends all watches and snapshots, waits for the other calls, and closes all connections. Idempotent. */

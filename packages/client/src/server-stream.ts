@@ -3,6 +3,7 @@ import { AbortError } from "@quorate/base";
 import type { Caller } from "./caller.ts";
 import { type ClientError, closedError } from "./errors.ts";
 import { firstOf, throwIfAborted } from "./signals.ts";
+import type { Fields } from "./transport.ts";
 
 /** Number of messages that may wait for the reader. */
 const waitingMax = 32;
@@ -14,6 +15,7 @@ export async function* receiveStream<Response>(
   request: Uint8Array,
   decode: (message: Uint8Array) => Response,
   signal: AbortSignal | undefined,
+  metadata: Fields = [],
 ): AsyncGenerator<Response, void, undefined> {
   throwIfAborted(signal);
   if (caller.hasUser) await caller.logIn();
@@ -35,7 +37,7 @@ export async function* receiveStream<Response>(
       ended: finish,
       completed: () => finish(undefined),
     },
-    [],
+    metadata,
   );
   const abandoned = firstOf(caller.closing, signal);
   const abort = (): void => {

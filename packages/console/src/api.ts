@@ -171,7 +171,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
   };
   return {
     api,
-    backup: (signal) => checkedSnapshot(client.snapshot({ signal })),
+    backup: (signal) => checkedSnapshot(client.snapshot({ signal, linearizable: true })),
     close: async () => {
       await operations.close();
       await client.close();

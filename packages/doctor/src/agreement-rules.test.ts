@@ -7,7 +7,8 @@ async function check(_, facts, findings) {
   expectFindings((await examined(facts)).report.findings, findings);
 }
 
-const backup = (n, number, host = `m${n}`) => `$ ctl(${host}) snapshot save backup-a${n}-${number}-1893456000.db`;
+const backup = (n, number, host = `m${n}`) =>
+  `$ ctl(${host}) snapshot save --consistency=s backup-a${n}-${number}-1893456000.db`;
 const replace = (n, others) => [
   `on m${n}: $ systemctl stop etcd`,
   `on m${n}: ${moveAway()}`,

@@ -16,6 +16,7 @@ const backupOf = (c: RuleContext, { endpoint, id = noMember }: EndpointView, at 
     endpoint.text,
     "snapshot",
     "save",
+    "--consistency=s",
     `backup-${hexId(id)}-${at + 1}-${Math.floor(c.observation.wallMs / 1000)}.db`,
   ),
 });

@@ -83,7 +83,7 @@ export function deletedFileFindings(c: RuleContext): Finding[] {
   const intact = voters.filter((one) => one.state === "healthy" && !affected.includes(one));
   const save = {
     text: "Save a snapshot now, before any member stops or restarts.",
-    command: c.ctlAt(source.endpoint.text, "snapshot", "save", "rescue.db"),
+    command: c.ctlAt(source.endpoint.text, "snapshot", "save", "--consistency=s", "rescue.db"),
   };
   const repair =
     intact.length * 2 > voters.length

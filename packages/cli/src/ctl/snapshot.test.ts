@@ -15,9 +15,12 @@ import { runCtl } from "./main.ts";
 const database = Buffer.alloc(100_000, "page");
 const sha256 = createHash("sha256").update(database).digest();
 
+const answered = () => ({ ok: true, message: new Uint8Array(0) });
+
 /** A member that sends these blobs. */
-function member(blobs: readonly Uint8Array[]): Connect {
+function member(blobs: readonly Uint8Array[], read = answered): Connect {
   return fakeConnect({
+    unary: read,
     stream: (stream) => {
       stream.onMessage(() => {
         for (const blob of blobs) stream.write(encodeSnapshotResponse({ blob, version: "3.6.0" }));
@@ -91,12 +94,29 @@ describe("snapshot save", () => {
     ["without its hash", member(chunks), "does not match"],
     ["with a missing chunk", member([...chunks.slice(1), sha256]), "does not match"],
     ["that is empty", member([]), "does not match"],
-    ["from a member that fails", fakeConnect({ stream: () => failed(14, "etcdserver: no leader") }), "no leader"],
+    [
+      "from a member that fails",
+      fakeConnect({ unary: answered, stream: () => failed(14, "etcdserver: no leader") }),
+      "no leader",
+    ],
   ])("refuses a snapshot %s, and leaves no file", async (_what, connect, message) => {
     const { code, io, files } = await save(connect);
     expect(code).not.toBe(0);
     expect(io.errors).toContain(message);
     expect(files).toEqual([]);
+  });
+
+  test("fails at a member that cannot confirm a read, and its advice saves the data", async () => {
+    const partitioned = member([...chunks, sha256], () => failed(14, "etcdserver: request timed out"));
+    const { code, io, files } = await save(partitioned, undefined, "--command-timeout=200ms");
+    expect([code, files]).toEqual([5, []]);
+    const advice = /add (--consistency s)/.exec(io.errors)?.[1] ?? "";
+    expect(await save(partitioned, undefined, ...advice.split(" "))).toMatchObject({ code: 0, files: ["backup.db"] });
+  });
+
+  test("saves the data of a learner, which refuses linearizable reads", async () => {
+    const learner = member([...chunks, sha256], () => failed(9, "etcdserver: rpc not supported for learner"));
+    expect((await save(learner)).code).toBe(0);
   });
 
   test("leaves no incomplete file if any disk operation fails", async () => {

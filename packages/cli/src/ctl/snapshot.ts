@@ -1,6 +1,7 @@
 /** The command `snapshot save`. */
+import { KvError, type SnapshotResponse } from "@quorate/api";
 import { type Disk, DiskError, type DiskFile, syncParent } from "@quorate/base";
-import { checkedSnapshot, type Client, ClientError, Status } from "@quorate/client";
+import { checkedSnapshot, ClientError, Status } from "@quorate/client";
 import { newPartPath } from "@quorate/platform/part-files";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
@@ -9,16 +10,24 @@ import { warnOfStrayCharacters } from "../pflag.ts";
 import { ProgressBar } from "../progress.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
+import { getOptions, parseIsSerializable } from "./kv-requests.ts";
+
+const rescueAdvice =
+  "If this member is partitioned, ask another one. If the quorum is lost, add --consistency s to save the data that it has.";
 
 /**
  * Writes the copy that a member sends to a file and checks its SHA-256.
  *
  * @returns the storage version of the member; empty before etcd 3.6.
  */
-async function receive(client: Client, file: DiskFile, progress: ProgressBar, signal: AbortSignal): Promise<string> {
+async function receive(
+  messages: AsyncIterable<SnapshotResponse>,
+  file: DiskFile,
+  progress: ProgressBar,
+): Promise<string> {
   let version = "";
   let written = 0;
-  for await (const message of checkedSnapshot(client.snapshot({ signal }))) {
+  for await (const message of checkedSnapshot(messages)) {
     file.writeAt(message.blob, written);
     written += message.blob.length;
     version = message.version;
@@ -28,7 +37,12 @@ async function receive(client: Client, file: DiskFile, progress: ProgressBar, si
 }
 
 /** Saves a snapshot under a temporary name, and renames it when it is complete and durable. */
-async function saveTo(c: Context, disk: Disk, path: string, signal: AbortSignal): Promise<string> {
+async function saveTo(
+  c: Context,
+  disk: Disk,
+  path: string,
+  request: { signal: AbortSignal; linearizable: boolean },
+): Promise<string> {
   const part = await newPartPath(path);
   const client = await c.client();
   const progress = new ProgressBar(c.io, "Receiving");
@@ -39,7 +53,7 @@ async function saveTo(c: Context, disk: Disk, path: string, signal: AbortSignal)
     throw new CommandError(Exit.interrupted, `could not open ${part} (${diskText(error)})`);
   }
   try {
-    const version = await receive(client, file, progress, signal);
+    const version = await receive(client.snapshot(request), file, progress);
     await file.sync();
     disk.rename(part, path);
     await syncParent(disk, path);
@@ -65,6 +79,13 @@ export function deadlineOrInterrupt(
   return { signal: AbortSignal.any(signals), release };
 }
 
+/** Tells whether a member without a quorum can cause this error. */
+function maySignalNoQuorum(error: unknown, signal: AbortSignal): boolean {
+  if (signal.aborted) return signal.reason instanceof DOMException;
+  if (error instanceof KvError) return error.code === "noLeader" || error.code === "timeout";
+  return error instanceof ClientError && error.status === Status.deadlineExceeded;
+}
+
 function toSaveError(error: unknown, signal: AbortSignal): CommandError {
   if (signal.aborted) {
     const isLate = signal.reason instanceof DOMException;
@@ -83,7 +104,7 @@ const save: CtlCommand = {
   path: ["snapshot", "save"],
   usage: "<filename>",
   help: "Saves a copy of a member's database to a file",
-  options: [],
+  options: getOptions.filter(({ name }) => name === "consistency"),
   async run(c) {
     const [path, ...rest] = c.args;
     if (path === undefined || rest.length > 0) {
@@ -99,6 +120,7 @@ const save: CtlCommand = {
         `snapshot must be requested to one selected node, not multiple [${list}]`,
       );
     }
+    const linearizable = !parseIsSerializable(c.options.string("consistency"));
     // A large database takes longer than the default timeout.
     const { signal, release } = deadlineOrInterrupt(c, c.options.given("command-timeout") ? c.timeoutMs : undefined);
     try {
@@ -107,12 +129,14 @@ const save: CtlCommand = {
       if ((disk.info(path)?.kind ?? "file") !== "file") {
         throw new CommandError(Exit.badArgs, `${path} exists and is not a regular file`);
       }
-      const version = await saveTo(c, disk, path, signal);
+      const version = await saveTo(c, disk, path, { signal, linearizable });
       c.io.out(`Snapshot saved at ${path}\n`);
       if (version !== "") c.io.out(`Server version ${version}\n`);
       return Exit.success;
     } catch (error) {
-      throw toSaveError(error, signal);
+      const failure = toSaveError(error, signal);
+      if (!linearizable || !maySignalNoQuorum(error, signal)) throw failure;
+      throw new CommandError(failure.exitCode, failure.message, `${failure.explanation ?? ""} ${rescueAdvice}`.trim());
     } finally {
       release();
     }

@@ -1,5 +1,7 @@
 import { decodeSnapshotResponse, encodePutRequest, KVMethods, MaintenanceMethods } from "@quorate/api";
-import { concatBytes, silentLogger, utf8Encode } from "@quorate/base";
+import { concatBytes, silentLogger, textOfBytes, utf8Encode } from "@quorate/base";
+import { Metadata } from "@quorate/grpc";
+import { MemoryCluster } from "@quorate/member/testing";
 import { expect, test, vi } from "vitest";
 import { ServedMember, type TestStream } from "../../testing/served-member.ts";
 
@@ -67,4 +69,37 @@ test("clients can read 64 snapshots at a time, and further ones are refused unti
   const next = request(served, true);
   await served.clock.until(() => next.isEnded);
   expect(next.failure).toBeUndefined();
+});
+
+/** Requests snapshots with and without `hasleader` at a follower that has just missed a write. */
+async function askLaggingFollower() {
+  const cluster = await MemoryCluster.start(3);
+  const follower = cluster.up().find(({ isLeader }) => !isLeader);
+  const served = ServedMember.around(follower, cluster.clock);
+  cluster.isolate(cluster.nameOf(follower));
+  await cluster.settle(cluster.put(cluster.leader(), "missed", "v"));
+  const streams = [new Metadata().add("hasleader", "true"), new Metadata()].map((metadata) =>
+    served.stream(MaintenanceMethods.snapshot, metadata),
+  );
+  for (const stream of streams) {
+    stream.send(new Uint8Array(0));
+    stream.halfClose();
+  }
+  const outcomes = async () => {
+    await cluster.clock.until(() => streams.every(({ isEnded, failure }) => isEnded || failure !== undefined));
+    return streams.map(({ failure, answers }) => failure ?? textOfBytes(concatBytes(answers)).includes("missed"));
+  };
+  return { cluster, outcomes };
+}
+
+test("a partitioned member sends a snapshot only to a client that requires no leader", async () => {
+  const { outcomes } = await askLaggingFollower();
+  expect(await outcomes()).toEqual(["etcdserver: no leader", false]);
+});
+
+test("a follower that lags catches up before it sends a snapshot", async () => {
+  const { cluster, outcomes } = await askLaggingFollower();
+  await cluster.clock.advance(200);
+  cluster.heal();
+  expect(await outcomes()).toEqual([true, true]);
 });

@@ -1,4 +1,4 @@
-import { failCall } from "@quorate/calls";
+import { failCall, requiresLeader } from "@quorate/calls";
 import { createHash, type Hash } from "node:crypto";
 import { encodeSnapshotResponse, KvError, MaintenanceMethods, startWriter } from "@quorate/api";
 import type { BackendSnapshot } from "@quorate/backend";
@@ -172,7 +172,9 @@ export function registerSnapshot(routes: ServiceRoutes, shared: CallContext): vo
     const begin = async (): Promise<void> => {
       if (reading.size >= snapshotsMax) throw new KvError("tooManyRequests");
       reading.add(stream);
-      // The copy must contain everything that was acknowledged before this call.
+      // The copy must contain everything that was acknowledged before this call. But etcdctl has no option for a rescue
+      // without a quorum, so only a client that requires a leader is refused then.
+      await (requiresLeader(stream) ? context.member.whenLinearizable() : context.users.catchUp());
       await context.member.storage.commit();
       if (isOver || !guard.holds()) return;
       database = new DatabaseStream(context, stream, forget);
