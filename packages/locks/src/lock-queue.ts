@@ -1,7 +1,6 @@
 import {
   CompareResult,
   CompareTarget,
-  encodeLeaseGrantRequest,
   encodeTxnRequest,
   KvError,
   newCompare,
@@ -98,7 +97,7 @@ export class LockQueue {
   async #grantLease(who: Proposer): Promise<LeaseId> {
     this.#host.quota.checkLease();
     const id = this.#member.newLeaseId();
-    const body = encodeLeaseGrantRequest({ id, ttl: leaseSecondsDefault });
+    const body = this.#member.stateMachine.leases.encodeGrant(id, leaseSecondsDefault);
     await this.#member.whenProposed(RequestKind.leaseGrant, body, who);
     return id;
   }

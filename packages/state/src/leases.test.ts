@@ -217,11 +217,11 @@ describe("leases", () => {
     expect(state.storedLeases()).toEqual(["0000000000000001 0801103c"]);
   });
 
-  test("a stored time to live below the minimum of this member is increased at the start", () => {
+  test("a stored time to live stays below the minimum of this member, because the other members keep it too", () => {
     const state = new TestState();
     state.tables.lease.put(bytes("\0\0\0\0\0\0\0\x01"), leasepb.encodeLease({ id: 1n as LeaseId, ttl: 1 }));
     state.restart();
-    expect(state.stateMachine.leases.get(1n as LeaseId)?.ttlSeconds).toBe(2);
+    expect(state.stateMachine.leases.get(1n as LeaseId)?.ttlSeconds).toBe(1);
   });
 
   test("alarms refuse the same requests about leases as in etcd, and a grant above the quota is still applied", () => {

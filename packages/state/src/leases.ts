@@ -1,5 +1,11 @@
-import { type KvErrorCode, leasepb } from "@quorate/api";
-import { compareBytes, compareIds, IdMap, type LeaseId, PartMeter, type Steps } from "@quorate/base";
+import {
+  decodeCommitted,
+  encodeLeaseGrantRequest,
+  type KvErrorCode,
+  leasepb,
+  readLeaseGrantRequest,
+} from "@quorate/api";
+import { compareBytes, compareIds, concatBytes, IdMap, type LeaseId, PartMeter, type Steps } from "@quorate/base";
 import type { KeyChange, LeasedSlot, MvccStore } from "@quorate/mvcc";
 import { AttachedKeys, type AttachedLease, noSlots } from "./attached-keys.ts";
 import type { StateTable } from "./ports.ts";
@@ -13,10 +19,12 @@ const keysPerPart = 500;
 /** Maximum time to live of a lease, in seconds. */
 export const leaseTtlSecondsMax = 9_000_000_000;
 
+const finalTtlMark: Uint8Array = leasepb.encodeLeaseGrantMarks({ isTtlFinal: true });
+
 /** A lease, as all members know it. Only the leader knows when it ends. */
 export interface LeaseState {
   readonly id: LeaseId;
-  /** Granted time to live. At least the minimum of this member. */
+  /** Granted time to live. */
   readonly ttlSeconds: number;
   /** Remaining time at the last checkpoint. 0 means the full time. */
   readonly remainingTtlSeconds: number;
@@ -65,7 +73,8 @@ function rowKey(id: LeaseId): Uint8Array {
 export class Leases {
   readonly #table: StateTable;
   readonly #index: Pick<MvccStore["index"], "find" | "keyOf">;
-  readonly #ttlSecondsMin: number;
+  /** The shortest lease that this member grants. It depends on the election timeout. */
+  readonly ttlSecondsMin: number;
   readonly #leases: IdMap<LeaseId, Lease> = new IdMap();
   readonly #attached: AttachedKeys<Lease> = new AttachedKeys();
   readonly counts: LeaseCounts = new LeaseCounts();
@@ -76,19 +85,18 @@ export class Leases {
    * Call `load` before the first use if the bucket may have leases.
    *
    * @param index has the keys.
-   * @param ttlSecondsMin minimum time to live. Shorter times are increased to it.
    */
   constructor(table: StateTable, index: Pick<MvccStore["index"], "find" | "keyOf">, ttlSecondsMin: number) {
     this.#table = table;
     this.#index = index;
-    this.#ttlSecondsMin = ttlSecondsMin;
+    this.ttlSecondsMin = ttlSecondsMin;
   }
 
   /** Reads all leases from the database. */
   *load(): Steps<void> {
     yield* eachRow(this.#table, (_key, row) => {
       const { id, ttl, remainingTtl } = leasepb.decodeLease(row);
-      this.#add(id, Math.max(ttl, this.#ttlSecondsMin), remainingTtl);
+      this.#add(id, ttl, remainingTtl);
       return true;
     });
   }
@@ -147,12 +155,29 @@ export class Leases {
     return this.#attached.ownerOf(this.#index.find(key))?.id ?? noLease;
   }
 
-  /** Grants a lease, or returns the code of the error. Increases a time to live below the minimum. */
+  /**
+   * Encodes a grant for the log, with the time to live that all members use.
+   *
+   * In etcd, each member raises that time to its own minimum. Suppose that m1 has a longer election timeout than m2. Then
+   * m1 answers a grant or a renewal with 8 s, and m2 as the leader ends the lease after 2 s. So only the proposer raises it.
+   */
+  encodeGrant(id: LeaseId, ttlSeconds: number): Uint8Array {
+    return concatBytes([encodeLeaseGrantRequest({ id, ttl: Math.max(ttlSeconds, this.ttlSecondsMin) }), finalTtlMark]);
+  }
+
+  /** Applies a committed grant. Without the mark of `encodeGrant`, its proposer expects each member to raise the time. */
+  applyGrant(body: Uint8Array): LeaseState | KvErrorCode {
+    const { id, ttl } = decodeCommitted(readLeaseGrantRequest, body);
+    const { isTtlFinal } = decodeCommitted(leasepb.readLeaseGrantMarks, body);
+    return this.grant(id, Math.max(ttl, isTtlFinal ? 1 : this.ttlSecondsMin));
+  }
+
+  /** Grants a lease, or returns the code of the error. */
   grant(id: LeaseId, ttlSeconds: number): LeaseState | KvErrorCode {
     if (id === noLease) return "leaseNotFound";
     if (ttlSeconds > leaseTtlSecondsMax) return "leaseTtlTooLarge";
     if (this.#leases.has(id)) return "leaseExist";
-    const lease = this.#add(id, Math.max(ttlSeconds, this.#ttlSecondsMin), 0);
+    const lease = this.#add(id, ttlSeconds, 0);
     this.#write(lease);
     this.counts.onGranted(lease.ttlSeconds);
     this.listener?.onGranted(lease);

@@ -6,7 +6,6 @@ import {
   readCompactionRequest,
   readDeleteRangeRequest,
   readLeaseCheckpointRequest,
-  readLeaseGrantRequest,
   readLeaseRevokeRequest,
   readPutRequest,
   readRangeRequest,
@@ -296,11 +295,10 @@ export class StateMachine {
   #grantLease(request: RaftRequest): ApplyResult {
     if (this.alarms.corrupt) return this.#refused("corrupt");
     if (this.alarms.noSpace) return this.#refused("noSpace");
-    const { id, ttl } = decodeCommitted(readLeaseGrantRequest, request.body);
-    const lease = this.leases.grant(id, ttl);
+    const lease = this.leases.applyGrant(request.body);
     const { revision } = this.kv;
     if (typeof lease === "string") return { kind: "refused", revision, code: lease };
-    const response = { id, ttl: lease.ttlSeconds };
+    const response = { id: lease.id, ttl: lease.ttlSeconds };
     return this.#withQuota(leaseCost, { kind: "leaseGrant", revision, response });
   }
 

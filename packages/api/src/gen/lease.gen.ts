@@ -69,6 +69,60 @@ export function decodeLease(bytes: Uint8Array): Lease {
   }
 }
 
+/** `leasepb.LeaseGrantMarks` */
+export interface LeaseGrantMarks {
+  isTtlFinal: boolean;
+}
+
+/** Returns a `LeaseGrantMarks` with every field at its default. */
+export function newLeaseGrantMarks(): LeaseGrantMarks {
+  return {
+    isTtlFinal: false,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeLeaseGrantMarks(w: Writer, m: Partial<LeaseGrantMarks>): void {
+  w.boolField(160000, m.isTtlFinal);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeLeaseGrantMarks(m: Partial<LeaseGrantMarks>): Uint8Array {
+  const w = startWriter();
+  writeLeaseGrantMarks(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readLeaseGrantMarks(r: Reader, end: number): LeaseGrantMarks {
+  const m = newLeaseGrantMarks();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 160000:
+        m.isTtlFinal = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [20000]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeLeaseGrantMarks(bytes: Uint8Array): LeaseGrantMarks {
+  const r = startReader(bytes);
+  try {
+    return readLeaseGrantMarks(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
 /** `leasepb.LeaseInternalRequest` */
 export interface LeaseInternalRequest {
   leaseTimeToLiveRequest: LeaseTimeToLiveRequest | undefined;
