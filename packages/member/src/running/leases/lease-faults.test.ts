@@ -1,9 +1,8 @@
-import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest } from "@quorate/api";
-import { type LeaseId, toLeaseId } from "@quorate/base";
+import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest, encodePutRequest } from "@quorate/api";
+import { type LeaseId, toLeaseId, utf8Encode } from "@quorate/base";
 import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { Requests } from "../requests/requests.ts";
 import { MemoryCluster } from "../../testing/cluster.ts";
 
 const propose = (member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> =>
@@ -72,6 +71,7 @@ test.each([
   const { clock } = cluster;
   const transfer = (round: number): void =>
     void leader.leadership.transferTo((followers[round % 2] as Member).id).catch(() => undefined);
+  const promisedMs = [clock.nowMs() + 3000];
   await clock.advance(150);
   if (isTransferred) {
     for (const follower of followers) cluster.cut(cluster.nameOf(follower), cluster.nameOf(leader));
@@ -79,7 +79,6 @@ test.each([
     await clock.until(() => cluster.leader() !== leader);
   }
   cluster.isolate(cluster.nameOf(leader));
-  const promisedMs: number[] = [];
   for (let round = 0; round < 100 && followers.every(({ stateMachine }) => stateMachine.leases.has(lease)); round++) {
     if (!isTransferred) transfer(round);
     const askedMs = clock.nowMs();
@@ -90,7 +89,6 @@ test.each([
     await clock.advance(100);
   }
   expect(leaderOf(cluster).stateMachine.leases.has(lease)).toBe(false);
-  expect(promisedMs).not.toEqual([]);
   expect(Math.max(...promisedMs)).toBeLessThan(clock.nowMs() - 100);
 });
 
@@ -104,14 +102,55 @@ test("a lease does not expire while its renewal waits for a majority", async () 
   expect(await cluster.settle(renewed)).toBe(3);
 });
 
-test("renewals share one confirmation by a majority for half an election timeout", async () => {
+/** Lets another member become leader, while the old one hears nothing of that. */
+async function replaceUnnoticed({ cluster, leader, followers }): Promise<Member> {
+  for (const follower of followers) cluster.cut(cluster.nameOf(follower), cluster.nameOf(leader));
+  leader.leadership.transferTo(followers[0].id).catch(() => undefined);
+  await cluster.clock.until(() => followers[0].lessor.isPrimary);
+  cluster.isolate(cluster.nameOf(leader));
+  return followers[0];
+}
+
+test("a leader that was just replaced neither renews nor shows a lease that its successor has revoked", async () => {
+  const scene = await startWithLease();
+  const { cluster, leader } = scene;
+  const successor = await replaceUnnoticed(scene);
+  await cluster.settle(propose(successor, RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id: lease })));
+  expect(leader.lessor.isPrimary).toBe(true);
+  const asked = [leader.leases.keepAlive(lease), leader.leases.timeToLive(lease, false), leader.leases.list()];
+  const outcomes = await cluster.settle(Promise.allSettled(asked), 20_000);
+  expect(outcomes.map(({ status }) => status)).toEqual(["rejected", "rejected", "rejected"]);
+});
+
+test("a leader that was just replaced lists a key that its successor has attached to a lease", async () => {
+  const scene = await startWithLease();
+  const { cluster, leader } = scene;
+  const successor = await replaceUnnoticed(scene);
+  await cluster.settle(propose(successor, RequestKind.put, encodePutRequest({ key: utf8Encode("k"), lease })));
+  const asked = leader.leases.timeToLive(lease, true);
+  await cluster.clock.advance(10);
+  cluster.heal();
+  expect((await cluster.settle(asked)).encodedKeys[0]?.length).toBeGreaterThan(0);
+});
+
+test("the list of leases fails at a partitioned follower, and is current when that member is back", async () => {
+  const { cluster, leader, followers } = await startWithLease();
+  const [follower] = followers;
+  cluster.isolate(cluster.nameOf(follower));
+  await cluster.settle(propose(leader, RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id: lease })));
+  await expect(cluster.settle(follower.leases.list())).rejects.toThrow("no leader");
+  cluster.heal();
+  expect((await cluster.settle(follower.leases.list())).flatMap((part) => [...part])).toEqual([]);
+});
+
+test("renewals that arrive together share one round trip to the followers", async () => {
   const { cluster, leader } = await startWithLease();
-  const confirmations = vi.spyOn(Requests.prototype, "confirmLeader");
-  onTestFinished(() => confirmations.mockRestore());
-  const endMs = cluster.clock.nowMs() + 1200;
-  while (cluster.clock.nowMs() < endMs) {
-    await cluster.settle(leader.leases.keepAlive(lease));
-    await cluster.clock.advance(10);
-  }
-  expect(confirmations).toHaveBeenCalledTimes(2);
+  const durationOf = async (count: number): Promise<number> => {
+    const startedMs = cluster.clock.nowMs();
+    await cluster.settle(Promise.all(Array.from({ length: count }, () => leader.leases.keepAlive(lease))));
+    return cluster.clock.nowMs() - startedMs;
+  };
+  const singleMs = await durationOf(1);
+  expect(singleMs).toBeGreaterThan(0);
+  expect(await durationOf(50)).toBeLessThan(2 * singleMs);
 });

@@ -122,7 +122,7 @@ export class LeaseRequests {
 
   async timeToLive(id: LeaseId, withKeys: boolean, signal?: Signal): Promise<LeaseTimeToLive> {
     // All members know the keys, so the leader need not send them.
-    if (withKeys && (!this.#lessor.isPrimary || this.#isLaggingLeader)) await this.#requests.whenLinearizable();
+    if (withKeys) await this.#requests.whenLinearizable();
     try {
       const encodedKeys = withKeys ? await this.#keys.ask(`#${id}`, () => this.#keysOf(id)) : [];
       const remaining = await this.#remainingTime(id, signal);
@@ -160,8 +160,7 @@ export class LeaseRequests {
 
   async #allLeases(): Promise<readonly Uint8Array[]> {
     const { scheduler } = this.#context;
-    // As in etcd, the list of a follower may be old, and needs no quorum.
-    if (this.#isLaggingLeader) await this.#requests.whenLinearizable();
+    await this.#requests.whenLinearizable();
     const ids = await scheduler.clients.run(this.#lessor.list());
     const encode = (some: readonly LeaseId[]): Uint8Array =>
       encodeLeaseLeasesResponse({ leases: some.map((id) => ({ id })) });

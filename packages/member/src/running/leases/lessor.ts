@@ -10,7 +10,6 @@ import {
   RequestKind,
 } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { LeadConfirmation } from "./lead-confirmation.ts";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { LeaseClock } from "./lease-clock.ts";
 import { PendingRevocations } from "./pending-revocations.ts";
@@ -80,7 +79,6 @@ export class Lessor implements LeaseListener {
   /** Revocations that may start before the next heartbeat. */
   #revokesLeft = 0;
   readonly #checkpoints: LeaseCheckpoints;
-  readonly #confirmation: LeadConfirmation;
   readonly #revocations: PendingRevocations;
   /** Counters of expired leases and of renewals. */
   expired = 0;
@@ -90,7 +88,6 @@ export class Lessor implements LeaseListener {
     this.#context = context;
     this.#requests = requests;
     this.#time = new LeaseClock(context.clock, stallHeartbeats * context.options.heartbeatMs);
-    this.#confirmation = new LeadConfirmation(context, requests);
     this.#revocations = new PendingRevocations(context.node);
     this.#checkpoints = new LeaseCheckpoints(context.options, (body, waiter) =>
       requests.propose(RequestKind.leaseCheckpoint, body, waiter, anonymous, this.#term),
@@ -117,7 +114,6 @@ export class Lessor implements LeaseListener {
     this.demote();
     this.#time.tick();
     this.#term = term;
-    this.#confirmation.reset();
     this.#promotedMs = this.#time.nowMs;
     this.#nextBucket = Math.floor(this.#promotedMs / bucketMs);
     this.#leases = this.#context.storage.stateMachine.leases;
@@ -175,7 +171,9 @@ export class Lessor implements LeaseListener {
     const known = this.#deadlines.get(lease.id);
     if (known !== undefined) return known;
     this.#checkpoints.inherit(lease);
-    const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
+    // A leader of etcd with the same flags has promised the minimum in its renewals.
+    const fullSeconds = Math.max(lease.ttlSeconds, this.#context.storage.stateMachine.leases.ttlSecondsMin);
+    const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : fullSeconds;
     return this.#schedule(lease, this.#promotedMs + this.#context.options.electionMs + seconds * 1000);
   }
 
@@ -214,7 +212,7 @@ export class Lessor implements LeaseListener {
 
   /** Call this at each heartbeat, on all members. */
   tick(): void {
-    if (!this.#time.tick()) this.#confirmation.reset();
+    this.#time.tick();
     if (this.#term === 0) return;
     const endBucket = Math.floor(this.#time.nowMs / bucketMs);
     for (; this.#nextBucket < endBucket; this.#nextBucket++) {
@@ -351,16 +349,20 @@ export class Lessor implements LeaseListener {
   /**
    * Waits until this member may answer a request about a lease that arrives now: it still leads, and has applied each
    * committed grant or revocation of this lease. Other leases do not wait for the disk.
+   *
+   * A majority must confirm the leader after the request has arrived. Suppose that m1 relies on an earlier confirmation,
+   * and has not heard that m2 leads by now. It would renew a lease that m2 has revoked. Or m2 would end the lease too
+   * early, because a renewal is not in the log. The price is a round trip, which all waiting requests and reads share.
    */
   async #whenCurrent(id: LeaseId, beforeWait?: () => void): Promise<void> {
-    const arrivedMs = this.#context.clock.nowMs();
-    for (;;) {
-      if (!this.isPrimary) throw new KvError("notPrimaryLessor");
-      if (this.#time.isStalled && !this.#time.tick()) this.#confirmation.reset();
-      if (this.#confirmation.covers(arrivedMs)) break;
-      beforeWait?.();
-      await this.#confirmation.next();
+    if (!this.isPrimary) throw new KvError("notPrimaryLessor");
+    beforeWait?.();
+    try {
+      await this.#requests.confirmLeader();
+    } catch (cause) {
+      throw new KvError("notPrimaryLessor", { cause });
     }
+    if (!this.isPrimary) throw new KvError("notPrimaryLessor");
     if (this.#leases?.has(id) === true && !this.#revocations.has(id)) return;
     beforeWait?.();
     await this.#requests.whenLinearizable();

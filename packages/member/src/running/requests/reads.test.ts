@@ -49,7 +49,8 @@ test("a waiter learns that the leader is confirmed before the read index is appl
   const { reads, confirm } = slowReads();
   const events: string[] = [];
   const note = (event: string) => (): void => void events.push(event);
-  reads.add({ confirmed: note("confirmed"), ready: note("ready"), fail: note("failed") });
+  reads.add({ confirmed: note("confirmed"), fail: note("failed") });
+  reads.add({ ready: note("ready"), fail: note("failed") });
   confirm(4);
   expect(events).toEqual(["confirmed"]);
   reads.onApplied(5);

@@ -13,11 +13,19 @@ import type { RequestIds } from "../../records/ids.ts";
 
 /** A read that waits until this member has applied all entries that were committed at the start of the read. */
 export interface ReadWaiter {
-  /** A majority has confirmed the leader. The entries may not be applied yet. Such a waiter fails with its leader. */
-  confirmed?(): void;
   ready(): void;
   fail(error: KvError): void;
 }
+
+/** Waits only until a majority has confirmed the leader, and not for entries. It fails with its leader. */
+interface ConfirmationWaiter {
+  confirmed(): void;
+  fail(error: KvError): void;
+}
+
+type BatchWaiter = ReadWaiter | ConfirmationWaiter;
+
+const isRead = (waiter: BatchWaiter): waiter is ReadWaiter => "ready" in waiter;
 
 /** A read index that Raft has confirmed. */
 export interface ConfirmedRead {
@@ -26,7 +34,7 @@ export interface ConfirmedRead {
 }
 
 interface Batch {
-  readonly waiters: ReadWaiter[];
+  readonly waiters: BatchWaiter[];
   readonly startedMs: number;
   /** The leader at the last request for the read index. */
   lead: MemberId;
@@ -50,7 +58,7 @@ export class LinearizableReads {
   readonly #lane: Lane;
   readonly #ids: RequestIds;
   readonly #timeoutMs: number;
-  #next: ReadWaiter[] = [];
+  #next: BatchWaiter[] = [];
   #nextSinceMs = 0;
   #requested: Batch | undefined;
   /** Counters for metrics: requests that were lost with a leader, and read indexes that came too late or not at all. */
@@ -69,7 +77,7 @@ export class LinearizableReads {
     this.#timeoutMs = timeoutMs;
   }
 
-  add(waiter: ReadWaiter): void {
+  add(waiter: BatchWaiter): void {
     if (this.#next.length === 0) this.#nextSinceMs = this.#clock.nowMs();
     this.#next.push(waiter);
   }
@@ -134,9 +142,14 @@ export class LinearizableReads {
         continue;
       }
       this.#requested = undefined;
-      for (const waiter of batch.waiters) waiter.confirmed?.();
-      if (state.index <= applied) this.#answer(batch.waiters);
-      else this.#confirmed.push({ index: state.index, waiters: batch.waiters, startedMs: batch.startedMs });
+      const reads: ReadWaiter[] = [];
+      for (const waiter of batch.waiters) {
+        if (isRead(waiter)) reads.push(waiter);
+        else waiter.confirmed();
+      }
+      if (reads.length === 0) continue;
+      if (state.index <= applied) this.#answer(reads);
+      else this.#confirmed.push({ index: state.index, waiters: reads, startedMs: batch.startedMs });
     }
   }
 
@@ -180,13 +193,13 @@ export class LinearizableReads {
     const batch = this.#requested;
     if (batch === undefined || batch.lead === noMember || batch.lead === lead) return;
     this.failed += 1;
-    const reads = batch.waiters.filter((waiter) => waiter.confirmed === undefined);
-    const confirmations = batch.waiters.filter((waiter) => waiter.confirmed !== undefined);
+    const reads = batch.waiters.filter(isRead);
+    const confirmations = batch.waiters.filter((waiter) => !isRead(waiter));
     this.#requested = { ...batch, waiters: reads, lead: noMember };
     this.#fail(confirmations, "leaderChanged");
   }
 
-  #fail(waiters: readonly ReadWaiter[], code: KvErrorCode): void {
+  #fail(waiters: readonly BatchWaiter[], code: KvErrorCode): void {
     this.#lane.each(waiters, (waiter) => waiter.fail(new KvError(code)));
   }
 
@@ -213,7 +226,7 @@ export class LinearizableReads {
     this.#fail(this.#takeWaiting(), code);
   }
 
-  #takeWaiting(): ReadWaiter[] {
+  #takeWaiting(): BatchWaiter[] {
     const waiters = [
       ...this.#next,
       ...(this.#requested?.waiters ?? []),

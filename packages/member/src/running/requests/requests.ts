@@ -178,8 +178,8 @@ export class Requests {
   /** Waits until a majority has confirmed the leader. It waits for no disk, and the limit of reads does not apply. */
   confirmLeader(): Promise<void> {
     if (!this.isServing) return Promise.reject(new KvError("stopped"));
-    return new Promise((confirmed, fail) => {
-      this.reads.add({ confirmed, ready: confirmed, fail });
+    return new Promise((resolve, fail) => {
+      this.reads.add({ confirmed: () => this.#context.scheduler.waiters.start(resolve), fail });
       this.#context.schedule();
     });
   }
