@@ -83,7 +83,7 @@ test.skipIf(!haveCtl || realBinary("etcd-3.6") === undefined)(
     const old = "etcd-3.6";
     const cluster = await ServerCluster.start(scope, {
       program: old,
-      flags: [...quickElections, ...shortLog("quorate")],
+      flags: [...quickElections, ...shortLog(old)],
     });
     const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
     await transferLeadership(cluster, m3);
