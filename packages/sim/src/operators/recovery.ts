@@ -181,15 +181,17 @@ export class RecoveryOperator {
     for (const node of this.#world.nodes) {
       if (listed.has(node) || node.isRetired) continue;
       const isAway = !node.isAlive && !this.#world.mayRestart(node);
-      // An operation that fails removes its learners, and they stay out.
+      // An operation that fails removes its learners. One that has waited may remove a member that was just repaired.
+      // Both stay out.
       const isOwn = (edit: MemberEdit): boolean =>
         edit.id === node.data.owner?.id || (isAddition(edit) && edit.id === this.#rejoining.get(node));
-      const isUndone = member.operations.stored.some(
-        ({ state, plan }) =>
-          stateOfOperation({ state }) !== "succeeded" &&
-          plan?.edits.some((edit) => isOwn(edit) && member.stateMachine.membership.isRemoved(edit.id)),
+      const removes = (state: string, edit: MemberEdit): boolean =>
+        member.stateMachine.membership.isRemoved(edit.id) &&
+        (edit.action === "remove" || stateOfOperation({ state }) !== "succeeded");
+      const isOut = member.operations.stored.some(({ state, plan }) =>
+        plan?.edits.some((edit) => isOwn(edit) && removes(state, edit)),
       );
-      if (isUndone) this.#rejoining.delete(node);
+      if (isOut) this.#rejoining.delete(node);
       if (this.#rejoining.has(node)) {
         open.push(`${node.name} has not rejoined (${node.startError})`);
         this.#makeRoomForLearner(member);
