@@ -48,6 +48,8 @@ export interface ChangeMarks {
   readonly isSpare?: boolean;
   /** The leader has converted the request for a learner into a joint entry. */
   readonly isRequested?: boolean;
+  /** All members judge the addition of a learner by this `--max-learners`, and not by their own. */
+  readonly learnersMax?: number;
   /** A checksum of the members for which an update was judged. */
   readonly judgedFor?: number;
   /** For the history: who has asked for the change, and when, in Unix time. */

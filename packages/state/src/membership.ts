@@ -55,7 +55,7 @@ export class ClusterMembership {
   /**
    * Call `load` before the first use if the buckets may have members.
    *
-   * @param learnersMax must be the same on all members, because they check it when they apply a change.
+   * @param learnersMax for additions that carry no limit: those that etcd or 0.10.0 has both proposed and led.
    */
   constructor(tables: Tables, learnersMax: number) {
     this.#tables = tables;
@@ -129,10 +129,8 @@ export class ClusterMembership {
         }
         if (current !== undefined) return "memberExist";
         if (this.#urlTaken(member?.record.peerUrls ?? [], undefined)) return "peerUrlExist";
-        if (change.type === ConfChangeType.addLearnerNode && this.#learners() + 1 > this.learnersMax) {
-          return "tooManyLearners";
-        }
-        return undefined;
+        if (change.type !== ConfChangeType.addLearnerNode) return undefined;
+        return this.#learners() < (member?.marks?.learnersMax ?? this.learnersMax) ? undefined : "tooManyLearners";
       case ConfChangeType.removeNode:
         return current === undefined ? "memberNotFound" : undefined;
       case ConfChangeType.updateNode:

@@ -82,8 +82,9 @@ export class LeaderLog {
   }
 
   #changeOne(type: ConfChangeType, nodeId: MemberId, context: Uint8Array): void {
-    const { ids } = this.#context;
-    this.#change({ id: ids.whole(ids.nextSerial()), type, nodeId, context: withMarks(context, { isStep: true }) });
+    const { ids, options } = this.#context;
+    const marks = { isStep: true, learnersMax: options.learnersMax };
+    this.#change({ id: ids.whole(ids.nextSerial()), type, nodeId, context: withMarks(context, marks) });
   }
 
   /**

@@ -91,7 +91,8 @@ export class MembershipChanges {
     const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
     const context = changeContext(member);
     const judged = probed === undefined ? {} : { judgedFor: probed.judgedFor };
-    const marks = role === "pending-voter" ? { isPending: true } : role === "spare" ? { isSpare: true } : judged;
+    const ofRole = role === "pending-voter" ? { isPending: true } : role === "spare" ? { isSpare: true } : judged;
+    const marks = { ...ofRole, learnersMax: this.#context.options.learnersMax };
     const isInForce = (): boolean => this.#context.membership.get(id) !== undefined;
     const margin = marginAfterAddition(viewOf(this.#context));
     await this.#parts.queue.propose({ type, nodeId: id, context, marks, peerUrls, check, isInForce }, caller);

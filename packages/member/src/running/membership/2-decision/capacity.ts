@@ -2,7 +2,7 @@
 import { quorumOf } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
-import { type ChangeMarks, type MemberRecord, toRaftChange } from "@quorate/state";
+import { type ChangeMarks, type MemberRecord, changeContext, toRaftChange, withMarks } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
 import { isSpare } from "../../../records/spares.ts";
 import { memberIdFor } from "../../../records/ids.ts";
@@ -89,6 +89,18 @@ export function asExtraLearner(context: MemberContext, change: ConfChange): Conf
     { kind: "learner", member: member.record, request: { ...member.marks, isRequested: true } },
     change.id,
   );
+}
+
+/**
+ * Adds this member's `--max-learners` to the addition of a learner that etcd or 0.10.0 has proposed. Otherwise members
+ * with different flags would disagree about the addition, and later about the quorum. Undefined for other changes.
+ */
+export function withLearnerLimit({ options }: MemberContext, change: ConfChange): ConfChange | undefined {
+  if (change.type !== ConfChangeType.addLearnerNode) return undefined;
+  const { member } = toMembershipChange(0, change);
+  if (member === undefined || member.isPromote || member.marks?.learnersMax !== undefined) return undefined;
+  const marks = { ...member.marks, learnersMax: options.learnersMax };
+  return { ...change, context: withMarks(changeContext(member.record), marks) };
 }
 
 /** Returns why no pending voter can be added. @param leaving a member that will be removed before. */

@@ -1,7 +1,7 @@
 import { LogLimit, type MemberId } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate/raft";
 import type { MemberContext } from "../../context.ts";
-import { asExtraLearner } from "../2-decision/capacity.ts";
+import { asExtraLearner, withLearnerLimit } from "../2-decision/capacity.ts";
 import type { ChangeRefusal } from "../advice.ts";
 import type { ChangeParts } from "./change-queue.ts";
 import { leaderRefusalRow } from "./leader-refusals.ts";
@@ -44,7 +44,7 @@ export class ForwardedChanges {
     const refusal = this.#check(change);
     if (refusal === undefined) {
       this.#transferBefore(change, sender);
-      return !this.#maybeAppendAsExtra(change);
+      return !this.#maybeAppendCorrected(change);
     }
     this.#log.log("warn", "ignored a change of members that another member has proposed", {
       reason: refusal.explanation,
@@ -53,11 +53,14 @@ export class ForwardedChanges {
     return false;
   }
 
-  /** Appends the addition of a learner without a free slot as a joint entry, which only the leader may write. */
-  #maybeAppendAsExtra(change: ConfChange): boolean {
-    const extra = asExtraLearner(this.#context, change);
-    if (extra === undefined) return false;
-    this.#context.node.proposeConfChange(extra);
+  /**
+   * Appends the addition of a learner in another form: as a joint entry if no slot is free, which only the leader may
+   * write, or with the limit of learners if its sender has left that out.
+   */
+  #maybeAppendCorrected(change: ConfChange): boolean {
+    const corrected = asExtraLearner(this.#context, change) ?? withLearnerLimit(this.#context, change);
+    if (corrected === undefined) return false;
+    this.#context.node.proposeConfChange(corrected);
     this.#context.schedule();
     return true;
   }
