@@ -16,6 +16,7 @@ export const errorTable = {
   tooManyOps: [3, "etcdserver: too many operations in txn request"],
   duplicateKey: [3, "etcdserver: duplicate key given in txn request"],
   invalidClientApiVersion: [3, "etcdserver: invalid client api version"],
+  invalidCompare: [3, "etcdserver: invalid compare option"],
   invalidSortOption: [3, "etcdserver: invalid sort option"],
   compacted: [11, "etcdserver: mvcc: required revision has been compacted"],
   futureRev: [11, "etcdserver: mvcc: required revision is a future revision"],

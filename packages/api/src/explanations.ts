@@ -15,6 +15,8 @@ export const defaultExplanations: Readonly<Record<KvErrorCode, string>> = {
   tooManyOps: "The transaction has too many compares or operations. Split it into several.",
   duplicateKey: "One branch of the transaction puts a key twice, or puts and deletes it. Write each key once.",
   invalidClientApiVersion: "The metadata client-api-version is not UTF-8. Send a version such as 3.6, or omit it.",
+  invalidCompare:
+    "A compare has an unknown result or target, or an operand that does not belong to its target. Name the target of the operand, such as MOD for mod_revision. The default is VERSION.",
   invalidSortOption: "The range has an unknown sort order or sort target. Use a value that the API defines.",
   compacted: "A compaction has removed this revision. Read the newest revision, and continue from there.",
   futureRev: "The store has not reached this revision. Use an older one, or 0 for the newest.",

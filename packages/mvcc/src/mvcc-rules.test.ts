@@ -301,11 +301,11 @@ describe("compaction", () => {
 });
 
 describe("ranges", () => {
-  test("a range with a sort target but no order applies the limit before it sorts, as in etcd", () => {
+  test("a range with a sort target but no order sorts all keys in ascending order before it applies the limit", () => {
     const store = fresh();
     put(store, ["a", "9"], ["b", "2"], ["c", "1"], ["d", "0"]);
     const byValue: RangeQuery = { ...all, sortTarget: 4, limit: 1 };
-    expect(values(store, byValue)).toEqual(["b=2"]);
+    expect(values(store, byValue)).toEqual(["d=0"]);
     expect(values(store, { ...byValue, sortOrder: 1 })).toEqual(["d=0"]);
   });
 

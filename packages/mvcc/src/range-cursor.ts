@@ -73,8 +73,6 @@ export class RangeCursor {
   readonly #keysOnly: boolean;
   readonly #gathered: SortColumns | undefined;
   readonly #target: SortTarget;
-  /** How many keys are collected before sorting. If a request has a sort target but no order, etcd applies the limit here. */
-  readonly #gatherMax: number;
   #onClose: (() => void) | undefined;
   #phase: Phase;
   #emitted = 0;
@@ -116,8 +114,6 @@ export class RangeCursor {
     this.#walk = new KeyWalk(host.index, span.from, to, at, direction);
     this.#walked = newest ? -1 : 0;
     if (newest) this.#count = host.index.countLive(span.from, to);
-    const cutEarly = order === SortOrder.none && this.#filter === undefined && this.#limit > 0;
-    this.#gatherMax = cutEarly ? this.#limit + 1 : Number.POSITIVE_INFINITY;
     if (query.countOnly === true) {
       this.#gathered = undefined;
       this.#phase = newest ? "done" : "count";
@@ -217,11 +213,7 @@ export class RangeCursor {
     const { main, sub, target, values, runs } = this.#gathered as SortColumns;
     const { index, reads } = this.#host;
     const { records } = index;
-    while (this.#matched < this.#gatherMax) {
-      if (!this.#nextMatch()) {
-        if (!this.#walk.ended) return;
-        break;
-      }
+    while (this.#nextMatch()) {
       this.#matched += 1;
       const { record } = this.#walk;
       const mainRevision = records.main(record);
@@ -238,6 +230,7 @@ export class RangeCursor {
       // Sorting a run is enough work for one step.
       if (runs.add(weight) && !unbounded) return;
     }
+    if (!this.#walk.ended) return;
     this.#more = this.#limit > 0 && this.#matched > this.#limit;
     this.#phase = "sorted";
   }

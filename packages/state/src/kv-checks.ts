@@ -1,4 +1,6 @@
 import {
+  type Compare,
+  CompareResult,
   type DeleteRangeRequest,
   type KvErrorCode,
   type PutRequest,
@@ -75,7 +77,19 @@ function faultOf({ op, depth, widthAbove }: NestedOp, opsMax: number): KvErrorCo
   if (del !== undefined) return checkDeleteRange(del);
   if (txn === undefined) return "keyNotFound";
   if (depth >= txnDepthMax || widthAbove + widthOf(txn) > opsMax) return "tooManyOps";
-  return txn.compare.some(({ key }) => key.length === 0) ? "emptyKey" : undefined;
+  if (txn.compare.some(({ key }) => key.length === 0)) return "emptyKey";
+  return txn.compare.every(isMeaningful) ? undefined : "invalidCompare";
+}
+
+/**
+ * Tells whether a compare would test what it says. All members take an unknown result or target as true, and ignore an
+ * operand that belongs to another target. So a guard with such a mistake would let its writes pass.
+ */
+function isMeaningful({ result, target, version, createRevision, modRevision, value, lease }: Compare): boolean {
+  // In the order of `CompareTarget`. Zero and an empty value mean the same as no operand.
+  const operands = [version, createRevision, modRevision, value?.length, lease];
+  if (result < 0 || result > CompareResult.NOT_EQUAL || target < 0 || target >= operands.length) return false;
+  return operands.every((operand, at) => at === target || !operand);
 }
 
 const putOverheadBytes = 256;
@@ -113,9 +127,8 @@ export function hasRangeRevision(request: TxnRequest): boolean {
   return hasRevision(request.success) || hasRevision(request.failure);
 }
 
-/** Tells whether all operations are serializable ranges. This is also true without operations. */
-export function isSerializableTxn(request: TxnRequest): boolean {
-  const serializable = (ops: readonly RequestOp[]): boolean =>
-    ops.every((op) => op.requestRange?.serializable === true);
-  return serializable(request.success) && serializable(request.failure);
+/** Tells whether the client has asked for a serializable read. A transaction with only compares has not. */
+export function isSerializableTxn({ success, failure }: TxnRequest): boolean {
+  const isSerializable = (op: RequestOp): boolean => op.requestRange?.serializable === true;
+  return success.length + failure.length > 0 && success.every(isSerializable) && failure.every(isSerializable);
 }

@@ -65,6 +65,8 @@ function range(dice: Dice, plain: number): Tree {
   if (dice.chance(35)) tree["revision"] = any(dice, revisions);
   if (dice.chance(45)) tree["sortOrder"] = dice.chance(94) ? dice.below(3) : any(dice, odd);
   if (dice.chance(45)) tree["sortTarget"] = dice.chance(94) ? dice.below(5) : any(dice, odd);
+  // Without an order, etcd applies the limit before it sorts.
+  if (tree["limit"] !== undefined && tree["sortTarget"] !== undefined) tree["sortOrder"] ||= 1;
   if (dice.chance(30)) tree["serializable"] = true;
   if (dice.chance(15)) tree["keysOnly"] = true;
   if (dice.chance(12)) tree["countOnly"] = dice.chance(50) || 2;
@@ -96,11 +98,11 @@ const targets = ["version", "createRevision", "modRevision", "value", "lease"];
 function compare(dice: Dice): Tree {
   const target = dice.below(5);
   const tree: Record<string, Value> = { key: key(dice) };
-  if (dice.chance(90)) tree["result"] = dice.chance(95) ? dice.below(4) : any(dice, odd);
-  tree["target"] = dice.chance(95) ? target : any(dice, odd);
-  // Sometimes add the value of another target, no value, or two values. Then the last one counts.
-  for (let count = dice.chance(90) ? 1 : dice.below(3); count > 0; count--) {
-    const name = dice.chance(92) ? (targets[target] as string) : dice.pick(targets);
+  if (dice.chance(90)) tree["result"] = dice.below(4);
+  tree["target"] = target;
+  // Sometimes leave the value out. Quorate refuses the value of another target, and an unknown target or result.
+  if (dice.chance(95)) {
+    const name = targets[target] as string;
     if (name === "value") tree[name] = value(dice);
     else if (name === "lease") tree[name] = any(dice, leases);
     else tree[name] = dice.chance(60) ? dice.below(4) : any(dice, revisions);

@@ -39,6 +39,20 @@ describe.skipIf(realBinary(oracle) === undefined)("Quorate differs from etcd 3.6
     expect(field(ours, "count")).toBe(1);
   });
 
+  test("a sort target without an order sorts all keys; etcd sorts only those within the limit", async () => {
+    for (const key of ["s/3", "s/2", "s/1"]) await pair.call(kv("Put", { key }));
+    const answers = await pair.call(kv("Range", { key: "s/", rangeEnd: "s0", sortTarget: 2, limit: 1 }));
+    expect(answers.map((answer) => field(answer, "kvs")[0].key)).toEqual(["s/2", "s/3"]);
+  });
+
+  test.each([{ result: 9 }, { target: 9 }, { modRevision: 7 }])(
+    "the compare %j is refused; etcd lets its writes pass",
+    async (compare) => {
+      const [theirs, ours] = await pair.call(kv("Txn", { compare: [{ key: "missing", ...compare }] }));
+      expect([field(theirs, "succeeded"), ours.code]).toEqual([true, 3]);
+    },
+  );
+
   test("peer URLs that nobody can connect to are refused, even for an unknown member", async () => {
     const update = (id: number, peerURLs: string[]): Request => ({
       method: "etcdserverpb.Cluster/MemberUpdate",

@@ -85,9 +85,7 @@ export class NaiveStore {
       number,
       number,
     ];
-    const bounded = bounds.some((bound) => (bound ?? 0) !== 0);
-    let found = limit > 0 && sort === 0 && !bounded ? all.slice(0, limit + 1) : all;
-    found = found.filter(
+    let found = all.filter(
       (one) =>
         !(maxMod !== 0 && one.main > maxMod) &&
         !(minMod !== 0 && one.main < minMod) &&
