@@ -14,7 +14,7 @@ export function completions<T extends CommandShape>(tool: ToolShape<T>, args: re
   const typed = args.slice(0, -1);
   // The script adds the colon, because some shells drop an empty argument.
   const begun = (args.at(-1) ?? "").replace(/^:/, "");
-  const words = wordsAt(typed, tool.options).map((at) => typed[at]);
+  const words = wordsAt(typed, tool).map((at) => typed[at]);
   const fitting = tool.commands.filter(({ path }) =>
     path.every((word, at) => at >= words.length || word === words[at]),
   );

@@ -24,15 +24,23 @@ export function takesNext(arg: string, options: readonly Option[]): boolean {
   return arg.length === 2 && options.some((option) => `-${option.letter}` === arg && option.kind !== "bool");
 }
 
-/** Returns the positions of the arguments that are neither flags nor their values. */
-export function wordsAt(args: readonly string[], options: readonly Option[]): number[] {
+/**
+ * Returns the positions of the arguments that are neither flags nor their values. As with etcd's tools, a flag of a
+ * command may stand in front of that command.
+ */
+export function wordsAt(args: readonly string[], tool: ToolShape<CommandShape>): number[] {
   const words: number[] = [];
+  let left = tool.commands;
   for (let at = 0; at < args.length; at++) {
     const arg = args[at] as string;
     if (arg === "--") break;
     if (arg.startsWith("-") && arg.length > 1) {
-      if (takesNext(arg, options)) at += 1;
-    } else words.push(at);
+      if (takesNext(arg, [...tool.options, ...left.flatMap(({ options }) => options)])) at += 1;
+      continue;
+    }
+    const fitting = candidates(left, words.length, arg);
+    if (fitting.length > 0) left = fitting;
+    words.push(at);
   }
   return words;
 }
@@ -57,9 +65,9 @@ function candidates<T extends CommandShape>(commands: readonly T[], depth: numbe
   return new Set(begun.map((command) => command.path[depth])).size === 1 ? begun : [];
 }
 
-/** Finds the command of a command line. Global options can come before it. */
+/** Finds the command of a command line. Options can come before it. */
 export function findCommand<T extends CommandShape>(args: readonly string[], tool: ToolShape<T>): Found<T> {
-  const words = wordsAt(args, tool.options);
+  const words = wordsAt(args, tool);
   const version = tool.commands.find(({ path }) => path.join() === "version");
   if (version !== undefined && words.length === 0 && args.includes("--version"))
     return { kind: "command", command: version, args: args.filter((arg) => arg !== "--version") };

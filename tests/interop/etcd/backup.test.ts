@@ -56,9 +56,14 @@ async function restoreOurs({ file }: Backup, cluster: ServerCluster): Promise<vo
   }
 }
 
-/** Restores all members with etcd's own tool. */
-async function restoreTheirs(tool: string, { file }: Backup, cluster: ServerCluster): Promise<void> {
-  for (const member of cluster.members) {
+/** Restores members with etcd's flags. */
+async function restoreTheirs(
+  tool: string,
+  { file }: Backup,
+  cluster: ServerCluster,
+  some = cluster.members,
+): Promise<void> {
+  for (const member of some) {
     const own = ["--name", member.name, "--initial-advertise-peer-urls", member.peerUrl, "--data-dir", member.dataDir];
     const all = ["--initial-cluster", initialCluster(cluster.members), "--initial-cluster-token", "restored"];
     const run = await runProgram(tool, ["snapshot", "restore", file, ...own, ...all]);
@@ -112,6 +117,51 @@ describe.skipIf(!haveCtl || !haveAllEtcds)("a backup of one program starts a clu
     await restoreOurs(backup, cluster);
     await expectRestored(cluster, backup, backup.revision + 1_000_000_000);
   });
+});
+
+describe.skipIf(!haveCtl || !haveAllEtcds)("a restore with etcd's flags", () => {
+  const quorateutl = ownBinary("quorateutl");
+
+  test("the restore of Kubernetes' manual starts with the usual flags of one member, twice, and watches notice it", async () => {
+    const backup = await backupOf("etcd-3.6", ownBinary("quoratectl"));
+    const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1 });
+    const [member] = cluster.members;
+    const run = await runProgram(quorateutl, ["--data-dir", member.dataDir, "snapshot", "restore", backup.file]);
+    expect(run.code, run.stderr).toBe(0);
+    await expectRestored(cluster, backup, backup.revision + 1_000_000_000);
+    await member.stop();
+    member.start();
+    await member.ready();
+    const watch = await ctl(["watch", "k/", `--rev=${backup.revision + 50}`], { endpoints: cluster.endpoints });
+    expect(watch.stderr).toContain("required revision has been compacted");
+  });
+
+  test("three equal restores do not start with the flags of three members", async () => {
+    const { file } = await backupOf("quorate", ownBinary("quoratectl"));
+    for (const member of (await ServerCluster.create(scope, { program: "quorate" })).members) {
+      expect((await runProgram(quorateutl, ["--data-dir", member.dataDir, "snapshot", "restore", file])).code).toBe(0);
+      await member.start().waitForOutput(/belongs to member \w+ named .{1,2}default/);
+    }
+  });
+
+  test.each(["quorate", "etcd-3.6"])(
+    "a member of %s that etcdutl has restored serves nothing next to raised ones",
+    async (program) => {
+      const backup = await backupOf("quorate", ownBinary("quoratectl"));
+      const cluster = await ServerCluster.create(scope, {
+        program: "quorate",
+        members: ["quorate", "quorate", program],
+      });
+      const [m1, m2, m3] = cluster.members;
+      await restoreTheirs(quorateutl, backup, cluster, [m1, m2]);
+      await restoreTheirs(realBinary("etcdutl-3.6"), backup, cluster, [m3]);
+      cluster.startAll();
+      await Promise.all([m1.ready(), m2.ready()]);
+      await etcdctl([m1], "put", "k/after", "1");
+      await m3.process.waitForOutput(/cluster ID mismatch|another cluster/);
+      expect((await ctl(["get", "k/after", "--command-timeout=2s"], { endpoints: [m3.clientUrl] })).code).not.toBe(0);
+    },
+  );
 });
 
 describe.skipIf(!haveCtl || !haveAllEtcds)("a downgrade", () => {

@@ -223,11 +223,32 @@ describe("typed commands", () => {
     [`${member} --bump-revision 0`, 4, "The cluster continues at 4. Clients that have seen newer revisions"],
     [`${member} --bump-revision ${9e15 - 4}`, 9e15, "continues at 9000000000000000."],
     ["--bump-revision 7 --mark-compacted", 11, ""],
-    ["--name default", 4, ""],
+    ["--bump-revision 0", 4, ""],
+    [likeEtcd, 1_000_000_004, ""],
   ])("the options %s give revision %d, and a warning that it may be too low", async (options, revision, text) => {
     const { code, out, err } = await restore(`${options} --data-dir d`);
     expect([code, out, err]).toEqual([0, expect.stringContaining(text), expect.stringContaining(mayBeTooLow)]);
     expect((await contentOf("d")).revision).toBe(revision);
+  });
+
+  test.each([
+    "snapshot restore backup.db --data-dir d",
+    "--data-dir d snapshot restore backup.db",
+    "snapshot --data-dir d restore backup.db",
+    "--skip-hash-check --data-dir=d snapshot --name default restore backup.db",
+  ])("the line '%s' restores one member at the revision of the clock", async (line) => {
+    const { code, err } = await utl(line.split(" "));
+    expect([code, (await contentOf("d")).revision, err.includes(mayBeTooLow)]).toEqual([0, revisionNow, false]);
+  });
+
+  test("with etcd's flags, members get one cluster ID only if the default has raised the revision of all or none", async () => {
+    const idOf = async (name: string, port: number, more = "") => {
+      disk.removeTree("d");
+      const own = `--name ${name} --initial-advertise-peer-urls ${url(port)} --data-dir d ${more}`;
+      return /"cluster-id": "(\w+)"/.exec((await restore(`--initial-cluster ${three} ${own}`)).err)?.[1];
+    };
+    const ids = [await idOf("a", 1), await idOf("b", 2), await idOf("c", 3, "--bump-revision 0")];
+    expect(ids.map((id) => ids.indexOf(id))).toEqual([0, 0, 2]);
   });
 
   test("machines without a token get one cluster ID only for the same members, backup and revision", async () => {
@@ -277,7 +298,7 @@ describe("typed commands", () => {
     ["--initial-cluster-token t --wal-dir log", "t", "log"],
   ])("etcd's flags with %j log the paths, and the members of token %j", async (options, token, walDir) => {
     const { clusterId, members } = newCluster(new Map(["a", "b", "c"].map((name, at) => [name, [url(at + 1)]])), token);
-    const { err } = await restore(`${likeEtcd} ${options}`);
+    const { err } = await restore(`${likeEtcd} --bump-revision 0 ${options}`);
     const logged = linesOf(err, /\tinfo\t(restor|added)/).map((line) => line.split("\t").slice(2));
     const paths = { path: "backup.db", "wal-dir": walDir, "data-dir": "b.etcd", "snap-dir": "b.etcd/member/snap" };
     expect(logged.map(([message, fields = ""]) => [message, JSON.parse(fields)])).toEqual([

@@ -45,7 +45,7 @@ const options: readonly Option[] = [
     name: "bump-revision",
     kind: "uint",
     fallback: "0",
-    help: "Number to add to the revision; default with --cluster: up to a revision taken from the clock, or 1000000000 with --name",
+    help: "Number to add to the revision; 0 keeps it, as etcd does. Default: up to a revision taken from the clock, or 1000000000 for one of several members",
   },
   {
     name: "mark-compacted",

@@ -28,6 +28,8 @@ import { clusterLines, contentLines, restoreCommand, type RestoreDescription, to
 import { requireIntact } from "./snapshot-status.ts";
 
 const defaultToken = "etcd-cluster";
+const sameToolNote =
+  "raised the revision, so restore the other members with quorateutl too; if one is restored with etcdutl, pass --bump-revision 0 here";
 
 type Cluster = ReadonlyMap<string, readonly string[]>;
 
@@ -118,7 +120,8 @@ async function restore(c: UtlContext, backupPath: string, target: Target, ports:
 async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports }: Tools): Promise<void> {
   const { options } = c;
   const name = options.string("name");
-  const bump = revisionBump(c, 0);
+  const isChosen = !options.given("bump-revision") && !options.given("mark-compacted");
+  const typedBump = isChosen ? revisionGap : revisionBump(c, 0);
   // An empty token is valid: it gives the IDs that etcd gives with it.
   const token = options.given("initial-cluster-token") ? options.string("initial-cluster-token") : defaultToken;
   const cluster = parseCluster(c, options.string("initial-cluster"));
@@ -139,7 +142,6 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
         "another cluster could join this one by mistake. Use --cluster, or set --initial-cluster-token.\n",
     );
   }
-  const target = { cluster: newCluster(cluster, token), name, bump, dropsSpaceAlarms: false };
   const dataDir = options.string("data-dir") || `${name}.etcd`;
   const fields = {
     path: backupPath,
@@ -148,7 +150,17 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
     "snap-dir": `${dataDir}/member/snap`,
   };
   const logger = consoleLogger(c.io);
-  if (bump > 0) checkRevisionsLeft((await inspectBackup(backupPath, ports)).revision, bump);
+  const revision = typedBump > 0 ? (await inspectBackup(backupPath, ports)).revision : 0;
+  // Several machines restore at different times, so only a single member can take its revision from the clock.
+  const { bump, warning } =
+    isChosen && cluster.size === 1
+      ? planRaise(c, revision, clock.wallMs())
+      : { bump: typedBump, warning: revisionWarnings.typed };
+  checkRevisionsLeft(revision, bump);
+  const ids = newCluster(cluster, token);
+  // etcdutl does not raise the revision, and etcd would not notice that its peer has. It does refuse another cluster ID.
+  const { clusterId } = isChosen && cluster.size > 1 ? newCluster(cluster, `${token} ${revision + bump}`) : ids;
+  const target = { cluster: { ...ids, clusterId }, name, bump, dropsSpaceAlarms: false };
   logger.log("info", "restoring snapshot", fields);
   await restore(c, backupPath, { ...target, dataDir }, { ...ports, logger });
   for (const member of target.cluster.members) {
@@ -159,7 +171,8 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
     });
   }
   logger.log("info", "restored snapshot", fields);
-  logger.log("warn", revisionWarnings.typed);
+  if (clusterId !== ids.clusterId) logger.log("info", sameToolNote);
+  if (warning !== undefined) logger.log("warn", warning);
 }
 
 /** Returns a text that differs between two backups. Their first pages and the checksum at their end differ. */

@@ -135,7 +135,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     let { stateMachine } = state;
     alignOlderMembers(stateMachine, opened.snapshot, opened.entries, options.learnersMax);
     adoptStoredConfState(opened, stateMachine, logger);
-    checkOwner(options, opened, stateMachine);
+    checkOwner(options, ports, opened, stateMachine);
     checkClusterVersion(options, stateMachine);
     opened = await steps.afterMembers(opened, stateMachine, lastWriteMs);
     await restore(state, ports);
@@ -245,8 +245,16 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
   return state;
 }
 
-/** Checks that the data directory belongs to this member. The name or a URL may change, but not both. */
-function checkOwner(options: MemberOptions, opened: OpenedLog, stateMachine: StateMachine): void {
+/**
+ * Checks that the data directory belongs to this member. The name or a URL may change, but not both.
+ *
+ * A restore without flags makes one member named `default`, which Kubernetes' manual then starts with its usual flags.
+ * That is safe if the directory and the flags both have one member. If the flags name other machines, those have
+ * probably restored the same backup, and each would serve a cluster of its own.
+ */
+function checkOwner(options: MemberOptions, ports: MemberPorts, opened: OpenedLog, stateMachine: StateMachine): void {
+  const namesOthers = ports.joiner !== undefined || ports.peers !== undefined || options.initialCluster.size !== 1;
+  if (!namesOthers && stateMachine.membership.list().length === 1) return;
   const recorded = stateMachine.membership.get(opened.memberId);
   if (recorded === undefined || recorded.name === "" || recorded.name === options.name) return;
   if (recorded.peerUrls.some((url) => options.advertisePeerUrls.includes(url))) return;
