@@ -55,6 +55,7 @@ test("a wiped member and one that lacks a write elect no leader until the third 
   await put(m1, "acknowledged");
   await Promise.all([m1.kill(), m2.kill()]);
   wipe(m2);
+  m2.flags.push("--bootstrap-with-majority");
   await m2.start().waitForOutput(/serving peer traffic/);
   m3.start();
   await m2.process.waitForOutput(/The data of this member is lost: m3 .*--rejoin.*waiting for m1/);
@@ -115,7 +116,10 @@ test("the survivor of a wiped majority keeps its data, stays out, and names the 
   const { cluster, m1, m2, m3 } = await startThree(scope);
   await cluster.stop();
   for (const member of [m2, m3]) wipe(member);
-  for (const member of [m2, m3]) member.start();
+  for (const member of [m2, m3]) {
+    member.flags.push("--bootstrap-with-majority");
+    member.start();
+  }
   await put(m2, "new history");
   m1.start();
   expect(await stopsWith(m1, 81)).toMatch(/another timeline.*keys "before".*--rejoin.*--force-new-cluster/);

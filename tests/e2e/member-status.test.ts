@@ -171,7 +171,7 @@ describe("member status", { timeout: 120_000 }, () => {
 
     await Promise.all(cluster.members.map((member) => member.kill()));
     rmSync(m2.dataDir, { recursive: true });
-    m2.flags = usual;
+    m2.flags = [...usual, "--bootstrap-with-majority"];
     m2.start();
     await m2.process.waitForOutput(/serving peer traffic/);
     m3.start();

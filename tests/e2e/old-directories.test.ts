@@ -149,10 +149,8 @@ test("two wiped members remember their loss while the survivor is down, until th
   await m1.kill();
   await restart(() => undefined, /does not answer now.*witnesses/);
   await expectNoLeader(m2, m3);
-  await restart(
-    ({ process }) => rmSync(/remove (\S+witnesses)/.exec(process.output)[1]),
-    /ready to serve client requests/,
-  );
+  await restart(({ process }) => rmSync(/remove (\S+witnesses)/.exec(process.output)[1]), /no answer yet from m1/);
+  await restart(({ flags }) => flags.push("--bootstrap-with-majority"), /ready to serve client requests/);
   expect(await valueAt(m2, "before")).toBe("");
 }, 90_000);
 

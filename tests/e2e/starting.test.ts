@@ -301,6 +301,7 @@ describe("the start of a server", () => {
       ];
       const cluster = await ServerCluster.create(scope, { program, flags });
       const [alone] = cluster.members as [ServerMember];
+      if (program === "quorate") alone.flags.push("--bootstrap-with-majority");
       alone.start();
       await alone.process.waitForOutput(/serving peer traffic/);
       await alone.process.waitForOutput(/serving metrics/);

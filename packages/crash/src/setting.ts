@@ -63,6 +63,8 @@ export function runMemberOptions(setting: RunSetting): MemberOptions {
     advertiseClientUrls: ["http://m1:2379"],
     initialCluster: new Map(members.map((name) => [name, [urlOf(name)]])),
     initialClusterState: setting.joins === true ? "existing" : "new",
+    // The harness plays the other members only after the start.
+    bootstrapsWithMajority: true,
     initialClusterToken: token,
     heartbeatMs: 100,
     // The harness starts all elections.

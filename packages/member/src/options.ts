@@ -28,6 +28,8 @@ export interface MemberOptions {
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   readonly initialClusterState: "new" | "existing";
   readonly initialClusterToken: string;
+  /** The first start does not wait until every member of `initialCluster` has answered. */
+  readonly bootstrapsWithMajority?: boolean;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly initialElectionTickAdvance: boolean;

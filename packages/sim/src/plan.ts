@@ -14,6 +14,8 @@ export interface SeedRunRequest {
   readonly kinds?: readonly FaultKind[];
   /** The members have zones, and the policy chooses the voters among them. */
   readonly hasPolicy?: boolean;
+  /** Unless this is true, the seed decides. */
+  readonly bootstrapsWithMajority?: boolean;
 }
 
 export const eventsDefault = 10_000;
@@ -135,6 +137,8 @@ export interface RunPlan {
   readonly backendBatchMs: number;
   readonly backendBatchLimit: number;
   readonly learnersMax: number;
+  /** See `MemberOptions`. Only with it can most disks be wiped and then bootstrap a second cluster. */
+  readonly bootstrapsWithMajority: boolean;
   readonly memberAddPolicy: "learner-first" | "immediate";
   readonly clients: number;
   readonly watchClients: number;
@@ -264,6 +268,8 @@ export function drawPlan(request: SeedRunRequest): RunPlan {
     backendBatchMs: random.pick([10, 100, 100, 1000]),
     backendBatchLimit: random.pick([5, 100, 10_000]),
     learnersMax: random.pick([1, 2]),
+    bootstrapsWithMajority:
+      request.bootstrapsWithMajority === true || new RandomStream(request.seed, "plan bootstrap").chance(500),
     memberAddPolicy: new RandomStream(request.seed, "plan add policy").chance(300) ? "immediate" : "learner-first",
     clients: random.between(1, 8),
     watchClients: new RandomStream(request.seed, "plan watchers").pick([0, 2, 5]),

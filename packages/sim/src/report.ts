@@ -20,6 +20,7 @@ export function replayCommand({ seed, plan }: RunResult, faults: readonly number
   const parts = [`npm run sim -- --seed ${seed}`];
   parts.push(`--members ${plan.members}`);
   if (plan.hasPolicy) parts.push("--policy");
+  if (plan.bootstrapsWithMajority) parts.push("--majority");
   if (plan.events !== eventsDefault || plan.hasPolicy) parts.push(`--events ${plan.events}`);
   if (faults !== undefined) parts.push(`--faults ${faults.length === 0 ? "0" : faults.join(",")}`);
   return parts.join(" ");

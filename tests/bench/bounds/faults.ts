@@ -135,7 +135,7 @@ export async function hungDisk({ scope, expectBelow }: Trial): Promise<void> {
 export async function alone({ scope, expectBelow }: Trial): Promise<void> {
   const dir = newDataDir(scope);
   const [first] = (await ServerCluster.create(scope, { program: "quorate", dir })).members as [ServerMember];
-  await first.start().waitForOutput(/serving peer traffic/);
+  await first.start().waitForOutput(/no answer yet/);
   await pause(1000);
   expectBelow("stop of a member without the others, ms", await durationMs(() => first.stop()), 3000);
 

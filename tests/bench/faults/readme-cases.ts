@@ -38,7 +38,7 @@ const wipedDisk: FaultCase = async (scope, program) => {
   await ctlOk(["put", "acknowledged", "yes"], at(leader));
   await Promise.all([leader.kill(), wiped.kill()]);
   rmSync(wiped.dataDir, { recursive: true });
-  await wiped.start().waitForOutput(/serving peer traffic/);
+  await wiped.start().waitForOutput(/serving peer traffic|no answer yet/);
   lagging.start();
   await pause(patienceMs);
   leader.start();

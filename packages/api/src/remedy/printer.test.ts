@@ -31,7 +31,11 @@ const wanted: Record<ActionName, Partial<Record<StartMode | Host, RegExp>> & { o
   "start-old": { pod: /old volume/, other: /old data directory/ },
   "first-start": { start: /peer URL http/, other: /--initial-cluster-state=existing/ },
   "trust-copy": { other: /once with --trust-copy/ },
-  force: { start: /quorateutl doctor \/d/, etcd: /--force-new-cluster\./, other: /cluster --jump-revision/ },
+  force: {
+    start: /quorateutl doctor \/d/,
+    etcd: /--force-new-cluster\./,
+    other: /--force-new-cluster.*watchers read again/s,
+  },
   rejoin: { start: usual, etcd: /member remove a1.*member add/, other: /with --rejoin/ },
   add: { start: usual, other: added },
   join: { start: usual, etcd: added, unknown: added, pod: added, other: /quorate join CLIENT_URL --name m1/ },

@@ -27,7 +27,7 @@ export type ActionName = ProcessAction | FileAction | StartAction | MemberAction
 /** A verdict words an action itself if no other verdict has it. */
 export type OperatorAction = ActionName | Wording;
 
-export const forceFlags = "--force-new-cluster --jump-revision";
+export const forceFlags = "--force-new-cluster";
 
 /** An unset variable stops the command. */
 export const directoryWord = (path: string | undefined): string =>
@@ -108,9 +108,9 @@ const table: Readonly<Record<ActionName, (m: AdvisedMachine) => OperatorAction |
       return { clause: "ask for the steps", run: `quorateutl doctor ${directoryWord(m.dataDir)}` };
     const note =
       m.startMode === "etcd"
-        ? "This removes all other members. Then take the flag out of its settings. With Quorate, add --jump-revision; with etcd, restart all clients that watch."
-        : "This removes all other members, and makes watchers read again. Then take both flags out of its settings.";
-    return { clause: start(m, `once with ${m.startMode === "etcd" ? "--force-new-cluster" : forceFlags}`), note };
+        ? "This removes all other members. Then take the flag out of its settings. With etcd, restart all clients that watch."
+        : "This removes all other members, and makes watchers read again. Then take the flag out of its settings.";
+    return { clause: start(m, `once with ${forceFlags}`), note };
   },
   rejoin: (m) => {
     if (m.startMode === "start") return "start";

@@ -119,6 +119,8 @@ export class HostedMember {
       "initial-advertise-peer-urls": this.peerUrl,
       "initial-cluster": members.map((member) => `${member.name}=${member.peerUrl}`).join(),
       "initial-cluster-token": token,
+      // The token is new, so no member has data of this cluster.
+      "bootstrap-with-majority": "true",
       "initial-cluster-state": this.mustRejoin ? "existing" : "new",
       rejoin: String(this.mustRejoin),
       // The flag only permits the https URL. The certificate is in memory.

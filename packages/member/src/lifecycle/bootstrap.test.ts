@@ -137,7 +137,8 @@ describe("joining an existing cluster", () => {
     const { plan } = await join({ m1: { afterMs: 5, says: current } }, "new");
     expect(messageOf(plan)).toMatch(/waits for this member: .* the ID 3; start with --initial-cluster-state=existing$/);
     // This member list does not contain it, as while a new cluster starts.
-    expect((await join({ m1: { afterMs: 5, says: stale } }, "new")).plan).toMatchObject({ kind: "new" });
+    const starting = { afterMs: 5, says: stale };
+    expect((await join({ m1: starting, m2: starting }, "new")).plan).toMatchObject({ kind: "new" });
   });
 
   test("a joining member reports the reason if it cannot reach any other member", async () => {

@@ -59,6 +59,12 @@ async function askSeedPeer(options: MemberOptions, { machines }: StartPorts, url
     (found.kind === "unknown" && found.isOpen);
   const list = mayHaveList ? await machines.members(urls) : undefined;
   const cluster = list?.kind === "answer" ? list.value : undefined;
+  const isClosed = list?.kind === "closed" || found?.kind === "closed";
+  if (cluster === undefined && !isClosed && options.bootstrapsWithMajority !== true) {
+    const report = await machines.ask(urls, "report", {});
+    const isWaiting = report.kind === "answer" && report.value.kind === "waiting" && report.value.condition === "empty";
+    return { urls, finding, cluster, isWaiting };
+  }
   if (cluster?.members.some(hasRun) !== true) return { urls, finding, cluster };
   const compared = await machines.ask(urls, "token", { token });
   return { urls, finding, cluster, hasSameToken: compared.kind === "answer" && compared.value.isSame };
@@ -69,9 +75,11 @@ async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<
   const line = ports.joiner === undefined ? options.initialClusterState : "join";
   const rejoin = options.rejoin === true ? "on" : "off";
   const memory = readWitnessFile(options, ports.disk);
-  const listed = [...initialCluster].flatMap(([other, urls]) => (other === name ? [] : [urls]));
+  const others = new Map([...initialCluster].filter(([other]) => other !== name));
   // Earlier witnesses are asked only after a loss of data. Otherwise only the members in `--initial-cluster` matter.
-  const all = new Map([...(memory.hasLostData ? memory.witnesses : []), ...listed].map((urls) => [urls.join(), urls]));
+  const all = new Map(
+    [...(memory.hasLostData ? memory.witnesses : []), ...others.values()].map((urls) => [urls.join(), urls]),
+  );
   const ask = async (urls: Urls): Promise<SeedPeerAnswer> =>
     needsAnswers({ line, rejoin })
       ? await askSeedPeer(options, ports, urls)
@@ -80,7 +88,8 @@ async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<
   const peerUrls = [...(initialCluster.get(name) ?? options.advertisePeerUrls)].sort();
   const { clusterId, members } = newCluster(initialCluster, token);
   const initial = { clusterId, self: memberIdFor(peerUrls, token), ids: members.map(({ id }) => id) };
-  return { line, rejoin, peerUrls, initial, seedPeers, memory };
+  const awaited = options.bootstrapsWithMajority === true ? new Map() : others;
+  return { line, rejoin, peerUrls, awaited, initial, seedPeers, memory };
 }
 
 async function askLeader(joiner: JoinerInfo, { machines }: StartPorts, urls: Urls): Promise<JoinDecision> {
@@ -180,7 +189,7 @@ async function act(
   }
 }
 
-/** How a start mode waits. etcd's flags keep the ports closed, and `--rejoin` opens them only if it must wait. */
+/** How a start mode waits. With etcd's flags, it opens its ports only if it must wait. */
 function mannerOf({ rejoin, electionMs }: MemberOptions, { peers, joiner }: StartPorts) {
   const pauseMs = Math.min(1000, electionMs);
   if (peers !== undefined)
@@ -188,7 +197,7 @@ function mannerOf({ rejoin, electionMs }: MemberOptions, { peers, joiner }: Star
   if (joiner !== undefined) return { listens: "at-once", pauseMs: retryMs, message: "join: waiting" } as const;
   if (rejoin === true)
     return { listens: "later", pauseMs: retryMs, message: "--rejoin: waiting before this member is replaced" } as const;
-  return { listens: "never", pauseMs: 1000, message: "waiting before this member bootstraps a cluster" } as const;
+  return { listens: "later", pauseMs: retryMs, message: "waiting before this member bootstraps a cluster" } as const;
 }
 
 /**
@@ -204,7 +213,8 @@ export async function findJoinPlan(
   const { clock, disk, logger, peers } = ports;
   const { listens, pauseMs, message } = mannerOf(options, ports);
   // A mistake in the flags explains more than the answers of the others.
-  if (listens === "never" && options.initialClusterState === "new") await checkDescription(options, ports.directory);
+  if (listens === "later" && options.rejoin !== true && options.initialClusterState === "new")
+    await checkDescription(options, ports.directory);
   if (listens === "at-once") await machine.listen();
   for (let warnedMs = 0; ; await machine.pause(pauseMs)) {
     const facts = await (peers === undefined ? collectFacts(options, ports) : machine.facts(peers));

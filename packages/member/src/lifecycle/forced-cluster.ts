@@ -196,7 +196,7 @@ export async function forceNewCluster(
   tellWhatIsLeft(ports, opened, lastWriteMs);
   if (options.jumpRevision !== true) {
     ports.logger.log("warn", "revisions of lost writes will be used again, so resumed watches can miss events", {
-      advice: "before you add members, start once more with --force-new-cluster --jump-revision",
+      advice: "before you add members, start once more with --force-new-cluster, and without --jump-revision=false",
     });
   }
   const forced = await appendCommitted(opened, changes);

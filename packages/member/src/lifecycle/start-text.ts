@@ -9,6 +9,14 @@ export function obstacleText(options: MemberOptions, obstacle: Obstacle): string
   if (obstacle.kind === "not-admitted") {
     return "--rejoin: the cluster has no member with this name or peer URL; add one with 'quoratectl member add'";
   }
+  if (obstacle.kind === "silent-members") {
+    const members = obstacle.names.map((name) => `${name} at ${options.initialCluster.get(name)?.join(",")}`);
+    return (
+      `no answer yet from ${members.join(" and ")}. A new cluster begins when all its members have started, because a ` +
+      "silent one may have the data of this cluster. Start the missing members, or check their URLs. If you are sure that " +
+      "this cluster has never had data, start the running members with --bootstrap-with-majority"
+    );
+  }
   const { peer } = obstacle;
   const other = `the member at ${peer.urls.join(",")}`;
   const [url = "CLIENT_URL"] = peer.cluster?.members.flatMap(({ clientUrls }) => clientUrls) ?? [];

@@ -9,6 +9,8 @@ const says = (clusterId, ...members) => ({ cluster: { clusterId, members } });
 const finds = (answer, state, more = {}) => ({ ...answer, finding: { state, id: 3n, ...more } });
 
 const silent = {};
+const waits = { isWaiting: true };
+const majority = { awaited: new Map() };
 const joining = says(100n);
 const empty = says(100n, listed(1n, "m1"), listed(3n, "m3"));
 const awaits = says(100n, ran(1n, "m1"), listed(3n, "m3"));
@@ -23,9 +25,13 @@ const warned = { memory: { witnesses: [["m1"]], hasLostData: false } };
 const lost = { memory: { witnesses: [["m1"]], hasLostData: true } };
 
 test.each([
-  ["nobody answers", [silent, silent], {}, "bootstrap", ""],
+  ["nobody answers", [silent, silent], {}, "wait silent-members m1,m2", ""],
+  ["one member waits too, and the other is silent", [waits, silent], {}, "wait silent-members m2", ""],
+  ["one member has bootstrapped, and the other is silent", [empty, silent], {}, "wait silent-members m2", ""],
+  ["a majority is enough, and nobody answers", [silent, silent], majority, "bootstrap", ""],
+  ["the others wait too, or have bootstrapped", [waits, empty], {}, "bootstrap", ""],
   ["the others are empty", [empty, empty], {}, "bootstrap", ""],
-  ["another empty member has a typo in its list", [says(200n, listed(1n, "m1")), silent], {}, "bootstrap", ""],
+  ["another empty member has a typo in its list", [says(200n, listed(1n, "m1")), waits], {}, "bootstrap", ""],
   ["its cluster has started without it", [awaits, silent], {}, "bootstrap", ""],
   ["its cluster has started, and one member has another timeline", [alone, awaits], {}, "bootstrap", ""],
   ["a listed member runs alone", [alone, empty], {}, "refuse other-cluster", "m1"],
@@ -37,7 +43,8 @@ test.each([
     "m1",
   ],
   ["that member is down at the next start", [silent, empty], warned, "refuse silent-witness", "m1"],
-  ["that member has been emptied", [empty, silent], warned, "bootstrap", ""],
+  ["that member has been emptied", [empty, waits], warned, "bootstrap", ""],
+  ["that member has been emptied, and waits", [waits, waits], warned, "bootstrap", ""],
   ["the cluster knows it", [joining, knows], {}, "refuse lost", "m2 lost"],
   ["a grown cluster knows its URL", [says(200n, ran(1n, "m1"), ran(9n, "m3")), silent], {}, "refuse lost", "m1 lost"],
   ["member add has given it an ID", [says(100n, listed(9n, "m3", "")), silent], {}, "refuse added", "m1"],
@@ -51,8 +58,8 @@ test.each([
   ],
   ["its witness is down", [silent, empty], lost, "refuse silent-witness", "m1 lost"],
   ["its witness has no list yet", [joining, empty], lost, "refuse silent-witness", "m1 lost"],
-  ["its witness is empty too", [empty, silent], lost, "bootstrap", "lost"],
-  ["--rejoin finds nobody", [silent, silent], rejoin, "bootstrap", ""],
+  ["its witness is empty too", [empty, waits], lost, "bootstrap", "lost"],
+  ["--rejoin finds nobody", [silent, silent], rejoin, "wait silent-members m1,m2", ""],
   ["--rejoin finds no quorum", [finds(knows, "lost"), silent], rejoin, "wait lost", "m1 lost"],
   ["--rejoin misses its witness", [silent, empty], { ...rejoin, ...lost }, "wait silent-witness", "m1 lost"],
   ["--rejoin finds only etcd", [knows, silent], rejoin, "refuse lost", "m1 lost"],
@@ -110,8 +117,16 @@ test.each([
 ])("what an empty directory does and remembers if %s", (...[, answers, more, does, remembers]) => {
   const seedPeers = answers.map((answer, at) => ({ urls: [`m${at + 1}`], ...answer }));
   const usual = { line: "new", rejoin: "off", peerUrls: ["m3"], memory: { witnesses: [], hasLostData: false } };
-  const { action, memory } = decideStart({ ...usual, initial, seedPeers, ...more });
-  expect([action.kind, action.obstacle?.kind ?? action.urls ?? []].flat().join(" ")).toBe(does);
+  const { action, memory } = decideStart({
+    ...usual,
+    awaited: new Map(seedPeers.map(({ urls }) => [urls[0], urls])),
+    initial,
+    seedPeers,
+    ...more,
+  });
+  expect(
+    [action.kind, action.obstacle?.kind ?? action.urls ?? [], action.obstacle?.names?.join() ?? []].flat().join(" "),
+  ).toBe(does);
   expect([...memory.witnesses, ...(memory.hasLostData ? ["lost"] : [])].join(" ")).toBe(remembers);
 });
 

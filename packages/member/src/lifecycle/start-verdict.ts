@@ -1,4 +1,10 @@
-/** Decides what a member without a log does. A member with a log starts as the one that its log names. */
+/**
+ * Decides what a member without a log does. A member with a log starts as the one that its log names.
+ *
+ * Suppose that m1 and m2 are wiped while m3 is down. To m1 and m2, that looks like a first start, and they are a majority
+ * that would serve an empty store. So a bootstrap waits until each listed member has shown that it has no data. The price
+ * is that a new cluster needs all its machines once.
+ */
 import { invariant, type MemberId } from "@quorate/base";
 import type { JoinerStatus } from "../peer-rpc/rejoin-messages.ts";
 import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-verdict.ts";
@@ -18,6 +24,8 @@ export interface SeedPeerAnswer {
    * Whether the peer has the same `--initial-cluster-token`. IDs do not show that once all first members are replaced.
    */
   readonly hasSameToken?: boolean;
+  /** It waits with an empty directory, as this member does. */
+  readonly isWaiting?: boolean;
 }
 
 export interface StartFacts {
@@ -26,6 +34,8 @@ export interface StartFacts {
   /** `declined`: a leader has just confirmed that its cluster does not admit this member. */
   readonly rejoin: "off" | "on" | "declined";
   readonly peerUrls: Urls;
+  /** The other members in `--initial-cluster` that must answer before a bootstrap, by name. */
+  readonly awaited: ReadonlyMap<string, Urls>;
   /** The IDs that the command line would bootstrap. */
   readonly initial: { readonly clusterId: bigint; readonly self: MemberId; readonly ids: readonly MemberId[] };
   readonly seedPeers: readonly SeedPeerAnswer[];
@@ -40,6 +50,8 @@ export type Obstacle =
   | { readonly kind: "other-cluster"; readonly peer: SeedPeerAnswer }
   /** The seed peer does not answer, but its last answer showed a cluster. The witness file remembers that. */
   | { readonly kind: "silent-witness"; readonly peer: SeedPeerAnswer }
+  /** These listed members do not answer, so they may have the data of this cluster. */
+  | { readonly kind: "silent-members"; readonly names: readonly string[] }
   /** This member has lost its data, and the cluster has removed it since. */
   | { readonly kind: "not-admitted" };
 
@@ -66,11 +78,14 @@ export const hasRun = ({ clientUrls }: RemoteMember): boolean => clientUrls.leng
 /** Tells whether a seed peer has sent a member list. A member that is still joining sends an empty one. */
 const hasAnswered = ({ cluster }: SeedPeerAnswer): boolean => (cluster?.members.length ?? 0) > 0;
 
-function obstacleAt(peer: SeedPeerAnswer, { initial, peerUrls, memory }: StartFacts): Obstacle | undefined {
+type PeerObstacle = Extract<Obstacle, { peer: unknown }>;
+
+function obstacleAt(peer: SeedPeerAnswer, { initial, peerUrls, memory }: StartFacts): PeerObstacle | undefined {
   const { cluster, finding, urls } = peer;
   if (finding?.state === "lost") return { kind: "lost", peer, id: finding.id };
   if (cluster === undefined || !hasAnswered(peer)) {
-    return memory.witnesses.some((one) => one.join() === urls.join()) ? { kind: "silent-witness", peer } : undefined;
+    const isWitness = peer.isWaiting !== true && memory.witnesses.some((one) => one.join() === urls.join());
+    return isWitness ? { kind: "silent-witness", peer } : undefined;
   }
   // After `member add`, a member has the same URLs, but another ID.
   const self = cluster.members.find(
@@ -123,7 +138,9 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
   const obstacle = first("other-cluster") ?? silent;
   if (obstacle !== undefined) return { kind: "refuse", obstacle };
   invariant(obstacles.length === 0, "an empty directory bootstraps a cluster despite an obstacle");
-  return { kind: "bootstrap" };
+  const empty = seedPeers.filter((one) => one.isWaiting === true || hasAnswered(one)).map(({ urls }) => urls.join());
+  const names = [...facts.awaited].flatMap(([name, urls]) => (empty.includes(urls.join()) ? [] : name));
+  return names.length === 0 ? { kind: "bootstrap" } : { kind: "wait", obstacle: { kind: "silent-members", names } };
 }
 
 /** Tells whether the verdict depends on the answers of the seed peers. */
@@ -136,9 +153,7 @@ export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
   if (facts.line === "start") return { action: decideWithPeers(facts), memory: emptyWitnessFile };
   const obstacles = facts.seedPeers.flatMap((peer) => obstacleAt(peer, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.
-  const witnesses = obstacles.flatMap((one) =>
-    one.kind === "not-admitted" || one.kind === "other-token" ? [] : [one.peer.urls],
-  );
+  const witnesses = obstacles.flatMap((one) => (one.kind === "other-token" ? [] : [one.peer.urls]));
   const memory = { witnesses, hasLostData: facts.memory.hasLostData || obstacles.some(({ kind }) => kind === "lost") };
   const action = actionOf(facts, obstacles, memory);
   return { action, memory: action.kind === "bootstrap" ? { ...memory, witnesses: [] } : memory };

@@ -116,6 +116,8 @@ export class MemoryCluster {
       advertiseClientUrls: [`http://${name}:2379`],
       initialCluster: new Map(names.map((other) => [other, [this.node(other).url]])),
       initialClusterState: state,
+      // A machine that waits has no port here.
+      bootstrapsWithMajority: true,
       initialClusterToken: "test",
       heartbeatMs: 100,
       electionMs: 1000,

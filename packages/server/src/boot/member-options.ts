@@ -86,6 +86,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     serverVersion: config.etcdVersion,
     forceNewCluster: config.forceNewCluster,
     jumpRevision: config.jumpRevision,
+    bootstrapsWithMajority: config.bootstrapsWithMajority,
     ignoreOpenPorts: config.ignoreOpenPorts,
     zone: config.zone,
     // `quorate start` includes it.

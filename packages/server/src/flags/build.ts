@@ -202,6 +202,7 @@ export function buildConfig(v: FlagValues): ServerConfig {
     featureGates: gates(v),
     forceNewCluster: v.bool("force-new-cluster"),
     jumpRevision: v.bool("jump-revision"),
+    bootstrapsWithMajority: v.bool("bootstrap-with-majority"),
     ignoreOpenPorts: v.bool("ignore-open-ports"),
     memoryLimitBytes: parseMemoryLimit(v.string("memory-limit")) as number,
     etcdVersion: etcdVersionsByLine[v.string("etcd-version")] as string,

@@ -139,6 +139,7 @@ export interface ServerConfig {
   readonly unsafeNoFsync: boolean;
   readonly forceNewCluster: boolean;
   readonly jumpRevision: boolean;
+  readonly bootstrapsWithMajority: boolean;
   readonly ignoreOpenPorts: boolean;
   readonly memoryLimitBytes: number;
   /** With its patch number, such as `3.6.14`. */

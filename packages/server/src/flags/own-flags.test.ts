@@ -20,7 +20,8 @@ describe("flags for safe membership", () => {
     ["trust-copy", "true", { trustCopy: true }],
     ["addresses-changed", "true", { addressesChanged: true }],
     ["member-add-policy", "immediate", { memberAddPolicy: "immediate" }],
-    ["jump-revision", "true", { jumpRevision: true }],
+    ["jump-revision", "false", { jumpRevision: false }],
+    ["bootstrap-with-majority", "true", { bootstrapsWithMajority: true }],
     ["ignore-open-ports", "true", { ignoreOpenPorts: true }],
   ])("--%s reaches the member from a flag, a variable and a file, also next to a file", (name, value, expected) => {
     const args = ["--force-new-cluster", `--initial-cluster=${cluster}`];

@@ -78,9 +78,15 @@ export const ownFlags: readonly FlagDefinition[] = [
       { choices: ["learner-first", "immediate"] },
     ],
     [
-      "jump-revision",
+      "bootstrap-with-majority",
       "bool",
       "false",
+      "Bootstrap a new cluster without waiting for every member in --initial-cluster, as etcd does. If a silent member has the data of this cluster, the others then serve an empty store.",
+    ],
+    [
+      "jump-revision",
+      "bool",
+      "true",
       "Let --force-new-cluster raise the revision and mark all older ones as compacted, so that no resumed watch misses events.",
     ],
     [

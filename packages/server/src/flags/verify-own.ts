@@ -62,7 +62,7 @@ export function verifyOwn(v: FlagValues, report: (flag: string, message: string)
   const memory = parseMemoryLimit(v.string("memory-limit"));
   if (typeof memory === "string") report("--memory-limit", memory);
   for (const name of ["ignore-open-ports", "jump-revision"]) {
-    if (!v.bool(name) || v.bool("force-new-cluster")) continue;
+    if (!v.isGiven(name) || !v.bool(name) || v.bool("force-new-cluster")) continue;
     report(`--${name}`, `--${name} has no effect without --force-new-cluster; leave it out`);
   }
   if (v.bool("restored") && v.bool("trust-copy")) {

@@ -10,6 +10,7 @@ export interface SimOptions {
   readonly faults: ReadonlySet<number> | undefined;
   readonly scenario: string | undefined;
   readonly hasPolicy: boolean;
+  readonly bootstrapsWithMajority: boolean;
   /** Prints the log lines of the members. */
   readonly logs: boolean;
   /** Also prints a line for each seed that does not fail. */
@@ -35,6 +36,7 @@ export const usage = `usage: npm run sim -- [--seed N | --seeds COUNT [--from N]
   --events N      events in the phase with faults (10000)
   --faults LIST   inject only the faults with these numbers, such as 3,9
   --policy        give the members zones and spares, and let the policy choose the voters; doubles the default of --events
+  --majority      give the members --bootstrap-with-majority (the seed decides)
   --scenario ID   run a scenario of the fault catalogue, such as M24; only with the options for seeds, --logs and --slowly
   --logs          print the log lines of the members
   --quick         report a failing run without searching for the fewest faults that break it
@@ -44,7 +46,7 @@ Exit code: 0 when no invariant was broken, 1 when one was, 2 when the arguments 
 
 const numbers = ["seed", "seeds", "from", "jobs", "members", "events"] as const;
 const texts = ["faults", "scenario"] as const;
-const switches = ["policy", "logs", "each", "slowly", "quick", "part"] as const;
+const switches = ["policy", "majority", "logs", "each", "slowly", "quick", "part"] as const;
 
 /** Smallest and largest value of the options that have bounds of their own. */
 const bounds: Readonly<Record<string, readonly [number, number]>> = {
@@ -88,7 +90,7 @@ export function parseSimOptions(args: readonly string[]): SimOptions | string {
   const optional = (name: (typeof numbers)[number]): number | undefined =>
     given.has(name) ? Number(given.get(name)) : undefined;
   if (given.has("scenario")) {
-    const strange = ["members", "events", "faults", "jobs", "policy"].find((name) => given.has(name));
+    const strange = ["members", "events", "faults", "jobs", "policy", "majority"].find((name) => given.has(name));
     if (strange !== undefined) return `--${strange} does not go with --scenario, whose scripts say what they need`;
   }
   const faults = given.get("faults");
@@ -102,6 +104,7 @@ export function parseSimOptions(args: readonly string[]): SimOptions | string {
     faults: faults === undefined ? undefined : new Set(faults.split(",").map(Number)),
     scenario: given.get("scenario"),
     hasPolicy: given.has("policy"),
+    bootstrapsWithMajority: given.has("majority"),
     logs: given.has("logs"),
     each: given.has("each"),
     slowly: given.has("slowly"),

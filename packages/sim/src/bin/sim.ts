@@ -28,6 +28,7 @@ function requestOf(options: SimOptions, seed: number): SeedRunRequest {
   return {
     seed,
     hasPolicy: options.hasPolicy,
+    bootstrapsWithMajority: options.bootstrapsWithMajority,
     ...(options.members === undefined ? {} : { members: options.members }),
     ...(options.events === undefined ? {} : { events: options.events }),
     ...(options.faults === undefined ? {} : { faults: options.faults }),

@@ -223,6 +223,7 @@ export class SimNode implements Host {
       requestBytesMax: 1024 * 1024,
       txnOpsMax: 128,
       learnersMax: plan.learnersMax,
+      bootstrapsWithMajority: plan.bootstrapsWithMajority,
       memberAddPolicy: plan.memberAddPolicy,
       rejoin: plan.rejoin,
       leaseCheckpoints: plan.leaseCheckpointMs > 0,

@@ -71,6 +71,7 @@ export class ScenarioCluster implements Steppable {
       latencyJitterUs: Math.min(drawn.latencyJitterUs, 2_000),
       preVote: true,
       learnersMax: 1,
+      bootstrapsWithMajority: true,
       snapshotCount: 10_000,
       walSegmentBytes: 64_000_000,
     };

@@ -163,7 +163,10 @@ export class Judge {
     // With `quorate start`, empty machines join a cluster by themselves.
     const holding = cluster.filter(({ past }) => this.#site.line !== "start" || past.kind !== "emptied");
     if (holding.some(({ past }) => past.heardOf.includes(key))) return undefined;
-    if (kinds.every((kind) => kind === "emptied")) return bootstrappedEmpty;
+    // With etcd's flags, a bootstrap waits for each listed member.
+    const isListed = ({ url }: StoryMachine): boolean =>
+      cluster.every(({ initialCluster }) => [...initialCluster.cluster.values()].flat().includes(url));
+    if (kinds.every((kind) => kind === "emptied")) return holders.some(isListed) ? undefined : bootstrappedEmpty;
     if (kinds.includes("rolled-back")) return "a rollback has left no trace";
     if (holding.length === 1) return "the directory of a single member, which nobody calls";
     const isUnknown = (one: StoryMachine): boolean => cluster.every(({ past }) => !past.servedWith.includes(one));

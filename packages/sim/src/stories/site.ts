@@ -26,6 +26,7 @@ const workstationNumber = 30;
 const planOf = (seed: number, rejoin: boolean): RunPlan => ({
   ...drawPlan({ seed }),
   ...{ rejoin, electionMs, preVote: true, learnersMax: 1, memberAddPolicy: "learner-first", leaseCheckpointMs: 0 },
+  bootstrapsWithMajority: false,
   ...{ walSegmentBytes: 64_000, backendBatchMs: 100, backendBatchLimit: 10_000, syncUs: 300, syncJitterUs: 500 },
   ...{ latencyUs: 300, latencyJitterUs: 500, turnUs: 20, turnJitterUs: 30, timerJitterUs: 1000, driftPpm: 0 },
 });

@@ -7,7 +7,7 @@ import { parseStory, storyText } from "./story.ts";
 test.each([
   ["one; lengthen", /m2 does not start: .*quorate join/],
   ["one --rejoin; lengthen; restart m2 m3 m1", /does not answer now/],
-  ["one; lengthen without m1", /m2 stops serving: m1 .* runs another cluster/],
+  ["one; lengthen without m1", /no answer yet from m1.*m2 does not start: .*data of another cluster/s],
   ["grown; roll-back m1 copy-0", /m1, m2, m3 acknowledge w4/],
   ["grown; roll-back-silently m1 copy-0", /m1 stops serving/],
   ["grown --rejoin; wipe m1; put-back m1 copy-0", /knows that this member was removed/],
@@ -16,7 +16,7 @@ test.each([
   ["three; move m1; wait without m2; boot m1 without m3", /m1 stops serving: This member has moved/],
   ["three; wait without m1; overwrite m2 copy-2 without m3", /m2: this member is fenced, and waits/],
   ["three; put-back m1 copy-1; put-back m1 copy-1", /m1, m2, m3 acknowledge w4/],
-  ["grown; force m1; lengthen without m1; overwrite m1 copy-2", /m4 stops serving: m1 .* runs another cluster/],
+  ["grown; force m1; lengthen without m1; overwrite m1 copy-2", /no answer yet from m1.*m4 does not start: /s],
   ["three; wipe m1; replace m2", /unhealthy cluster/],
   ["one start; grow; overwrite m1 copy-2", /m1: this member is fenced/],
   ["three start; recover m1 slowly", /the command has failed: m2 .* a missing member is back/],
@@ -36,6 +36,7 @@ test.each([
 
 test.each([
   "one; lengthen without m1; restore m1 without m2; wipe m2 without m3",
+  "three; wipe m1 m2 without m3",
   "grown; wipe m1 m2; lengthen; wipe m3",
   "grown; move m1; wipe m2 m4; put-back m3 copy-1 without m4",
   "grown --rejoin; roll-back m1 copy-0 without m2; wait without m3; put-back m3 copy-1",

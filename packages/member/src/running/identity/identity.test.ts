@@ -434,7 +434,7 @@ describe("copies from before the demotion of the only member that has the newest
 
   test("name that learner for a forced start, which keeps the entry", async () => {
     const { cluster, advice, copies, put, has, b } = await blocked();
-    for (const line of advice) expect(line).toMatch(RegExp(`that of ${b} .*\`--force-new-cluster --jump-revision\``));
+    for (const line of advice) expect(line).toMatch(RegExp(`that of ${b} .*\`--force-new-cluster\``));
     for (const name of [...copies, b]) cluster.kill(name);
     cluster.node(b).overrides = { forceNewCluster: true, jumpRevision: true };
     await cluster.boot(b);
