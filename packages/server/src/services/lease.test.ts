@@ -1,4 +1,5 @@
 import {
+  decodeLeaseGrantRequest,
   decodeLeaseGrantResponse,
   decodeLeaseKeepAliveResponse,
   decodeLeaseLeasesResponse,
@@ -144,4 +145,11 @@ test("thousands of renewals that arrive together begin in several turns", async 
   for (let i = 0; i < 100; i++) await Promise.resolve();
   expect(renewals.mock.calls.length).toBeLessThanOrEqual(128);
   await served.clock.until(() => streams.every(({ answers }) => answers.length === 1));
+});
+
+test("a short TTL reaches the log as the minimum, because a leader of etcd may have a lower one", async () => {
+  const served = await ServedMember.start(["--election-timeout=5000"]);
+  const propose = vi.spyOn(served.member, "propose");
+  expect((await grant(served, 1)).ttl).toBe(8);
+  expect(propose.mock.calls.map(([, body]) => decodeLeaseGrantRequest(body).ttl)).toEqual([8]);
 });

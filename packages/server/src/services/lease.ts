@@ -1,5 +1,4 @@
 import {
-  encodeLeaseGrantRequest,
   encodeLeaseGrantResponse,
   encodeLeaseLeasesResponse,
   encodeLeaseRevokeResponse,
@@ -59,7 +58,7 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
       call,
       who,
       kind: RequestKind.leaseGrant,
-      body: encodeLeaseGrantRequest({ id, ttl }),
+      body: member.stateMachine.leases.encodeGrant(id, ttl),
       answer,
     });
   });
