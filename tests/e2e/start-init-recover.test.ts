@@ -134,6 +134,13 @@ test(
 
     rmSync(m1.dataDir, { recursive: true });
     const { steps } = (await doctor([m1.clientUrl])).find("files-deleted");
+    const put = await runProgram(ownBinary("quoratectl"), [`--endpoints=${m1.clientUrl}`, "put", "k", "lost"]);
+    expect(put).toMatchObject({ code: 1, stderr: expect.stringContaining("Do not restart it") });
+    expect(await valueAt(m1)).toBe("kept");
+    const probes = ["health", "readyz", "livez", "health?serializable=true"].map((path) =>
+      fetch(`${m1.clientUrl}/${path}`),
+    );
+    expect((await Promise.all(probes)).map(({ status }) => status)).toEqual([503, 503, 200, 200]);
     const file = join(scopeOfTest().dir(), "rescue.db");
     const wordsOf = (step) => step.command.replace("rescue.db", file).split(" ");
     expect(await runProgram(ownBinary("quoratectl"), wordsOf(steps[0]).slice(1))).toMatchObject({ code: 0 });

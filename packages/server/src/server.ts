@@ -20,6 +20,8 @@ import type { ServerOverrides } from "./boot/overrides.ts";
 import type { StartAttempt, ServerJoiner } from "./boot/start-hooks.ts";
 import type { OpenStreams } from "./calls/open-streams.ts";
 import { Refusals } from "./calls/refusals/refusals.ts";
+import { FileLoss } from "./disk/file-loss.ts";
+import { MissingFiles } from "./disk/missing-files.ts";
 import { StallDetector } from "./disk/stall-detector.ts";
 import { Router } from "./endpoints/router.ts";
 import { versionJsonOf } from "./endpoints/version-json.ts";
@@ -61,6 +63,7 @@ export class QuorateServer {
   readonly #streams: OpenStreams;
   readonly #drain: RemovalDrain;
   readonly #metrics: ServerMetrics;
+  readonly #fileLoss: FileLoss;
   readonly #diskMetrics: DiskMetrics;
   readonly #certificates: CertificateWatch;
   readonly #access: PortAccess;
@@ -132,7 +135,9 @@ export class QuorateServer {
       overrides.startPasswordThread ?? startPasswordThread,
     );
     const detector = new StallDetector(options);
-    this.#diskMetrics = new DiskMetrics(ports.disk, detector, config, storage);
+    const files = new MissingFiles(ports.disk, () => [`${config.dataDir}/member/snap/db`, ...storage.wal.openPaths]);
+    this.#fileLoss = new FileLoss(files, detector, ports.clock, logger);
+    this.#diskMetrics = new DiskMetrics(ports.disk, detector, config, this.#fileLoss);
     this.#status = new StatusMonitor(this.member, {
       logger,
       post: statusCaller(dial),
@@ -174,6 +179,7 @@ export class QuorateServer {
       notReached: podArrival(options.advertisePeerUrls, this.#status, this.#transport),
       stall: () => stalls.refusal,
       writeStall: () => this.#status.latest.writeStall,
+      fileLoss: () => this.#fileLoss.whyNoWrites(),
     });
     const { clock, scheduler } = ports;
     this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer }, tls.ring);
@@ -239,6 +245,7 @@ export class QuorateServer {
       ring,
       certificates: this.#certificates.clients,
       keyWait: this.#keyWait,
+      fileLoss: this.#fileLoss,
       onWrite,
       audit,
       onFatal: (error) => onStop({ kind: "fatal", error }),

@@ -4,6 +4,7 @@ import { bytesOfText, type Call, noMember, type UnaryCall, utf8Decode } from "@q
 import { type Method, requiresLeader } from "@quorate/calls";
 import { anonymous, type Requester } from "@quorate/member";
 import type { CallContext } from "./context.ts";
+import { checkFiles } from "./lost-files.ts";
 
 const claimedNameMax = 100;
 /** These tell an operator why a member refuses all other calls. */
@@ -19,6 +20,11 @@ export function admit(context: CallContext, call: Call, method: Method): Request
   // Any client can mark its connection as one for the status, also with revoked credentials.
   const explanation = context.keyWait?.reason;
   if (explanation !== undefined && !statusPaths.includes(call.path)) throw unproposed("stopped", { explanation });
+  const checked = checkFiles(context, call, method);
+  return checked?.then(() => admitWhenLed(context, call, method)) ?? admitWhenLed(context, call, method);
+}
+
+function admitWhenLed(context: CallContext, call: Call, method: Method): Requester | Promise<Requester> {
   const { redirects } = context;
   if (redirects.concerns(call, method)) return redirects.hold(call).then(() => admitNow(context, call, method));
   const mustWait = context.member.election.isRunning && requiresLeader(call) && method.isLeaderless !== true;

@@ -4,6 +4,7 @@ import type { KeyWait, Member, Requester } from "@quorate/member";
 import type { AuditLog } from "../audit/audit-log.ts";
 import type { OpenAccess } from "../auth/open-access.ts";
 import type { Users } from "../auth/users.ts";
+import type { FileLoss } from "../disk/file-loss.ts";
 import type { RequestMetrics } from "../metrics/requests.ts";
 import type { Traffic } from "../traffic/traffic.ts";
 import type { Headers } from "./header.ts";
@@ -16,6 +17,7 @@ import type { Refusals } from "./refusals/refusals.ts";
 export interface CallContext extends FailContext {
   readonly member: Member;
   readonly keyWait?: Pick<KeyWait, "reason">;
+  readonly fileLoss?: FileLoss;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly metrics: RequestMetrics;

@@ -38,6 +38,8 @@ export interface RouterParts extends OriginRules {
   stall?(): string | undefined;
   /** Returns why the cluster commits nothing, although reads work. Only `/health` fails then. */
   writeStall?(): string | undefined;
+  /** Why the member takes no writes. No liveness probe fails for that, because a restart would lose the data. */
+  fileLoss?(): string | undefined;
 }
 
 const allowedMethods = "POST, GET, OPTIONS, PUT, DELETE";
@@ -143,7 +145,7 @@ export class Router {
         call,
         at.searchParams,
         isLiveness ? stall : notReady,
-        this.#parts.writeStall?.(),
+        this.#parts.fileLoss?.() ?? this.#parts.writeStall?.(),
       );
     } else if (path === "/livez" || path.startsWith("/livez/")) {
       await handleProbe(
@@ -164,7 +166,7 @@ export class Router {
         call,
         at.searchParams,
         notReady,
-        async () => this.#parts.notReady?.() ?? (await this.#parts.notReached?.()),
+        async () => this.#parts.notReady?.() ?? this.#parts.fileLoss?.() ?? (await this.#parts.notReached?.()),
       );
     } else if (path === "/metrics") {
       // All methods are allowed, as in Prometheus' own handler.

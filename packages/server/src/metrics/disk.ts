@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { type Disk, type FreeSpace, freeSpaceOf } from "@quorate/base";
-import { quarantinedIn, type Storage } from "@quorate/member";
-import { MissingFiles } from "../disk/missing-files.ts";
+import { quarantinedIn } from "@quorate/member";
+import type { FileLoss } from "../disk/file-loss.ts";
 import type { StallDetector } from "../disk/stall-detector.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { zeroOrOne, type MetricsWriter, type Sample } from "./exposition.ts";
@@ -11,13 +11,12 @@ export class DiskMetrics {
   readonly #disk: Disk;
   readonly #detector: StallDetector;
   readonly #paths: readonly [data: string, wal: string];
-  readonly #files: MissingFiles;
-  #missing: readonly string[] = [];
+  readonly #fileLoss: FileLoss;
   #quarantined: readonly string[] = [];
   #free: readonly FreeSpace[] = [];
 
-  constructor(disk: Disk, detector: StallDetector, { dataDir, walDir }: ServerConfig, { wal }: Storage) {
-    this.#files = new MissingFiles(disk, () => [`${dataDir}/member/snap/db`, ...wal.openPaths]);
+  constructor(disk: Disk, detector: StallDetector, { dataDir, walDir }: ServerConfig, fileLoss: FileLoss) {
+    this.#fileLoss = fileLoss;
     this.#disk = disk;
     this.#detector = detector;
     this.#paths = [resolve(dataDir), resolve(walDir || dataDir)];
@@ -28,7 +27,6 @@ export class DiskMetrics {
     // The question blocks the event loop, and a file system that hangs may not answer it.
     if (state.kind === "working") {
       this.#free = freeSpaceOf(this.#disk, this.#paths);
-      this.#missing = this.#files.folders();
       this.#quarantined = quarantinedIn(this.#disk, this.#paths[0]);
     }
     w.own(
@@ -41,7 +39,7 @@ export class DiskMetrics {
     );
     w.own(
       "quorate_disk_files_missing",
-      this.#missing.map((path): Sample => [{ path }, 1]),
+      this.#fileLoss.look().map((path): Sample => [{ path }, 1]),
     );
     w.own("quorate_disk_stalled", zeroOrOne(state.kind === "stalled"));
   }
