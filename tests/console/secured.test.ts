@@ -64,7 +64,7 @@ test.runIf(hasBrowser).each(programs)(
       .next()
       .catch(() => undefined);
     await goTo(page, "Clients");
-    for (const text of program === "quorate" ? ["user root", "<b>/watched"] : ["which take no samples"])
+    for (const text of program === "quorate" ? ["user root", "<b>/watched"] : ["which takes no samples"])
       await see(page, text);
     await inspect(page, `${program}-clients`);
     watching.abort();
