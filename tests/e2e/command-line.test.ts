@@ -21,7 +21,7 @@ function startFields(member: ServerMember): [string, unknown][] {
 }
 
 test.skipIf(serverCommand(etcd) === undefined).each([
-  ["no further flags", []],
+  ["only etcd's default for --cors", ["--cors=*"]],
   [
     "many flags",
     [

@@ -35,7 +35,7 @@ async function start(program: string): Promise<Server> {
   const cluster = await ServerCluster.start(scope, {
     program,
     members: 1,
-    flags: [`--listen-metrics-urls=${metricsUrl}`],
+    flags: [`--listen-metrics-urls=${metricsUrl}`, "--cors=*"],
   });
   return { member: cluster.members[0] as ServerMember, metricsUrl };
 }

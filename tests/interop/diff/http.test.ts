@@ -305,7 +305,7 @@ describe.skipIf(realBinary(oracle) === undefined)(`the peer port answers HTTP re
 describe.skipIf(realBinary("etcd-3.4") === undefined)("the v2 API for members answers like etcd 3.4", () => {
   let pair: Pair;
   beforeAll(async () => {
-    pair = await Pair.start(scope, { oracle: "etcd-3.4", flags: ["--enable-v2"] });
+    pair = await Pair.start(scope, { oracle: "etcd-3.4", flags: ["--enable-v2", "--cors=*"] });
   });
   const json = { "Content-Type": "application/json" };
   const change = (method: string, path: string, body: string, headers: Record<string, string> = json): HttpAsk => ({
