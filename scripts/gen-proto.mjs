@@ -26,6 +26,7 @@ const files = [
   "lock",
   "election",
   "quorate",
+  "trust",
 ];
 
 /** Fields that contain IDs, by field name or by Message.name. */

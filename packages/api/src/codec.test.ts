@@ -16,6 +16,7 @@ import * as membership from "./gen/membership.gen.ts";
 import * as quorate from "./gen/quorate.gen.ts";
 import * as internal from "./gen/raft_internal.gen.ts";
 import * as rpc from "./gen/rpc.gen.ts";
+import * as trust from "./gen/trust.gen.ts";
 import { decodeCommitted, ProtoError } from "./wire.ts";
 
 const protoDir = join(dirname(fileURLToPath(import.meta.url)), "../proto");
@@ -38,6 +39,7 @@ const modules: Record<string, Codec> = {
   "lock.proto": lock,
   "membership.proto": membership,
   "quorate.proto": quorate,
+  "trust.proto": trust,
   "raft_internal.proto": internal,
   "rpc.proto": rpc,
 };

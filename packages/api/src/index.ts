@@ -17,6 +17,7 @@ export * from "./gen/methods.gen.ts";
 export * from "./gen/quorate.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
+export * from "./gen/trust.gen.ts";
 export * from "./gen/schemas.gen.ts";
 export * from "./connection-advice.ts";
 export * from "./missing-quorum.ts";

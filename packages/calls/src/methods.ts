@@ -15,6 +15,7 @@ import {
   methodCodecs,
   type MethodTypes,
   TrafficMethods,
+  TrustMethods,
   WatchMethods,
 } from "@quorate/api";
 
@@ -120,6 +121,7 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [MembershipMethods.checkPeer]: { ...read("admin", "membership/checkpeer"), ...operation },
   [MembershipMethods.getSettings]: { ...read("user", "membership/settings/get"), learner: true },
   [MembershipMethods.setSettings]: { ...write("admin", "membership/settings/set"), learner: true },
+  [TrustMethods.clients]: { ...read("anybody"), learner: true, isLeaderless: true },
   [TrafficMethods.sample]: { ...read("admin", "traffic/sample"), learner: true, isLocal: true, waits: true },
   [AuthorsMethods.find]: {
     ...read("admin", "authors/find"),

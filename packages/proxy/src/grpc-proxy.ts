@@ -203,11 +203,16 @@ class GrpcProxy {
     const { listenAddress, metrics, syncIntervalMs, tls, clientTls } = this.#settings;
     const { logger } = this.#ports;
     const serve = (socket: Socket): void => this.#grpc.attach(socket);
-    await this.#listen(listenAddress, serve, clientTls !== undefined, ["h2", "http/1.1"]);
+    // With a cluster key, the members have TLS. The module loads the library for certificates.
+    const policy =
+      tls !== undefined && clientTls?.requireClientCertificate === true
+        ? await (await import("./revocations.ts")).withRevocations(clientTls, this.#context, tls)
+        : clientTls;
+    await this.#listen(listenAddress, serve, policy, ["h2", "http/1.1"]);
     logger.log("info", "listening for gRPC proxy client requests", { address: listenAddress });
     if (metrics !== undefined) {
       const serveHttp = (socket: Socket): void => void this.#http.emit("connection", socket);
-      await this.#listen(metrics.address, serveHttp, metrics.isTls, ["http/1.1"]);
+      await this.#listen(metrics.address, serveHttp, metrics.isTls ? policy : undefined, ["http/1.1"]);
       logger.log("info", "gRPC proxy listening for metrics", { address: metrics.address });
     }
     this.#registration?.start();
@@ -226,15 +231,14 @@ class GrpcProxy {
   async #listen(
     text: string,
     accept: (socket: Socket) => void,
-    isTls: boolean,
+    policy: TlsPolicy | undefined,
     protocols: readonly ("h2" | "http/1.1")[],
   ): Promise<void> {
     const address = parseAddress(text);
     if (address === undefined) throw new AddressError(`listen tcp: address ${text}: invalid address`);
-    const { clientTls: policy } = this.#settings;
     const budget = this.#budget;
     const port = new Port(
-      isTls && policy !== undefined
+      policy !== undefined
         ? {
             budget,
             secure: new TlsGate({

@@ -5,7 +5,7 @@
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { AuthMethods, ElectionMethods, KVMethods, LeaseMethods } from "@quorate/api";
+import { AuthMethods, ElectionMethods, KVMethods, LeaseMethods, TrustMethods } from "@quorate/api";
 import { type MethodPath, methods } from "@quorate/calls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { realBinary, Scope } from "../../support/index.ts";
@@ -113,6 +113,9 @@ const ownCalls: Record<string, boolean> = {
   "Authors/Find": true,
 };
 
+/** A proxy may have no user. */
+const openCall = "Trust/Clients";
+
 const nameOf = (path: string): string => path.replace(/^.*\./, "");
 const isOwn = (path: string): boolean => path.startsWith("/quoratepb.");
 
@@ -159,7 +162,7 @@ async function row(side: Side, send: Send, path: string): Promise<Record<string,
 }
 
 test("each method has a row in the matrix of permissions", () => {
-  const known = [...Object.keys(requests), ...Object.keys(ownCalls)];
+  const known = [...Object.keys(requests), ...Object.keys(ownCalls), openCall];
   expect([...methods.keys()].map(nameOf).sort()).toEqual(known.sort());
 });
 
@@ -192,7 +195,12 @@ describe.skipIf(["etcd-3.6", "etcd-3.7"].some((name) => realBinary(name) === und
     },
   );
 
-  test.each(calls.filter(({ path }) => isOwn(path)))(
+  test("a proxy learns the revocations with any token or none", async () => {
+    const outcomes = Object.values(await row(pair.ours, overGrpc, TrustMethods.clients));
+    expect(new Set(outcomes)).toEqual(new Set(["0"]));
+  });
+
+  test.each(calls.filter(({ name }) => name in ownCalls))(
     "$name over $over needs a user, and the role root for a change",
     async ({ path, name, send }) => {
       const outcomes = await row(pair.ours, send, path);

@@ -4,6 +4,7 @@ import { type HealthCheckRequest, decodeHealthCheckRequest, type HealthCheckResp
 import { type LockRequest, decodeLockRequest, type LockResponse, encodeLockResponse, type UnlockRequest, decodeUnlockRequest, type UnlockResponse, encodeUnlockResponse } from "./lock.gen.ts";
 import { type CampaignRequest, decodeCampaignRequest, type CampaignResponse, encodeCampaignResponse, type ProclaimRequest, decodeProclaimRequest, type ProclaimResponse, encodeProclaimResponse, type LeaderRequest, decodeLeaderRequest, type LeaderResponse, encodeLeaderResponse, type ResignRequest, decodeResignRequest, type ResignResponse, encodeResignResponse } from "./election.gen.ts";
 import { type ClusterStatusRequest, decodeClusterStatusRequest, type ClusterStatusResponse, encodeClusterStatusResponse, type PlanRequest, decodePlanRequest, type Plan, encodePlan, type ApplyRequest, decodeApplyRequest, type Operation, encodeOperation, type OperationRequest, decodeOperationRequest, type HistoryRequest, decodeHistoryRequest, type HistoryResponse, encodeHistoryResponse, type CheckPeerRequest, decodeCheckPeerRequest, type CheckPeerResponse, encodeCheckPeerResponse, type GetSettingsRequest, decodeGetSettingsRequest, type SettingsResponse, encodeSettingsResponse, type SetSettingsRequest, decodeSetSettingsRequest, type TrafficRequest, decodeTrafficRequest, type TrafficResponse, encodeTrafficResponse, type AuthorsRequest, decodeAuthorsRequest, type AuthorsResponse, encodeAuthorsResponse } from "./quorate.gen.ts";
+import { type ClientTrustRequest, decodeClientTrustRequest, type ClientTrustResponse, encodeClientTrustResponse } from "./trust.gen.ts";
 
 /** The kind and the messages of each method, by its path. */
 export interface MethodTypes {
@@ -70,6 +71,7 @@ export interface MethodTypes {
   "/quoratepb.Membership/SetSettings": { kind: "unary"; request: SetSettingsRequest; response: SettingsResponse };
   "/quoratepb.Traffic/Sample": { kind: "unary"; request: TrafficRequest; response: TrafficResponse };
   "/quoratepb.Authors/Find": { kind: "unary"; request: AuthorsRequest; response: AuthorsResponse };
+  "/quoratepb.Trust/Clients": { kind: "unary"; request: ClientTrustRequest; response: ClientTrustResponse };
 }
 
 export interface MethodCodecs<Path extends keyof MethodTypes> {
@@ -142,4 +144,5 @@ export const methodCodecs: { readonly [Path in keyof MethodTypes]: MethodCodecs<
   "/quoratepb.Membership/SetSettings": { kind: "unary", decode: decodeSetSettingsRequest, encode: encodeSettingsResponse },
   "/quoratepb.Traffic/Sample": { kind: "unary", decode: decodeTrafficRequest, encode: encodeTrafficResponse },
   "/quoratepb.Authors/Find": { kind: "unary", decode: decodeAuthorsRequest, encode: encodeAuthorsResponse },
+  "/quoratepb.Trust/Clients": { kind: "unary", decode: decodeClientTrustRequest, encode: encodeClientTrustResponse },
 };

@@ -76,6 +76,7 @@ export const methodSchemas: Readonly<Record<string, readonly [string, string]>> 
   "/quoratepb.Membership/SetSettings": ["SetSettingsRequest", "SettingsResponse"],
   "/quoratepb.Traffic/Sample": ["TrafficRequest", "TrafficResponse"],
   "/quoratepb.Authors/Find": ["AuthorsRequest", "AuthorsResponse"],
+  "/quoratepb.Trust/Clients": ["ClientTrustRequest", "ClientTrustResponse"],
 };
 
 export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = {
@@ -230,4 +231,8 @@ export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = 
   AuthorsRequest: [{"no":1,"name":"revisions","type":"int64","isRepeated":true}],
   AuthorsResponse: [{"no":1,"name":"header","type":"message","message":"ResponseHeader"},{"no":2,"name":"authors","type":"message","message":"RevisionAuthor","isRepeated":true},{"no":3,"name":"start_revision","type":"int64"},{"no":4,"name":"evicted_revision","type":"int64"},{"no":5,"name":"snapshot_revision","type":"int64"}],
   RevisionAuthor: [{"no":1,"name":"revision","type":"int64"},{"no":2,"name":"timeline","type":"string"},{"no":3,"name":"kind","type":"string"},{"no":4,"name":"unix_seconds","type":"uint32"},{"no":5,"name":"user","type":"string"},{"no":6,"name":"certificate","type":"string"},{"no":7,"name":"address","type":"string"}],
+  ClientTrustRequest: [],
+  ClientTrustResponse: [{"no":1,"name":"cas","type":"message","message":"ClientCa","isRepeated":true},{"no":2,"name":"revocations","type":"message","message":"ClientRevocation","isRepeated":true}],
+  ClientCa: [{"no":1,"name":"generation","type":"uint32"},{"no":2,"name":"certificate","type":"string"}],
+  ClientRevocation: [{"no":1,"name":"id","type":"string"},{"no":2,"name":"user_hash","type":"string"}],
 };

@@ -1,5 +1,6 @@
 // An entry of its own, because it loads a library. Import it only when a cluster key is in use.
 export { createGeneration } from "./certificates.ts";
+export { ClientTrust, toldTrustOf } from "./client-trust.ts";
 export { clientCredentials, keyPolicy, materialFor, memberCredentials, rootCredentials } from "./credentials.ts";
 export { overwriteOf, readIssued } from "./issued-files.ts";
 export {

@@ -2,6 +2,7 @@
 import { errorText, type Logger } from "@quorate/base";
 import { stampOf } from "../tls/files.ts";
 import type { SecureConnection, TlsMaterial, TlsPolicy } from "../tls/policy.ts";
+import { type ToldTrust, toldTrustOf } from "./client-trust.ts";
 import { Connections } from "./connections.ts";
 import { keyPolicy, type CertifiedMachine, materialFor } from "./credentials.ts";
 import { followFile } from "./following.ts";
@@ -96,6 +97,10 @@ export class KeyRing {
 
   revocations(): string[] {
     return revocationsOf(this.#loaded.key).map(revocationText);
+  }
+
+  toldTrust(): ToldTrust {
+    return toldTrustOf(this.#loaded.key);
   }
 
   get file(): string {

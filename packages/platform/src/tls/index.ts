@@ -6,7 +6,7 @@ export { dialFailure } from "./handshake-errors.ts";
 export { isHost } from "./names.ts";
 export { type OwnCertificate, ownCertificate } from "./own-certificate.ts";
 export { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
-export type { CertificateInUse, TlsMaterial, TlsPolicy, TlsVersions } from "./policy.ts";
+export type { CertificateInUse, SecureConnection, TlsMaterial, TlsPolicy, TlsVersions } from "./policy.ts";
 export { readSystemCas, systemCaFile } from "./system-cas.ts";
 export { temporaryPolicy } from "./temporary-policy.ts";
 export { commonName, revokedInChain } from "./policy.ts";

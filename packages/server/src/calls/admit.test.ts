@@ -5,6 +5,7 @@ import {
   MaintenanceMethods,
   MembershipMethods,
   TrafficMethods,
+  TrustMethods,
 } from "@quorate/api";
 import { type LogFields, noMember, toMemberId } from "@quorate/base";
 import { methodOf, type MethodPath, methods } from "@quorate/calls";
@@ -59,7 +60,7 @@ test("each route of a member passes admit before its handler runs", async () => 
   expect(missing).toEqual([]);
 });
 
-test("a learner serves only its status, snapshots, samples, authors, the membership service and serializable ranges", () => {
+test("a learner serves only its status, snapshots, samples, authors, revocations, the membership service and serializable ranges", () => {
   const admitted = [...methods.values()].filter(({ path }) => refusal({ isLearner: true }, {}, path) === undefined);
   expect(admitted.map(({ path }) => path).sort()).toEqual(
     [
@@ -67,6 +68,7 @@ test("a learner serves only its status, snapshots, samples, authors, the members
       MaintenanceMethods.status,
       MaintenanceMethods.snapshot,
       TrafficMethods.sample,
+      TrustMethods.clients,
       ...Object.values(MembershipMethods),
     ].sort(),
   );

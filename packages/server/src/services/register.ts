@@ -27,6 +27,7 @@ import { registerSnapshot } from "./maintenance/snapshot.ts";
 import { registerCluster } from "./members/cluster.ts";
 import { registerMembership, type StatusSources } from "./members/membership.ts";
 import { registerTraffic } from "./traffic-samples.ts";
+import { registerTrust } from "./trust.ts";
 import { watchOptions } from "./watch/watch-options.ts";
 import { registerWatch } from "./watch/watch.ts";
 
@@ -70,6 +71,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
   registerRangeStream(routes, context);
   registerCluster(routes, context);
   registerMembership(routes, context, parts);
+  registerTrust(routes, parts.ring);
   registerMaintenance(routes, context, {
     quotaBytes: config.quotaBackendBytes,
     stoppedByDefrag: config.featureGates.StopGRPCServiceOnDefrag ? serving : undefined,
