@@ -99,12 +99,15 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))("quoratect
     ["keep-alive", "a", "b"],
     ["keep-alive", "--once", "0"],
     ["keep-alive", "zz"],
-    ["keep-alive", "1234"],
-    ["keep-alive", "1234", "-w", "json"],
     ["list", "-w", "bogus"],
   ])("quoratectl lease %s %s %s fails like etcdctl", async (...words) => {
     const { ours, theirs } = await both(...words.filter((word) => word !== undefined));
     expect(ours).toEqual(theirs);
+  });
+
+  test.each(["simple", "json"])("quoratectl lease keep-alive fails for a missing lease, with -w %s", async (form) => {
+    const { ours, theirs } = await both("keep-alive", "1234", "-w", form);
+    expect(ours).toEqual({ ...theirs, code: 1, stderr: expect.stringMatching(/^Error: lease 0+1234 has ended/) });
   });
 
   test.each(["simple", "json", "fields"])(
@@ -126,7 +129,7 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))("quoratect
     },
   );
 
-  test("quoratectl lease keep-alive renews a lease until it is revoked, and prints the same as etcdctl", async () => {
+  test("quoratectl lease keep-alive renews a lease until it is revoked, prints the same as etcdctl, and fails", async () => {
     const id = await grant(2);
     const keeping = new ToolPair(scope, ["lease", "keep-alive", id], { endpoints });
     const line = `lease ${id} keepalived with TTL(2)\n`;
@@ -135,7 +138,8 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))("quoratect
     const { ours, theirs } = await keeping.end();
     for (const said of [ours, theirs]) {
       expect(said.stdout.replaceAll(line, "")).toBe(`lease ${id} expired or revoked.\n`);
-      expect([said.stderr, said.code]).toEqual(["", 0]);
     }
+    expect([theirs.stderr, theirs.code]).toEqual(["", 0]);
+    expect([ours.stderr, ours.code]).toEqual([`Error: lease ${id} has ended, or was not renewed in time\n`, 1]);
   });
 });

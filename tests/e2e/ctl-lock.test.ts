@@ -1,5 +1,5 @@
 /** Compares `quoratectl lock` and `elect` with the real etcdctl. Both tools use the same locks. */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ctlOk, realBinary, Scope, ServerCluster, waitFor } from "../support/index.ts";
@@ -139,6 +139,43 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))(
       await second.closed();
       expect([first.exitCode, second.stdout]).toEqual([255, "second\n"]);
     });
+
+    const isRunning = (pid: string): boolean =>
+      existsSync(`/proc/${pid}`) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "latin1"));
+
+    test.skipIf(!existsSync("/proc")).each([
+      ["lock", "deleted", "--ttl=5"],
+      ["elect", "deleted", "me"],
+    ])("quoratectl %s stops its command and an orphan of it when its key is deleted", async (...words) => {
+      const one = start("quoratectl", ...words, "--", "sh", "-c", "(sleep 60 & echo $$ $!); exec sleep 60");
+      const [, ...pids] = await one.wrote(/(\d+) (\d+)\n/);
+      expect(pids.map(isRunning)).toEqual([true, true]);
+      await real("del", "deleted/", "--prefix");
+      await one.closed();
+      expect([one.exitCode, one.stderr]).toEqual([1, expect.stringMatching(/session expired\nThe key .* was deleted/)]);
+      expect(pids.map(isRunning)).toEqual([false, false]);
+    });
+
+    test.skipIf(!existsSync("/proc")).each(["SIGHUP", "SIGQUIT", "SIGALRM"] as const)(
+      "after %s, quoratectl lock stops its command, and releases the lock",
+      async (signal) => {
+        const one = start("quoratectl", "lock", "signalled", "--", "sh", "-c", "sleep 60 & echo $$ $!; wait");
+        const [, ...pids] = await one.wrote(/(\d+) (\d+)\n/);
+        await one.stop(signal);
+        expect([one.exitCode, ...pids.map(isRunning)]).toEqual([255, false, false]);
+        expect(await real("get", "signalled/", "--prefix")).toBe("");
+      },
+    );
+
+    test.skipIf(!existsSync("/proc"))(
+      "quoratectl lock stops the jobs of a script that a signal has ended",
+      async () => {
+        const one = start("quoratectl", "lock", "left", "--", "sh", "-c", "sleep 60 & echo $!; kill -9 $$");
+        const [, pid = ""] = await one.wrote(/(\d+)\n/);
+        await one.closed();
+        expect([one.exitCode, isRunning(pid)]).toEqual([255, false]);
+      },
+    );
 
     test("an interrupted quoratectl lock leaves the queue, like etcdctl", async () => {
       const holder = start("etcdctl-3.6", "lock", "line");

@@ -9,6 +9,14 @@ export interface ProgramEnd {
   readonly failure: string | undefined;
 }
 
+/** Stop a program, and the processes that it has started. */
+export interface ProgramStops {
+  /** Sends SIGTERM, and SIGKILL after 5 s. */
+  readonly terminate: AbortSignal;
+  /** Ends these 5 s early. */
+  readonly kill: AbortSignal;
+}
+
 export interface TerminalSize {
   readonly columns: number;
   readonly rows: number;
@@ -49,9 +57,9 @@ export interface Io {
    * Runs a program until it ends. It inherits standard output and standard error.
    *
    * @param variables environment variables, in addition to those of this process.
-   * @param signal sends SIGTERM to the program, and SIGKILL after 5 s.
+   * @param stops with them, the program also stops before this process ends. `variables` must then be unique to it.
    */
-  run(command: readonly string[], variables: Io["variables"], signal?: AbortSignal): Promise<ProgramEnd>;
+  run(command: readonly string[], variables: Io["variables"], stops?: ProgramStops): Promise<ProgramEnd>;
   /**
    * Calls `listener` for SIGINT and SIGTERM. Until the returned function is called, these signals do not end the
    * process.

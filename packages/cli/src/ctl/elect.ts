@@ -76,7 +76,11 @@ const elect: CtlCommand = {
       lost: "elect: session expired",
       make(session) {
         const election = new Election(session, name);
-        return { key: election.key, take: (options) => election.campaign(proposal, options) };
+        return {
+          key: election.key,
+          take: (options) => election.campaign(proposal, options),
+          untilGone: (signal) => election.untilGone(signal),
+        };
       },
     });
   },

@@ -3,13 +3,18 @@ import type { ResponseHeader } from "@quorate/api";
 import { AbortError, utf8Encode } from "@quorate/base";
 import { Session, SessionLostError, type WaitOptions } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
+import { goQuote } from "../print/go-text.ts";
 import { type Context, toCommandError } from "./context.ts";
 
 /** A lock or a leadership. */
 export interface Acquirable {
   readonly key: string;
   take(options: WaitOptions): Promise<ResponseHeader | undefined>;
+  untilGone(signal: AbortSignal): Promise<void>;
 }
+
+/** The part of the TTL between SIGTERM and SIGKILL after a loss. The session ends so much before its lease. */
+const margin = 0.1;
 
 export interface HoldingOptions {
   readonly ttlSeconds: number;
@@ -17,7 +22,7 @@ export interface HoldingOptions {
   readonly command: readonly string[];
   /** Prefix of the environment variables of the command: `ETCD_LOCK` for `ETCD_LOCK_KEY`. */
   readonly variables: string;
-  /** The error message after the session was lost. */
+  /** The error message after the lock was lost. */
   readonly lost: string;
   make(session: Session): Acquirable;
 }
@@ -29,16 +34,35 @@ function fired(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Runs the command. A lost session or SIGTERM stops it. The terminal sends SIGINT to the command too. */
+/**
+ * Returns a signal that fires when the lock is lost, with the error as its reason. The next client gets the lock as soon
+ * as the key is gone, even if the lease lives on. A refused watch counts as a loss, because it would hide one.
+ */
+function lossOf(session: Session, holding: Acquirable, released: AbortSignal): AbortSignal {
+  const gone = new AbortController();
+  const text = `The key ${goQuote(holding.key)} was deleted, or its lease has ended. Another client may hold it now.`;
+  holding.untilGone(AbortSignal.any([released, session.signal])).then(
+    () => gone.abort(new SessionLostError(text)),
+    (error: unknown) => gone.abort(error),
+  );
+  return AbortSignal.any([session.signal, gone.signal]);
+}
+
+/** Runs the command. A loss or SIGTERM stops it. The terminal sends SIGINT to the command too. */
 async function runWhileHeld(
-  { command, variables, lost }: HoldingOptions,
+  { command, variables, ttlSeconds }: HoldingOptions,
   held: { readonly key: string; readonly revision: number },
   io: Io,
-  signals: { readonly lost: AbortSignal; readonly terminated: AbortSignal },
+  { lost, terminated }: { readonly lost: AbortSignal; readonly terminated: AbortSignal },
 ): Promise<number> {
+  lost.throwIfAborted();
   const own = { [`${variables}_KEY`]: held.key, [`${variables}_REV`]: String(held.revision) };
-  const end = await io.run(command, own, AbortSignal.any([signals.lost, signals.terminated]));
-  if (signals.lost.aborted) throw new CommandError(Exit.error, lost);
+  const kill = new AbortController();
+  const running = io.run(command, own, { terminate: AbortSignal.any([lost, terminated]), kill: kill.signal });
+  const killSoon = (): void => void io.sleep(margin * ttlSeconds * 1000, kill.signal).then(() => kill.abort());
+  lost.addEventListener("abort", killSoon, { once: true });
+  const end = await running.finally(() => kill.abort());
+  lost.throwIfAborted();
   if (end.failure !== undefined) throw new CommandError(end.exitCode, end.failure);
   return Exit.success;
 }
@@ -55,26 +79,29 @@ export async function hold(c: Context, options: HoldingOptions): Promise<number>
   const client = await c.lastingClient();
   const interrupted = new AbortController();
   const terminated = new AbortController();
+  const released = new AbortController();
   const restore = c.io.onInterrupt((name) => {
     interrupted.abort();
     if (name === "SIGTERM") terminated.abort();
   });
   let session: Session | undefined;
   try {
-    session = await Session.open(client, { ttlSeconds: options.ttlSeconds, signal: interrupted.signal });
+    session = await Session.open(client, { ttlSeconds: options.ttlSeconds, margin, signal: interrupted.signal });
     const holding = options.make(session);
     const header = await holding.take({ signal: interrupted.signal });
+    const lost = lossOf(session, holding, released.signal);
     if (options.command.length > 0) {
-      const signals = { lost: session.signal, terminated: terminated.signal };
+      const signals = { lost, terminated: terminated.signal };
       return await runWhileHeld(options, { key: holding.key, revision: header?.revision ?? 0 }, c.io, signals);
     }
     printer.get(await client.range({ key: utf8Encode(holding.key) }, { signal: interrupted.signal }));
-    await fired(AbortSignal.any([interrupted.signal, session.signal]));
+    await fired(AbortSignal.any([interrupted.signal, lost]));
     if (interrupted.signal.aborted) return Exit.success;
-    throw session.signal.reason;
+    throw lost.reason;
   } catch (error) {
     throw toEnd(error, options.lost);
   } finally {
+    released.abort();
     await session?.close();
     restore();
   }

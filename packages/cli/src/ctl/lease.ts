@@ -96,7 +96,7 @@ const list: CtlCommand = {
 const keepAlive: CtlCommand = {
   path: ["lease", "keep-alive"],
   usage: "[options] <leaseID>",
-  help: "Renews a lease until interrupted",
+  help: "Renews a lease until interrupted; fails when the lease is lost",
   options: [{ name: "once", kind: "bool", fallback: "false", help: "Renew the lease only once" }],
   async run(c) {
     const id = leaseArgument(c, "lease keep-alive command needs lease ID as argument");
@@ -115,7 +115,7 @@ const keepAlive: CtlCommand = {
       throw toCommandError(error, Exit.badConnection);
     }
     if (c.options.string("write-out") === "simple") c.io.out(`lease ${leaseHex(id)} expired or revoked.\n`);
-    return Exit.success;
+    throw new CommandError(Exit.error, `lease ${leaseHex(id)} has ended, or was not renewed in time`);
   },
 };
 

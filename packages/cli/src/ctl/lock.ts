@@ -28,7 +28,11 @@ const lock: CtlCommand = {
       lost: "session expired",
       make(session) {
         const mutex = new Mutex(session, name);
-        return { key: mutex.key, take: (options) => mutex.lock(options) };
+        return {
+          key: mutex.key,
+          take: (options) => mutex.lock(options),
+          untilGone: (signal) => mutex.untilGone(signal),
+        };
       },
     });
   },

@@ -69,6 +69,11 @@ export class Election {
     if (!succeeded) throw new SessionLostError("election: not leader");
   }
 
+  /** Waits until the key of this holder is gone. @internal */
+  untilGone(signal: AbortSignal): Promise<void> {
+    return this.#queueKey.untilGone(signal);
+  }
+
   /** Returns a comparison for transactions that must be applied only while this candidate leads. */
   isLeading(): Compare {
     return this.#queueKey.isHeld();

@@ -46,6 +46,11 @@ export class Mutex {
     return (await this.#queueKey.acquire(emptyBytes, false, options)) !== undefined;
   }
 
+  /** Waits until the key of this holder is gone. @internal */
+  untilGone(signal: AbortSignal): Promise<void> {
+    return this.#queueKey.untilGone(signal);
+  }
+
   /** Returns a comparison for transactions that must be applied only while the lock is held. */
   isHeld(): Compare {
     return this.#queueKey.isHeld();

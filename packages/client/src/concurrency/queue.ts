@@ -245,6 +245,16 @@ export class QueueKey {
     }
   }
 
+  /** Waits until the key of the last `acquire` is gone, by a deletion or with its lease. It outlasts outages. */
+  async untilGone(signal: AbortSignal): Promise<void> {
+    const own = { key: this.#keyBytes, minCreateRevision: this.#revision, maxCreateRevision: this.#revision };
+    for (;;) {
+      const { header, kvs } = await this.#read(own, signal);
+      if (kvs.length === 0) return;
+      await untilDeleted(this.#session.client, [this.#keyBytes], header?.revision ?? 0, signal);
+    }
+  }
+
   /** Deletes the key. If this fails, it may be called again, and the session may ask for the lock again. */
   release(): Promise<void> {
     this.#releasing ??= this.#release().finally(() => {
