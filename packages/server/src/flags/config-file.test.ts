@@ -82,6 +82,22 @@ client-transport-security: {cert-file: f, key-file: f, trusted-ca-file: f, allow
   });
 
   test.each([
+    ["1000000", 1],
+    ["100000000", 100],
+    ["0", 300],
+  ])("the duration %s in a configuration file gives %i ms", (ns, ms) => {
+    const f = `warning-unary-request-duration: ${ns}`;
+    expect(config(["--config-file=f"], {}, { f }).warningUnaryRequestDurationMs).toBe(ms);
+  });
+
+  test.each([
+    [
+      "backend-batch-interval: 100",
+      "f: invalid value for backend-batch-interval: 100 nanoseconds are less than 1ms. Durations in this file are nanoseconds: write 100000000 for 100ms, or 100000000000 for 100s",
+    ],
+    ["grpc-keepalive-interval: 7200000", expect.stringContaining("7200000 nanoseconds are less than 10ms")],
+    ["discovery-config: {dial-timeout: 2}", expect.stringContaining("dial-timeout: 2 nanoseconds")],
+    ["experimental-compaction-sleep-interval: 999999", expect.stringContaining("999999 nanoseconds")],
     ["heartbeat-interval: abc", 'f: invalid value "abc" for heartbeat-interval: must be a number'],
     [
       "grpc-keepalive-interval: 10m",

@@ -4,7 +4,7 @@
  */
 import { cleanSetting, quoteSetting } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
-import { ValueError } from "./go-values.ts";
+import { parseDurationMs, ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
 import { findSetting, serverFlags } from "./table.ts";
 import type { FlagValues } from "./values.ts";
@@ -64,12 +64,24 @@ function wordOf(value: YamlValue): string {
   throw new ValueError("must be a single value");
 }
 
+/** Refuses a number that was probably meant as milliseconds or seconds. 0 and negative numbers turn settings off. */
+function checkUnit(flag: FlagDefinition, ns: bigint): void {
+  // Two hours in milliseconds would be 7.2 ms.
+  const msMin = parseDurationMs(flag.fallback) >= 1000 ? 10n : 1n;
+  if (ns <= 0n || ns >= msMin * 1_000_000n) return;
+  throw new ValueError(
+    `${ns} nanoseconds are less than ${msMin}ms. Durations in this file are nanoseconds: ` +
+      `write ${ns}000000 for ${ns}ms, or ${ns}000000000 for ${ns}s`,
+  );
+}
+
 /** Converts a value to the text that the command line would have. Durations in the file are whole nanoseconds. */
 function textOf(flag: FlagDefinition, value: YamlValue): string {
   const parsed = value instanceof YamlWord ? value.value : undefined;
   const isNumber = typeof parsed === "bigint" || (typeof parsed === "number" && !Number.isNaN(parsed));
   if (flag.kind === "duration") {
     if (!Number.isInteger(Number(parsed)) || !isNumber) throw new ValueError("must be a whole number of nanoseconds");
+    checkUnit(flag, BigInt(parsed));
     return `${BigInt(parsed)}ns`;
   }
   if (flag.kind === "bool") {
