@@ -280,4 +280,23 @@ describe.skipIf(process.platform === "win32" || !hasEtcdctl)("refusals of a lear
     await learner.ready();
     expect(await passes(at(learner.clientUrl, "put k v"))).toBe("OK\n");
   });
+
+  test("the advice for a full database also defragments a learner, for a user with a password", async () => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags });
+    const [voter = ""] = cluster.endpoints;
+    const learner = await cluster.join();
+    await passes(at(voter, `member add ${learner.name} --learner --peer-urls=${learner.peerUrl}`));
+    await learner.start().waitForOutput(/ready to serve client requests/);
+    await withClient(voter, async (client) => {
+      for (let i = 0; i < 12; i++) await put(client, "k", "v".repeat(500_000)).catch(() => undefined);
+    });
+    for (const words of ["user add root:pw", "user grant-role root root", "auth enable"]) await at(voter, words);
+    const env = { ETCDCTL_USER: "root:pw" };
+    const asRoot = (endpoint: string, words: string) => shell(`quoratectl --endpoints ${endpoint} ${words}`, env);
+    await follow(await refusal(asRoot(voter, "put k v"), "database space exceeded"), env);
+    const [{ Status }] = JSON.parse(await passes(asRoot(learner.clientUrl, "endpoint status -w json")));
+    expect([Status.isLearner, Status.dbSize < 2 ** 21]).toEqual([true, true]);
+    expect(await passes(asRoot(voter, "endpoint hashkv --cluster"))).toContain(learner.clientUrl);
+    expect(await passes(asRoot(voter, "put k v"))).toBe("OK\n");
+  });
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { countOf, Metrics, quantileOf } from "./metrics.ts";
-import { denying, down, examined } from "./testing/cluster-facts.ts";
+import { denying, down, examined, quorate } from "./testing/cluster-facts.ts";
 import { expectFindings } from "./testing/findings.ts";
 
 async function check(_, facts, findings) {
@@ -109,6 +109,16 @@ test.each([
         steps: defrag("m3", "m1"),
       },
     ],
+  ],
+  [
+    "a learner of etcd is defragmented while it is stopped",
+    { size: 4, m4: { ...sized(9 * mib, mib), isLearner: true } },
+    [{ name: "warning free-space", steps: ["on m4: $ quorateutl defrag --data-dir…"] }],
+  ],
+  [
+    "a learner of Quorate is defragmented while it runs",
+    { size: 4, all: quorate, m4: { ...sized(9 * mib, mib), isLearner: true } },
+    [{ name: "warning free-space", steps: defrag("m4") }],
   ],
   ["one byte less than 8 MiB is fine", { m1: sized(9 * mib, mib + 1) }, []],
   ["one byte less than half is fine", { m1: sized(100 * mib, 50 * mib + 1) }, []],

@@ -41,16 +41,15 @@ export function alarmsIn({
 const defragmentations = (c: RuleContext, members: readonly ObservedMember[]): Step[] =>
   members
     .toSorted((a, b) => Number(a.id === c.observation.status.leader) - Number(b.id === c.observation.status.leader))
-    .flatMap(({ label, view }) =>
-      view === undefined
-        ? []
-        : [
-            {
-              text: `Give the free space of ${label} back.`,
-              command: c.ctlAt(view.endpoint.text, "defrag", "--command-timeout=10m"),
-            },
-          ],
-    );
+    .flatMap(({ label, view, role, isForeign }): Step[] => {
+      if (view === undefined) return [];
+      if (isForeign && role !== "voter") {
+        const text = `A learner of etcd refuses to defragment. Stop ${label}, run this, and start it again.`;
+        return [{ text, on: label, command: 'quorateutl defrag --data-dir "${DATA_DIR:?}"' }];
+      }
+      const command = c.ctlAt(view.endpoint.text, "defrag", "--command-timeout=10m");
+      return [{ text: `Give the free space of ${label} back.`, command }];
+    });
 
 function compaction(c: RuleContext): Step[] {
   const view = c.observation.own.find(({ canRead }) => canRead) ?? c.observation.own[0];

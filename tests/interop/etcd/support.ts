@@ -175,7 +175,7 @@ export async function addMember(
 export async function promote(via: ServerMember, learner: ServerMember): Promise<void> {
   const id = /^([0-9a-f]+),/.exec((await listed(via, learner)) ?? "")?.[1] ?? "";
   await waitFor("the learner to be promoted", () => etcdctl([via], "member", "promote", id), { intervalMs: 200 });
-  await waitFor("the learner to apply its promotion", () => etcdctl([learner], "endpoint", "hashkv"));
+  await waitFor("the learner to apply its promotion", () => etcdctl([learner], "member", "list"));
 }
 
 /** Removes a member, and waits until its process has ended. */

@@ -1,4 +1,5 @@
 import {
+  AuthMethods,
   AuthorsMethods,
   encodeRangeRequest,
   KvError,
@@ -60,13 +61,17 @@ test("each route of a member passes admit before its handler runs", async () => 
   expect(missing).toEqual([]);
 });
 
-test("a learner serves only its status, snapshots, samples, authors, revocations, the membership service and serializable ranges", () => {
+test("a learner serves only its status, the maintenance of its files, logins, samples, authors, revocations, the membership service and serializable ranges", () => {
   const admitted = [...methods.values()].filter(({ path }) => refusal({ isLearner: true }, {}, path) === undefined);
   expect(admitted.map(({ path }) => path).sort()).toEqual(
     [
       AuthorsMethods.find,
       MaintenanceMethods.status,
       MaintenanceMethods.snapshot,
+      MaintenanceMethods.defragment,
+      MaintenanceMethods.hash,
+      MaintenanceMethods.hashKV,
+      AuthMethods.authenticate,
       TrafficMethods.sample,
       TrustMethods.clients,
       ...Object.values(MembershipMethods),

@@ -1,5 +1,6 @@
 /** Decides which calls an isolated member redirects to another one (ADR 21). */
 import {
+  AuthMethods,
   ClusterMethods,
   decodeMemberListRequest,
   decodeRangeRequest,
@@ -81,6 +82,8 @@ export function needsQuorum(call: Call, method: Method, txnOpsMax: number): bool
       const request = runAtOnce(decodeTxn(message, txnOpsMax));
       return request !== undefined && !isSerializableTxn(request);
     }
+    case AuthMethods.authenticate:
+      return true;
     case ClusterMethods.memberList:
       return decodeMemberListRequest(message).linearizable;
     case LeaseMethods.leaseLeases:

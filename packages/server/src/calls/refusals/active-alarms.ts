@@ -1,7 +1,7 @@
 /** Explains the refusals of a full or corrupt database. */
-import { AlarmType, ctlAdvice, type Explained } from "@quorate/api";
+import { AlarmType, ctlAdvice, type Explained, isMissing } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import { isSpare, type Member } from "@quorate/member";
+import type { Member } from "@quorate/member";
 import { corruptionAdvice } from "../../background-jobs/corruption-check.ts";
 import { adviceHere, endpointsOf, nameOf, presentVoters, type View } from "./members.ts";
 
@@ -22,17 +22,19 @@ const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} Mi
 /** Returns the steps that free space. Each member has its own file, so all of them are defragmented. */
 function freeingSteps(view: View): string[] {
   const { member } = view;
-  const { store, membership } = member.stateMachine;
+  const { store } = member.stateMachine;
   const compact = adviceHere(member, ...patiently, "compaction", "--physical", String(store.revision));
-  const learners = membership.list().filter(({ isLearner }) => isLearner);
-  const spares = learners.filter(({ id }) => isSpare(member.stateMachine, id));
-  const defragment = ctlAdvice(endpointsOf([...presentVoters(view), ...spares]), ...patiently, "defrag");
+  const present = view.rows.filter((row) => !isMissing(row));
+  const served = present.filter(({ role, isForeign }) => role === "voter" || !isForeign);
+  const defragment = ctlAdvice(endpointsOf(served), ...patiently, "defrag");
   const byItself = "While all voters run, --auto-defrag shrinks the files and ends the alarm. Otherwise go on by hand.";
   return [
     ...(store.compactRevision < store.revision ? [`Remove all old revisions with ${compact}.`] : []),
     ...(member.options.autoDefrag === true ? [byItself] : []),
     `Shrink the files with ${defragment}.`,
-    ...(learners.length > spares.length ? ["A learner must be stopped for this, and needs quorateutl defrag."] : []),
+    ...(served.length < present.length
+      ? ["A learner that runs etcd must be stopped for this, and needs quorateutl defrag."]
+      : []),
     `Then run ${adviceHere(member, "alarm", "disarm")}.`,
     "If the database stays full, delete keys and repeat these steps, or raise --quota-backend-bytes on all members.",
   ];

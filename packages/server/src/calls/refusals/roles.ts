@@ -82,7 +82,7 @@ export function explainLearner(view: View): Explained {
       ? `It reaches no voter. ${adviceHere(member, "member", "status")} shows who is missing.`
       : `Send the request to ${endpoints.join()}, or make this member a voter with ${promote}.`;
   return {
-    explanation: `${nameOf(member, member.id)} has no vote yet, so it serves only serializable reads, its status and snapshots. ${next}`,
+    explanation: `${nameOf(member, member.id)} has no vote yet, so it serves only serializable reads, its status, and the maintenance of its own files. ${next}`,
     details: { memberId: hexId(member.id), endpoints: endpoints.join() },
   };
 }
