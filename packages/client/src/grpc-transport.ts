@@ -164,6 +164,10 @@ class GrpcTransport implements Transport {
     this.#open();
   }
 
+  get bytesRead(): number {
+    return this.#pool.reduce((sum, { client }) => sum + client.bytesRead, 0);
+  }
+
   #open(): PooledConnection {
     let before: ClientState = "idle";
     const onState = (state: ClientState): void => {

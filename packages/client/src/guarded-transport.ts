@@ -35,6 +35,10 @@ export class GuardedTransport implements Transport {
     });
   }
 
+  get bytesRead(): number | undefined {
+    return this.#inner.bytesRead;
+  }
+
   get #isAccepted(): boolean {
     return this.#accepted !== undefined && this.#options.guard.isOwn(this.#accepted);
   }

@@ -39,6 +39,8 @@ class Cluster {
   /** `member startRevision` of each watch. */
   readonly watches: string[] = [];
   needsUser = false;
+  /** Until this time, the parts of a large message arrive. */
+  receivesUntilMs = 0;
   /** This member holds its reads. After `leaderlessAtMs`, it refuses new calls that require a leader. */
   cutOff: { name: string; leaderlessAtMs: number } | undefined;
   readonly #names: readonly string[];
@@ -86,7 +88,11 @@ class Cluster {
           stream.write(encodeWatchResponse({ created: true, header: { ...newResponseHeader(), revision: 10 } }));
         }),
     })(endpoint, tls, limits, onLost);
+    const bytesRead = (): number => Math.min(performance.now(), this.receivesUntilMs);
     return {
+      get bytesRead() {
+        return bytesRead();
+      },
       stream: (path, metadata, listener) => streams.stream(path, metadata, listener),
       close: async () => undefined,
       unary: (path, _message, { metadata, timeoutMs }, done) => {
@@ -163,6 +169,18 @@ test("a running read that requires a leader moves away when its member has lost 
   await pass(800);
   expect(done).toHaveBeenCalled();
   await read;
+});
+
+test("a watch stays at a member that answers no probe while the parts of a large message arrive", async () => {
+  const cluster = new Cluster();
+  cluster.client().watch({ key });
+  await pass(1000);
+  cluster.freeze("a");
+  cluster.receivesUntilMs = performance.now() + 8000;
+  await pass(8000);
+  expect(cluster.watches).toEqual(["a 0"]);
+  await pass(3000);
+  expect(cluster.watches).toEqual(["a 0", "b 11"]);
 });
 
 test("a watch leaves a frozen member within five seconds, and again when the next one freezes", async () => {

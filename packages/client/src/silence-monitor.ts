@@ -54,6 +54,8 @@ class Traffic {
   /** Time of the first probe after the last answer. */
   probedAt: number | undefined = undefined;
   isProbing = false;
+  /** Of the transport, at the last tick of a probe. */
+  bytesRead: number | undefined = undefined;
   /** Time of the last probe that showed a working member. */
   workedAt = Number.NEGATIVE_INFINITY;
   /** Each sends a running read to another member too, or ends an urgent stream. */
@@ -202,6 +204,10 @@ export class SilenceMonitor {
   #check(connection: EndpointConnection, traffic: Traffic): void {
     const patience = traffic.isAsked || traffic.leaderReads.size > 0 ? askedTicks : idleTicks;
     if (traffic.probedAt === undefined && this.#now - traffic.quietSince < patience) return;
+    // On a slow link, the answer to the probe waits for a large message. Another member would have to start it again.
+    const { bytesRead } = connection.transport;
+    if (bytesRead !== traffic.bytesRead) traffic.probedAt = this.#now;
+    traffic.bytesRead = bytesRead;
     const unanswered = this.#now - (traffic.probedAt ??= this.#now);
     this.#probe(connection);
     if (traffic.probedAt === undefined || unanswered < silentTicks) return;

@@ -76,6 +76,8 @@ export interface Stream {
 }
 
 export interface Transport {
+  /** Changes with each received byte, also in the middle of a message. @internal */
+  readonly bytesRead?: number | undefined;
   /** Calls `done` exactly once, and not before it returns. */
   unary(path: string, message: Uint8Array, options: CallOptions, done: (outcome: Outcome) => void): void;
   /** Opens a stream. Does not call the listener before it returns. Without a connection, the stream ends with `unsent`. */

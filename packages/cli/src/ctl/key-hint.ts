@@ -45,6 +45,9 @@ export class KeyHint {
       const transport = this.#io.connect(...settings);
       const open = transport.stream?.bind(transport);
       return {
+        get bytesRead() {
+          return transport.bytesRead;
+        },
         unary: (path, message, options, done) =>
           transport.unary(path, message, options, (outcome) => {
             this.#onEnd(outcome, patienceMs);

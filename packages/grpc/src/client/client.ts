@@ -82,6 +82,11 @@ export class GrpcClient implements SessionOwner {
     return this.#state;
   }
 
+  /** The bytes that the open connections have received. */
+  get bytesRead(): number {
+    return [...this.#sessions].reduce((sum, session) => sum + session.bytesRead, 0);
+  }
+
   /** Connects now. Otherwise the first call does this. */
   connect(): void {
     if (this.#state === "idle") this.#connect();
