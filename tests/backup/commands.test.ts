@@ -81,7 +81,7 @@ test("undo skips ended leases and a newer change, finishes the rest, and a secon
   expect(await operator.ctl("get u/298 u/3")).toBe("u/298\nv\nu/299\nnewer\n");
 });
 
-test("undo finds a burst under several prefixes, and --deleted-only leaves all other keys", async () => {
+test("undo finds the deletions under several prefixes, and --deleted-only leaves all other keys", async () => {
   const operator = new Operator(scope, endpoints);
   const line = "undo --prefix y,/ --prefix x/ --prefix x/1";
   expect(await operator.ctl(line, 128)).toContain("No deletion was found there");
@@ -93,8 +93,11 @@ test("undo finds a burst under several prefixes, and --deleted-only leaves all o
     await put(client, "x/beat", key);
   }
   await Promise.all([put(client, "x/new"), put(client, "x/0", "again")]);
+  const every = (first: number): string => Array.from({ length: 15 }, (_, at) => first + 4 * at).join();
   expect(await operator.ctl(line, 128)).toMatch(
-    new RegExp(`--to-revision ${past} is just before the deletion of 30 keys\n.*\n$`),
+    new RegExp(
+      `15 keys one by one.*"y,/1".*\n +--revisions ${every(past + 3)}\n.*"x/0".*\n +--revisions ${every(past + 1)}\n.*\n$`,
+    ),
   );
   expect(await operator.ctl(`${line} --to-revision ${past} --deleted-only --yes`)).toMatch(
     /^skip +"x\/0": it was created again.*29 to put, 0 to delete, 1 to skip/s,
@@ -118,7 +121,7 @@ test("undo skips a key whose lease ends after the preview", async () => {
 test("a search for deletions whose end the member does not confirm is incomplete", async () => {
   const old = Object.assign(clientOf(scope, [{ clientUrl: endpoints[0] }]), { requestProgress: () => undefined });
   expect(await lastDeletions(old, [{ key: Buffer.from("never") }], 100)).toMatchObject({
-    bursts: [],
+    deletions: [],
     isComplete: false,
   });
 });

@@ -239,8 +239,8 @@ test.skipIf(realBinary("etcd-3.7") === undefined)(
     await operator.ctl("del --prefix many/");
     await operator.shipped(client);
     expect(agent.output.match(/saved a snapshot/g)).toHaveLength(1);
-    expect(await operator.ctl("undo --prefix many/", 128)).toContain(
-      `${past} is just before the deletion of 50000 keys`,
+    expect(await operator.ctl("undo --prefix many/", 128)).toMatch(
+      new RegExp(`50000 keys in one request: .*\n +--revisions ${past + 1}\n`),
     );
   },
 );

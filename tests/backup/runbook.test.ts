@@ -37,9 +37,7 @@ test.skipIf(!canPlayMachines)(
     await machines.run("quoratectl put app/b 2; quoratectl del --prefix app/");
 
     const [fromBackup, find, fromHistory] = blocksOf(page, "Undo a mistake");
-    const hint = /--to-revision (\d+) is just before the deletion of 2 keys/.exec(
-      (await machines.attempt(find)).stderr,
-    );
+    const hint = /2 keys in one request, at .* by .*\n +--revisions (\d+)/.exec((await machines.attempt(find)).stderr);
     const undo = `echo y | ${fromHistory.replace("41", hint?.[1] ?? "")}`;
     await machines.run(undo);
     await expectKeys();
@@ -48,7 +46,9 @@ test.skipIf(!canPlayMachines)(
     const time = new Date().toISOString();
     await write("del --prefix app/");
     await machines.run(`quoratectl compact ${await operator.shipped(await write("put other 2"))}`);
-    expect((await machines.attempt(undo)).stderr).toMatch(/has compacted revision.*\nAdd --from/);
+    expect((await machines.attempt(undo)).stderr).toMatch(
+      /has compacted the values from before revision.*\n.*--from TARGET/,
+    );
     expect(await machines.run(`echo y | TZ=Asia/Kolkata ${fromBackup.replace("10m ago", time)}`)).toContain(
       "+05:30 is revision",
     );

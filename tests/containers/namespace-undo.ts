@@ -34,8 +34,7 @@ export async function expectNamespaceUndone(host: Host): Promise<void> {
 
   const [search, undo] = blocksOf("reference/backup.md", "After kubectl delete namespace")[0].split("\n");
   const { stderr } = await host.try(inStore + search);
-  const [, revision] =
-    /--to-revision (\d+) is just before the deletion of 3\d\d keys/.exec(stderr) ?? expect.fail(stderr);
+  const [, revision] = /there:\n +3\d\d keys one by one.*\n +--revisions (\S+)/.exec(stderr) ?? expect.fail(stderr);
   await withoutControllers(host, () => host.run(`${inStore}${undo.replace("41", revision)} --yes`));
   await expect.poll(objects, { timeout: patient.timeoutMs, interval: 1000 }).toBe(before);
   // When this has ended, the controllers have had their turn to delete something again.

@@ -18,9 +18,10 @@ export {
   lacksSlash,
   planImport,
 } from "./import.ts";
+export { Mirror } from "./mirror/mirror.ts";
 export type { KeyPlan, Skipped } from "./plan.ts";
 export { changesOf, importLines, planLines, planSummary, skipLine } from "./preview.ts";
-export { jsonText, keyText, keyWord, shortKeyText, toBuffer, valueText } from "./quoting.ts";
+export { isBinary, jsonText, keyText, keyWord, shortKeyText, toBuffer, valueText } from "./quoting.ts";
 export {
   allKeys,
   type ClusterHead,
@@ -36,6 +37,7 @@ export {
   readKeys,
   type ReadOptions,
 } from "./ranges.ts";
+export { type Burst, burstsOf, type Deletion } from "./undo/bursts.ts";
 export { keysDeletedAfter, lastDeletions } from "./undo/last-deletions.ts";
 export { readableRanges } from "./readable-ranges.ts";
 export { planRevert, type RevertPlan } from "./undo/revert.ts";

@@ -42,6 +42,8 @@ function characterStart(bytes: Uint8Array, offset: number): number {
   return at;
 }
 
+export const isBinary = (value: Uint8Array): boolean => !isUtf8(value) || value.includes(0);
+
 /** Quotes a value, or the start of a long one. */
 export function valueText(value: Uint8Array): string {
   if (value.length <= valueBytesShown) return goQuoteBytes(value);

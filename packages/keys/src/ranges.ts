@@ -1,7 +1,7 @@
 /** Ranges of keys, and how to read them from a running cluster. */
 import { decodeKeyValue, type KeyValue, KvError, type RangeResponse } from "@quorate/api";
 import { compareBytes, concatBytes, equalBytes, hexId } from "@quorate/base";
-import { type Client, ClientError, prefixEnd, Status } from "@quorate/client";
+import { type Client, ClientError, prefixEnd, type RequestOptions, Status } from "@quorate/client";
 
 /** As in etcd's requests. Without `rangeEnd`, it is one key. */
 export interface RequestRange {
@@ -144,11 +144,12 @@ export async function* readKeys(
   client: Client,
   range: RequestRange,
   revision: number,
-  { signal, onProgress }: ReadOptions = {},
+  { signal, onProgress, timeoutMs }: ReadOptions & Pick<RequestOptions, "timeoutMs"> = {},
 ): AsyncGenerator<KeyValue, void> {
   let limit = 32;
   let done = 0;
-  const ask = (key: Uint8Array): Promise<RangeResponse> => client.range({ ...range, key, revision, limit }, { signal });
+  const ask = (key: Uint8Array): Promise<RangeResponse> =>
+    client.range({ ...range, key, revision, limit }, { signal, timeoutMs });
   for (let next: Promise<RangeResponse> | undefined = ask(range.key); next !== undefined; ) {
     const { kvs, more, count }: RangeResponse = await next;
     const page = kvs.map((row) => decodeKeyValue(row));

@@ -21,6 +21,15 @@ export function throwExplained(error: unknown): never {
   throw new CommandError(Exit.error, escapeControls(error.message), lines?.map(escapeControls).join("\n"));
 }
 
+/** Parses a time for a command that does not handle the errors of backups. */
+export function timeOfFlag(name: string, text: string): number {
+  try {
+    return parseTime(text, Date.now());
+  } catch (error) {
+    throw error instanceof BackupError ? badArgs(`--${name}: ${error.message}`, error.advice) : error;
+  }
+}
+
 export function restoreRequestOf(c: FlagContext): RestoreRequest {
   const revision = givenRevision(c, "to-revision");
   const time = givenText(c, "to-time");

@@ -2,6 +2,7 @@
 import { keysInBackup } from "@quorate/backup";
 import { escapeControls } from "@quorate/base";
 import type { Client } from "@quorate/client";
+import { findAuthors } from "@quorate/doctor";
 import {
   allKeys,
   type Applied,
@@ -43,6 +44,7 @@ import { noteScan, scanCostFor } from "../keys/scanning.ts";
 import { stoppedAdvice, undoCommand } from "../keys/way-back.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 import { planOfRevisions } from "./undo-revisions.ts";
+import { suggestionLines } from "./undo-suggestions.ts";
 
 const historyAdvice = "`quoratectl history KEY` lists the revisions of a key, and --revisions takes some back.";
 
@@ -73,18 +75,17 @@ async function withoutRevision(c: Context, client: Client, message: string): Pro
   if (cost.warning !== undefined && rangeEnd === undefined && (await readKey(client, key, 0)) !== undefined)
     return badArgs(message, historyAdvice);
   noteScan(c, cost);
-  const { bursts, first, isComplete } = await lastDeletions(client, ranges, cost.silenceMs);
-  const lines = bursts.map(
-    ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${keyCountText(keys)}`,
-  );
+  const { deletions, first, isComplete } = await lastDeletions(client, ranges, cost.silenceMs);
+  const revisions = deletions.map(({ begun }) => begun);
+  const lines = suggestionLines(deletions, await findAuthors(client, await c.callerOptions(), revisions));
   if (lines.length > 0) {
     lines.unshift("The largest recent deletions there:");
-    lines.push("With --deleted-only, the undo puts deleted keys back, and leaves all others as they are.");
+    lines.push("Some may be the normal work of programs. Repeat the command with the flags below the mistake.");
   } else if (isComplete) {
     lines.push(`No deletion was found there from revision ${first} on.`);
   }
   if (!isComplete) lines.push(unconfirmedText(cost));
-  if (bursts.length === 0) lines.push(historyAdvice);
+  if (deletions.length === 0) lines.push(historyAdvice);
   return badArgs(message, lines.join("\n"));
 }
 
@@ -117,7 +118,7 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
   if (lostAfter !== undefined && request.timeline === undefined)
     throw badArgs("--lost-after needs --history", "`quoratectl backup list` prints the whole command.");
   if (request.revision === undefined && request.atMs === undefined && lostAfter === undefined)
-    throw await withoutRevision(c, client, "undo needs --to-revision or --to-time");
+    throw await withoutRevision(c, client, "undo needs --revisions, --to-revision or --to-time");
   if (from !== undefined) {
     const found = await withTarget(c, from, (target, work) =>
       keysInBackup(client, target, { ...request, ranges, lostAfter }, work),

@@ -122,8 +122,12 @@ export class Context {
   }
 
   /** Opens a client for a command that may run for days. It also uses members that are added meanwhile. */
-  async lastingClient(endpoints: readonly string[] = this.endpoints, flagPrefix: FlagPrefix = ""): Promise<Client> {
-    return await this.#loggedIn(await this.#callerOptions(endpoints, true, flagPrefix));
+  async lastingClient(
+    endpoints: readonly string[] = this.endpoints,
+    flagPrefix: FlagPrefix = "",
+    overrides: Partial<CallerOptions> = {},
+  ): Promise<Client> {
+    return await this.#loggedIn({ ...(await this.#callerOptions(endpoints, true, flagPrefix)), ...overrides });
   }
 
   /** Opens a client that logs in only when a member requires it. A login needs a quorum. */

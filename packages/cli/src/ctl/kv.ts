@@ -76,12 +76,19 @@ const del: CtlCommand = {
   path: ["del"],
   usage: "[options] <key> [range_end]",
   help: "Deletes a key or the range of keys [key, range_end)",
-  options: delOptions,
+  options: [...delOptions, bool("dry-run", "false", "Only show what would be deleted")],
   async run(c) {
     const printer = c.printer();
     const request = delRequest(c.args, c.options);
+    if (c.options.bool("dry-run")) {
+      printer.del(await c.ask((await import("../keys/deletion.ts")).dryRunOfDeletion(c, request)));
+      return Exit.success;
+    }
     await warnOfRange(c.args, c.options, c.io);
-    printer.del(await c.ask((await c.client()).deleteRange(request)));
+    const response = await c.ask((await c.client()).deleteRange(request));
+    printer.del(response);
+    if (c.io.isTerminal && response.deleted > 1 && response.header !== undefined)
+      (await import("../keys/deletion.ts")).printUndoOfDeletion(c, response.header.revision);
     return Exit.success;
   },
 };

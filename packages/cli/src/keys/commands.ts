@@ -36,9 +36,14 @@ const commands: readonly CtlCommand[] = [
   },
   {
     path: ["history"],
-    usage: "<key> [--prefix]",
+    usage: "<key> [options]",
     help: "Lists the changes of a key with time and author, also after its deletion",
-    options: [bool("prefix", "false", "All keys that begin with this text")],
+    options: [
+      bool("prefix", "false", "All keys that begin with this text"),
+      bool("deleted", "false", "Only deletions"),
+      string("since", 'Only changes from this revision or time on, such as 98, "10m ago" or 14:05'),
+      string("limit", "Only this many of the newest changes"),
+    ],
     run: async (c) => (await import("./history.ts")).printHistory(c),
   },
   {

@@ -1,37 +1,48 @@
-import { escapeControls, leaseHex } from "@quorate/base";
+import { escapeControls, leaseHex, plural } from "@quorate/base";
+import type { Client } from "@quorate/client";
 import { type Authorship, findAuthors } from "@quorate/doctor";
 import {
   historyOf,
+  isBinary,
   type KeyHistory,
   keyText,
   keyWord,
   previousValuesOf,
   ValueChanges,
   rangeOfPrefix,
+  readHead,
   valueText,
 } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import { sameClusterCommand } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";
-import { badArgs, expectArguments } from "../invocation.ts";
+import { badArgs, expectArguments, givenRevision, givenText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columnLines } from "../print/table.ts";
-import { base64Of, jsonWithList, printAll, wantsJson, withProgress } from "./output.ts";
+import { authorTimeText, base64Of, jsonWithList, printAll, wantsJson, withProgress } from "./output.ts";
 import { noteScan, scanCostFor } from "./scanning.ts";
+import { firstRevisionSince } from "./since.ts";
 
 type Authors = ReadonlyMap<number, Authorship>;
 
-const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
+/** The difference of two binary values, such as ciphertext, tells nothing, and takes long to compute. */
+const unlessBinary = (value: Uint8Array | undefined): Uint8Array | undefined =>
+  value === undefined || isBinary(value) ? undefined : value;
+
+const valueCell = (value: Uint8Array): string =>
+  isBinary(value) ? `(binary, ${value.length} ${plural(value.length, "byte")})` : valueText(value);
 
 function* tableLines({ versions }: KeyHistory, authors: Authors, showsKeys: boolean): Generator<string, void> {
   const rows = versions.map(({ type, kv }) => {
     const author = authors.get(kv.modRevision);
     return [
       String(kv.modRevision),
-      ...(author?.isKnown === true ? [timeText(author.timeMs), escapeControls(author.by)] : ["unknown", "unknown"]),
+      ...(author?.isKnown === true
+        ? [authorTimeText(author.timeMs), escapeControls(author.by)]
+        : ["unknown", "unknown"]),
       type,
       ...(showsKeys ? [keyText(kv.key)] : []),
-      type === "put" ? valueText(kv.value) : "",
+      type === "put" ? valueCell(kv.value) : "",
     ];
   });
   const [head = "", ...lines] = columnLines([
@@ -43,7 +54,7 @@ function* tableLines({ versions }: KeyHistory, authors: Authors, showsKeys: bool
   const values = new ValueChanges();
   for (const [at, line] of lines.entries()) {
     yield line;
-    yield* values.linesOf(previous[at], versions[at]?.kv.value);
+    yield* values.linesOf(unlessBinary(previous[at]), unlessBinary(versions[at]?.kv.value));
   }
 }
 
@@ -75,7 +86,7 @@ function historyJson(history: KeyHistory, authors: Authors): Iterable<string> {
       lease: kv.lease === 0n ? undefined : leaseHex(kv.lease),
       ...(author?.isKnown === true
         ? {
-            time: timeText(author.timeMs),
+            time: authorTimeText(author.timeMs),
             by: author.by,
             user: author.user,
             certificate: author.certificate,
@@ -95,14 +106,27 @@ function scanCommand({ options, io }: Context, key: Uint8Array): string {
   );
 }
 
+/** Returns the first revision that `--since` selects. @param key one that the user may read. */
+async function sinceRevision(c: Context, client: Client, key: Uint8Array): Promise<number> {
+  const text = givenText(c, "since");
+  if (text === undefined || /^\d+$/.test(text)) return givenRevision(c, "since") ?? 1;
+  const timeMs = (await import("../backup/invocation.ts")).timeOfFlag("since", text);
+  const options = await c.callerOptions();
+  const { revision } = await readHead(client, undefined, key);
+  return await firstRevisionSince(timeMs, revision, (revisions) => findAuthors(client, options, revisions));
+}
+
 export async function printHistory(c: Context): Promise<number> {
   const { io } = c;
   const isPrefix = c.options.bool("prefix");
   const key = textToBytes(expectArguments(c.args, isPrefix ? "one prefix" : "one key")[0] ?? "");
   if (key.length === 0 && !isPrefix) throw badArgs("the key is empty", "For all keys, add --prefix.");
   const isJson = wantsJson(c);
+  const isDeletedOnly = c.options.bool("deleted");
+  const limit = givenRevision(c, "limit");
   const client = await c.client();
   const range = isPrefix ? rangeOfPrefix(key) : { key };
+  const since = await sinceRevision(c, client, range.key);
   const cost = await scanCostFor(c, client, range.key);
   const { silenceMs, warning } = cost;
   const confirmScan = (): boolean => {
@@ -113,7 +137,10 @@ export async function printHistory(c: Context): Promise<number> {
     historyOf(client, range, {
       ...progress,
       silenceMs,
+      since,
+      isDeletedOnly,
       countsOmitted: isJson,
+      ...(limit !== undefined && { versionsMax: limit }),
       ...(warning !== undefined && { confirmScan }),
     }),
   );
@@ -125,8 +152,10 @@ export async function printHistory(c: Context): Promise<number> {
   else {
     if (versions.length > 0) await printAll(io, tableLines(history, authors, isPrefix), "\n");
     else if (isComplete)
-      io.out(`No change was found.${isPrefix || key.at(-1) !== 0x2f ? "" : " For a folder, add --prefix."}\n`);
-    if (compactRevision > 0) io.out(`Changes before revision ${compactRevision} are compacted.\n`);
+      io.out(
+        `No ${isDeletedOnly ? "deletion" : "change"} was found.${isPrefix || key.at(-1) !== 0x2f ? "" : " For a folder, add --prefix."}\n`,
+      );
+    if (compactRevision > since) io.out(`Changes before revision ${compactRevision} are compacted.\n`);
     await io.drained();
     for (const line of reasonLines(authors)) io.err(`${line}\n`);
   }
@@ -140,7 +169,7 @@ export async function printHistory(c: Context): Promise<number> {
       "The newest changes may be missing. Repeat with a longer --command-timeout. etcd before 3.4.25 and 3.5.8 cannot confirm that there is no change.";
     throw new CommandError(Exit.incomplete, problem, advice);
   }
-  if (omitted === 0) return Exit.success;
+  if (omitted === 0 || versions.length === limit) return Exit.success;
   const problem = `left out the older changes (${isOmittedExact ? "" : "at least "}${omitted}), because the history is too large`;
   throw new CommandError(
     Exit.incomplete,

@@ -20,6 +20,8 @@ export function wantsJson(c: Context): boolean {
 export const clusterLine = ({ endpoints }: Context, clusterId: string): string =>
   `Cluster ${clusterId} at ${escapeControls(endpoints.join())}`;
 
+export const authorTimeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
+
 export const base64Of = (bytes: Uint8Array): string => toBuffer(bytes).toString("base64");
 
 /** Prints to standard output at the pace of its reader. It returns after all was written. */

@@ -4,7 +4,7 @@
  * Usually one watch reads all revisions. If its events come so densely that they will not fit, it stops. The remaining
  * revisions are then bisected, and the newer half is read first. So the cost follows the size of the result.
  */
-import type { Client, WatchEvent } from "@quorate/client";
+import { type Client, FilterType, type WatchEvent } from "@quorate/client";
 import { readKey, type ReadOptions, type RequestRange } from "../ranges.ts";
 import { type SearchEnd, searchRange, shortBatchRule } from "../search.ts";
 import { type KeyVersion, type NewestVersions, versionBytesOf } from "./newest-versions.ts";
@@ -15,6 +15,9 @@ const sampleBytes = 400_000;
 /** `onProgress` counts revisions. */
 interface ScanOptions extends ReadOptions {
   readonly silenceMs: number;
+  /** The oldest revision to read. */
+  readonly since: number;
+  readonly isDeletedOnly: boolean;
   /** The range is one key, and a request for each version costs less than further watches. */
   readonly prefersReads: boolean;
   /** Also reads the versions that do not fit, so that they are counted. */
@@ -32,7 +35,7 @@ export async function scanVersions(
   range: RequestRange,
   newest: number,
   versions: NewestVersions,
-  { silenceMs, signal, onProgress, prefersReads, countsAll }: ScanOptions,
+  { silenceMs, since, isDeletedOnly, signal, onProgress, prefersReads, countsAll }: ScanOptions,
 ): Promise<ScanEnd> {
   const end = { first: 1, isComplete: true };
   let oldestRead = Infinity;
@@ -58,10 +61,11 @@ export async function scanVersions(
       const factor = (last - from + 1) / (reached - from + 1);
       if (bytes >= sampleBytes && !versions.hasRoomFor(factor * found.length, factor * bytes)) stoppedAt = reached;
     };
-    const isShort = shortBatchRule(client, last);
+    // A filter makes each batch look short.
+    const isShort = isDeletedOnly ? undefined : shortBatchRule(client, last);
     const searched = await searchRange(
       client,
-      { ...range, fragment: false },
+      { ...range, fragment: false, filters: isDeletedOnly ? [FilterType.NOPUT] : [] },
       {
         first,
         last,
@@ -69,7 +73,7 @@ export async function scanVersions(
         signal,
         onEvents,
         isLastBatch: async (batch) => {
-          if (!(await isShort(batch))) return stoppedAt !== undefined;
+          if ((await isShort?.(batch)) !== true) return stoppedAt !== undefined;
           stoppedAt = undefined;
           return true;
         },
@@ -96,6 +100,6 @@ export async function scanVersions(
     }
   }
 
-  await scan(1, newest);
+  await scan(since, newest);
   return { ...end, isOvertaken: oldestRead < end.first };
 }

@@ -38,6 +38,10 @@ export interface HistoryOptions extends ReadOptions {
   /** Limits the memory of the result. Default: 256 MiB. */
   readonly bytesMax?: number;
   readonly versionsMax?: number;
+  /** Leaves out the changes before this revision. They do not count as omitted. */
+  readonly since?: number;
+  /** Leaves out all puts. */
+  readonly isDeletedOnly?: boolean;
   /** Scans all revisions to count the omitted versions. It has no effect with `versionsMax` or `confirmScan`. */
   readonly countsOmitted?: boolean;
   /**
@@ -59,11 +63,12 @@ async function readBackwards(
   revision: number,
   options: HistoryOptions,
 ): Promise<Found> {
-  const { signal, onProgress, versionsMax = backwardVersionsMax, bytesMax = historyBytesMax } = options;
+  const { signal, onProgress, since = 1, versionsMax = backwardVersionsMax, bytesMax = historyBytesMax } = options;
   const { key, createRevision } = newest;
   const compactRevision = await compactRevisionOf(client, key, revision, signal);
+  const oldest = Math.max(compactRevision, since);
   const versions = new NewestVersions(versionsMax, bytesMax);
-  for (let kv: KeyValue | undefined = newest; kv !== undefined; ) {
+  for (let kv: KeyValue | undefined = newest; kv !== undefined && kv.modRevision >= since; ) {
     versions.add({ type: "put", kv });
     onProgress?.(versions.kept.length, Math.min(newest.version, versionsMax));
     if (versions.isFull || kv.modRevision <= Math.max(createRevision, compactRevision)) break;
@@ -73,9 +78,9 @@ async function readBackwards(
     versions: versions.kept,
     compactRevision,
     isComplete: true,
-    omitted: versions.omitted(compactRevision),
-    isOmittedExact: !versions.isFull && createRevision <= compactRevision,
-    ...(!versions.isFull && createRevision > compactRevision && { unsearchedBefore: createRevision }),
+    omitted: versions.omitted(oldest),
+    isOmittedExact: !versions.isFull && createRevision <= oldest,
+    ...(!versions.isFull && createRevision > oldest && { unsearchedBefore: createRevision }),
   };
 }
 
@@ -86,28 +91,31 @@ async function readByScan(
   revision: number,
   options: HistoryOptions,
 ): Promise<Found> {
+  const { since = 1, isDeletedOnly = false } = options;
   const isSparing = (options.confirmScan ?? options.versionsMax) !== undefined;
-  const prefersReads = isSparing && range.rangeEnd === undefined;
+  const prefersReads = isSparing && range.rangeEnd === undefined && !isDeletedOnly;
   const countsAll = !isSparing && options.countsOmitted === true;
   const { signal, versionsMax = prefersReads ? backwardVersionsMax : Infinity, bytesMax = historyBytesMax } = options;
   const versions = new NewestVersions(versionsMax, bytesMax);
   const { first, isComplete, isOvertaken } = await scanVersions(client, range, last, versions, {
     ...options,
+    since,
+    isDeletedOnly,
     prefersReads,
     countsAll,
   });
   const compactRevision = first > 1 ? first : 0;
   // An overtaken scan may have counted these values already.
-  if (compactRevision > 0 && !(isOvertaken && versions.isFull)) {
+  if (compactRevision > 0 && !isDeletedOnly && !(isOvertaken && versions.isFull)) {
     const oldest = Math.min(first, versions.kept.at(-1)?.kv.modRevision ?? first);
     for await (const kv of readKeys(client, range, Math.min(first, revision), { signal }))
-      if (kv.modRevision < oldest) versions.add({ type: "put", kv });
+      if (kv.modRevision < oldest && kv.modRevision >= since) versions.add({ type: "put", kv });
   }
   return {
     versions: versions.kept.toSorted((a, b) => b.kv.modRevision - a.kv.modRevision || compareBytes(a.kv.key, b.kv.key)),
     compactRevision,
     isComplete,
-    omitted: versions.omitted(compactRevision),
+    omitted: versions.omitted(Math.max(compactRevision, since)),
     isOmittedExact: isComplete && !isOvertaken && (countsAll || !versions.isFull),
   };
 }
@@ -116,7 +124,11 @@ async function readHistory(client: Client, range: RequestRange, options: History
   const { signal, confirmScan, versionsMax = Infinity } = options;
   const { revision } = await readHead(client, signal, range.key);
   const newest = range.rangeEnd === undefined ? await readKey(client, range.key, revision, signal) : undefined;
-  if (newest !== undefined && (confirmScan !== undefined || newest.version > versionsMax))
+  if (
+    newest !== undefined &&
+    options.isDeletedOnly !== true &&
+    (confirmScan !== undefined || newest.version > versionsMax)
+  )
     return { revision, ...(await readBackwards(client, newest, revision, options)) };
   if (confirmScan?.() === false)
     return {

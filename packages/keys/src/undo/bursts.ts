@@ -1,19 +1,28 @@
-/** Groups deletions that belong to one mistake. The cluster knows no times, so nearness is counted in revisions. */
+/**
+ * Groups deletions that belong to one mistake, and keeps the wanted deletions of other programs apart from it.
+ *
+ * A request that has deleted several keys is a group by itself. Single deletions join if their keys look alike, have the
+ * same author, and are near each other. etcd knows no times, so nearness is counted in revisions.
+ */
 
 /** The revisions in the life of one key. */
 export interface Deletion {
+  /** By `textOfBytes`. */
+  readonly key: string;
   readonly created: number;
   /** Of the last value that is worth having back. */
   readonly written: number;
   /** Of the write that announced the deletion, or else `deleted`. */
   readonly begun: number;
+  /** Of all writes from `begun` on, before `deleted`. */
+  readonly marks: readonly number[];
   readonly deleted: number;
 }
 
 export interface Burst {
-  /** The revision to go back to. */
-  readonly before: number;
-  readonly keys: number;
+  /** In the order of their start. */
+  readonly deletions: readonly Deletion[];
+  readonly isOneRequest: boolean;
 }
 
 const gap = { min: 50, max: 2000, perMedian: 20, samplesMin: 5 } as const;
@@ -51,26 +60,63 @@ function bestRevision(run: readonly Deletion[]): number {
   return announced === undefined ? best : announced.begun - 1;
 }
 
-/** One request that has deleted most of a burst is probably the mistake by itself. */
-function mainRequest(run: readonly Deletion[]): Burst[] {
-  const middle = run[run.length >> 1]?.begun ?? 0;
-  const keys = run.filter(({ begun }) => begun === middle).length;
-  return 2 * keys > run.length && middle !== run[0]?.begun ? [{ before: middle - 1, keys }] : [];
-}
-
-/** Returns the largest bursts, and the newer one first among equal ones. */
-export function burstsOf(deletions: readonly Deletion[], countMax: number): Burst[] {
+/** Returns the runs of keys that existed together, and were deleted one after the other. */
+function seriesOf(deletions: readonly Deletion[]): Deletion[][] {
   let waiting = runsOf(deletions.toSorted((a, b) => a.begun - b.begun));
-  const bursts: Burst[] = [];
+  const series: Deletion[][] = [];
   for (let round = 0; round < roundsMax; round++) {
     const run = waiting.sort((a, b) => a.length - b.length).pop();
     if (run === undefined) break;
     const before = bestRevision(run);
-    const returns = ({ created, deleted }: Deletion): boolean => created <= before && before < deleted;
+    const existed = ({ created, deleted }: Deletion): boolean => created <= before && before < deleted;
     // Keys that come and go, such as locks, may have joined deletions that are far apart.
-    const parts = runsOf(run.filter(returns));
-    for (const part of parts) bursts.push({ before: bestRevision(part), keys: part.length }, ...mainRequest(part));
-    waiting = waiting.concat(runsOf(run.filter((one) => !returns(one))));
+    series.push(...runsOf(run.filter(existed)));
+    waiting = waiting.concat(runsOf(run.filter((one) => !existed(one))));
   }
-  return bursts.sort((a, b) => b.keys - a.keys || b.before - a.before).slice(0, countMax);
+  return series;
+}
+
+/** Returns what keys of one kind share: `app/#/job-` for `app/7/job-3f`, and `app/` for `app/timeout`. */
+function shapeOf(key: string): string {
+  const folders = key.split("/");
+  const stem = /^(\D*[-_.:])?[^-_.:\d]*\d/.exec(folders.pop() ?? "")?.[1] ?? "";
+  return [...folders.map((folder) => (/\d/.test(folder) ? "#" : folder)), stem].join("/");
+}
+
+function groupsOf(deletions: readonly Deletion[], nameOf: (deletion: Deletion) => string | number): Deletion[][] {
+  const groups = new Map<string | number, Deletion[]>();
+  for (const deletion of deletions) {
+    const name = nameOf(deletion);
+    if (groups.get(name)?.push(deletion) === undefined) groups.set(name, [deletion]);
+  }
+  return [...groups.values()];
+}
+
+/**
+ * Returns the largest requests, and then the largest series. Of equal ones, the newer one comes first.
+ *
+ * @param countMax of each of the two kinds.
+ */
+export function burstsOf(
+  deletions: readonly Deletion[],
+  countMax: number,
+  authorOf: (revision: number) => string,
+): Burst[] {
+  const largest = (groups: Deletion[][], isOneRequest: boolean): Burst[] =>
+    groups
+      .sort((a, b) => b.length - a.length || (b[0]?.begun ?? 0) - (a[0]?.begun ?? 0))
+      .slice(0, countMax)
+      .map((group) => ({ deletions: group, isOneRequest }));
+  const revisions = groupsOf(deletions, ({ deleted }) => deleted);
+  const requests = revisions.filter(({ length }) => length > 1);
+  const singles = revisions.filter(({ length }) => length === 1).flat();
+  // The controllers of Kubernetes delete the objects of one namespace in many folders, through any API server.
+  const isKubernetes = singles.some(({ key, marks }) => marks.length > 0 || key.startsWith("/registry/"));
+  const kinds = isKubernetes
+    ? [singles]
+    : groupsOf(singles, ({ key, deleted }) => `${authorOf(deleted)}\n${shapeOf(key)}`);
+  const single = largest(requests, true);
+  const series = largest(kinds.flatMap(seriesOf), false);
+  // A long series is often the work of a queue, but in Kubernetes only expired leases delete several keys at once.
+  return isKubernetes ? [...series, ...single] : [...single, ...series];
 }

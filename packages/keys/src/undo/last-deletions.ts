@@ -1,43 +1,45 @@
 /** Searches the old revisions of a cluster for deletions, above all to find the revision of a mistake. */
 import { decodeKeyValue } from "@quorate/api";
-import { copyBytes, mapAhead, textOfBytes } from "@quorate/base";
+import { bytesOfText, mapAhead, textOfBytes } from "@quorate/base";
 import { type Client, FilterType, type WatchEvent } from "@quorate/client";
 import { isCompacted, isCompactedError, type RequestRange, readHead } from "../ranges.ts";
 import { type SearchEnd, searchRange } from "../search.ts";
-import { type Burst, burstsOf, type Deletion } from "./bursts.ts";
+import type { Deletion } from "./bursts.ts";
 import { isMarkedForDeletion } from "./kubernetes.ts";
 
 const revisionsMax = 100_000;
-const burstsMax = 5;
 const readsMax = 32;
 
 export interface Search extends SearchEnd {
-  readonly bursts: readonly Burst[];
+  readonly deletions: readonly Deletion[];
 }
 
-/** `key` is set only if the last value of the key was marked for deletion. */
-type Found = Deletion & { readonly key?: Uint8Array };
+type Found = Deletion & { readonly isMarked: boolean };
 
 function toFound({ kv: { key, modRevision: deleted }, prevKv }: WatchEvent): Found {
   const created = prevKv?.createRevision ?? 0;
   const written = prevKv?.modRevision ?? 0;
   const isMarked = prevKv !== undefined && isMarkedForDeletion(prevKv.value);
-  return { created, written, begun: deleted, deleted, ...(isMarked && { key: copyBytes(key) }) };
+  return { key: textOfBytes(key), created, written, begun: deleted, marks: [], deleted, isMarked };
 }
 
 /** Goes back to the last value without a mark. If that is compacted, only a backup has it. */
-async function beforeMark(client: Client, { key, ...deletion }: Found): Promise<Deletion> {
-  if (key === undefined) return deletion;
+async function beforeMark(client: Client, { isMarked, ...deletion }: Found): Promise<Deletion> {
+  if (!isMarked) return deletion;
+  const key = bytesOfText(deletion.key);
   const revision = deletion.written - 1;
   const { kvs } = await client.range({ key, revision }).catch((error: unknown) => {
     if (isCompactedError(error)) return { kvs: [] };
     throw error;
   });
   const earlier = kvs[0] && decodeKeyValue(kvs[0]);
-  const found = { ...deletion, written: earlier?.modRevision ?? revision, begun: deletion.written };
-  return earlier !== undefined && isMarkedForDeletion(earlier.value)
-    ? await beforeMark(client, { ...found, key })
-    : found;
+  return await beforeMark(client, {
+    ...deletion,
+    written: earlier?.modRevision ?? revision,
+    begun: deletion.written,
+    marks: [deletion.written, ...deletion.marks],
+    isMarked: earlier !== undefined && isMarkedForDeletion(earlier.value),
+  });
 }
 
 /** Returns an item for each deletion in the ranges, with the highest first revision of the searches. */
@@ -88,5 +90,5 @@ export async function lastDeletions(
   const { found, ...end } = await findDeletions(client, ranges, limits, toFound);
   const deletions: Deletion[] = [];
   for await (const deletion of mapAhead(found, readsMax, (one) => beforeMark(client, one))) deletions.push(deletion);
-  return { ...end, bursts: burstsOf(deletions, burstsMax) };
+  return { ...end, deletions };
 }
