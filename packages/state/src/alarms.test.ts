@@ -97,12 +97,12 @@ test.each([AlarmType.NOSPACE, AlarmType.CORRUPT])(
   },
 );
 
-test("each request above the quota triggers the alarm of the member", () => {
+test("each request above the quota succeeds, because it is applied, and triggers the alarm of the member", () => {
   const state = new TestState();
   expect([state.put("k"), state.txn({ requestPut }), state.exceeded]).toEqual(["ok", "ok", 0]);
   state.databaseBytes = quotaBytes;
   for (let round = 1; round <= 2; round++) {
-    expect([state.put("k"), state.txn({ requestPut })]).toEqual(["noSpace", "noSpace"]);
+    expect([state.put("k"), state.txn({ requestPut })]).toEqual(["ok", "ok"]);
     expect(state.exceeded).toBe(2 * round);
   }
   state.databaseBytes = 0;

@@ -12,8 +12,8 @@ import type {
 
 /**
  * The outcome of an applied request. `revision` is for the header of the response, which is not set here. A refused
- * request has changed nothing, unless the code is `noSpace` and the request exceeded the quota: then it was applied.
- * So was a request with the code `responseTooLarge`. `bytes` is the memory of the pairs in a response.
+ * request has changed nothing, unless the code is `responseTooLarge`.
+ * `bytes` is the memory of the pairs in a response.
  */
 export type ApplyResult =
   | { readonly kind: "put"; readonly revision: number; readonly response: Partial<PutResponse> }

@@ -224,11 +224,11 @@ describe("leases", () => {
     expect(state.stateMachine.leases.get(1n as LeaseId)?.ttlSeconds).toBe(1);
   });
 
-  test("alarms refuse the same requests about leases as in etcd, and a grant above the quota is still applied", () => {
+  test("alarms refuse the same requests about leases as in etcd, and a grant above the quota still succeeds", () => {
     const state = new TestState();
     state.grant(1n, 60);
     state.databaseBytes = 936;
-    expect(codeOf(state.grant(2n, 60))).toBe("noSpace");
+    expect([codeOf(state.grant(2n, 60)), state.exceeded]).toEqual(["ok", 1]);
     expect(state.stateMachine.leases.has(2n as LeaseId)).toBe(true);
     const raise = (alarm: number): void => {
       state.apply(

@@ -62,10 +62,9 @@ test.each([
 });
 
 test("a transaction above the quota raises the alarm also on a member that has no memory for its response", () => {
-  for (const one of [member(2000, 100_000), member(1000, 100_000)]) {
-    expect(one.txn(range, put("b"))).toMatchObject({ code: "noSpace" });
-    expect(one.state().alarms).toBe(1);
-  }
+  const both = [member(2000, 100_000), member(1000, 100_000)];
+  expect(both.map((one) => one.txn(range, put("b")))).toMatchObject([{ kind: "txn" }, { code: "responseTooLarge" }]);
+  expect(both.map((one) => one.state().alarms)).toEqual([1, 1]);
 });
 
 test("a transaction without writes may need exactly the limit for its response, but not one byte more", () => {

@@ -277,13 +277,12 @@ export class StateMachine {
     };
   }
 
-  /** A request above the quota is applied, but its response is an error. Later requests are refused by the alarm. */
+  /** A request above the quota is applied, as on all members, and succeeds. The alarm refuses later requests. */
   #withQuota(cost: number, outcome: ApplyResult): ApplyResult {
     // A response that is too large for this member does not undo the writes.
     const isApplied = outcome.kind !== "refused" || outcome.code === "responseTooLarge";
-    if (!isApplied || !this.overQuota(cost)) return outcome;
-    this.#options.onQuotaExceeded?.();
-    return this.#refused("noSpace");
+    if (isApplied && this.overQuota(cost)) this.#options.onQuotaExceeded?.();
+    return outcome;
   }
 
   /** Tells whether the database would reach the quota of this member with `cost` more bytes. */
