@@ -11,7 +11,7 @@ import {
 import { Batch, type BatchHost } from "./batch.ts";
 import { type Bucket, BucketRegistry } from "./bucket.ts";
 import { CommitPipeline } from "./commit-pipeline.ts";
-import { applyEntry, checkSpace, createStore, FileBuilder, FileReplacedError } from "./defragment.ts";
+import { applyEntry, checkQuota, checkSpace, createStore, FileBuilder, FileReplacedError } from "./defragment.ts";
 import { pageSizeOf } from "./format.ts";
 import { Journal } from "./journal.ts";
 import { openLocked } from "./lock.ts";
@@ -255,21 +255,21 @@ export class Backend {
    * After any failure, the old file stays in use.
    *
    * @throws AbortError if the signal fires, or if the backend is closed or stops writing.
-   * @throws NoSpaceError if the disk has no space for a second file.
+   * @throws NoSpaceError if the disk has no space for a second file, or if the file would grow to `quotaBytes`.
    * @throws Error if more than a million changes wait to be applied to the new file.
    */
-  defragment(options: { readonly signal?: Signal } = {}): Promise<void> {
+  defragment(options: { readonly signal?: Signal; readonly quotaBytes?: number } = {}): Promise<void> {
     this.#checkOpen();
     invariant(this.#defragmenting === undefined, "a defragmentation is already running");
     if (this.#commits.ended) return Promise.reject(new AbortError("the database is being closed or replaced"));
-    const done = this.#defragment(options.signal).finally(() => {
+    const done = this.#defragment(options.signal, options.quotaBytes ?? 0).finally(() => {
       this.#defragmenting = undefined;
     });
     this.#defragmenting = done;
     return done;
   }
 
-  async #defragment(signal: Signal | undefined): Promise<void> {
+  async #defragment(signal: Signal | undefined, quotaBytes: number): Promise<void> {
     checkSpace(this.#disk, this.path, this.sizeOfTree(), this.#growBytes);
     const temporary = `${this.path}.tmp.defragment`;
     const journal = new Journal(this.#registry.root, this.#options.journalBytesMax);
@@ -297,6 +297,7 @@ export class Backend {
       this.#onCopyTurn(target, journal, signal);
       this.onBeforeCommit?.(this.#batch);
       await builder.finish(journal);
+      checkQuota(this.path, target.highWaterMark * target.pageSize, this.size(), quotaBytes);
       this.#disk.rename(temporary, this.path);
     } catch (error) {
       this.#batch.journal = undefined;

@@ -18,18 +18,15 @@ const bytesPerCommit = 8 * 1024 * 1024;
 /** The new file is fsynced in portions of this size. A larger fsync would delay the fsyncs of the write-ahead log. */
 const bytesPerSync = 8 * 1024 * 1024;
 
-/** Pages of the new file are filled to 90 %, so it may be larger than the used part of the old one. */
+/** Leaves of the new file may be less full than those of the old one. */
 const copyGrowth = 1.15;
 
-/** The disk has no space for a second database file. */
+/** The disk has no space for a second database file, or the quota has none for a larger one. */
 export class NoSpaceError extends Error {
   override readonly name = "NoSpaceError";
 
-  constructor(path: string, neededBytes: number, freeBytes: number) {
-    super(
-      `cannot defragment ${path}: the copy needs up to ${neededBytes} bytes, but the disk has ${freeBytes} free; ` +
-        "free disk space or compact old revisions, then try again",
-    );
+  constructor(path: string, reason: string) {
+    super(`cannot defragment ${path}: ${reason}, then try again`);
   }
 }
 
@@ -46,7 +43,16 @@ export class FileReplacedError extends Error {
 export function checkSpace(disk: Disk, path: string, bytesInUse: number, spareBytes: number): void {
   const freeBytes = disk.freeBytes?.(parentDirectory(path));
   const neededBytes = Math.ceil(bytesInUse * copyGrowth) + spareBytes;
-  if (freeBytes !== undefined && freeBytes < neededBytes) throw new NoSpaceError(path, neededBytes, freeBytes);
+  if (freeBytes === undefined || freeBytes >= neededBytes) return;
+  const lack = `the copy needs up to ${neededBytes} bytes, but the disk has ${freeBytes} free`;
+  throw new NoSpaceError(path, `${lack}; free disk space or compact old revisions`);
+}
+
+/** Throws if the copy would take the file to its quota. The alarm would then stop all writes of the cluster. */
+export function checkQuota(path: string, copyBytes: number, fileBytes: number, quotaBytes: number): void {
+  if (quotaBytes <= 0 || copyBytes < quotaBytes || copyBytes <= fileBytes) return;
+  const growth = `the copy would be larger than the file, and reach the quota of ${quotaBytes} bytes`;
+  throw new NoSpaceError(path, `${growth}; compact old revisions or raise --quota-backend-bytes`);
 }
 
 /** Writes a new database file that has no readers yet. */

@@ -136,7 +136,7 @@ describe("encoding of leaves", () => {
   test("a page that a commit wrote stays unchanged when the next row does not fit into it", async () => {
     const store = await createStore(await newDisk(), path, testOptions());
     const writer = new TreeWriter(store);
-    const large = new Uint8Array(20_000).fill(1);
+    const large = new Uint8Array(40_000).fill(1);
     let root = TreeNode.emptyLeaf(writer.generation);
     for (let i = 0; i < 3; i++) root = writer.insert(root, name(i), large, 0);
     root = writer.insert(root, name(3), value(1), 0);
@@ -155,7 +155,7 @@ describe("encoding of leaves", () => {
     store.close();
   });
 
-  test("a leaf becomes a page again after many rows were deleted", async () => {
+  test("the rows that a deletion leaves are packed into fewer leaves, which become pages again", async () => {
     const { writer, root: start } = await grown();
     const leaves = start.children.length;
     const scattered = Array.from({ length: 12 }, (_, i) => name(5 * i));
@@ -166,8 +166,7 @@ describe("encoding of leaves", () => {
       root = run.root as TreeNode;
       next = run.next;
     }
-    expect(shape(root)).toMatch(/^p{4,}n$/);
-    expect(root.children.length).toBe(leaves);
+    expect([leaves, shape(root)]).toEqual([5, "pppn"]);
     writer.store.close();
   });
 

@@ -18,7 +18,7 @@ test.each([
   (sizes, goalBytes, entriesMin, kept) => {
     const node = TreeNode.emptyLeaf(1);
     sizes.forEach((size, at) => node.insertEntry(at, Uint8Array.of(at), new Uint8Array(size - elementSize - 1), 0));
-    const upper = node.split({ goalBytes, bytesMax: 4096, entriesMin });
+    const upper = node.split(node.cutFor({ goalBytes, bytesMax: 4096, entriesMin }));
     expect([node.count, upper.key(0)[0]]).toEqual([kept, kept]);
     expect([node.size, upper.size]).toEqual([bytesOf(sizes.slice(0, kept)), bytesOf(sizes.slice(kept))]);
   },

@@ -1,5 +1,6 @@
 import { compareBytes } from "@quorate/base";
 import { bucketElement, elementSize, pageHeaderSize } from "./format.ts";
+import { isLeafComplete } from "./leaf-size.ts";
 import type { Page } from "./page.ts";
 
 /** A child of a branch: the number of an unchanged page, or a changed node. */
@@ -102,6 +103,24 @@ export class TreeNode {
       size += key.length;
     }
     return new TreeNode(false, generation, keys, noValues, noFlags, children, size);
+  }
+
+  /** Returns a leaf with the rows of a page, except those at the indexes in `without`. It shares no memory with the page. */
+  static copyOfRows(page: Page, without: ReadonlySet<number>, generation: number): TreeNode {
+    const leaf = TreeNode.emptyLeaf(generation);
+    for (let i = 0; i < page.count; i++) {
+      if (!without.has(i))
+        leaf.insertEntry(leaf.count, page.key(i), page.value(i), page.isBucket(i) ? bucketElement : 0);
+    }
+    const memory = new Uint8Array(leaf.size);
+    let at = 0;
+    for (const parts of [leaf.keys, leaf.values]) {
+      for (const [i, part] of parts.entries()) {
+        memory.set(part, at);
+        parts[i] = memory.subarray(at, (at += part.length));
+      }
+    }
+    return leaf;
   }
 
   get count(): number {
@@ -209,12 +228,27 @@ export class TreeNode {
     }
   }
 
-  /** Moves the upper entries to a new node, and returns it. */
-  split(goal: SplitGoal): TreeNode {
+  /** Returns the number of rows after which this leaf is complete. Undefined if it may keep all of them. */
+  completeAfter(pageSize: number): number | undefined {
+    let bytes = pageHeaderSize + this.entrySize(0);
+    for (let rows = 1; rows < this.keys.length; rows++) {
+      const nextBytes = this.entrySize(rows);
+      if (isLeafComplete(rows, bytes, nextBytes, pageSize)) return rows;
+      bytes += nextBytes;
+    }
+    return undefined;
+  }
+
+  /** Returns the number of entries that the lower node keeps in a split with this goal. */
+  cutFor(goal: SplitGoal): number {
     let bytes = pageHeaderSize;
-    const sizes = [bytes, ...this.keys.map((_, index) => (bytes += this.entrySize(index)))];
-    const cut = bestCut(sizes, goal);
-    const lower = sizes[cut] as number;
+    return bestCut([bytes, ...this.keys.map((_, index) => (bytes += this.entrySize(index)))], goal);
+  }
+
+  /** Moves the entries from the index `cut` on to a new node, and returns it. */
+  split(cut: number): TreeNode {
+    let lower = pageHeaderSize;
+    for (let index = 0; index < cut; index++) lower += this.entrySize(index);
     const upper = new TreeNode(
       this.leaf,
       this.generation,

@@ -49,7 +49,8 @@ export class PageCache {
   readonly #kept: PageSlabs;
   /** Bitmap of the evicted pages that were not used again (the ghost queue of S3-FIFO). */
   #remembered: Uint32Array = new Uint32Array(0);
-  #rememberedCount = 0;
+  /** The pages that were remembered since the bitmap was cleared, with their overflow. */
+  #rememberedPages = 0;
 
   /** @param pageBytes the size of a page without overflow. */
   constructor(bytesMax: number, pageBytes: number) {
@@ -147,14 +148,15 @@ export class PageCache {
     this.#new.remove(page);
     this.#pages[page.id] = undefined;
     if (page.usedAt > page.addedAt + this.#sameUse) this.#kept.insert(page);
-    else this.#remember(page.id);
+    else this.remember(page);
   }
 
-  #remember(id: number): void {
+  /** Notes a use of a page that the cache does not have, so that the next read keeps it. */
+  remember({ id, overflow }: Page): void {
     if (this.#rememberedMax === 0) return;
-    if (this.#rememberedCount >= this.#rememberedMax) {
+    if (this.#rememberedPages >= this.#rememberedMax) {
       this.#remembered.fill(0);
-      this.#rememberedCount = 0;
+      this.#rememberedPages = 0;
     }
     const word = id >>> 5;
     if (word >= this.#remembered.length) {
@@ -163,21 +165,17 @@ export class PageCache {
       this.#remembered = grown;
     }
     this.#remembered[word] = (this.#remembered[word] as number) | (1 << (id & 31));
-    this.#rememberedCount += 1;
+    this.#rememberedPages += overflow + 1;
   }
 
   #forget(id: number): void {
     if (!this.remembers(id)) return;
     this.#remembered[id >>> 5] = (this.#remembered[id >>> 5] as number) & ~(1 << (id & 31));
-    this.#rememberedCount -= 1;
   }
 
   /** Checks the counters against the content. For tests. */
   verify(): void {
     this.#new.verify((page) => this.#pages[page.id] === page);
     this.#kept.verify();
-    let remembered = 0;
-    for (let id = 0; id < this.#remembered.length * 32; id++) if (this.remembers(id)) remembered += 1;
-    invariant(remembered === this.#rememberedCount, "the remembered pages are miscounted");
   }
 }

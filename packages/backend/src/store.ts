@@ -1,6 +1,7 @@
 import { CorruptError, type DiskFile, type FileLock, invariant, InvariantError } from "@quorate/base";
 import { encodeMeta, freelistFlag, type Meta, pageHeaderSize, readU32 } from "./format.ts";
 import { Freelist } from "./freelist.ts";
+import { pairPagesMax } from "./leaf-size.ts";
 import { Page, type PageMemory, pageMemory } from "./page.ts";
 import { PageCache } from "./page-cache.ts";
 import { pagesFor, checksumBytes } from "./page-checksum.ts";
@@ -63,8 +64,12 @@ export class PageStore {
   /** Pages for the next tree, and pages of the newest tree that are not in the file yet. */
   #encoded: Map<number, Page> = new Map();
   #unwritten: Map<number, Page> = new Map();
-  /** Memory for `peek`, which reuses it for each page. */
-  readonly #peekMemory: PageMemory;
+  /**
+   * Memory for pages that are only borrowed, and the page that is in it. V8 starts a full collection for each 64 MB of
+   * new buffers, so a page that is read for one row or one decision gets none.
+   */
+  readonly #borrowedMemory: PageMemory;
+  #borrowed: Page | undefined;
   /** Memory for the next pages that are read. */
   #readMemory: PageMemory = pageMemory(0);
   /** Memory for the next pages that are encoded. Commits share it, so that small commits do not need a slab each. */
@@ -83,7 +88,7 @@ export class PageStore {
     this.pageSize = meta.pageSize;
     this.valueAllocator = new ValueAllocator(meta.pageSize);
     this.highWaterMark = meta.highWaterMark;
-    this.#peekMemory = pageMemory(meta.pageSize);
+    this.#borrowedMemory = pageMemory(pairPagesMax * meta.pageSize);
     this.#cache = new PageCache(options.pageCacheBytesMax, meta.pageSize);
     this.#fileSize = file.size();
   }
@@ -102,9 +107,23 @@ export class PageStore {
     return this.#cache.get(id) ?? this.#inMemory(id) ?? this.#load(id);
   }
 
-  /** Like `page`, but does not change the cache. The next call may overwrite the returned page. */
+  /** Like `page`, but does not change the cache. The returned page may be borrowed. */
   peek(id: number): Page {
-    return this.#cache.peek(id) ?? this.#inMemory(id) ?? this.readPage(id, this.#peekMemory);
+    return this.#cache.peek(id) ?? this.#inMemory(id) ?? this.#lastBorrowed(id) ?? this.#read(id, undefined, true);
+  }
+
+  /** Like `page`, for the read of one row. A leaf with several pages may be borrowed. */
+  pageForRow(id: number): Page {
+    return this.#cache.get(id) ?? this.#inMemory(id) ?? this.#lastBorrowed(id) ?? this.#load(id, true);
+  }
+
+  /** Tells whether the next read may overwrite a page. The caller must copy what it keeps. */
+  isBorrowed(page: object): boolean {
+    return page === this.#borrowed;
+  }
+
+  #lastBorrowed(id: number): Page | undefined {
+    return this.#borrowed?.id === id ? this.#borrowed : undefined;
   }
 
   /** Like `page`, but for scans of many pages. Does not add leaves to the cache, and does not count as a use. */
@@ -121,25 +140,26 @@ export class PageStore {
     return this.#encoded.get(id) ?? this.#unwritten.get(id);
   }
 
-  #load(id: number): Page {
+  #load(id: number, mayBorrow = false): Page {
     const cache = this.#cache;
     if (cache.remembers(id)) {
-      const page = this.readPage(id, cache.keptMemory());
+      const page = this.#read(id, cache.keptMemory(), mayBorrow);
       cache.keep(page);
       return page;
     }
-    const page = this.#readNew(id);
-    cache.add(page);
+    const page = this.#readNew(id, mayBorrow);
+    if (this.isBorrowed(page)) cache.remember(page);
+    else cache.add(page);
     return page;
   }
 
   /** Reads a page into unused memory. */
-  #readNew(id: number): Page {
+  #readNew(id: number, mayBorrow = false): Page {
     const { pageSize } = this;
     let memory = this.#readMemory;
     if (memory.base + pageSize > memory.bytes.length) memory = pageMemory(this.#cache.slabBytes);
-    const page = this.readPage(id, memory);
-    // A page with overflow has its own memory.
+    const page = this.#read(id, memory, mayBorrow);
+    // A page with overflow has other memory.
     const base = page.overflow > 0 ? memory.base : memory.base + pageSize;
     this.#readMemory = { bytes: memory.bytes, words: memory.words, base };
     return page;
@@ -148,14 +168,28 @@ export class PageStore {
   /**
    * Reads a page from the file without using the cache.
    *
-   * @param memory for one page. A page with overflow gets its own memory.
    * @throws CorruptError if it is not a valid branch or leaf page.
    */
-  readPage(id: number, memory: PageMemory = pageMemory(this.pageSize)): Page {
-    return this.checkedPage(id, (pages) => {
+  readPage(id: number): Page {
+    return this.#read(id, pageMemory(this.pageSize), false);
+  }
+
+  /**
+   * @param memory for a page without overflow.
+   * @param mayBorrow otherwise a page that does not fit into `memory` gets its own.
+   */
+  #read(id: number, memory: PageMemory | undefined, mayBorrow: boolean): Page {
+    let isBorrowed = false;
+    const page = this.checkedPage(id, (pages) => {
       const length = pages * this.pageSize;
-      return this.#readInto(id, pages === 1 ? memory : pageMemory(length), length);
+      if (pages === 1 && memory !== undefined) return this.#readInto(id, memory, length);
+      // A page that filled this memory would count as its owner.
+      isBorrowed = mayBorrow && pages < pairPagesMax;
+      if (isBorrowed) this.#borrowed = undefined;
+      return this.#readInto(id, isBorrowed ? this.#borrowedMemory : pageMemory(length), length);
     });
+    if (isBorrowed) this.#borrowed = page;
+    return page;
   }
 
   /** The checks of `readPage`. @param read returns so many pages of the file, from `id` on. */
@@ -310,6 +344,7 @@ export class PageStore {
   addEncoded(space: PageSpace): void {
     const page = new Page(space.bytes, space.words, space.base, space.length);
     this.#encoded.set(page.id, page);
+    if (this.#borrowed?.id === page.id) this.#borrowed = undefined;
     this.#cache.add(page);
   }
 

@@ -1,11 +1,12 @@
 import { compareBytes, invariant } from "@quorate/base";
-import { pageHeaderSize } from "./format.ts";
+import { elementSize } from "./format.ts";
+import { isLeafComplete } from "./leaf-size.ts";
 import { TreeNode } from "./node.ts";
 import { Page } from "./page.ts";
 import { canEncodeEarly, writeNode } from "./spill.ts";
 import type { PageStore } from "./store.ts";
 
-/** After a split, the lower page is filled to about this share: for ascending keys, and for any other order. */
+/** After a split, the lower page is filled to about this share: a branch with ascending keys, and any other order. */
 const sequentialFill = 0.9;
 const randomFill = 0.5;
 
@@ -26,8 +27,8 @@ export interface Removal {
 /**
  * Changes trees by copy on write: pages become nodes, and nodes of older generations are copied.
  *
- * Trees are valid after each change. A node is larger than a page only if it cannot be split: a leaf with one entry, or
- * a branch with up to three children. Branches have at least two children. All leaves have the same depth.
+ * Trees are valid after each change. A leaf may have several pages (`leaf-size.ts`). A branch is larger than a page only
+ * if it has up to three children. Branches have at least two children. All leaves have the same depth.
  */
 export class TreeWriter {
   store: PageStore;
@@ -98,32 +99,37 @@ export class TreeWriter {
   }
 
   /**
-   * Puts a new last row into its own leaf if it does not fit into the last page. So that page stays unchanged, and is
-   * not written again.
+   * Puts a new last row into its own leaf if the last leaf is complete. So that leaf stays unchanged, and is not
+   * written again.
    */
   #startLeaf(parent: TreeNode, index: number, key: Uint8Array, value: Uint8Array, flags: number): boolean {
     const id = parent.children[index] as number | TreeNode;
     if (typeof id !== "number") return false;
     const page = this.store.peek(id);
     if (!page.leaf || page.search(key) !== ~page.count) return false;
+    const rowBytes = elementSize + key.length + value.length;
+    if (!isLeafComplete(page.count, page.usedBytes(), rowBytes, this.store.pageSize)) return false;
     const leaf = TreeNode.emptyLeaf(this.generation);
     leaf.insertEntry(0, key, value, flags);
-    if (page.usedBytes() + leaf.size - pageHeaderSize <= this.store.contentBytesMax) return false;
     parent.insertChild(index + 1, key, leaf);
     return true;
   }
 
   #oversize(node: TreeNode): boolean {
-    return node.size > this.store.contentBytesMax && node.keys.length >= 2 * entriesMin(node);
+    if (node.size <= this.store.contentBytesMax) return false;
+    return node.leaf ? node.completeAfter(this.store.pageSize) !== undefined : node.keys.length >= 2 * entriesMin(node);
   }
 
-  #splitChild(parent: TreeNode, at: number, appended: boolean): void {
-    const goalBytes = this.store.pageSize * (appended ? sequentialFill : randomFill);
+  /** @param isAscending the lower parts will probably not change again. */
+  #splitChild(parent: TreeNode, at: number, isAscending: boolean): void {
+    const { pageSize, contentBytesMax: bytesMax } = this.store;
+    const goalBytes = pageSize * (isAscending ? sequentialFill : randomFill);
     let child = parent.children[at] as TreeNode;
-    for (let index = at + 1; this.#oversize(child); index++) {
-      const upper = child.split({ goalBytes, bytesMax: this.store.contentBytesMax, entriesMin: entriesMin(child) });
-      parent.insertChild(index, upper.keys[0] as Uint8Array, upper);
-      if (appended) this.#encodeEarly(parent, index - 1, child);
+    for (let index = at; this.#oversize(child); index++) {
+      const complete = isAscending && child.leaf ? child.completeAfter(pageSize) : undefined;
+      const upper = child.split(complete ?? child.cutFor({ goalBytes, bytesMax, entriesMin: entriesMin(child) }));
+      parent.insertChild(index + 1, upper.keys[0] as Uint8Array, upper);
+      if (isAscending) this.#encodeEarly(parent, index, child);
       child = upper;
     }
   }
@@ -190,35 +196,53 @@ export class TreeWriter {
     const index = found >= 0 ? found : Math.max(0, ~found - 1);
     const childEnd = index + 1 < node.keys.length ? (node.keys[index + 1] as Uint8Array) : end;
     const id = node.children[index] as number | TreeNode;
-    if (typeof id === "number" && this.#removeWholePage(node, index, id, childEnd)) return;
-    const child = this.#ownChild(node, index);
-    this.#removeRunBelow(child, childEnd);
-    this.#repairChild(node, index, child);
-    const isDone = run.next < run.keys.length && child.size >= this.store.pageSize / 2;
-    if (isDone && node.children[index] === child) this.#encodeEarly(node, index, child);
+    const page = typeof id === "number" ? this.store.peek(id) : undefined;
+    const child = page?.leaf === true ? this.#removeFromPage(node, index, page, childEnd) : this.#ownChild(node, index);
+    if (child === undefined) return;
+    if (page?.leaf !== true) this.#removeRunBelow(child, childEnd);
+    if (!this.#packLeaf(node, index, child)) this.#repairChild(node, index, child);
   }
 
-  /** Handles an unchanged leaf if all or none of its rows are removed. Otherwise returns false. */
-  #removeWholePage(parent: TreeNode, index: number, id: number, end: Uint8Array | undefined): boolean {
+  /**
+   * Appends the rows that a removal has left in a leaf to the leaf before it, if that one is written again anyway.
+   * Otherwise the rows that survive a compaction would each keep a partly empty page.
+   *
+   * @returns false if it has changed nothing.
+   */
+  #packLeaf(parent: TreeNode, index: number, leaf: TreeNode): boolean {
+    const before = parent.children[index - 1];
+    if (!leaf.leaf || !(before instanceof TreeNode)) return false;
+    this.#join(parent, index - 1);
+    this.#splitChild(parent, index - 1, true);
+    return true;
+  }
+
+  /**
+   * Removes rows of an unchanged leaf. Only the rows that stay get memory.
+   *
+   * @returns the node that replaces the page. Undefined if it loses all its rows or none.
+   */
+  #removeFromPage(parent: TreeNode, index: number, page: Page, end: Uint8Array | undefined): TreeNode | undefined {
     const run = this.#run;
-    const page = this.store.peek(id);
-    if (!page.leaf) return false;
     run.bytes += page.length;
-    let next = run.next;
-    let removed = 0;
-    for (; next < run.keys.length; next++) {
-      const key = run.keys[next] as Uint8Array;
+    const removed = new Set<number>();
+    for (; run.next < run.keys.length; run.next++) {
+      const key = run.keys[run.next] as Uint8Array;
       if (end !== undefined && compareBytes(key, end) >= 0) break;
       const at = page.search(key);
-      if (at >= 0 && !page.isBucket(at)) removed += 1;
+      if (at >= 0 && !page.isBucket(at)) removed.add(at);
     }
-    if (removed > 0 && removed < page.count) return false;
-    run.next = next;
-    run.removed += removed;
-    if (removed === 0) return true;
+    if (removed.size === 0) return undefined;
+    run.removed += removed.size;
     this.store.freePage(page);
-    parent.removeAt(index);
-    return true;
+    if (removed.size === page.count) {
+      parent.removeAt(index);
+      return undefined;
+    }
+    const leaf = TreeNode.copyOfRows(page, removed, this.generation);
+    this.ownedBytes += leaf.size;
+    parent.children[index] = leaf;
+    return leaf;
   }
 
   #removeRowsOfLeaf(leaf: TreeNode, end: Uint8Array | undefined): void {

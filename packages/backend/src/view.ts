@@ -32,9 +32,13 @@ export class TreeView implements DatabaseReader {
 
   get(target: Bucket | Uint8Array, key: Uint8Array): Uint8Array | undefined {
     let node = this.root(target);
-    while (!node.leaf) node = this.childOf(node, childIndex(node, key));
+    while (!node.leaf) {
+      const child = node.child(childIndex(node, key));
+      node = typeof child === "number" ? this.store.pageForRow(child) : child;
+    }
     const index = node.search(key);
-    return index < 0 || node.isBucket(index) ? undefined : node.value(index);
+    if (index < 0 || node.isBucket(index)) return undefined;
+    return this.store.isBorrowed(node) ? node.value(index).slice() : node.value(index);
   }
 
   range(

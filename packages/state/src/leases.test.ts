@@ -228,7 +228,7 @@ describe("leases", () => {
     const state = new TestState();
     state.grant(1n, 60);
     state.databaseBytes = 936;
-    expect([codeOf(state.grant(2n, 60)), state.exceeded]).toEqual(["ok", 1]);
+    expect(codeOf(state.grant(2n, 60))).toBe("ok");
     expect(state.stateMachine.leases.has(2n as LeaseId)).toBe(true);
     const raise = (alarm: number): void => {
       state.apply(

@@ -7,6 +7,7 @@ import type { StoragePorts } from "../options.ts";
 export interface DefragmentedStorage {
   /** The current database. A received snapshot can replace it. */
   readonly backend: Backend;
+  readonly options: { readonly quotaBytes: number };
   readonly isClosed: boolean;
   /** Resolves when no compaction runs and no received snapshot is replacing the database. */
   whenCompacted(): Promise<void>;
@@ -49,7 +50,7 @@ export class Defragmentation {
       await this.#waitForCompaction();
       if (this.#storage.isClosed) throw new KvError("stopped");
       try {
-        const tookMs = await defragmentAndLog(this.#storage.backend, this.#ports);
+        const tookMs = await defragmentAndLog(this.#storage.backend, this.#ports, this.#storage.options.quotaBytes);
         this.#ports.observer?.onDefragmented?.(tookMs);
         return;
       } catch (error) {
@@ -76,11 +77,13 @@ export class Defragmentation {
 /**
  * Defragments a database and logs its sizes before and after.
  *
+ * @param quotaBytes 0 or less means no quota.
  * @returns the time that it took.
  */
 export async function defragmentAndLog(
   backend: Backend,
   { clock, logger }: Pick<StoragePorts, "clock" | "logger">,
+  quotaBytes = 0,
 ): Promise<number> {
   const { path } = backend;
   const startedMs = clock.nowMs();
@@ -91,7 +94,7 @@ export async function defragmentAndLog(
     "current-db-size-in-use-bytes": sizes.inUse,
   });
   try {
-    await backend.defragment();
+    await backend.defragment({ quotaBytes });
   } catch (error) {
     logger.log("warn", "failed to defragment the database", { path, error: String(error) });
     throw error;
