@@ -136,7 +136,7 @@ describe("encoding of leaves", () => {
   test("a page that a commit wrote stays unchanged when the next row does not fit into it", async () => {
     const store = await createStore(await newDisk(), path, testOptions());
     const writer = new TreeWriter(store);
-    const large = new Uint8Array(40_000).fill(1);
+    const large = new Uint8Array(40_900).fill(1);
     let root = TreeNode.emptyLeaf(writer.generation);
     for (let i = 0; i < 3; i++) root = writer.insert(root, name(i), large, 0);
     root = writer.insert(root, name(3), value(1), 0);
