@@ -1,7 +1,7 @@
 /** A client meets a restored backup, or another cluster. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { RestoredError, SessionLostError } from "@quorate/client";
+import { CompactedError, RestoredError, SessionLostError } from "@quorate/client";
 import { describe, expect, test } from "vitest";
 import { ownBinary, runProgram, ServerCluster, serverCommand, type ServerMember, waitFor } from "../support/index.ts";
 import { clientOfTest, clusterOfTest, errorOf, scopeOfTest, take, valuesOf, whenAborted } from "./support.ts";
@@ -27,10 +27,12 @@ async function restore(member: ServerMember, backup: string, token: string, ...m
 
 describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program) !== undefined))("%s", (program) => {
   test.each([
-    ["with the same token", "quorate-test", 0],
-    ["with a new token", "new", 0],
-    ["that has passed the old revision again", "quorate-test", 20],
-  ])("after the restore of a backup %s, a watch throws, and a follower lists again", async (_, token, writes) => {
+    ["with the same token", "quorate-test", 0, ["--bump-revision=0"], RestoredError],
+    ["with a new token", "new", 0, [], RestoredError],
+    ["that has passed the old revision again", "quorate-test", 20, ["--bump-revision=0"], RestoredError],
+    ["that raises the revision", "quorate-test", 0, [], CompactedError],
+  ])("after the restore of a backup %s, a watch throws, and a follower lists again", async (...row) => {
+    const [, token, writes, more, thrown] = row;
     const scope = scopeOfTest();
     const cluster = await ServerCluster.start(scope, { program, members: 1, flags });
     const [member] = cluster.members as [ServerMember];
@@ -46,7 +48,7 @@ describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program)
     await keys.put("b", "new");
     await take(watch, 2);
     await waitFor("the follower", () => follower.current.has("b"));
-    await restore(member, backup, token);
+    await restore(member, backup, token, ...more);
     if (writes > 0) {
       const usual = member.flags;
       const hidden = (await cluster.join()).clientUrl;
@@ -58,7 +60,7 @@ describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program)
       member.flags = usual;
     }
     member.start();
-    expect(await errorOf(watch.next())).toBeInstanceOf(RestoredError);
+    expect(await errorOf(watch.next())).toBeInstanceOf(thrown);
     await waitFor("the follower", () => !follower.current.has("b"));
     await keys.put("c", "later");
     await waitFor("the follower", () => follower.current.has("c"));
