@@ -57,7 +57,7 @@ describe("rows", () => {
 
 describe("revision keys", () => {
   test("revision keys decode to their revisions, and sort like them", () => {
-    const sub = fc.integer({ min: 0, max: 0x3fffffff });
+    const sub = fc.integer({ min: 0, max: 0x1fffffff });
     fc.assert(
       fc.property(counter, sub, counter, sub, fc.boolean(), (main, number, other, otherNumber, tombstone) => {
         const key = revisionKey(main, number, tombstone);

@@ -170,9 +170,32 @@ describe("compaction", () => {
     expect([store.finishedCompactRevision, store.compactedRows]).toEqual([501, 499]);
   });
 
+  test("a list of keys reads only the rows that have a lease, also at an old revision and after a restart", () => {
+    const [rows, meta] = [new MemoryRows(), new MemoryMeta()];
+    const store = fresh(rows, meta);
+    for (const leased of ["a", "b"]) {
+      const txn = store.begin();
+      for (const key of ["a", "b", "c"]) txn.put(bytes(key), bytes("v".repeat(1000)), key === leased ? 7n : noLease);
+      txn.end();
+    }
+    for (const one of [store, fresh(rows, meta)]) {
+      const leasesAt = (revision) =>
+        one.range({ ...all, keysOnly: true, revision }).rows.map((row) => decodeKeyValue(row).lease);
+      const before = one.reads.bytes;
+      expect([leasesAt(2), leasesAt(3)]).toEqual([
+        [7n, 0n, 0n],
+        [0n, 7n, 0n],
+      ]);
+      expect(Math.floor((one.reads.bytes - before) / 1000)).toBe(2);
+    }
+  });
+
   test("a step of a cursor ends after the permitted bytes of stored rows, even if it returns only the keys", () => {
     const store = fresh();
-    put(store, ...Array.from({ length: 9 }, (_, i) => [`k${i}`, "v".repeat(1000)] as const));
+    // Only the row of a key names its lease.
+    const txn = store.begin();
+    for (let i = 0; i < 9; i++) txn.put(bytes(`k${i}`), bytes("v".repeat(1000)), 7n);
+    txn.end();
     for (const sortTarget of [SortTarget.key, SortTarget.mod, SortTarget.value]) {
       const cursor = cursorOf(store, { ...all, sortTarget, keysOnly: true }, false);
       const counts: number[] = [];
@@ -369,7 +392,7 @@ test("the revision table keeps all 53 bits of revisions and versions", () => {
   for (const main of numbers) {
     for (const create of numbers.filter((number) => number <= main)) {
       for (const version of numbers) {
-        const id = records.add(main, 0x3fffffff, create, version);
+        const id = records.add(main, 0x1fffffff, create, version);
         records.setListed(id, true);
         records.push(id);
         const older = records.older(id);
@@ -380,7 +403,7 @@ test("the revision table keeps all 53 bits of revisions and versions", () => {
             version,
           ]);
           expect([records.sub(one), records.isTombstone(one), records.isListed(one)]).toEqual([
-            0x3fffffff,
+            0x1fffffff,
             false,
             one === id,
           ]);

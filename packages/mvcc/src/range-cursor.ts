@@ -1,7 +1,7 @@
-import { compareBytes } from "@quorate/base";
+import { compareBytes, emptyBytes } from "@quorate/base";
 import { NumberColumn, WordColumn } from "./columns.ts";
 import type { KeyIndex } from "./key-index.ts";
-import { valueOf, withoutValue } from "./key-value.ts";
+import { encodeKeyValue, noLease, valueOf, withoutValue } from "./key-value.ts";
 import { KeyWalk } from "./key-walk.ts";
 import {
   filterOf,
@@ -204,7 +204,8 @@ export class RangeCursor {
         return;
       }
       const { record } = this.#walk;
-      bytes -= this.#fetch(records.main(record), records.sub(record), rows);
+      const isInIndex = this.#keysOnly && !records.isLeased(record);
+      bytes -= isInIndex ? this.#fromIndex(record, rows) : this.#fetch(records.main(record), records.sub(record), rows);
     }
   }
 
@@ -253,6 +254,23 @@ export class RangeCursor {
   #countRest(): void {
     while (this.#walk.next()) this.#walked += 1;
     if (this.#walk.ended) this.#phase = "done";
+  }
+
+  /** Adds the row of the current key without its value, and without a read of the database. @returns its size. */
+  #fromIndex(record: number, rows: Uint8Array[]): number {
+    const { records } = this.#host.index;
+    const createRevision = records.createRevision(record);
+    const row = encodeKeyValue(
+      this.#walk.key,
+      createRevision,
+      records.main(record),
+      records.version(record),
+      emptyBytes,
+      noLease,
+    );
+    rows.push(row);
+    this.#emitted += 1;
+    return row.length;
   }
 
   /** Adds a row to `rows`. @returns its stored size, because reading and sorting take time for the whole row. */

@@ -68,8 +68,9 @@ export class IndexBuilder {
       reader.version,
       tombstone,
     );
-    if (reader.lease !== noLease && !tombstone) this.#leases.set(slot, reader.lease);
-    else this.#leases.delete(slot);
+    if (reader.lease === noLease || tombstone) return this.#leases.delete(slot);
+    this.#leases.set(slot, reader.lease);
+    this.index.records.markLeased(slot);
   }
 
   /**

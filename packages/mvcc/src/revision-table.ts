@@ -2,7 +2,8 @@ import { WordTable } from "./word-table.ts";
 
 const tombstoneBit = 0x80000000;
 const listedBit = 0x40000000;
-const subMask = 0x3fffffff;
+const leasedBit = 0x20000000;
+const subMask = 0x1fffffff;
 
 const wordKey = 0;
 const wordSub = 1;
@@ -27,14 +28,14 @@ const blockFactor = 16;
  *
  * ```
  *  word 0  key or skip    6  main >> 32 (21 bits)    | createRevision >> 32, low 11 bits
- *       1  tombstone:1 listed:1 sub:30
+ *       1  tombstone:1 listed:1 leased:1 sub:29
  *       2  older          7  version >> 32 (21 bits) | createRevision >> 32, high 10 bits
  *       3  main, low 32 bits   4  createRevision, low 32 bits   5  version, low 32 bits
  * ```
  *
  * The newest record of a key is its *slot*. Its ID identifies the key as long as the key is in the index. Its word `key`
  * is the position of the key in the arena. `older` links to the next older revision, or is 0. `listed` means that
- * compactions must visit the key. A tombstone has createRevision 0 and version 0.
+ * compactions must visit the key. `leased` means that the row has a lease, which only the row names. A tombstone has createRevision 0 and version 0.
  *
  * The older records of a key can be millions. So each of them has a link `skip` to a much older one. For these links, the
  * main revisions are divided into blocks of 16, 256, 4096 and so on. A record links to the first record of the smallest
@@ -157,6 +158,17 @@ export class RevisionTable {
 
   isTombstone(id: number): boolean {
     return (this.#chunk(id)[this.#at(id) + wordSub] as number) >= tombstoneBit;
+  }
+
+  isLeased(id: number): boolean {
+    return ((this.#chunk(id)[this.#at(id) + wordSub] as number) & leasedBit) !== 0;
+  }
+
+  /** `set` clears this mark. */
+  markLeased(id: number): void {
+    const words = this.#chunk(id);
+    const at = this.#at(id) + wordSub;
+    words[at] = (words[at] as number) | leasedBit;
   }
 
   older(id: number): number {

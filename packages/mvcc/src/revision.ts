@@ -85,7 +85,7 @@ export function checkRevisionKey(key: Uint8Array): void {
     key.length === revisionBytes || (key.length === tombstoneBytes && key[revisionBytes] === tombstoneMark);
   if (!isValidLength || key[8] !== separator)
     throw new CorruptRowError("key", `row key of ${key.length} bytes is malformed`);
-  if (!Number.isSafeInteger(mainOf(key)) || subOf(key) > 0x3fffffff) {
+  if (!Number.isSafeInteger(mainOf(key)) || subOf(key) > 0x1fffffff) {
     throw new CorruptRowError("key", "a row key has a number that is too large");
   }
 }

@@ -106,6 +106,7 @@ export class WriteTxn {
     const { records } = index;
     const sub = this.count;
     const slot = index.put(key, this.revision, sub);
+    if (lease !== noLease) records.markLeased(slot);
     const older = records.older(slot);
     const replaced = older !== 0 && !records.isTombstone(older);
     const createRevision = records.createRevision(slot);

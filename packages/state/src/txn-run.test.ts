@@ -56,10 +56,10 @@ test("a transaction of short ranges pauses after about a thousand keys", () => {
   expect(partsOf(kv, ranges)).toBeGreaterThanOrEqual(5);
 });
 
-test("a transaction of ranges that return only keys pauses after about a megabyte of values", () => {
+test("a transaction of ranges that read values but return only keys pauses after about a megabyte", () => {
   const kv = storeWith(10, 1024 * 1024);
   for (const rangeEnd of [utf8Encode("k1\0"), new Uint8Array(0)]) {
-    const requestRange = { ...newRangeRequest(), key: utf8Encode("k1"), rangeEnd, keysOnly: true };
+    const requestRange = { ...newRangeRequest(), key: utf8Encode("k1"), rangeEnd, keysOnly: true, sortTarget: 4 };
     expect(
       partsOf(
         kv,
