@@ -143,7 +143,10 @@ export class MirrorDestination {
             : { ...(await client.put(put, options)), succeeded: true };
         this.#outages.onAnswer();
         if (bytes >= measuredBytes) this.#msPerByte = (client.nowMs() - startMs) / bytes;
-        if (succeeded) return void this.#moveGuard(writes, header?.revision ?? 0);
+        if (succeeded) {
+          this.#moveGuard(writes, header?.revision ?? 0);
+          return undefined;
+        }
         this.#guard = undefined;
       } catch (error) {
         if (isTooLarge(error)) return error;

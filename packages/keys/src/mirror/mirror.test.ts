@@ -31,7 +31,9 @@ function setUp(net) {
     /** Returns the pairs of the destination after a pause. */
     copied: async (ms = 3000) => {
       await net.sleep(ms);
-      return (await pairsOf("b/")).map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`).join(" ");
+      return (await pairsOf("b/"))
+        .map(({ key, value }) => `${bytes(key).toString()}=${bytes(value).toString()}`)
+        .join(" ");
     },
     /** Returns the number of changes in each revision of the destination. */
     revisionSizes: async () => {
