@@ -209,6 +209,7 @@ export class WatchChannel {
     }
     watcher.batch = undefined;
     watcher.nextRevision = revision + 1;
+    watcher.lastEventRevision = batch.event.revision;
     this.#toldRevision = Math.max(this.#toldRevision, revision);
     this.#hub.onEvents(batch.count);
     if (!this.#sink.deliver(watcher, batch, revision)) this.isBlocked = true;

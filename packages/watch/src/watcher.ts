@@ -56,6 +56,8 @@ export class HubWatcher {
   readonly startRevision: number;
   /** Events below this revision are not delivered: the client has them already, or did not request them. */
   nextRevision: number;
+  /** The revision of the last delivered event, or 0. */
+  lastEventRevision = 0;
   /** The group that delivers its events. Undefined if it is held, compacted or closed. */
   group: WatcherGroup | undefined = undefined;
   isCanceled = false;

@@ -20,7 +20,7 @@ export function failureOf(endpoint: string, text: string): Failure {
 }
 
 /** A client has few of these, so a single failure counts. All other kinds are calls at a steady rate. */
-const singleKinds = ["session", "quiet watch", "lock waiter", "member remove"];
+const singleKinds = ["session", "quiet watch", "lock waiter", "candidate", "member remove"];
 const isSingle = ({ kind }: Failure): boolean => singleKinds.some((single) => kind.startsWith(single));
 
 function groupsOf(failure: Failure): string[] {

@@ -21,7 +21,7 @@ const redirect = "there is no connection available";
 const hasNoLeader = /sending clients to the other members, because this member has no leader/;
 /** The outcome of a put that a member has proposed before it notices the cut is unknown. */
 const butPuts = (failures) => failures.filter((text) => !text.includes(" put: "));
-/** As with etcd, a watch stays at a partitioned member. It must get its events when that member is back. */
+/** A watch stays at a partitioned member for 15 election timeouts. It must get its events when that member is back. */
 const butSilence = (failures) => failures.filter((text) => !text.endsWith(" watch: silent"));
 
 describe.skipIf(!haveClients)("a member that cannot serve", () => {
@@ -84,7 +84,11 @@ describe.skipIf(!haveClients)("a member that cannot serve", () => {
     expect(stderr).not.toContain(redirect);
     await ctlOk(["endpoint", "status"], tool);
     await ctlOk(["get", "k", "--consistency=s"], tool);
-    await ctlOk(["snapshot", "save", join(scopeOfTest().dir("snapshot"), "db")], tool);
+    const save = ["snapshot", "save", join(scopeOfTest().dir("snapshot"), "db")];
+    await ctlOk(save, tool);
+    const own = { ...tool, program: ownBinary("quoratectl") };
+    expect(await ctl(save, own)).toMatchObject({ code: 5, stderr: expect.stringContaining("add --consistency s") });
+    await ctlOk([...save, "--consistency", "s"], own);
     other.start();
     await follower.process.waitForOutput(/serving clients again/);
     await failures();
@@ -122,6 +126,45 @@ describe.skipIf(!haveClients)("a member that cannot serve", () => {
       failures.filter((text) => / (lock waiter|quiet watch|session|(get|grant), no deadline):/.test(text)),
     ).toEqual([]);
   });
+
+  test("watches without WithRequireLeader leave a partitioned member, and get each event", async () => {
+    const { cluster, network, follower } = await cuttableCluster();
+    const { failures } = await steadyClients(cluster.endpoints, { flags: ["-interval=500ms", "-ttl=60"] });
+    network.cutOff(follower);
+    await follower.process.waitForOutput(hasNoLeader);
+    expect(await failures()).toContainEqual(expect.stringContaining("watch: silent"));
+    // The client's choice of an endpoint is a race with its other calls, so a watch can need a second round.
+    await pause(28_000);
+    expect(butPuts(await failures())).toEqual([]);
+  }, 120_000);
+
+  test.each(["without", "with"])(
+    "quiet watches, lock waiters and candidates outlast 60 s without a quorum, %s users",
+    async (users) => {
+      const { cluster, leader, follower, other } = await cuttableCluster();
+      const login = users === "with" ? ["--user=root:pw"] : [];
+      const run = (...words) => ctlOk([...words, ...login], { endpoints: cluster.endpoints });
+      for (const words of users === "with" ? ["user add root:pw", "auth enable"] : [])
+        await ctlOk(words.split(" "), { endpoints: cluster.endpoints });
+      const flags = ["-interval=5s", "-ttl=600", ...login];
+      const mixed = { versions: ["3.5", "3.6", "3.7"], flags: ["-mixed", ...flags] };
+      const clients = [
+        await steadyClients([follower.clientUrl], mixed),
+        await steadyClients([follower.clientUrl], { versions: ["3.4"], flags }),
+      ];
+      const { header } = JSON.parse(await run("put", "k", "v", "-w=json"));
+      await run("compact", String(header.revision));
+      await Promise.all([leader.kill(), other.kill()]);
+      await pause(60_000);
+      other.start();
+      await follower.process.waitForOutput(/serving clients again/);
+      await pause(6000);
+      const failures = (await Promise.all(clients.map((client) => client.failures()))).flat();
+      expect(failures).toContain("3.7 candidate, WithRequireLeader: etcdserver: no leader");
+      expect(failures.filter((text) => / (lock waiter|candidate|quiet watch|watch):/.test(text))).toEqual([]);
+    },
+    180_000,
+  );
 
   test("clients from 3.5 on keep their calls, watches and leases with a learner among their endpoints", async () => {
     const cluster = await ServerCluster.start(scopeOfTest(), { program: "quorate", members: 1 });

@@ -4,9 +4,17 @@ import { failCall, type FailContext, requiresLeader, type StreamReceiver } from 
 import type { Member } from "@quorate/member";
 import type { AccessCheck, AccessGuard, OpenAccess } from "../auth/open-access.ts";
 import { ReplicationCheck } from "./replication-check.ts";
+import { isMovableWatch, ReturningWatches } from "./silent-watches.ts";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
 export const looksWithoutLeaderMax = 3;
+
+/** Other watches stay for this number of checks without a leader, so that a short outage does not disturb them. */
+const silentLooksMax = 15;
+
+const noEntries =
+  "This member hears its leader, but receives no entries. Use another member, and check the MTU on the path from the leader.";
+const longWithoutLeader = "This member has no leader, so its watches may miss events. Resume them at another member.";
 
 /** Ends a stream with an error. Called once. */
 export type EndStream = (error: Error) => void;
@@ -16,16 +24,20 @@ export type KeepChecking = (check: AccessCheck) => () => boolean;
 
 /**
  * The open streaming calls. The server ends them when it stops. It also ends a stream when the member has no leader, or
- * gets no entries from it, and the client requires one (`hasleader` in its metadata).
+ * gets no entries from it, and the client requires one (`hasleader` in its metadata). Other watches end later, with the
+ * error of a shutdown, after which their clients resume them.
  */
 export class OpenStreams {
   readonly #member: Member;
   readonly #failures: FailContext;
   readonly #access: OpenAccess;
   readonly #replication: ReplicationCheck;
+  readonly #returning: ReturningWatches;
   readonly #streams: Map<StreamCall, EndStream> = new Map();
   /** Streams whose clients require a leader. */
   readonly #needLeader: Set<StreamCall> = new Set();
+  /** The other watches, each with the function that moves it. */
+  readonly #movable: Map<StreamCall, EndStream> = new Map();
   readonly #closeListeners: Set<() => void> = new Set();
   #onWorkOver: (() => void) | undefined;
   #timer: Timer | undefined;
@@ -37,21 +49,27 @@ export class OpenStreams {
     this.#failures = failures;
     this.#member = member;
     this.#replication = new ReplicationCheck(member);
+    this.#returning = new ReturningWatches(member.clock);
   }
 
   get size(): number {
     return this.#streams.size;
   }
 
-  /** @param end not called after `remove`. */
-  add(stream: StreamCall, end: EndStream): void {
-    if (this.#isClosed) {
+  /**
+   * @param end not called after `remove`.
+   * @param move called instead of `end` for a watch that this member cannot keep current.
+   */
+  add(stream: StreamCall, end: EndStream, move: EndStream = end): void {
+    const isMovable = !requiresLeader(stream) && isMovableWatch(stream);
+    if (this.#isClosed || (isMovable && this.#returning.turnsAway(stream))) {
       end(new KvError("stopped"));
       return;
     }
     this.#streams.set(stream, end);
-    if (!requiresLeader(stream)) return;
-    this.#needLeader.add(stream);
+    if (isMovable) this.#movable.set(stream, move);
+    else if (requiresLeader(stream)) this.#needLeader.add(stream);
+    else return;
     this.#lookLater();
   }
 
@@ -113,6 +131,7 @@ export class OpenStreams {
   remove(stream: StreamCall): void {
     this.#streams.delete(stream);
     this.#needLeader.delete(stream);
+    this.#movable.delete(stream);
   }
 
   #lookLater(): void {
@@ -129,20 +148,32 @@ export class OpenStreams {
       this.#needLeader.clear();
       this.#member.scheduler.clients.each(streams, (stream) => this.#end(stream, new KvError("noLeader")));
     }
+    const looks = this.#looksWithoutLeader;
+    // A client may resume at this member, so the watches move again and again.
+    if (looks > 0 && looks % (silentLooksMax + 1) === 0) this.#moveWatches(longWithoutLeader);
     if (this.#replication.check()) this.#endSilentWatches();
-    if (this.#needLeader.size > 0) return this.#lookLater();
+    if (this.#needLeader.size + this.#movable.size > 0) return this.#lookLater();
     this.#looksWithoutLeader = 0;
     this.#replication.reset();
   }
 
   #endSilentWatches(): void {
-    const explanation =
-      "This member hears its leader, but receives no entries. Use another member, and check the MTU on the path from the leader.";
     // Renewals need no entries, so they still work.
     const streams = [...this.#needLeader].filter(({ path }) => path !== LeaseMethods.leaseKeepAlive);
     this.#member.scheduler.clients.each(streams, (stream) =>
-      this.#end(stream, new KvError("noLeader", { explanation })),
+      this.#end(stream, new KvError("noLeader", { explanation: noEntries })),
     );
+    this.#moveWatches(noEntries);
+  }
+
+  #moveWatches(explanation: string): void {
+    this.#member.scheduler.clients.each([...this.#movable.keys()], (stream) => {
+      const move = this.#movable.get(stream);
+      if (move === undefined) return;
+      this.remove(stream);
+      this.#returning.onMoved(stream);
+      move(new KvError("stopped", { explanation }));
+    });
   }
 
   /** Ends each stream for which `errorFor` returns an error. If there are very many, this takes several turns. */

@@ -35,8 +35,6 @@ export const followsRedirects = (call: Call): boolean => isEtcdGoClient(call) &&
 /**
  * Tells whether a call is a keep-alive stream of etcd's Go client, which opens it again at its next endpoint. It moves
  * despite `hasleader`, because the refusal "no leader" ends an open stream too late for short leases.
- *
- * No other stream moves. A watch would resume at the revision of its last response, and fail if that is compacted.
  */
 export const isMovableStream = (call: Call): boolean =>
   call.path === LeaseMethods.leaseKeepAlive && isEtcdGoClient(call);
@@ -86,7 +84,6 @@ export function needsQuorum(call: Call, method: Method, txnOpsMax: number): bool
       return true;
     case ClusterMethods.memberList:
       return decodeMemberListRequest(message).linearizable;
-    case LeaseMethods.leaseLeases:
     case MaintenanceMethods.moveLeader:
       return false;
     default:

@@ -46,7 +46,7 @@ test.each([
   [LockMethods.lock, true],
   [WatchMethods.watch, false],
   [LeaseMethods.leaseKeepAlive, true],
-  [LeaseMethods.leaseLeases, false],
+  [LeaseMethods.leaseLeases, true],
   [MaintenanceMethods.status, false],
   [MaintenanceMethods.snapshot, false],
   [MaintenanceMethods.defragment, false],
@@ -188,13 +188,13 @@ test.each([
   },
 );
 
-test("an isolated member keeps its watches and accepts new ones, unless they require a leader", async () => {
+test("an isolated member keeps its watches for a while and accepts new ones, unless they require a leader", async () => {
   const { cluster, served, cut } = await atFollower();
   const open = (fields) => served.stream(WatchMethods.watch, metadataOf(fields));
   const streams = [go, {}, { ...go, hasleader: "true" }].map(open);
   await cut();
   streams.push(open(go));
-  await cluster.clock.advance(20_000);
+  await cluster.clock.advance(12_000);
   cluster.heal();
   await cluster.clock.advance(3000);
   expect(streams.map(({ failure }) => failure)).toEqual([undefined, undefined, "etcdserver: no leader", undefined]);

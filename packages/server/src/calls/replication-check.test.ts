@@ -22,18 +22,18 @@ async function behindWrongMtu() {
   return { clock: cluster.clock, member, served, loss, open, put };
 }
 
-test("a follower that receives no entries ends watches that require a leader within 12 s, and no other streams", async () => {
+test("a follower that receives no entries ends its watches within 12 s, and keeps its renewals", async () => {
   const { clock, served, open, put } = await behindWrongMtu();
-  const kept = [served.stream(WatchMethods.watch), open(LeaseMethods.leaseKeepAlive)];
+  const renewals = open(LeaseMethods.leaseKeepAlive);
   await put();
   for (let round = 0; round < 2; round++) {
-    const watch = open(WatchMethods.watch);
+    const watches = [open(WatchMethods.watch), served.stream(WatchMethods.watch)];
     await clock.advance(7000);
-    expect(watch.failure).toBeUndefined();
+    expect(watches.map(({ failure }) => failure)).toEqual([undefined, undefined]);
     await clock.advance(5000);
-    expect(watch.failure).toBe("etcdserver: no leader");
+    expect(watches.map(({ failure }) => failure)).toEqual(["etcdserver: no leader", "etcdserver: server stopped"]);
   }
-  expect(kept.map(({ failure }) => failure)).toEqual([undefined, undefined]);
+  expect(renewals.failure).toBeUndefined();
 });
 
 test.each([

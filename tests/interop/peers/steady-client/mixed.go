@@ -1,5 +1,5 @@
-// The mixed load: several kinds of calls with and without a deadline, sessions, quiet watches and lock waiters. Each of
-// them runs with and without WithRequireLeader.
+// The mixed load: several kinds of calls with and without a deadline, sessions, quiet watches, lock waiters and
+// candidates. Each of them runs with and without WithRequireLeader.
 package main
 
 import (
@@ -64,6 +64,9 @@ func quietWatch(ctx context.Context, c *client, key string) action {
 			return err
 		}
 		response := <-responses
+		for response.IsProgressNotify() {
+			response = <-responses
+		}
 		if response.Err() == nil && len(response.Events) == 0 {
 			return errors.New("no event")
 		}
@@ -71,16 +74,34 @@ func quietWatch(ctx context.Context, c *client, key string) action {
 	}
 }
 
-// lockWaiter waits for a lock that another session holds. The returned check frees the lock, and expects the waiter to get it.
+// A contest returns how a session takes its turn at a key, and how it gives that up.
+type contest func(session *concurrency.Session, key string) (take, release action)
+
 func lockWaiter(ctx context.Context, c *client, key string) action {
+	return waitInQueue(ctx, c, key, func(session *concurrency.Session, key string) (action, action) {
+		mutex := concurrency.NewMutex(session, key)
+		return mutex.Lock, mutex.Unlock
+	})
+}
+
+func candidate(ctx context.Context, c *client, key string) action {
+	return waitInQueue(ctx, c, key, func(session *concurrency.Session, key string) (action, action) {
+		election := concurrency.NewElection(session, key)
+		return func(ctx context.Context) error { return election.Campaign(ctx, "v") }, election.Resign
+	})
+}
+
+// waitInQueue waits behind another session. The returned check lets that one leave, and expects the waiter to follow it.
+func waitInQueue(ctx context.Context, c *client, key string, enter contest) action {
 	holder, err := concurrency.NewSession(c, concurrency.WithTTL(lockTTL))
 	must(err)
 	waiter, err := concurrency.NewSession(c, concurrency.WithTTL(lockTTL))
 	must(err)
-	held := concurrency.NewMutex(holder, key)
-	must(held.Lock(ctx))
+	hold, release := enter(holder, key)
+	must(hold(ctx))
+	wait, _ := enter(waiter, key)
 	result := make(chan error, 1)
-	go func() { result <- despiteNewToken(ctx, concurrency.NewMutex(waiter, key).Lock) }()
+	go func() { result <- despiteNewToken(ctx, wait) }()
 	for queued := int64(0); queued < 2; time.Sleep(5 * time.Millisecond) {
 		if len(result) > 0 {
 			log.Fatal("the wait for a held lock has ended: ", <-result)
@@ -90,7 +111,7 @@ func lockWaiter(ctx context.Context, c *client, key string) action {
 		queued = response.Count
 	}
 	return func(ctx context.Context) error {
-		if err := held.Unlock(ctx); err != nil {
+		if err := release(ctx); err != nil {
 			return err
 		}
 		select {
@@ -123,7 +144,7 @@ func startMixed(c *client, interval time.Duration, ttl int64) (end func() *phase
 				must(errorOf(c.Get(ctx, prefix)))
 			}
 		}
-		for name, open := range map[string]func(context.Context, *client, string) action{"quiet watch": quietWatch, "lock waiter": lockWaiter} {
+		for name, open := range map[string]func(context.Context, *client, string) action{"quiet watch": quietWatch, "lock waiter": lockWaiter, "candidate": candidate} {
 			for i := 0; i < count; i++ {
 				check := open(ctx, c, fmt.Sprint(prefix, len(checks)))
 				checks = append(checks, starter(all, context.WithCancel, name+option, check))

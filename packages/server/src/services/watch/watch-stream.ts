@@ -304,6 +304,19 @@ export class ServerWatchStream implements WatchSink {
     this.#send(encodeWatchResponse({ header: this.#parts.headers.at(revision), watchId }));
   }
 
+  /**
+   * Tells each watcher up to which revision it has all events, before the stream moves. A quiet watcher would otherwise
+   * resume at the revision of its last response, which is often compacted.
+   */
+  *tellRevisions(): Steps<void> {
+    for (const watcher of [...this.#channel.watchers]) {
+      const revision = watcher.isClosed ? undefined : this.#parts.context.member.watches.progressOf(watcher);
+      // Go's client 3.4 resumes at the told revision, and would repeat an event of that revision.
+      if (revision !== undefined && revision > watcher.lastEventRevision) this.progress(revision, watcher.id);
+      yield;
+    }
+  }
+
   #notifyProgress(watcher: HubWatcher): void {
     this.#notified.set(watcher.id, { watcher, isQuiet: true });
     if (this.#isNotifying) return;

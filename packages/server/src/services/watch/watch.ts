@@ -17,9 +17,12 @@ export function registerWatch(
   const shared = { context, headers, encoded: new EncodedHeaders(headers), random, options };
   routes.stream(WatchMethods.watch, (stream) => {
     const watch = new ServerWatchStream(stream, shared);
-    streams.add(stream, (error) => {
+    const end = (error: unknown): void => {
       watch.close();
       failCall(context, stream, error);
+    };
+    streams.add(stream, end, (error) => {
+      context.scheduler.clients.run(watch.tellRevisions()).then(() => end(error), end);
     });
     return watch;
   });
