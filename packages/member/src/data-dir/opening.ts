@@ -49,6 +49,8 @@ export interface StorageParts {
 export interface OpeningSteps {
   /** The plan for a new log. Undefined if the directory has a log. */
   readonly plan: BootstrapPlan | undefined;
+  /** The command line names other machines. */
+  readonly namesOthers: boolean;
   afterLog(opened: OpenedLog): Promise<OpenedLog>;
   /** The members are known, and the keys are not read yet. @param lastWriteMs when the log was written last. */
   afterMembers(opened: OpenedLog, stateMachine: StateMachine, lastWriteMs: number): Promise<OpenedLog>;
@@ -135,7 +137,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     let { stateMachine } = state;
     alignOlderMembers(stateMachine, opened.snapshot, opened.entries, options.learnersMax);
     adoptStoredConfState(opened, stateMachine, logger);
-    checkOwner(options, ports, opened, stateMachine);
+    checkOwner(options, steps.namesOthers, opened, stateMachine);
     checkClusterVersion(options, stateMachine);
     opened = await steps.afterMembers(opened, stateMachine, lastWriteMs);
     await restore(state, ports);
@@ -252,8 +254,7 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
  * That is safe if the directory and the flags both have one member. If the flags name other machines, those have
  * probably restored the same backup, and each would serve a cluster of its own.
  */
-function checkOwner(options: MemberOptions, ports: MemberPorts, opened: OpenedLog, stateMachine: StateMachine): void {
-  const namesOthers = ports.joiner !== undefined || ports.peers !== undefined || options.initialCluster.size !== 1;
+function checkOwner(options: MemberOptions, namesOthers: boolean, opened: OpenedLog, stateMachine: StateMachine): void {
   if (!namesOthers && stateMachine.membership.list().length === 1) return;
   const recorded = stateMachine.membership.get(opened.memberId);
   if (recorded === undefined || recorded.name === "" || recorded.name === options.name) return;

@@ -91,6 +91,7 @@ function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): 
   const { recovery } = options;
   return Storage.open(options, ports, {
     plan,
+    namesOthers: ports.joiner !== undefined || ports.peers !== undefined || options.initialCluster.size !== 1,
     afterLog: (opened) => completeLog(options, ports, opened),
     afterMembers: async (opened, stateMachine, lastWriteMs) => {
       if (recovery !== undefined) return opened;
