@@ -166,7 +166,7 @@ describe.skipIf(!haveClients)("a member that cannot serve", () => {
     180_000,
   );
 
-  test("clients from 3.5 on keep their calls, watches and leases with a learner among their endpoints", async () => {
+  test("clients from 3.5 on keep their calls, watches and leases with a learner, whose snapshots need the leader", async () => {
     const cluster = await ServerCluster.start(scopeOfTest(), { program: "quorate", members: 1 });
     const { endpoints } = cluster;
     const learner = await cluster.join();
@@ -175,6 +175,11 @@ describe.skipIf(!haveClients)("a member that cannot serve", () => {
     const { failures } = await steadyClients(cluster.endpoints, { versions: ["3.5", "3.6", "3.7"] });
     await pause(2000);
     expect(await failures()).toEqual([]);
+    const save = ["snapshot", "save", join(scopeOfTest().dir("snapshot"), "db")];
+    const atLearner = { program: ownBinary("quoratectl"), endpoints: [learner.clientUrl] };
+    await ctlOk(save, atLearner);
+    await cluster.members[0].kill();
+    expect(await ctl(save, atLearner)).toMatchObject({ code: 5, stderr: expect.stringContaining("--consistency s") });
   });
 
   test.skipIf(realBinary("haproxy") === undefined)("HAProxy with the manual's settings moves its clients", async () => {
