@@ -86,6 +86,10 @@ export const selfIssued = {
   text: "self-signed certificate, or one with the same subject as its CA; etcd accepts the latter, but OpenSSL does not, so issue it again with another subject (CN)",
 } as const;
 
+/** Node has no code for this error of OpenSSL. Go does not apply name constraints to the common name. */
+const nameConstraintText =
+  "the name constraints of the CA forbid a name in the certificate; if it has no DNS name, OpenSSL also checks a common name with a dot, such as john.doe, so issue it again with a permitted DNS name, or without the dot";
+
 /**
  * Returns the message of an error, or the text of another thrown value. If a host name has several addresses and none can
  * be reached, Node's error has no message, but contains one error for each address.
@@ -93,5 +97,7 @@ export const selfIssued = {
 export function errorText(error: unknown): string {
   if (error instanceof AggregateError && error.message === "") return error.errors.map(errorText).join("; ");
   if (error instanceof Error && "code" in error && error.code === selfIssued.code) return selfIssued.text;
+  if (error instanceof Error && /^(permitted|excluded) subtree violation$/.test(error.message))
+    return `${error.message}: ${nameConstraintText}`;
   return error instanceof Error ? error.message : String(error);
 }

@@ -81,7 +81,7 @@ export async function materialFor(key: ClusterKey, role: CaRole, machine: Certif
     server,
     serverContext: context,
     clientContext: context,
-    revoked: new Set(),
+    revoked: [],
     certificates,
     refusalOf: (certificate) => certificateRefusal(key, role, certificate),
   };

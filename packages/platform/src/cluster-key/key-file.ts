@@ -3,6 +3,7 @@ import { createPrivateKey, type KeyObject, type X509Certificate } from "node:cry
 import { statSync } from "node:fs";
 import { errorText } from "@quorate/base";
 import { parsed } from "../tls/files.ts";
+import { subjectText } from "../tls/names.ts";
 import { parseCertificates, pemText } from "../tls/pem.ts";
 import { jsonBlock, parseJsonBlocks } from "./json-block.ts";
 import { parseRevocations, type Revocation, revocationBlock } from "./revocations.ts";
@@ -75,7 +76,7 @@ function privateKeys(text: string): KeyObject[] {
   }
 }
 
-const subjectOf = ({ subject }: X509Certificate): string => JSON.stringify((subject ?? "").replaceAll("\n", ", "));
+const subjectOf = (certificate: X509Certificate): string => JSON.stringify(subjectText(certificate));
 
 function toCa(certificate: X509Certificate, keys: readonly KeyObject[]): CaKeyPair {
   const subject = subjectOf(certificate);

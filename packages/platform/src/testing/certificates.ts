@@ -7,7 +7,7 @@ import * as x509 from "@peculiar/x509";
 import { TlsFiles } from "../tls/files.ts";
 import type { TlsPolicy } from "../tls/policy.ts";
 import { hostExtensions } from "../tls/self-signed.ts";
-import { signCertificate, type Signer, signRevocationList } from "./signing.ts";
+import { nameConstraint, signCertificate, type Signer, signRevocationList } from "./signing.ts";
 
 const dayMs = 86_400_000;
 
@@ -40,6 +40,10 @@ export interface CertificateOptions {
   readonly keyType?: "ec" | "rsa" | "ed25519";
   /** The certificate names the serial number of its CA, as those of easy-rsa do. */
   readonly namesCaSerial?: boolean;
+  /** In hexadecimal. Default: a random one. */
+  readonly serial?: string;
+  /** The name constraint of a CA. */
+  readonly permittedDomain?: string;
 }
 
 /** Optional files of a policy in addition to its own certificate. */
@@ -85,6 +89,7 @@ export class Certificates {
       ...hostExtensions(listOf(names).map((host) => host.replace(/^(IP|DNS):/, ""))),
       ...(usages.length > 0 ? [new x509.ExtendedKeyUsageExtension(usages)] : []),
       ...(isCa ? [new x509.BasicConstraintsExtension(true, undefined, true)] : []),
+      ...(options.permittedDomain === undefined ? [] : [nameConstraint(options.permittedDomain)]),
     ];
     const own = { name: new x509.Name(subject.slice(1).replaceAll("/", ", ")), key: newKeyPair[keyType]().privateKey };
     const notAfter = new Date(Date.now() + days * dayMs);
@@ -94,6 +99,7 @@ export class Certificates {
       ca === name ? own : this.#signer(ca, options.namesCaSerial),
       { notBefore, notAfter },
       extensions,
+      options.serial,
     );
     writeFileSync(this.path(`${name}.key`), own.key.export({ type: "pkcs8", format: "pem" }), { mode: 0o600 });
     writeFileSync(this.path(`${name}.pem`), pem);

@@ -46,12 +46,21 @@ function authorityOf(issuer: Signer): x509.Extension {
   return new x509.Extension(asn.id_ce_authorityKeyIdentifier, false, AsnConvert.serialize(authority));
 }
 
+export function nameConstraint(dNSName: string): x509.Extension {
+  const permittedSubtrees = new asn.GeneralSubtrees([
+    new asn.GeneralSubtree({ base: new asn.GeneralName({ dNSName }) }),
+  ]);
+  const constraints = new asn.NameConstraints({ permittedSubtrees });
+  return new x509.Extension(asn.id_ce_nameConstraints, true, AsnConvert.serialize(constraints));
+}
+
 /** Returns a certificate in PEM. */
 export function signCertificate(
   subject: Signer,
   issuer: Signer,
   validity: { readonly notBefore: Date; readonly notAfter: Date },
   extensions: readonly x509.Extension[],
+  serial = `40${randomSerial()}`, // DER forbids a leading zero.
 ): string {
   const keyIds = [
     new x509.SubjectKeyIdentifierExtension(keyIdOf(subject)),
@@ -60,7 +69,7 @@ export function signCertificate(
   ];
   const tbsCertificate = new asn.TBSCertificate({
     version: asn.Version.v3,
-    serialNumber: fromHex(`40${randomSerial()}`), // DER forbids a leading zero.
+    serialNumber: fromHex(serial),
     signature: algorithmOf(issuer),
     issuer: nameOf(issuer),
     validity: new asn.Validity(validity),

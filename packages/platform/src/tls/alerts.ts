@@ -51,8 +51,8 @@ function recordOf(socket: TLSSocket, alert: number, secret: Buffer | undefined):
 }
 
 /** Node tells this publicly only in the same step in which it closes the connection. */
-const verificationCodeOf = (socket: TLSSocket): string | undefined =>
-  (socket as { ssl?: { verifyError?(): { code?: string } | null } }).ssl?.verifyError?.()?.code;
+const verificationErrorOf = (socket: TLSSocket): NodeJS.ErrnoException | undefined =>
+  (socket as { ssl?: { verifyError?(): Error | null } }).ssl?.verifyError?.() ?? undefined;
 
 /** Sends an alert to each client whose certificate the server cannot verify. The server must have `rejectUnauthorized`. */
 export class Alerts {
@@ -61,6 +61,7 @@ export class Alerts {
   readonly #secrets: WeakMap<TLSSocket, Buffer> = new WeakMap();
   /** The bytes that the TCP socket had written when the client's `Finished` arrived. None of them has used the secret. */
   readonly #handshakeBytes: WeakMap<TLSSocket, number> = new WeakMap();
+  readonly #errors: WeakMap<TLSSocket, Error> = new WeakMap();
 
   constructor(server: Server, rawSocketOf: (socket: TLSSocket) => Socket) {
     this.#rawSocketOf = rawSocketOf;
@@ -70,12 +71,19 @@ export class Alerts {
       if (label === "SERVER_TRAFFIC_SECRET_0") this.#secrets.set(socket, Buffer.from(secret, "hex"));
       else if (label !== "CLIENT_RANDOM") return;
       socket.prependOnceListener("secure", () => {
-        const code = verificationCodeOf(socket);
-        // Node's listener comes next, and destroys the socket for the same code.
-        if (code !== undefined) this.#write(socket, alertFor(code));
+        const error = verificationErrorOf(socket);
+        if (error?.code === undefined) return;
+        this.#errors.set(socket, error);
+        // Node's listener comes next, and destroys the socket for the same error.
+        this.#write(socket, alertFor(error.code));
       });
       socket.once("secure", () => this.#secrets.delete(socket));
     });
+  }
+
+  /** Returns why OpenSSL has refused the certificate. Node keeps only a code, which is `UNSPECIFIED` for many causes. */
+  errorOf(socket: TLSSocket): Error | undefined {
+    return this.#errors.get(socket);
   }
 
   /**

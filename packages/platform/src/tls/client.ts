@@ -13,11 +13,11 @@ export function clientTlsOptions(policy: TlsPolicy): ConnectionOptions {
   return {
     secureContext: policy.material().clientContext,
     rejectUnauthorized: !policy.trustAnyServer,
-    checkServerIdentity: (host, { raw }) => {
-      const certificate = new X509Certificate(raw);
+    checkServerIdentity: (host, shown) => {
+      const certificate = new X509Certificate(shown.raw);
       const refusal =
         policy.ignoresServerName === true || isValidFor(certificate, host)
-          ? refusedCertificate(policy, certificate)
+          ? refusedCertificate(policy, certificate, shown)
           : mismatchText(certificate, host);
       return refusal === undefined ? undefined : new Error(refusal);
     },

@@ -6,7 +6,7 @@ import { readBytes } from "../small-files.ts";
 import { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 import type { CertificateInUse, TlsMaterial, TlsVersions } from "./policy.ts";
 import { dropsNamedCa, lacksNamedCa, missingCaText } from "./renewed-ca.ts";
-import { revokedSerials, type SerialNumbers } from "./revocation-list.ts";
+import { parseRevocationLists, type RevocationList } from "./revocation-list.ts";
 import { systemCaFile } from "./system-cas.ts";
 
 /** Paths of PEM files. An empty text means "not given". */
@@ -182,9 +182,9 @@ export class TlsFiles {
     return this.#material.isListUnusable === true && !(attempt(() => this.#readList()) instanceof Error);
   }
 
-  #readList(): SerialNumbers {
+  #readList(): RevocationList[] {
     const { crlFile } = this.#names;
-    return crlFile === "" ? new Set() : parsed(crlFile, revokedSerials);
+    return crlFile === "" ? [] : parsed(crlFile, parseRevocationLists);
   }
 
   /**

@@ -71,7 +71,8 @@ export class TlsGate {
     this.#use(this.#material);
     this.#server.on("secureConnection", (socket) => this.#check(socket));
     this.#server.on("tlsClientError", (error, socket) => {
-      const { text, isSilent, isDistrust } = handshakeFailure(error, socket.authorizationError);
+      const cause = this.#alerts?.errorOf(socket) ?? error;
+      const { text, isSilent, isDistrust } = handshakeFailure(cause, socket.authorizationError);
       if (isDistrust === true) policy.onDistrust?.(plainAddress(rawSocketOf(socket).remoteAddress ?? ""), text);
       // Health checks that only test whether the port is open send no bytes.
       const hasBegun = isSilent && options.endpoint === "peer" && rawSocketOf(socket).bytesRead > 0;

@@ -50,7 +50,8 @@ export interface HandshakeFailure {
 /** @param verificationCode Node's code if the client's certificate was refused, otherwise not a string. */
 export function handshakeFailure(error: Error, verificationCode: unknown): HandshakeFailure {
   if (typeof verificationCode === "string") {
-    const why = verification[verificationCode] ?? verificationCode.toLowerCase().replaceAll("_", " ");
+    const plain = verificationCode.toLowerCase().replaceAll("_", " ");
+    const why = verification[verificationCode] ?? (verificationCode === "UNSPECIFIED" ? errorText(error) : plain);
     return { text: `tls: failed to verify certificate: ${why}`, isSilent: false, isDistrust: true };
   }
   const { code = "", reason } = error as NodeJS.ErrnoException & { readonly reason?: string };

@@ -3,7 +3,7 @@ import { plainAddress } from "@quorate/base";
 import type { Socket } from "node:net";
 import type { SecureContext, SecureContextOptions, SecureVersion } from "node:tls";
 import { alternativeNames, isValidFor, mismatchText, namesAddress, subjectValues } from "./names.ts";
-import { type SerialNumbers, serialKey } from "./revocation-list.ts";
+import { type RevocationList, revokes, serialKey } from "./revocation-list.ts";
 
 /** A certificate and its file. */
 export interface CertificateInUse {
@@ -18,7 +18,7 @@ export interface TlsMaterial {
   readonly serverContext: SecureContext;
   /** The same for outgoing connections. */
   readonly clientContext: SecureContext;
-  readonly revoked: SerialNumbers;
+  readonly revoked: readonly RevocationList[];
   /**
    * The revocation list cannot be read, so `revoked` is from an earlier file. As in etcd, listeners then refuse all
    * certificates. Outgoing connections use `revoked`, so that the member can still call the others.
@@ -77,12 +77,22 @@ export function commonName(certificate: X509Certificate): string | undefined {
   return names.length === 1 ? names[0] : undefined;
 }
 
+/** A certificate, or the object in which Node shows it to `checkServerIdentity`. A root may be its own issuer. */
+interface ChainLink {
+  readonly raw: Buffer;
+  readonly issuerCertificate?: ChainLink | undefined;
+}
+
 /** Returns why the policy refuses a verified certificate. Undefined if it accepts the certificate. */
-export function refusedCertificate(policy: TlsPolicy, certificate: X509Certificate): string | undefined {
+export function refusedCertificate(
+  policy: TlsPolicy,
+  certificate: X509Certificate,
+  shown: ChainLink = certificate,
+): string | undefined {
   const material = policy.material();
   const refusal = material.refusalOf?.(certificate);
   if (refusal !== undefined) return refusal;
-  const revoked = revokedInChain(certificate, material.revoked);
+  const revoked = revokedInChain(shown, material);
   if (revoked !== undefined) return `transport: certificate serial ${revoked} revoked`;
   const { allowedCommonNames, allowedHostnames } = policy;
   // Reading the subject is slow.
@@ -98,17 +108,22 @@ export function refusedCertificate(policy: TlsPolicy, certificate: X509Certifica
 }
 
 /** Returns the first revoked serial number in the chain of a certificate and its issuers. */
-export function revokedInChain(certificate: X509Certificate, revoked: SerialNumbers): string | undefined {
-  if (revoked.size === 0) return undefined;
-  const seen = new Set<string>();
-  let next: X509Certificate | undefined = certificate;
-  while (next !== undefined && !seen.has(next.fingerprint256)) {
-    const serial = serialKey(next.serialNumber);
-    if (revoked.has(serial)) return serial.toLowerCase();
-    seen.add(next.fingerprint256);
-    next = next.issuerCertificate;
+export function revokedInChain(shown: ChainLink, { revoked, certificates }: TlsMaterial): string | undefined {
+  if (revoked.length === 0) return undefined;
+  const chain: X509Certificate[] = [];
+  for (let next: ChainLink | undefined = shown; next !== undefined; next = next.issuerCertificate) {
+    const one = next instanceof X509Certificate ? next : new X509Certificate(next.raw);
+    if (chain.some(({ raw }) => raw.equals(one.raw))) break;
+    chain.push(one);
   }
-  return undefined;
+  if (!chain.some((one) => revoked.some(({ serials }) => serials.has(serialKey(one.serialNumber))))) return undefined;
+  // More than one key fits a signature, so a CA that the other side shows counts only if a trusted one has signed it.
+  const cas = certificates.map(({ certificate }) => certificate);
+  for (const one of chain.toReversed()) if (cas.some((ca) => ca.ca && one.verify(ca.publicKey))) cas.push(one);
+  // No list revokes a root. It has not got its serial number from the counter for the certificates that it issues.
+  const isRoot = (one: X509Certificate): boolean => one !== chain[0] && one.verify(one.publicKey);
+  const found = chain.find((one) => revoked.some((list) => revokes(list, one, cas)) && !isRoot(one));
+  return found && serialKey(found.serialNumber).toLowerCase();
 }
 
 /** Returns why a certificate is refused for a client that connected from `address`. */

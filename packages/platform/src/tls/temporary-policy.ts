@@ -18,7 +18,7 @@ export async function temporaryPolicy(
     server,
     serverContext: context,
     clientContext: context,
-    revoked: new Set(),
+    revoked: [],
     certificates: [],
   };
   const policy: TlsPolicy = {

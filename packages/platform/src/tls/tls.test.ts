@@ -1,4 +1,5 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import fs, { rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { type AddressInfo, connect as connectPlain, createServer, type Server, type Socket } from "node:net";
@@ -9,8 +10,9 @@ import { NodeClock } from "../node-clock.ts";
 import { Certificates } from "../testing/index.ts";
 import { clientTlsOptions } from "./client.ts";
 import { TlsGate, type TlsGateOptions } from "./gate.ts";
+import { dialFailure } from "./handshake-errors.ts";
 import type { TlsPolicy } from "./policy.ts";
-import { revokedSerials } from "./revocation-list.ts";
+import { parseRevocationLists } from "./revocation-list.ts";
 
 let certificates: Certificates;
 const servers: Server[] = [];
@@ -358,7 +360,7 @@ test("a revocation list is read again after a read has failed, although its file
   const during = policy.material();
   failing.mockRestore();
   syncBuiltinESMExports();
-  expect([during.isListUnusable, policy.material().isListUnusable, policy.material().revoked.size]).toEqual([
+  expect([during.isListUnusable, policy.material().isListUnusable, policy.material().revoked[0].serials.size]).toEqual([
     true,
     false,
     1,
@@ -470,9 +472,71 @@ test("a revocation list of 20,000 certificates is read completely, and a truncat
   const time = element(0x17, Buffer.from("200101000000Z"));
   const entries = serials.map((serial) => element(0x30, element(0x02, serial), time));
   const fields = [element(0x02, Buffer.from([1])), element(0x30), element(0x30), time, element(0x30, ...entries)];
-  const list = element(0x30, element(0x30, ...fields), element(0x30), element(0x03));
-  const found = revokedSerials(list);
+  const list = element(0x30, element(0x30, ...fields), element(0x30, element(0x06)), element(0x03));
+  const found = parseRevocationLists(list)[0].serials;
   expect([found.size, found.has(`7${"0".repeat(30)}A`)]).toEqual([20_000, true]);
-  for (const end of [0, 1, 30, 5000, list.length - 1]) expect(() => revokedSerials(list.subarray(0, end))).toThrow();
-  expect(() => revokedSerials(Buffer.from("rubbish"))).toThrow(/not a revocation list/);
+  for (const end of [0, 1, 30, 5000, list.length - 1])
+    expect(() => parseRevocationLists(list.subarray(0, end))).toThrow();
+  expect(() => parseRevocationLists(Buffer.from("rubbish"))).toThrow(/not a revocation list/);
+});
+
+describe("revocation lists", () => {
+  const long = "41".repeat(16);
+  const ca = { isCa: true, names: "", purposes: "" };
+  const join = (file, ...parts) =>
+    writeFileSync(certificates.path(file), parts.map((one) => certificates.read(`${one}.pem`)).join(""));
+  beforeAll(() => {
+    for (const [name, options] of Object.entries({
+      root: { ...ca, ca: "root", serial: "01", keyType: "rsa" },
+      middle: { ...ca, ca: "root", serial: "02" },
+      twin: { ...ca, ca: "twin", commonName: "middle", keyType: "ed25519" },
+      "root-1": { ca: "root", serial: "01" },
+      "middle-2": { ca: "middle", serial: "02" },
+      "middle-3": { ca: "middle", serial: "03" },
+      "middle-long": { ca: "middle", serial: long },
+      "root-3": { ca: "root", serial: "03" },
+      "root-long": { ca: "root", serial: long },
+      "twin-3": { ca: "twin", serial: "03" },
+    }))
+      certificates.certificate(name, options);
+    join("all-cas.pem", "ca", "root", "twin");
+    for (const name of ["middle-2", "middle-3", "middle-long"]) join(`${name}.pem`, name, "middle", "root");
+    // This CA has the key of `middle`, and another name.
+    certificates.certificate("renamed", { ...ca, ca: "root" });
+    certificates.replace("renamed.key", "middle.key");
+  });
+
+  test.each([
+    ["the serial number of a root", "root", "root-1", ["root-1"]],
+    ["the serial number of its own CA", "middle", "middle-2", ["middle-2"]],
+    ["a serial number that two other CAs have issued", "middle", "middle-3", ["middle-3"]],
+    ["a serial number that a CA of the same name has issued", "twin", "twin-3", ["twin-3"]],
+    ["a random serial number, and another key of its CA", "twin", "middle-long", ["middle-long"]],
+    ["another form of the name of its CA", "renamed", "middle-3", ["middle-3"]],
+    ["an intermediate CA", "root", "middle", ["middle-2", "middle-3", "middle-long"]],
+  ])("a revocation list with %s counts only for its issuer, in both directions", async (_, issuer, revoked, wanted) => {
+    certificates.revocationList("counted", [revoked], issuer);
+    const policy = clientPolicy({ ca: "all-cas", crl: "counted.der" });
+    const gate = await open(policy);
+    const refused = { accepting: [], dialling: [] };
+    for (const name of ["root-1", "root-3", "root-long", "middle-2", "middle-3", "middle-long", "twin-3"]) {
+      if ((await dial(gate, name)) === "") refused.accepting.push(name);
+      const other = await open(certificates.policy(name, { checkClientAddress: false }));
+      if ((await dial(other, undefined, clientTlsOptions(policy))) === "") refused.dialling.push(name);
+    }
+    expect(refused).toEqual({ accepting: wanted, dialling: wanted });
+  });
+});
+
+test("both ends name the constraint of a CA that refuses a common name with a dot, and their advice works", async () => {
+  const ca = "constrained";
+  certificates.certificate(ca, { ca, isCa: true, names: "", purposes: "", permittedDomain: "example.com" });
+  certificates.certificate("john.doe", { ca });
+  certificates.certificate("advised", { ca, commonName: "john.doe", names: "DNS:john.example.com" });
+  const gate = await open(clientPolicy({ ca }));
+  expect([await dial(gate, "john.doe"), await dial(gate, "advised")]).toEqual(["", "welcome"]);
+  const { port } = await open(certificates.policy("john.doe"));
+  const [error] = await once(connect({ port, host: "127.0.0.1", ca: certificates.read(`${ca}.pem`) }), "error");
+  for (const text of [gate.lines[0].fields["error"], dialFailure(error, "https://h")])
+    expect(text).toMatch(/permitted subtree violation.*name constraints.*john\.doe/);
 });

@@ -1,6 +1,6 @@
 import { crc32cUpdate, utf8Encode } from "@quorate/base";
-import type { Validity } from "@quorate/platform";
-import { type CertificateWatch, subjectOf } from "../tls/certificate-watch.ts";
+import { subjectText, type Validity } from "@quorate/platform";
+import type { CertificateWatch } from "../tls/certificate-watch.ts";
 import type { MetricsWriter, Sample } from "./exposition.ts";
 
 /** The expiry of each certificate in use, and the state of the cluster key. */
@@ -9,7 +9,10 @@ export function certificateMetrics(w: MetricsWriter, watch: CertificateWatch): v
   const seconds = (field: keyof Validity): Sample[] =>
     watch.certificates().map((watched) => {
       const { side, file, certificate } = watched;
-      return [{ side, file, subject: subjectOf(watched), serial: certificate.serialNumber }, watched[field] / 1000];
+      return [
+        { side, file, subject: subjectText(certificate), serial: certificate.serialNumber },
+        watched[field] / 1000,
+      ];
     });
   w.own("quorate_tls_certificate_expiry_timestamp_seconds", seconds("endMs"));
   w.own("quorate_tls_certificate_lifetime_seconds", seconds("lifetimeMs"));

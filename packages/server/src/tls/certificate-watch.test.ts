@@ -65,3 +65,17 @@ test("the checksum of the revocations depends on their content, and not on their
   });
   expect(sums.map((sum) => sums.indexOf(sum))).toEqual([0, 1, 1, 3]);
 });
+
+test("the log and the metrics name a certificate with an empty subject by its alternative names", () => {
+  certificates.certificate("unnamed", { subject: "", names: "DNS:m1.test", days: 1, ageDays: 89 });
+  const subjects = [];
+  const logger = { log: (_level, _message, fields) => subjects.push(fields.subject) };
+  const clock = new VirtualClock({ startWallMs: Date.now() });
+  const watch = new CertificateWatch(clock, logger, { client: certificates.policy("unnamed") });
+  watch.start();
+  watch.stop();
+  expect(subjects).toEqual(["DNS:m1.test"]);
+  const w = new MetricsWriter();
+  certificateMetrics(w, watch);
+  expect(w.text()).toContain('subject="DNS:m1.test"');
+});

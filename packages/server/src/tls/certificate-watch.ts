@@ -3,6 +3,7 @@ import {
   type CertificateInUse,
   expiresSoon,
   looksSelfSigned,
+  subjectText,
   type TlsPolicy,
   type Validity,
   validityOf,
@@ -16,8 +17,6 @@ const checkMs = 5 * 60_000;
 interface Watched extends CertificateInUse, Validity {
   readonly side: string;
 }
-
-export const subjectOf = ({ certificate }: CertificateInUse): string => certificate.subject.replaceAll("\n", ", ");
 
 /** Lists the certificates in use, and warns in the log before they expire, or if OpenSSL will refuse them. */
 export class CertificateWatch {
@@ -88,7 +87,7 @@ export class CertificateWatch {
     const message = `a certificate ${isOver ? "has expired" : "expires soon"}; ${advice}`;
     this.#logger.log(isOver ? "error" : "warn", message, {
       file: watched.file,
-      subject: subjectOf(watched),
+      subject: subjectText(watched.certificate),
       "not-after": new Date(watched.endMs).toISOString(),
     });
   }

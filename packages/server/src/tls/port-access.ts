@@ -76,7 +76,7 @@ export class PortAccess {
     if (certificate === undefined) return { kind: "client", name: "", isRevoked: false };
     if (unshared.some((ca) => isSignedBy(certificate, ca))) return { kind: "member" };
     const name = nameOf(certificate);
-    const isRevoked = revokedInChain(certificate, client.material().revoked) !== undefined;
+    const isRevoked = revokedInChain(certificate, client.material()) !== undefined;
     return this.#ownNames.includes(name) && !isRevoked ? { kind: "member" } : { kind: "client", name, isRevoked };
   }
 
