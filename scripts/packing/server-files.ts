@@ -10,12 +10,17 @@ export const commands: readonly string[] = ["quorate", "quoratectl", "quorateutl
 /**
  * With `exec`, the started process is the member itself. Only a link to the launcher needs another program than the shell.
  *
+ * The launcher tells the program about `nohup`, which Node hides. A shell cannot trap a signal that was ignored at its
+ * start, so only then does the variable outlast the signal.
+ *
  * @param lines may change `$lib`, the folder with Node and the bundles.
  */
 export const launcherOf = (command: string, lines: string = ""): string => `#!/bin/sh
 self=$0
 if [ -L "$self" ]; then self=$(readlink -f "$self"); fi
 case $self in */*) lib=\${self%/*}/../lib ;; *) lib=../lib ;; esac
+export _QUORATE_NOHUP=$$
+trap 'unset _QUORATE_NOHUP' HUP; kill -HUP $$; trap - HUP
 ${lines}exec "$lib/node" "$lib/bin/${command}.mjs" "$@"
 `;
 

@@ -1,9 +1,10 @@
 /** A terminal closes while commands run in it. */
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { launcherOf } from "../../scripts/packing/server-files.ts";
 import { scopeOfTest } from "../library/support.ts";
-import { ownBinary, pause, planDevCluster, realBinary, runProgram, waitFor } from "../support/index.ts";
+import { ownBinary, pause, planDevCluster, realBinary, repositoryRoot, runProgram, waitFor } from "../support/index.ts";
 import { isLinux } from "../support/system.ts";
 
 const script = isLinux ? realBinary("script") : undefined;
@@ -58,3 +59,22 @@ test.runIf(script)("a cluster and the holder of a lock outlive their terminal on
   expect(lasting.map(isRunning)).toEqual([true, true, true]);
   expect((await runProgram(ownBinary("quoratectl"), [endpoints, "endpoint", "health"])).code).toBe(0);
 });
+
+test.runIf(script).each(["/bin/sh", "/bin/bash"])(
+  "the backup agent of an archive outlives its terminal only under nohup, with %s as the launcher's shell",
+  async (shell) => {
+    const folder = scopeOfTest().dir();
+    for (const name of ["bin", "lib"]) mkdirSync(join(folder, name));
+    symlinkSync(process.execPath, join(folder, "lib/node"));
+    symlinkSync(join(repositoryRoot, "packages/cli/bin"), join(folder, "lib/bin"));
+    const launcher = join(folder, "bin/quoratectl");
+    writeFileSync(launcher, launcherOf("quoratectl").replace("/bin/sh", shell), { mode: 0o755 });
+    const [endpoint] = await planDevCluster(join(folder, "dev"));
+    const agent = (name) =>
+      `'${launcher}' backup run '${folder}/${name}' --endpoints=${endpoint} --command-timeout=1s </dev/null`;
+    const job = (line) => hangUp(`${line} 2>>out`, /cannot record/, shell);
+    const [lasting, ending] = await Promise.all([`nohup ${agent("a")}`, agent("b")].map(job));
+    await waitFor("the end of the agent without nohup", () => !isRunning(ending));
+    expect(isRunning(lasting)).toBe(true);
+  },
+);

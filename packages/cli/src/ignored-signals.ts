@@ -28,12 +28,16 @@ function statusOfParent(): string {
  *
  * @param launcher the variable `_`, in which bash and zsh name the program that they have started.
  * @param parentStatus its mask `SigIgn` has SIGHUP in the lowest bit. A child inherits an ignored signal.
+ * @param ignoringPid the launcher of an archive or a package sets it to its process ID if it has SIGHUP ignored.
  */
 export function hasEvidenceOfNohup(
   launcher: string = process.env["_"] ?? "",
   parentStatus: string = statusOfParent(),
+  ignoringPid: string = process.env["_QUORATE_NOHUP"] ?? "",
 ): boolean {
-  return /(^|\/)nohup$/.test(launcher) || /^SigIgn:.*[13579bdf]$/m.test(parentStatus);
+  return (
+    ignoringPid === `${process.pid}` || /(^|\/)nohup$/.test(launcher) || /^SigIgn:.*[13579bdf]$/m.test(parentStatus)
+  );
 }
 
 /** Installs empty handlers. Without them, Node would open its debugger on SIGUSR1, and exit on SIGUSR2. */
