@@ -1,5 +1,5 @@
-import { expect, test } from "vitest";
-import { defaultMemoryBytes, parseMemoryLimit } from "./memory-limit.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { defaultMemoryBytes, parseMemoryLimit, warnOfResizes } from "./memory-limit.ts";
 
 const mib = 1024 * 1024;
 
@@ -30,7 +30,7 @@ test.each([
 test.each([
   ["a container", 512 * mib, 512 * mib],
   ["a very small container", 64 * mib, 192 * mib],
-  ["no container", 0, 4096 * mib],
+  ["no container", Number.POSITIVE_INFINITY, 4096 * mib],
   ["a container without a limit", 2 ** 64, 4096 * mib],
   ["a limit on a parent cgroup", 2 ** 64, 512 * mib, 512 * mib],
   ["a container in a smaller parent", 1024 * mib, 512 * mib, 512 * mib],
@@ -38,6 +38,19 @@ test.each([
 ])(
   "the default memory limit on a machine of 8 GiB with %s",
   (_title, container, wanted, outer = Number.POSITIVE_INFINITY) => {
-    expect(defaultMemoryBytes(8192 * mib, container, outer)).toBe(wanted);
+    expect(defaultMemoryBytes(8192 * mib, { ownBytes: container, lowestBytes: Math.min(container, outer) })).toBe(
+      wanted,
+    );
   },
 );
+
+test("the log asks for a restart once for each new limit of the cgroup", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => vi.useRealTimers());
+  const limits = [512, 512, 1024, 1024, Number.POSITIVE_INFINITY, 1024, 512, 256];
+  const lines = [];
+  const logger = { log: (_level, message, fields) => lines.push([message, fields["cgroup-limit-bytes"]]) };
+  warnOfResizes(logger, 512, () => ({ lowestBytes: limits.shift() }));
+  vi.advanceTimersByTime(70_000);
+  expect(lines).toEqual([1024, 256].map((bytes) => [expect.stringContaining("a restart is needed"), bytes]));
+});

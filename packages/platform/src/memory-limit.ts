@@ -1,20 +1,38 @@
 import { totalmem } from "node:os";
-import { memoryBytesMin } from "@quorate/base";
-import { cgroupLimitBytes } from "./cgroups.ts";
+import { type Logger, memoryBytesMin } from "@quorate/base";
+import { type CgroupLimits, cgroupLimits } from "./cgroups.ts";
+
+const resizeCheckMs = 10_000;
 
 /**
- * Returns the limit of the container. Without one, the process shares its machine, and takes half of it.
- *
- * @param outerBytes the limit of a group that the process may share with others. It can only lower the result.
+ * Returns the limit of the container. Without one, the process shares its machine, and takes half of it. The limit of a
+ * group above it can only lower the result.
  */
 export function defaultMemoryBytes(
   machineBytes: number = totalmem(),
-  containerBytes: number = process.constrainedMemory(),
-  outerBytes: number = cgroupLimitBytes(),
+  { ownBytes, lowestBytes }: CgroupLimits = cgroupLimits(),
 ): number {
-  // Without a container, Node reports nothing, 0 or 2^64.
-  const isContained = containerBytes > 0 && containerBytes < machineBytes;
-  return Math.max(memoryBytesMin, Math.min(outerBytes, Math.floor(isContained ? containerBytes : machineBytes / 2)));
+  const bytes = ownBytes < machineBytes ? ownBytes : Math.floor(machineBytes / 2);
+  return Math.max(memoryBytesMin, Math.min(lowestBytes, bytes));
+}
+
+/**
+ * Logs each change of the cgroup's limit until the process exits, as after a resize of a pod in place. A process sizes
+ * its caches and queues only at its start.
+ */
+export function warnOfResizes(logger: Logger, usedBytes: number, read: () => CgroupLimits = cgroupLimits): void {
+  const atStart = read().lowestBytes;
+  let last = atStart;
+  setInterval(() => {
+    const { lowestBytes } = read();
+    // A read also gives no limit while the process has no free descriptor.
+    if (lowestBytes === last || lowestBytes === Number.POSITIVE_INFINITY) return;
+    last = lowestBytes;
+    if (lowestBytes === atStart) return;
+    const message =
+      "the memory limit of the container or cgroup has changed, and a restart is needed to use it; if --memory-limit is set, adjust it first";
+    logger.log("warn", message, { "cgroup-limit-bytes": lowestBytes, "memory-limit-bytes": usedBytes });
+  }, resizeCheckMs).unref();
 }
 
 /**

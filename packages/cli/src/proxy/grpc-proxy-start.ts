@@ -10,6 +10,7 @@ import {
   pemText,
   type TlsVersions,
   tuneV8,
+  warnOfResizes,
   ZapLogger,
 } from "@quorate/platform";
 import { GatewayError, type GrpcProxySettings, findEndpoints, openClientTls, startGrpcProxy } from "@quorate/proxy";
@@ -230,7 +231,9 @@ export async function startGrpcProxyCommand(c: ProxyCommandContext): Promise<num
   const logger = new ZapLogger(new LogOutputs(["stderr"]), style, "proxy/grpc-proxy.ts:1");
   try {
     const settings = await toSettings(c, logger);
-    tuneV8(memoryLimitOf(c.options));
+    const memoryBytes = memoryLimitOf(c.options);
+    tuneV8(memoryBytes);
+    warnOfResizes(logger, memoryBytes);
     const revokeLeases = await startGrpcProxy(settings, { logger, clock: new NodeClock() });
     endAfter(c.io, revokeLeases);
     await notifyReady(c.io.variables, logger);

@@ -1,7 +1,7 @@
 import { isatty } from "node:tty";
 import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, diskErrorText, type MemberStopReason } from "@quorate/member";
-import { LogOutputs, NodeDisk, notifyReady, notifyStarted, tuneV8, ZapLogger } from "@quorate/platform";
+import { LogOutputs, NodeDisk, notifyReady, notifyStarted, tuneV8, warnOfResizes, ZapLogger } from "@quorate/platform";
 import { AuditOutput } from "../audit/audit-output.ts";
 import { hasWalFiles } from "../boot/member-options.ts";
 import { authVariableIn } from "../auth/required-auth.ts";
@@ -90,6 +90,7 @@ export async function runServer(
       logger.log("info", "Running: ", { args: ["quorate", ...hideSecrets(args)] });
       for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
       tuneV8(command.config.memoryLimitBytes);
+      warnOfResizes(logger, command.config.memoryLimitBytes);
       return await serve(command.config, logger, env, { hooks, terminal });
     }
   }
