@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { blocksOf, canPlayMachines, Machines, names } from "../e2e/support/machines.ts";
-import { ownBinary, type Program, repositoryRoot, Scope } from "../support/index.ts";
+import { freePort, ownBinary, type Program, repositoryRoot, Scope } from "../support/index.ts";
 import { Operator, patient } from "./support.ts";
 
 const scope = new Scope();
@@ -12,10 +12,11 @@ afterAll(() => scope.close());
 const page = "backup.md";
 
 /** Runs the line of the unit with the documented settings. */
-function startUnit(machines: Machines, flags = ""): Program {
+function startUnit(machines: Machines, metrics: string, flags = ""): Program {
   const unit = readFileSync(join(repositoryRoot, "deploy/quorate-backup.service"), "utf8");
   const line = /^ExecStart=\S+quoratectl (.*)$/m.exec(unit)?.[1];
-  const script = machines.translate(`set -a\n${blocksOf(page, "Run the agent")[1]}exec "$0" ${line} ${flags}`);
+  const settings = blocksOf(page, "Run the agent")[1].replace(":2382", metrics);
+  const script = machines.translate(`set -a\n${settings}exec "$0" ${line} ${flags}`);
   return scope.spawn({ name: "agent", command: "sh", args: ["-c", script, ownBinary("quoratectl")] });
 }
 
@@ -32,8 +33,11 @@ test.skipIf(!canPlayMachines)(
       expect(await machines.run("quoratectl --command-timeout=20s get --prefix app/")).toBe("app/a\n1\napp/b\n2\n");
     await machines.run("quoratectl user add root --no-password; quoratectl auth enable; quoratectl put app/a 1");
     await machines.run(blocksOf(page, "Run the agent")[2]);
-    const agent = startUnit(machines);
+    const metrics = `127.0.0.1:${await freePort()}`;
+    const agent = startUnit(machines, metrics);
     await agent.waitForOutput(/following the cluster/, patient.timeoutMs);
+    // QuorateBackupIsOld needs this metric.
+    expect(await (await fetch(`http://${metrics}/metrics`)).text()).toMatch(/^quorate_backup_complete_timestamp/m);
     await machines.run("quoratectl put app/b 2; quoratectl del --prefix app/");
 
     const [fromBackup, find, fromHistory] = blocksOf(page, "Undo a mistake");
@@ -93,7 +97,7 @@ test.skipIf(!canPlayMachines)(
       1,
       expect.stringContaining(accept),
     ]);
-    await startUnit(machines, accept).waitForOutput(/following the cluster/, patient.timeoutMs);
+    await startUnit(machines, metrics, accept).waitForOutput(/following the cluster/, patient.timeoutMs);
     await operator.shipped(await write("put other 4"), 2);
     expect(await machines.run(check)).toMatch(/^0001-.*^0002-.*the cluster had the same keys/ms);
   },

@@ -38,8 +38,13 @@ const endedCredentials: readonly string[] = [
   "InvalidAccessKeyId",
   "TokenRefreshRequired",
 ];
-/** The codes with which Alibaba's OSS and Tencent's COS refuse the bucket in the path. */
-const pathStyleRefusals: readonly string[] = ["SecondLevelDomainForbidden", "PathStyleDomainForbidden"];
+/** The codes with which Alibaba's OSS, Tencent's COS, Huawei's OBS and Volcengine's TOS refuse the bucket in the path. */
+const pathStyleRefusals: readonly string[] = [
+  "SecondLevelDomainForbidden",
+  "PathStyleDomainForbidden",
+  "VirtualHostDomainRequired",
+  "InvalidPathAccess",
+];
 
 class Refusal extends StoreError {
   retryAfterMs = 0;

@@ -64,16 +64,18 @@ describe("the bucket in the host", () => {
   const refusing = (code) => (url) =>
     url.hostname === "b.localhost" ? [200, listingOf(["p/f"])] : [403, errorOf(code)];
 
-  test.each(["SecondLevelDomainForbidden", "PathStyleDomainForbidden"])(
-    "after the refusal %s, running and later requests name the bucket in the host",
-    async (code) => {
-      const { store, asked } = await storeWith(refusing(code));
-      expect(await Promise.all([namesIn(store, ""), namesIn(store, "")])).toEqual([["f"], ["f"]]);
-      asked.length = 0;
-      await store.write("f", [Buffer.from("x")]);
-      expect(asked).toEqual(["b.localhost:9/p/f"]);
-    },
-  );
+  test.each([
+    "SecondLevelDomainForbidden",
+    "PathStyleDomainForbidden",
+    "VirtualHostDomainRequired",
+    "InvalidPathAccess",
+  ])("after the refusal %s, running and later requests name the bucket in the host", async (code) => {
+    const { store, asked } = await storeWith(refusing(code));
+    expect(await Promise.all([namesIn(store, ""), namesIn(store, "")])).toEqual([["f"], ["f"]]);
+    asked.length = 0;
+    await store.write("f", [Buffer.from("x")]);
+    expect(asked).toEqual(["b.localhost:9/p/f"]);
+  });
 
   test.each([
     ["has another code", refusing("AccessDenied"), "http://localhost:9", ["localhost:9/b"]],
