@@ -47,6 +47,36 @@ test("the programs in examples/ wait for a cluster that starts after them", { ti
   expect(takeReportedErrors()).toEqual(new Set(["ClientError"]));
 });
 
+test("the work queue finishes each job once, also those of a killed and of a paused worker", {
+  timeout: 120_000,
+}, async () => {
+  const cluster = await clusterOfTest();
+  const queue = cluster.client().keyspace("queue/");
+  const startWorker = () =>
+    start(read("examples/work-queue.mts").replace("sleep(500,", "sleep(2000,"), cluster.endpoints);
+  const patience = { timeout: 60_000 };
+  const [killed, paused] = [startWorker(), startWorker()];
+  for (const name of ["a", "b", "c", "d"]) await queue.put(`jobs/${name}`, name);
+  await Promise.all([
+    killed.waitForOutput(/working on/).then(() => killed.kill()),
+    paused.waitForOutput(/working on/).then(() => process.kill(paused.pid, "SIGSTOP")),
+  ]);
+  const others = [startWorker(), startWorker()];
+  await expect.poll(() => queue.count({ prefix: "results/" }), patience).toBe(4);
+  process.kill(paused.pid, "SIGCONT");
+  await paused.waitForOutput(/starting again/);
+  for (const other of others) expect((await other.stop()).code, other.output).toBe(0);
+
+  await queue.put("jobs/e", "first");
+  await paused.waitForOutput(/working on e/);
+  await queue.put("jobs/e", "e");
+  await paused.waitForOutput(/finished e/);
+  expect((await queue.list().toArray()).map(({ key, value, version }) => [key, value, version])).toEqual(
+    ["a", "b", "c", "d", "e"].map((name) => [`results/${name}`, name.toUpperCase(), 1]),
+  );
+  takeReportedErrors();
+});
+
 const exampleOf = (page: string) => /^```ts\n(.*?)^```/ms.exec(read(page))[1];
 
 test("the timer of the client's guide runs in one of three processes at a time", { timeout: 120_000 }, async () => {

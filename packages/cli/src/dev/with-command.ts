@@ -13,7 +13,9 @@ const signalled = 128;
 
 /** Settings for another cluster, which must not reach the command. */
 const isForOtherCluster = (name: string): boolean =>
-  /^ETCDCTL_(ENDPOINTS|USER|PASSWORD|CACERT|CERT|KEY|DISCOVERY_SRV\w*|AUTH_JWT_TOKEN)$/.test(name.trim());
+  /^ETCDCTL_(ENDPOINTS|USER|PASSWORD|CACERT|CERT|KEY|CREDENTIALS|CLUSTER_KEY|DISCOVERY_SRV\w*|AUTH_JWT_TOKEN)$/.test(
+    name.trim(),
+  );
 
 /** Tells whether this process has a terminal, even if its input is redirected. */
 function hasTerminal(): boolean {

@@ -6,9 +6,13 @@ import type { User } from "../login.ts";
 import { InputError } from "./errors.ts";
 import { checkInteger, checkName, checkNames, checkOptions, demand } from "./input.ts";
 import { credentialsIn, tlsOptionsOf, type TlsSettings } from "./tls-settings.ts";
+import { endpointsInVariables, tlsInVariables, userInVariables } from "./variables.ts";
 
 export interface ConnectOptions {
-  /** URLs or `host:port`, also separated by commas. Default: `ETCDCTL_ENDPOINTS`, or else `127.0.0.1:2379`. */
+  /**
+   * URLs or `host:port`, also separated by commas. Default: `ETCDCTL_ENDPOINTS`, or else `127.0.0.1:2379`. Without this
+   * option, `tls` and `credentials`, the variables of `quoratectl` also give the certificates and the user.
+   */
   readonly endpoints?: string | readonly string[];
   readonly tls?: TlsSettings | undefined;
   /** The folder from `quorateutl cluster-key issue`, in place of `tls`. New files take effect without a restart. */
@@ -27,10 +31,7 @@ export interface ConnectOptions {
 
 function endpointsOf(options: ConnectOptions): string[] {
   // An unset variable in `{ endpoints: process.env.URLS }` must not select another cluster.
-  const given =
-    "endpoints" in options
-      ? options.endpoints
-      : cleanSetting(process.env["ETCDCTL_ENDPOINTS"] ?? "") || "127.0.0.1:2379";
+  const given = "endpoints" in options ? options.endpoints : endpointsInVariables();
   const texts: readonly unknown[] = Array.isArray(given) ? given : [given];
   const endpoints = texts.flatMap((text) => {
     demand(typeof text === "string", "an endpoint", 'a string such as "http://10.0.0.1:2379"', text);
@@ -83,10 +84,14 @@ export function callerOptionsOf(options: ConnectOptions): CallerOptions {
   demand(oneCluster === true || typeof oneCluster === "bigint", "clusterId", "a hexadecimal ID", clusterId);
   demand(typeof followMembers === "boolean", "followMembers", "true or false", followMembers);
   checkInteger("requestBytesMax", requestBytesMax, 1);
+  const ownTls = credentials === undefined ? tls && tlsOptionsOf(tls) : credentialsIn(credentials);
+  // Other endpoints must not get the password, and the variables must not change the user of other certificates.
+  const usesVariables = !("endpoints" in options) && ownTls === undefined;
+  const allowsTls = endpoints.some((text) => parseEndpoint(text, true).tls);
   return {
     endpoints,
-    tls: credentials === undefined ? tls && tlsOptionsOf(tls) : credentialsIn(credentials),
-    user,
+    tls: usesVariables && allowsTls ? tlsInVariables() : ownTls,
+    user: usesVariables ? (user ?? userInVariables()) : user,
     oneCluster,
     namesLastError: true,
     followMembers,

@@ -46,28 +46,40 @@ export function tlsOptionsOf(tls: TlsSettings): TlsOptions {
   throw new InputError("tls.key does not belong to the first certificate in tls.cert");
 }
 
-function readCredentials(folder: string): TlsOptions {
-  try {
-    const [ca, cert, key] = ["ca", "cert", "key"].map((name) => readBytes(resolve(folder, `${name}.pem`)));
-    return tlsOptionsOf({ ca, cert, key });
-  } catch (cause) {
-    throw new InputError(`credentials must be a folder with ca.pem, cert.pem and key.pem: ${errorText(cause)}`, {
-      cause,
-    });
-  }
-}
+type PemPaths = Readonly<Record<"ca" | "cert" | "key", string>>;
 
-export function credentialsIn(given: string): TlsOptions {
-  checkName("credentials", given);
-  const folder = resolve(cleanSetting(given));
-  let last = readCredentials(folder);
+/**
+ * Reads the files now, and again for each connection.
+ *
+ * @param paths an empty one is left out.
+ * @param rule begins the message if the files cannot be used.
+ */
+export function tlsInFiles(paths: PemPaths, rule: string): TlsOptions {
+  const files = [paths.ca, paths.cert, paths.key].map((path) => path && resolve(path));
+  const read = (): TlsOptions => {
+    try {
+      const [ca, cert, key] = files.map((path) => (path === "" ? undefined : readBytes(path)));
+      return tlsOptionsOf({ ca, cert, key });
+    } catch (cause) {
+      throw new InputError(`${rule}: ${errorText(cause)}`, { cause });
+    }
+  };
+  let last = read();
   const renewed = (): TlsOptions => {
     try {
-      last = readCredentials(folder);
+      last = read();
     } catch {
       // The files are being replaced, so the previous ones stay in use.
     }
     return last;
   };
   return { ...last, renewed };
+}
+
+/** @param setting the option or the variable that names the folder. */
+export function credentialsIn(given: string, setting: string = "credentials"): TlsOptions {
+  checkName(setting, given);
+  const path = (name: string): string => resolve(cleanSetting(given), `${name}.pem`);
+  const paths = { ca: path("ca"), cert: path("cert"), key: path("key") };
+  return tlsInFiles(paths, `${setting} must be a folder with ca.pem, cert.pem and key.pem`);
 }
