@@ -34,12 +34,26 @@ const steps: readonly (readonly string[])[] = [
   ["del", "absent"],
 ];
 
-/** Returns the metrics that count calls and operations. Times and bytes differ between runs. */
+/** Streams, and the requests that have other names in the metrics. */
+const moreSteps: readonly (readonly string[])[] = [
+  ["compaction", "3"],
+  ["watch", "a", "--rev=1"],
+  ["role", "add", "r"],
+  ["role", "grant-permission", "r", "read", "a"],
+  ["user", "add", "root:p"],
+  ["user", "grant-role", "root", "r"],
+  ["user", "revoke-role", "root", "r"],
+  ["role", "revoke-permission", "r", "a"],
+  ["role", "delete", "r"],
+  ["user", "delete", "root"],
+];
+
+/** Returns the metrics that count calls and operations. Times and the bytes of responses differ between runs. */
 async function countsAt(url: string): Promise<ReadonlyMap<string, number>> {
   const page = await (await fetch(`${url}/metrics`)).text();
   const counts = new Map<string, number>();
   for (const [, name = "", value] of page.matchAll(
-    /^((?:grpc_server_|etcd_mvcc_(?:range|put|delete|txn)_total|etcd_debugging_mvcc_keys_total|etcd_server_proposals_(?:committed|applied)_total).*) (\S+)$/gm,
+    /^((?:grpc_server_|etcd_network_client_grpc_received|etcd_server_apply_duration_seconds_count.op="Auth|etcd_mvcc_(?:range|put|delete|txn)_total|etcd_debugging_mvcc_(?:keys_total|compact_revision)|etcd_server_proposals_(?:committed|applied)_total).*) (\S+)$/gm,
   )) {
     counts.set(name, Number(value));
   }
@@ -67,12 +81,14 @@ async function changesOf(program: string): Promise<readonly string[]> {
   const url = endpoints[0] ?? "";
   const changes: string[] = [];
   let before = await settledCountsAt(url);
-  for (const [command = "", ...args] of steps) {
+  for (const [command = "", ...args] of [...steps, ...moreSteps]) {
     await run([command, ...args], endpoints);
     const after = await settledCountsAt(url);
     for (const name of [...after.keys()].sort()) {
       const change = (after.get(name) ?? 0) - (before.get(name) ?? 0);
-      if (change !== 0) changes.push(`${command} ${args.join(" / ")}: ${name} ${change}`);
+      // A compaction of etcd also reads a key.
+      if (change !== 0 && !(command === "compaction" && name === "etcd_mvcc_range_total"))
+        changes.push(`${command} ${args.join(" / ")}: ${name} ${change}`);
     }
     before = after;
   }

@@ -368,7 +368,6 @@ export class QuorateServer {
   #metricsText(): string {
     return this.#metrics.text({
       member: this.member,
-      grpc: this.#listeners.grpc,
       transport: this.#transport,
       config: this.config,
       certificates: this.#certificates,

@@ -2,27 +2,7 @@ import { KVMethods, LeaseMethods } from "@quorate/api";
 import type { CallPeer, UnaryCall } from "@quorate/base";
 import { type RaftRequest, RequestKind } from "@quorate/state";
 import { exponentialBounds, Histogram, type MetricsWriter, type Sample } from "./exposition.ts";
-
-/** etcd's names for the kinds of applied requests. */
-const operations: ReadonlyMap<number, string> = new Map([
-  [RequestKind.range, "Range"],
-  [RequestKind.put, "Put"],
-  [RequestKind.deleteRange, "DeleteRange"],
-  [RequestKind.txn, "Txn"],
-  [RequestKind.compaction, "Compaction"],
-  [RequestKind.leaseGrant, "LeaseGrant"],
-  [RequestKind.leaseRevoke, "LeaseRevoke"],
-  [RequestKind.leaseCheckpoint, "LeaseCheckpoint"],
-  [RequestKind.alarm, "Alarm"],
-  [RequestKind.authStatus, "AuthStatus"],
-  [RequestKind.authUserGet, "AuthUserGet"],
-  [RequestKind.authUserList, "AuthUserList"],
-  [RequestKind.authRoleGet, "AuthRoleGet"],
-  [RequestKind.authRoleList, "AuthRoleList"],
-  [RequestKind.clusterVersionSet, "ClusterVersionSet"],
-  [RequestKind.clusterMemberAttrSet, "ClusterMemberAttrSet"],
-  [RequestKind.downgradeVersionTest, "DowngradeVersionTest"],
-]);
+import { requestNames } from "./request-durations.ts";
 
 /** The methods whose requests are the bodies of entries. */
 const paths: ReadonlyMap<number, string> = new Map([
@@ -64,7 +44,7 @@ export class ApplyMetrics {
     if (ms <= this.#slowMs) return;
     this.#slow += count;
     const source = request && { path: paths.get(kind) ?? "", message: request.body, user: request.username, peer };
-    this.#onSlow(operations.get(kind) ?? "PUT", ms, source);
+    this.#onSlow(requestNames.get(kind) ?? "PUT", ms, source);
   }
 
   /** Called after a range that did not go through the log. */
@@ -78,8 +58,8 @@ export class ApplyMetrics {
     const samples: Sample<Histogram>[] = [];
     for (const [kind, { succeeded, failed }] of this.#times) {
       // Requests of the v2 store have the kind PUT. They set a member's attributes or the cluster version.
-      const op = operations.get(kind) ?? "PUT";
-      const version = operations.has(kind) ? "v3" : "v2";
+      const op = requestNames.get(kind) ?? "PUT";
+      const version = requestNames.has(kind) ? "v3" : "v2";
       if (succeeded.count > 0) samples.push([{ op, success: "true", version }, succeeded]);
       if (failed.count > 0) samples.push([{ op, success: "false", version }, failed]);
     }

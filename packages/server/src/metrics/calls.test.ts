@@ -1,4 +1,4 @@
-import { KVMethods, LockMethods } from "@quorate/api";
+import { KVMethods, LockMethods, TrafficMethods, WatchMethods } from "@quorate/api";
 import { expect, test } from "vitest";
 import { CallMetrics } from "./calls.ts";
 import { MetricsWriter } from "./exposition.ts";
@@ -13,7 +13,7 @@ test("calls are counted by method, except invented methods, which could have any
   call(KVMethods.put);
   call(LockMethods.lock);
   const w = new MetricsWriter();
-  metrics.write(w, { received: 0, sent: 0 });
+  metrics.write(w);
   const started = w
     .text()
     .split("\n")
@@ -24,5 +24,26 @@ test("calls are counted by method, except invented methods, which could have any
   expect(started.filter((line) => !line.endsWith(" 0"))).toEqual([
     'grpc_server_started_total{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} 1',
     'grpc_server_started_total{grpc_method="Lock",grpc_service="v3lockpb.Lock",grpc_type="unary"} 1',
+  ]);
+});
+
+test("the sample of quoratectl top is no slow call, and the messages of a stream are counted", () => {
+  const metrics = new CallMetrics();
+  metrics.hasHistograms = true;
+  for (const path of [TrafficMethods.sample, KVMethods.put]) metrics.callEnded(path, false, 0, 3000);
+  const watch = { path: WatchMethods.watch };
+  metrics.streamReceived(watch, new Uint8Array(7));
+  for (const bytes of [10, 20]) metrics.streamSent(watch, bytes);
+  const w = new MetricsWriter();
+  metrics.write(w);
+  const lines = w
+    .text()
+    .match(/^(etcd_network|grpc_server_handling_seconds_sum|grpc_server_msg.*"Watch").* [1-9]\d*$/gm);
+  expect(lines.map((line) => line.replace(/,grpc_service.*"/, ""))).toEqual([
+    "etcd_network_client_grpc_received_bytes_total 7",
+    "etcd_network_client_grpc_sent_bytes_total 30",
+    'grpc_server_handling_seconds_sum{grpc_method="Put"} 3',
+    'grpc_server_msg_received_total{grpc_method="Watch"} 1',
+    'grpc_server_msg_sent_total{grpc_method="Watch"} 2',
   ]);
 });

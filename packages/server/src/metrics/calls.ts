@@ -10,13 +10,24 @@ interface Method {
   readonly labels: { readonly grpc_type: string; readonly grpc_service: string; readonly grpc_method: string };
   started: number;
   readonly ended: number[];
-  readonly seconds: Histogram;
+  /** Undefined for the methods that etcd lacks. Some wait on purpose, which would raise its alert for slow calls. */
+  readonly seconds: Histogram | undefined;
+  /** The messages of streams. */
+  received: number;
+  sent: number;
 }
 
 /** As in etcd, the methods of these services appear from the start, so that rates are correct from the first call on. */
 const declaredServices = /^\/(etcdserverpb|grpc\.health)\./;
 
 const secondsBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+
+/** Counts as etcd does: a unary call has one message each way even if it fails, and a read that ends a stream is one. */
+function messagesOf({ labels, started, ended, received, sent }: Method): Record<"received" | "sent", number> {
+  const ends = ended.reduce((sum, count) => sum + count, 0);
+  if (labels.grpc_type === "unary") return { received: started, sent: ends };
+  return { received: labels.grpc_type === "bidi_stream" ? received + ends : received, sent };
+}
 
 /** Counts gRPC calls by method and code. */
 export class CallMetrics implements GrpcServerObserver {
@@ -27,6 +38,9 @@ export class CallMetrics implements GrpcServerObserver {
   readonly durations: RequestDurations = new RequestDurations();
   readonly traffic: Traffic = new Traffic();
   readonly #methods: Map<string, Method> = new Map();
+  /** Only the messages count, without headers and frames. */
+  #receivedBytes = 0;
+  #sentBytes = 0;
 
   constructor() {
     for (const path of methods.keys()) if (declaredServices.test(path)) this.#add(path);
@@ -38,7 +52,8 @@ export class CallMetrics implements GrpcServerObserver {
     if (kind === undefined) return undefined;
     const [, service = "", method = ""] = path.split("/");
     const labels = { grpc_type: kind, grpc_service: service, grpc_method: method };
-    const made: Method = { labels, started: 0, ended: statusNames.map(() => 0), seconds: new Histogram(secondsBounds) };
+    const seconds = service.startsWith("quoratepb.") ? undefined : new Histogram(secondsBounds);
+    const made: Method = { labels, started: 0, ended: statusNames.map(() => 0), seconds, received: 0, sent: 0 };
     this.#methods.set(path, made);
     return made;
   }
@@ -52,10 +67,12 @@ export class CallMetrics implements GrpcServerObserver {
     const method = this.#methods.get(path) ?? this.#add(path);
     if (method === undefined) return;
     method.ended[code] = (method.ended[code] ?? 0) + 1;
-    if (this.hasHistograms) method.seconds.observe(tookMs / 1000);
+    if (this.hasHistograms) method.seconds?.observe(tookMs / 1000);
   }
 
   unaryEnded(call: UnaryCall, code: number, tookMs: number, responseBytes: number): void {
+    this.#receivedBytes += call.message.length;
+    this.#sentBytes += responseBytes;
     if (call.readType !== undefined) this.durations.observe(call.readType, code === 0, tookMs);
     this.traffic.onUnary(call, tookMs, responseBytes);
     if (this.onSlow !== undefined && tookMs > this.onSlow.ms)
@@ -63,24 +80,29 @@ export class CallMetrics implements GrpcServerObserver {
   }
 
   streamReceived(call: Call, message: Uint8Array): void {
+    const method = this.#methods.get(call.path);
+    if (method !== undefined) method.received += 1;
+    this.#receivedBytes += message.length;
     this.traffic.onStreamRequest(call, message);
   }
 
   streamSent(call: Call, bytes: number): void {
+    const method = this.#methods.get(call.path);
+    if (method !== undefined) method.sent += 1;
+    this.#sentBytes += bytes;
     this.traffic.onStreamResponse(call, bytes);
   }
 
-  /** @param bytes total of all connections since the start. */
-  write(w: MetricsWriter, bytes: { readonly received: number; readonly sent: number }): void {
+  write(w: MetricsWriter): void {
     w.counter(
       "etcd_network_client_grpc_received_bytes_total",
-      "Incoming gRPC traffic of all clients, in bytes.",
-      bytes.received,
+      "Size of the messages from all clients, in bytes.",
+      this.#receivedBytes,
     );
     w.counter(
       "etcd_network_client_grpc_sent_bytes_total",
-      "Outgoing gRPC traffic to all clients, in bytes.",
-      bytes.sent,
+      "Size of the messages to all clients, in bytes.",
+      this.#sentBytes,
     );
     this.durations.write(w);
     const counted = [...this.#methods.values()];
@@ -99,21 +121,19 @@ export class CallMetrics implements GrpcServerObserver {
     w.histogram(
       "grpc_server_handling_seconds",
       "Time from the start of a gRPC call to its end. Needs --metrics=extensive.",
-      this.hasHistograms ? counted.map(({ labels, seconds }) => [labels, seconds] as const) : [],
+      this.hasHistograms ? counted.flatMap(({ labels, seconds }) => (seconds ? [[labels, seconds] as const] : [])) : [],
     );
-    // etcd counts a unary call as one message received at its start and one sent at its end, even after a failure.
-    const unary = counted.filter(({ labels }) => labels.grpc_type === "unary");
     w.metric(
       "grpc_server_msg_received_total",
       "counter",
-      "Requests of unary gRPC calls. Messages in streams do not count.",
-      unary.map(({ labels, started }) => [labels, started] as const),
+      "Requests of unary gRPC calls and messages in streams. The end of a bidirectional stream counts as one.",
+      counted.map((method) => [method.labels, messagesOf(method).received] as const),
     );
     w.metric(
       "grpc_server_msg_sent_total",
       "counter",
-      "Answers to unary gRPC calls, including errors. Messages in streams do not count.",
-      unary.map(({ labels, ended }) => [labels, ended.reduce((sum, count) => sum + count, 0)] as const),
+      "Answers to unary gRPC calls, including errors, and messages in streams.",
+      counted.map((method) => [method.labels, messagesOf(method).sent] as const),
     );
   }
 }

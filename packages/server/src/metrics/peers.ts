@@ -5,12 +5,26 @@ import { exponentialBounds, zeroOrOne, Histogram, type MetricsWriter } from "./e
 
 const roundTripBounds = exponentialBounds(0.0001, 2, 16);
 
+/** The weight of a new probe in the moving average, as for TCP's smoothed round trip time (RFC 6298). */
+const probeWeight = 1 / 8;
+
+interface Link {
+  /** Starts at 0, as in etcd. Its alert expects that one late probe, as during a pause of the peer, counts little. */
+  smoothedMs: number;
+  readonly seconds: Histogram;
+}
+
 /** Measures round trips to peers, and counts the bytes sent and received. */
 export class PeerMetrics {
-  readonly #roundTrips: ByMember<Histogram> = new ByMember(() => new Histogram(roundTripBounds));
+  readonly #roundTrips: ByMember<Link> = new ByMember(() => ({
+    smoothedMs: 0,
+    seconds: new Histogram(roundTripBounds),
+  }));
 
   readonly onRoundTrip = (peer: MemberId, ms: number): void => {
-    this.#roundTrips.of(peer).observe(ms / 1000);
+    const link = this.#roundTrips.of(peer);
+    link.smoothedMs += probeWeight * (ms - link.smoothedMs);
+    link.seconds.observe(link.smoothedMs / 1000);
   };
 
   write(w: MetricsWriter, self: MemberId, transport: PeerTransport): void {
@@ -42,8 +56,8 @@ export class PeerMetrics {
     w.metric("etcd_network_active_peers", "gauge", "1 while this member can reach the peer, else 0.", active);
     w.histogram(
       "etcd_network_peer_round_trip_time_seconds",
-      "Time until a peer answers a probe of this member.",
-      this.#roundTrips.entries().map(([id, histogram]) => [{ To: hexId(id) }, histogram] as const),
+      "Moving average of the time until a peer answers a probe of this member.",
+      this.#roundTrips.entries().map(([id, { seconds }]) => [{ To: hexId(id) }, seconds] as const),
     );
     const known = traffic.map(({ id }) => [{ Local: local, Remote: hexId(id) }, 1] as const);
     w.metric("etcd_network_known_peers", "gauge", "1 for each peer of this member, reachable or not.", known);

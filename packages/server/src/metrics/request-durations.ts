@@ -3,9 +3,11 @@ import { exponentialBounds, Histogram, type MetricsWriter, type Sample } from ".
 
 const bounds = exponentialBounds(0.001, 2, 14);
 
-/** etcd names a proposal after its field of `InternalRaftRequest`. */
-const typeOfKind: ReadonlyMap<number, string> = new Map(
-  Object.entries(RequestKind).map(([name, kind]) => [kind, name.charAt(0).toUpperCase() + name.slice(1)]),
+/** etcd names a proposal after its field of `InternalRaftRequest`. Those of the v2 store are missing here. */
+export const requestNames: ReadonlyMap<number, string> = new Map(
+  Object.entries(RequestKind)
+    .filter(([, kind]) => kind > RequestKind.v2)
+    .map(([name, kind]) => [kind, name.charAt(0).toUpperCase() + name.slice(1)]),
 );
 
 /** Measures the latency of reads and proposals by type, as etcd 3.7 does. */
@@ -25,7 +27,7 @@ export class RequestDurations {
 
   /** As in etcd, an applied entry is a success, even if its outcome is a refusal. */
   onProposalEnded(kind: number, isApplied: boolean, ms: number): void {
-    this.observe(typeOfKind.get(kind) ?? "Unknown", isApplied, ms);
+    this.observe(requestNames.get(kind) ?? "Unknown", isApplied, ms);
   }
 
   write(w: MetricsWriter): void {

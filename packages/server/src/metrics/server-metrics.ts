@@ -1,5 +1,4 @@
 import { indexBytesMax } from "@quorate/base";
-import type { GrpcServer } from "@quorate/grpc";
 import { compactsNearQuota, type Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
 import { unenforcedNotices } from "../flags/enforceable.ts";
@@ -29,7 +28,6 @@ import { watchMetrics } from "./watches.ts";
 /** What the metrics are read from. */
 export interface MetricsSources {
   readonly member: Member;
-  readonly grpc: GrpcServer;
   readonly transport: PeerTransport;
   readonly config: ServerConfig;
   readonly certificates: CertificateWatch;
@@ -62,7 +60,7 @@ export class ServerMetrics {
 
   /** Returns the metrics in Prometheus' text format. */
   text(sources: MetricsSources): string {
-    const { member, grpc, transport, config, certificates, access, status, disk } = sources;
+    const { member, transport, config, certificates, access, status, disk } = sources;
     const w = new MetricsWriter();
     serverMetrics(w, member, config);
     membershipMetrics(w, member, status.latest);
@@ -81,7 +79,7 @@ export class ServerMetrics {
     watchMetrics(w, member.watches);
     leaseMetrics(w, member);
     this.applies.write(w);
-    this.calls.write(w, grpc.bytes());
+    this.calls.write(w);
     this.peers.write(w, member.id, transport);
     this.requests.write(w);
     this.snapshots.write(w);

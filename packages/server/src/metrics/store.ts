@@ -56,8 +56,8 @@ export class StoreMetrics {
     );
     w.gauge(
       "etcd_debugging_mvcc_compact_revision",
-      "History before this revision is compacted. 0 before the first compaction.",
-      Math.max(0, stateMachine.store.compactRevision),
+      "History before this revision is compacted. -1 before the first compaction.",
+      stateMachine.store.compactRevision,
     );
     w.gauge("etcd_debugging_mvcc_keys_total", "Keys that exist at the newest revision.", stateMachine.store.keys);
     const { counts } = stateMachine.kv;
