@@ -96,11 +96,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await press(page, "Close");
     await press(page, "Undo…");
     await see(page, '"app/users/1000": it has changed again since');
-    await press(page, "Close");
-    await keys.put("app/users/1000", "<img src=x>");
-    await press(page, "Undo…");
     expect(await apply(page)).toContain("--revisions=");
-    expect(await keys.count()).toBe(153);
+    expect([await keys.count(), (await keys.get("app/users/1000")).value]).toEqual([153, "after the preview"]);
     expect(await page.getByRole("button", { name: "Undo…" }).count()).toBe(0);
   });
 
@@ -131,7 +128,18 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await see(locks, "shard-154");
     await press(card(page, "Leases"), "Next →");
     await see(card(page, "Leases"), "jobs/report");
+    await press(card(page, "Leases"), "← Previous");
+    await press(locks, "← Previous");
+    await follow(locks.getByRole("row", { name: "jobs/report" }), holder.leaseId.toString(16));
+    await see(card(page, "Leases"), "jobs/report");
+    expect(await card(page, "Leases").getByRole("rowheader").count()).toBe(1);
     await inspect(page, `${program}-locks`);
+    await press(page, `Revoke ${holder.leaseId.toString(16)}`);
+    await see(page, "3 keys will be deleted");
+    await holder.lock("jobs/late");
+    await press(page, "Apply");
+    await see(page, "The lease has other keys than this dialog shows");
+    await press(page, "Close");
     await press(page, `Revoke ${holder.leaseId.toString(16)}`);
     await see(page, `Lease ${waiter.leaseId.toString(16)} gets it`);
     await apply(page);
@@ -158,11 +166,15 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     const history = usage.getByRole("row", { name: "<b>/ 1 " }).locator(".shares .history");
     expect((await history.boundingBox())?.width).toBeGreaterThan(100);
     await inspect(page, `${program}-space`);
-    for (const action of ["Compact…", "Defragment…", "Disarm…"]) {
-      await press(page, action);
-      await apply(page);
-    }
+    await press(page, "Compact…");
+    await apply(page);
+    await press(page, "Defragment…");
+    await see(page, /gives back about [\d.]+ MiB/);
+    await apply(page);
+    await press(page, "Disarm…");
+    await apply(page);
     await see(page, "No alarm is active");
+    await see(usage, "A measurement reads a whole snapshot");
     await press(usage, "Measure");
     await see(usage.getByRole("row", { name: "<b>/ 1 " }), /^0.0 KiB$/);
     await put();

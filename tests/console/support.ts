@@ -102,8 +102,8 @@ export async function inspect(page: Page, name: string): Promise<void> {
   };
   await shoot("");
   await page.emulateMedia({ colorScheme: "dark" });
-  await page.setViewportSize({ width: 380, height: 760 });
-  await expect.poll(() => page.evaluate("document.documentElement.scrollWidth"), { timeout: 10_000 }).toBe(380);
+  await page.setViewportSize({ width: 375, height: 760 });
+  await expect.poll(() => page.evaluate("document.documentElement.scrollWidth"), { timeout: 10_000 }).toBe(375);
   await shoot("-narrow-dark");
   await page.emulateMedia({ colorScheme: "light" });
   await page.setViewportSize({ width: 1200, height: 760 });

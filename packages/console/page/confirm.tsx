@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { ClusterChange, Undoable } from "../src/messages.ts";
 import { ValueDiff } from "./difference.tsx";
 import { CommandBox, Loaded, StepList } from "./parts.tsx";
-import { ask, usePolled } from "./server.ts";
+import { ask, LostResponseError, usePolled } from "./server.ts";
 
 export interface PendingChange {
   readonly change: ClusterChange;
@@ -34,6 +34,9 @@ export function Confirm({
   const preview = usePolled("preview", { change });
   const [run, setRun] = useState<"waiting" | "running" | Error>("waiting");
   useEffect(() => dialog.current?.showModal(), []);
+  const isUnknown = run instanceof LostResponseError;
+  // A save compares first, and succeeds if the key has the value already.
+  const mayRepeat = isUnknown && change.kind === "save";
   const apply = (): void => {
     setRun("running");
     ask("change", { change, basis: preview.value?.basis ?? "" }).then(
@@ -72,7 +75,14 @@ export function Confirm({
           </>
         )}
       </Loaded>
-      {run instanceof Error && (
+      {isUnknown && (
+        <p class="problem warn" role="status">
+          The outcome is unknown, so this change may have happened.{" "}
+          {mayRepeat ? "It is safe to apply it again." : "Look at its effect before you repeat it."}
+          {`\n${run.message}`}
+        </p>
+      )}
+      {run instanceof Error && !isUnknown && (
         <p class="problem" role="alert">
           {run.message}
         </p>
@@ -88,7 +98,7 @@ export function Confirm({
           <button
             type="button"
             class="primary"
-            disabled={preview.value === undefined || run !== "waiting"}
+            disabled={preview.value === undefined || (run !== "waiting" && !mayRepeat)}
             onClick={apply}
           >
             {run === "running" ? "Working…" : "Apply"}

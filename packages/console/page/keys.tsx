@@ -190,7 +190,7 @@ export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: 
           onType={(text) => setLastFilter({ prefix, text })}
         />
       </Card>
-      <div class="stack">
+      <div class={selected === undefined ? "stack" : "stack opened"}>
         {selected !== undefined && (
           <Value key={selected} name={selected} route={route} hasQuorum={hasQuorum} onChanged={refresh} />
         )}

@@ -1,19 +1,36 @@
 /** Who holds which lock, and the leases with their keys. */
 import type { JSX } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import { type LeasePage, rowsPerPage } from "../src/messages.ts";
+import { type LeasePage, type LockRow, rowsPerPage } from "../src/messages.ts";
 import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
-import { Card, Loaded, DataTable } from "./parts.tsx";
+import { Card, LeaseLink, Loaded, DataTable } from "./parts.tsx";
 import { usePolled } from "./server.ts";
 
 const more = (count: number): string => (count > 0 ? ` and ${count.toLocaleString("en-US")} more` : "");
 
+function Owners({ owners }: { owners: LockRow["queue"] }): JSX.Element {
+  return (
+    <code>
+      {owners.map(({ lease, value }, at) => (
+        <>
+          {at > 0 && ", "}
+          {value === "" ? (
+            <LeaseLink id={lease} />
+          ) : (
+            <>
+              {shown(value)} (<LeaseLink id={lease} />)
+            </>
+          )}
+        </>
+      ))}
+    </code>
+  );
+}
+
 function Locks({ locks, searched, total, lockTotal }: LeasePage): JSX.Element | null {
   if (locks.length === 0 && (searched < total || lockTotal > 0)) return null;
   if (locks.length === 0) return <p class="quiet">Nobody holds a lock or takes part in an election.</p>;
-  const owner = ({ lease, value }: { lease: string; value: string }): string =>
-    value === "" ? lease : `${shown(value)} (${lease})`;
   return (
     <DataTable columns={["Name", "Holder", "Time left", "Queue"]}>
       {locks.map(({ name, queue, holders, count, secondsLeft }) => (
@@ -22,12 +39,12 @@ function Locks({ locks, searched, total, lockTotal }: LeasePage): JSX.Element | 
             <code>{shown(name)}</code>
           </th>
           <td>
-            <code>{queue.slice(0, holders).map(owner).join(", ")}</code>
+            <Owners owners={queue.slice(0, holders)} />
           </td>
           <td class="tight">{secondsLeft === undefined ? "–" : `${secondsLeft} s`}</td>
           <td>
             {count === holders && "nobody"}
-            {queue.length > holders && <code>{queue.slice(holders).map(owner).join(", ")}</code>}
+            {queue.length > holders && <Owners owners={queue.slice(holders)} />}
             {more(count - queue.length)}
             {count > holders && queue.length === holders && ", who may hold it too"}
           </td>
@@ -62,12 +79,12 @@ function Paging({
   );
 }
 
-export function LeasesScreen(): JSX.Element {
+export function LeasesScreen({ only }: { only: string | undefined }): JSX.Element {
   const propose = useContext(Propose);
   const [offset, setOffset] = useState(0);
   const [lockOffset, setLockOffset] = useState(0);
   const [isSearching, setSearching] = useState(false);
-  const page = usePolled("leases", { offset, lockOffset }, isSearching ? 200 : 2000);
+  const page = usePolled("leases", { offset, lockOffset, id: only }, isSearching ? 200 : 2000);
   const { total = 0, searched = 0, lockTotal = 0 } = page.value ?? {};
   useEffect(() => setSearching(searched < total), [searched, total]);
   return (
@@ -83,11 +100,21 @@ export function LeasesScreen(): JSX.Element {
         )}
         <Loaded from={page}>{(value) => <Locks {...value} />}</Loaded>
       </Card>
-      <Card title="Leases" actions={<Paging offset={offset} total={total} onTurn={setOffset} />}>
+      <Card
+        title="Leases"
+        focus={page.value && only}
+        actions={
+          only === undefined ? (
+            <Paging offset={offset} total={total} onTurn={setOffset} />
+          ) : (
+            <a href="#leases">Show all leases</a>
+          )
+        }
+      >
         <Loaded from={page}>
           {({ leases }) =>
             leases.length === 0 ? (
-              <p class="quiet">There are no leases.</p>
+              <p class="quiet">{only === undefined ? "There are no leases." : `Lease ${only} has ended.`}</p>
             ) : (
               <DataTable columns={["Lease", "Time left", "Keys", ""]}>
                 {leases.map(({ id, secondsLeft, ttlSeconds, keys, keyCount }) => (

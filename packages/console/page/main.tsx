@@ -9,6 +9,7 @@ import { Confirm, Propose, type PendingChange } from "./confirm.tsx";
 import { KeysScreen } from "./keys.tsx";
 import { LeasesScreen } from "./leases.tsx";
 import { MembersScreen } from "./members.tsx";
+import { Card, CommandBox } from "./parts.tsx";
 import { Findings, QuorumScreen } from "./quorum.tsx";
 import { useRoute } from "./route.ts";
 import { OfflineError, usePolled } from "./server.ts";
@@ -45,23 +46,25 @@ function App(): JSX.Element {
   const route = useRoute();
   const screen = Object.hasOwn(screens, route.screen) ? (route.screen as Screen) : "quorum";
   const [request, setRequest] = useState<PendingChange>();
-  const [offer, setOffer] = useState<PendingChange & { readonly text: string }>();
+  const [offer, setOffer] = useState<PendingChange & Pick<Undoable, "text" | "command">>();
+  const [applied, setApplied] = useState(0);
   const onApplied = (undoable: Undoable | null): void => {
-    if (undoable !== null) setOffer({ text: undoable.text, change: undoable.undo, onDone: request?.onDone });
+    setApplied(applied + 1);
+    if (undoable !== null) setOffer({ ...undoable, change: undoable.undo, onDone: request?.onDone });
     else if (request === offer) setOffer(undefined);
   };
   // A joint configuration may last less than a second.
   const [isChanging, setChanging] = useState(false);
   const { value: state, error } = usePolled("state", {}, isChanging ? 150 : 1000, Number(request === undefined));
   useEffect(() => setChanging(state?.operation !== undefined), [state]);
-  const health = usePolled("health", {}, 1600);
+  const health = usePolled("health", {}, 1600, applied);
   const content =
     state &&
     {
       quorum: () => <QuorumScreen state={state} health={health} isStale={error !== undefined} />,
       members: () => <MembersScreen state={state} />,
       keys: () => <KeysScreen route={route} hasQuorum={state.hasQuorum} />,
-      leases: () => <LeasesScreen />,
+      leases: () => <LeasesScreen only={route.lease} />,
       space: () => <SpaceScreen health={health} />,
       clients: () => <ClientsScreen />,
     }[screen]();
@@ -98,12 +101,16 @@ function App(): JSX.Element {
         )}
         {error !== undefined && state === undefined && <Findings health={health} />}
         {offer !== undefined && screen === "keys" && (
-          <p class="row" role="status">
-            <span class="lines">{offer.text}</span>
-            <button type="button" onClick={() => setRequest(offer)}>
-              Undo…
-            </button>
-          </p>
+          <Card title="Undo" focus={offer.command}>
+            <p class="row" role="status">
+              <span class="lines">{offer.text}</span>
+              <button type="button" onClick={() => setRequest(offer)}>
+                Undo…
+              </button>
+            </p>
+            <p class="quiet">After a reload or another deletion, only this command undoes it:</p>
+            <CommandBox text={offer.command} />
+          </Card>
         )}
         <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
       </main>

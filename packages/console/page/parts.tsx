@@ -1,7 +1,7 @@
 /** Small parts that several screens use. */
 import { counted } from "@quorate/doctor/finding";
 import type { ComponentChildren, JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { CanLose, StepRow } from "../src/messages.ts";
 import { OfflineError, type Polled } from "./server.ts";
 
@@ -11,14 +11,22 @@ export const toleranceCell = ({ members, zones }: CanLose, hasZones = true): str
 export function Card({
   title,
   actions,
+  focus,
   children,
 }: {
   title: string;
   actions?: ComponentChildren;
+  /** Names what the user has opened. Each new name scrolls the head of the card into the window. */
+  focus?: string | undefined;
   children: ComponentChildren;
 }): JSX.Element {
+  const card = useRef<HTMLElement>(null);
+  useEffect(() => {
+    const top = card.current?.getBoundingClientRect().top ?? 0;
+    if (focus !== undefined && (top < 0 || top > innerHeight / 2)) card.current?.scrollIntoView();
+  }, [focus]);
   return (
-    <section class="card" aria-label={title}>
+    <section class="card" aria-label={title} ref={card}>
       <header>
         <h2>{title}</h2>
         {actions !== undefined && <div class="row">{actions}</div>}
@@ -27,6 +35,8 @@ export function Card({
     </section>
   );
 }
+
+export const LeaseLink = ({ id }: { id: string }): JSX.Element => <a href={`#leases?lease=${id}`}>{id}</a>;
 
 export function Problem({ error }: { error: Error | undefined }): JSX.Element | null {
   // The top of the page tells that it is offline.

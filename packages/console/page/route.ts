@@ -12,6 +12,8 @@ export interface KeysRoute {
 
 export interface Route extends KeysRoute {
   readonly screen: string;
+  /** The one lease that its screen shows. */
+  readonly lease: string | undefined;
 }
 
 /** Keys are bytes, and `encodeURIComponent` takes only text. */
@@ -39,6 +41,7 @@ function routeOf(hash: string): Route {
   const revision = Number(field("revision"));
   return {
     screen,
+    lease: field("lease"),
     key,
     folder: folder === undefined ? folderOf(key) : percentDecoded(folder),
     revision: Number.isSafeInteger(revision) && revision > 0 ? revision : 0,

@@ -1,6 +1,6 @@
 /** Asks the server of the console. */
 import { useEffect, useState } from "preact/hooks";
-import type { Api } from "../src/messages.ts";
+import { type Api, unknownOutcomeStatus } from "../src/messages.ts";
 
 type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
 type AnswerOf<Name extends keyof Api> = Awaited<ReturnType<Api[Name]>>;
@@ -8,17 +8,22 @@ type AnswerOf<Name extends keyof Api> = Awaited<ReturnType<Api[Name]>>;
 /** The page has lost its server, which is not the same as a cluster that does not answer. */
 export class OfflineError extends Error {}
 
+/** The response to a change is lost, so it may have happened. */
+export class LostResponseError extends Error {}
+
 export const withToken = (path: string): string =>
   `${path}?token=${encodeURIComponent(new URLSearchParams(location.search).get("token") ?? "")}`;
 
 export async function ask<Name extends keyof Api>(name: Name, request: RequestOf<Name>): Promise<AnswerOf<Name>> {
-  const response = await fetch(withToken(`/api/${name}`), { method: "POST", body: JSON.stringify(request) }).catch(
-    () => undefined,
-  );
-  if (response === undefined)
-    throw new OfflineError("quorate console does not answer. Start it again, and open the address that it prints.");
-  if (response.ok) return (await response.json()) as AnswerOf<Name>;
-  throw new (response.status === 401 ? OfflineError : Error)((await response.text()).trim());
+  const { status, text } = await fetch(withToken(`/api/${name}`), { method: "POST", body: JSON.stringify(request) })
+    .then(async (response) => ({ status: response.status, text: await response.text() }))
+    .catch(() => {
+      if (name === "change") throw new LostResponseError("The connection to quorate console broke.");
+      throw new OfflineError("quorate console does not answer. Start it again, and open the address that it prints.");
+    });
+  if (status === 200) return JSON.parse(text) as AnswerOf<Name>;
+  if (status === unknownOutcomeStatus) throw new LostResponseError(text.trim());
+  throw new (status === 401 ? OfflineError : Error)(text.trim());
 }
 
 /** After a failure, `value` is the last answer. */

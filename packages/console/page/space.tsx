@@ -1,7 +1,7 @@
 /** The size of the databases, alarms, and curves of requests and of the disks. */
 import { sizeText } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
-import { useContext, useEffect, useRef } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import type { Health, Point } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
@@ -77,9 +77,15 @@ function Curve({
 export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element {
   const propose = useContext(Propose);
   const { revision = 0, alarms = [], points = [] } = health.value ?? {};
+  // A compaction outdates the measurement, so it drops the card that holds it.
+  const [compactions, setCompactions] = useState(0);
   const actions = (
     <>
-      <button type="button" disabled={revision === 0} onClick={() => propose({ kind: "compact", revision })}>
+      <button
+        type="button"
+        disabled={revision === 0}
+        onClick={() => propose({ kind: "compact", revision }, () => setCompactions(compactions + 1))}
+      >
         Compact…
       </button>
       <button type="button" onClick={() => propose({ kind: "defragment" })}>
@@ -136,7 +142,7 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
           )}
         </Loaded>
       </Card>
-      <UsageCard />
+      <UsageCard key={compactions} />
       <div class="columns even">
         <Curve title="Requests" unit="per second" tickUnit="/s" points={points} field="requestsPerSecond" />
         <Curve

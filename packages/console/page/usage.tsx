@@ -59,7 +59,17 @@ function Drawing({ total, prefixes, mostRevisions }: Usage): JSX.Element {
 }
 
 function Measurement(): JSX.Element {
-  return <Loaded from={usePolled("usage", {})}>{(usage) => <Drawing {...usage} />}</Loaded>;
+  const [time] = useState(() => new Date().toLocaleTimeString());
+  return (
+    <Loaded from={usePolled("usage", {})}>
+      {(usage) => (
+        <>
+          <p class="quiet">Measured at {time}. Later writes and compactions are missing here.</p>
+          <Drawing {...usage} />
+        </>
+      )}
+    </Loaded>
+  );
 }
 
 export function UsageCard(): JSX.Element {

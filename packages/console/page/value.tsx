@@ -4,7 +4,7 @@ import { useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } fro
 import type { ValueVersion, VersionRow } from "../src/messages.ts";
 import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
-import { Card, Loaded } from "./parts.tsx";
+import { Card, LeaseLink, Loaded } from "./parts.tsx";
 import { keysHref, type KeysRoute, mayDiscardDraft, navigate, useDraftGuard } from "./route.ts";
 import { usePolled } from "./server.ts";
 import { editedValue, formsOf, isValidIn, type ValueForm } from "./value-forms.ts";
@@ -100,7 +100,12 @@ function Editor({
         <span class="quiet">
           {found === null
             ? `This key ${isOld ? "did" : "does"} not exist.`
-            : `Version ${found.version}, written at revision ${found.modRevision}${found.lease === undefined ? "" : `, lease ${found.lease}`}`}
+            : `Version ${found.version}, written at revision ${found.modRevision}`}
+          {found?.lease !== undefined && (
+            <>
+              , lease <LeaseLink id={found.lease} />
+            </>
+          )}
         </span>
       </div>
       <textarea
@@ -184,7 +189,7 @@ export function Value({
   );
   return (
     <>
-      <Card title={shown(name)} actions={actions}>
+      <Card title={shown(name)} actions={actions} focus={version.value === undefined ? undefined : name}>
         {revision > 0 && (
           <p class="warn" role="status">
             This is the value at revision {revision}.{" "}

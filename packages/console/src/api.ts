@@ -1,6 +1,6 @@
 /** Answers the page, with clients of one cluster. */
 import { type ClusterStatusResponse, type MemberHealth, newMachineWords, policyLines, shellWord } from "@quorate/api";
-import { hexId } from "@quorate/base";
+import { hexId, toLeaseId } from "@quorate/base";
 import { Caller, type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
 import {
   type CommandStart,
@@ -21,7 +21,7 @@ import { LockSearch } from "./lock-search.ts";
 import type { Api, ClusterChange, MemberRow } from "./messages.ts";
 import { Monitor } from "./monitor.ts";
 import { Operations } from "./operations.ts";
-import { bytesOf, counterOf, faultText, memberRow, toOperationRow, Refusal } from "./rows.ts";
+import { bytesOf, counterOf, faultText, memberRow, parseIdField, toOperationRow, Refusal } from "./rows.ts";
 import { readFromSurvivor } from "./survivor.ts";
 import { readKeyVersions } from "./versions.ts";
 
@@ -159,15 +159,23 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     modRevision: ({ key }) => modRevisionOf(read, bytesOf(key)),
     versions: ({ key, mayScan }) => readKeyVersions(client, options, bytesOf(key), mayScan === true, caller.closing),
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),
-    leases: ({ offset, lockOffset = 0 }) =>
-      leasePage(client, lockSearch, { leases: counterOf(offset), locks: counterOf(lockOffset) }),
+    leases: ({ offset, lockOffset = 0, id }) =>
+      leasePage(
+        client,
+        lockSearch,
+        { leases: counterOf(offset), locks: counterOf(lockOffset) },
+        id === undefined ? undefined : toLeaseId(parseIdField(id)),
+      ),
     usage: () => (usage ??= usageOfCluster(client, { signal: caller.closing }).finally(() => (usage = undefined))),
     top: () =>
       (top ??= sampleCluster(client, options, { durationMs: sampleMs, signal: caller.closing }).finally(
         () => (top = undefined),
       )),
     preview: async ({ change }) => ({ basis: "", ...(await actionOf(change).preview()) }),
-    change: async ({ change, basis }) => (await actionOf(change).run(String(basis))) ?? null,
+    change: async ({ change, basis }) =>
+      (await actionOf(change)
+        .run(String(basis))
+        .finally(() => void monitor.expire())) ?? null,
   };
   return {
     api,

@@ -1,5 +1,5 @@
 /** The changes of members and of space that the page can ask for. */
-import { AlarmAction, canLoseText, editText, newMemberEdit, survivesLess } from "@quorate/api";
+import { AlarmAction, AlarmType, canLoseText, editText, newMemberEdit, survivesLess } from "@quorate/api";
 import { hexId, toMemberId } from "@quorate/base";
 import type { Edit } from "@quorate/client";
 import { alarmsIn, type ObservedMember, sizeText } from "@quorate/doctor";
@@ -160,11 +160,13 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
           ? "CORRUPT ends, and a member with wrong data serves again. Replace that member first."
           : `${type} ends. It returns if the database is still full.`,
       );
-      return { title: "Disarm all alarms", effects, command: ctl("alarm", "disarm") };
+      return { title: "Disarm all alarms", effects, command: ctl("alarm", "disarm"), basis: [...types].join() };
     },
-    run: async () => {
-      for (const alarm of (await client.alarm({ action: AlarmAction.GET })).alarms)
-        await client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE });
+    run: async (basis) => {
+      const { alarms } = await client.alarm({ action: AlarmAction.GET });
+      if (alarms.some(({ alarm }) => alarm === AlarmType.CORRUPT) && !basis.includes("CORRUPT"))
+        throw new Refusal("The alarm CORRUPT was raised after this dialog opened. Nothing was disarmed. Look again.");
+      for (const alarm of alarms) await client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE });
     },
   }),
 };

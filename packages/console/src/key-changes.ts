@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import {
   CompareResult,
   CompareTarget,
+  decodeKeyValue,
   newCompare,
   newDeleteRangeRequest,
   newPutRequest,
@@ -10,6 +11,7 @@ import {
   shellWord,
 } from "@quorate/api";
 import { goQuoteBytes, hexId, leaseHex, toLeaseId } from "@quorate/base";
+import { isOutcomeUnknown } from "@quorate/client";
 import { counted } from "@quorate/doctor";
 import {
   applyPlan,
@@ -24,9 +26,9 @@ import {
   shortKeyText as named,
   skipLine,
 } from "@quorate/keys";
-import type { Actions } from "./actions.ts";
+import type { Actions, Tools } from "./actions.ts";
 import { readLease, readLock } from "./leases.ts";
-import { rowsPerPage } from "./messages.ts";
+import { type LeaseRow, rowsPerPage } from "./messages.ts";
 import { bytesOf, counterOf, parseIdField, Refusal } from "./rows.ts";
 
 const searchSilenceMs = 5000;
@@ -44,6 +46,15 @@ function keyOf(base64: string): Buffer {
   return key;
 }
 
+const undoCommand = (ctl: Tools["ctl"], key: Buffer, isPrefix: boolean, ...flags: string[]): string =>
+  // A shell would cut the key at a zero byte, and the command would change other keys.
+  key.includes(0)
+    ? "# No command line can contain the zero byte of this key."
+    : `${ctl("undo", ...flags, isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
+
+/** The keys of a lease, as far as a preview shows them. */
+const shownKeys = ({ keyCount, keys }: LeaseRow): string => `${keyCount} ${keys.join()}`;
+
 export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = {
   save: ({ client, ctl }, change) => {
     const key = keyOf(change.key);
@@ -51,6 +62,11 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
     const modRevision = counterOf(change.modRevision);
     const lease = toLeaseId(change.lease === undefined ? 0n : parseIdField(change.lease));
     const put = `put ${lease === 0n ? "" : `--lease=${leaseHex(lease)} `}-- ${goQuoteBytes(key)} ${goQuoteBytes(value)}`;
+    /** An attempt whose response was lost may have written the value. */
+    const isSaved = async (): Promise<boolean> =>
+      (await client.range({ key })).kvs
+        .map((row) => decodeKeyValue(row))
+        .some((now) => value.equals(now.value) && now.lease === lease);
     return {
       preview: async () => ({
         title: `${modRevision === 0 ? "Create" : "Save"} ${named(key)}`,
@@ -64,7 +80,11 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
       run: async () => {
         const compare = [{ ...newCompare(), key, target: CompareTarget.MOD, modRevision }];
         const success = [{ ...newRequestOp(), requestPut: { ...newPutRequest(), key, value, lease } }];
-        if (!(await client.txn({ compare, success })).succeeded)
+        const { succeeded } = await client.txn({ compare, success }).catch(async (error: unknown) => {
+          if (isOutcomeUnknown(error) && (await isSaved().catch(() => false))) return { succeeded: true };
+          throw error;
+        });
+        if (!succeeded && !(await isSaved()))
           throw new Refusal("Another client has written this key meanwhile. Nothing was saved. Reload the key first.");
       },
     };
@@ -91,8 +111,8 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
       run: async (basis) => {
         const isOld = {
           result: CompareResult.LESS,
-          target: CompareTarget.CREATE,
-          createRevision: counterOf(Number(basis)) + 1,
+          target: CompareTarget.MOD,
+          modRevision: counterOf(Number(basis)) + 1,
         };
         const success = [{ ...newRequestOp(), requestDeleteRange: { ...newDeleteRangeRequest(), ...range } }];
         const { succeeded, header, responses } = await client.txn({
@@ -101,13 +121,14 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
         });
         if (!succeeded)
           throw new Refusal(
-            "Keys were created there after the count. Nothing was deleted. Try again to see the new count.",
+            `Another client has written ${change.isPrefix ? "keys there" : "this key"} since this dialog opened. Nothing was deleted. Look again, or run the command, which deletes in any case.`,
           );
         const deleted = responses[0]?.responseDeleteRange?.deleted ?? 0;
         if (deleted === 0 || header === undefined) return undefined;
         return {
           text: `Deleted ${change.isPrefix ? `${counted(deleted, "key")} with the prefix ` : ""}${named(key)}.`,
           undo: { ...change, kind: "undo", revision: header.revision - 1 },
+          command: undoCommand(ctl, key, change.isPrefix, `--revisions=${header.revision}`),
         };
       },
     };
@@ -117,11 +138,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
     const key = keyOf(change.key);
     const past = counterOf(change.revision);
     const range = change.isPrefix ? rangeOfPrefix(key) : { key };
-    const command = (...flags: string[]): string =>
-      // A shell would cut the key at a zero byte, and the command would change other keys.
-      key.includes(0)
-        ? "# No command line can contain the zero byte of this key."
-        : `${ctl("undo", ...flags, change.isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
+    const command = (...flags: string[]): string => undoCommand(ctl, key, change.isPrefix, ...flags);
     const deletion = past + 1;
     const planAt = async (basis?: number): Promise<RevertPlan> => {
       const cost = await scanCostOf(client, key);
@@ -153,12 +170,17 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
           ].flat(),
           difference: [...lines.slice(0, rowsPerPage), ...more],
           command: command(`--revisions=${deletion}`),
-          basis: String(plan.basis),
+          basis: `${plan.basis} ${plan.skipped.length}`,
         };
       },
       run: async (basis) => {
-        const plan = await planAt(counterOf(Number(basis)));
-        const skipped = [...plan.skipped, ...(await applyPlan(client, plan, "undo")).skipped];
+        const [revision, announced = 0] = basis.split(" ").map(Number);
+        const plan = await planAt(counterOf(revision));
+        // The plan is that of the preview, unless a lease has ended since.
+        const skipped = [
+          ...(plan.skipped.length > announced ? plan.skipped : []),
+          ...(await applyPlan(client, plan, "undo")).skipped,
+        ];
         if (skipped.length === 0) return;
         const summary = `The undo has skipped ${counted(skipped.length, "key")}, and has finished the rest.`;
         throw new Refusal([summary, ...skipped.slice(0, rowsPerPage).map(skipLine)].join("\n"));
@@ -188,9 +210,15 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
           title: `Revoke lease ${hexId(id)}`,
           effects: [...locks, deleted],
           command: ctl("lease", "revoke", "--", leaseHex(id)),
+          basis: shownKeys(lease.row),
         };
       },
-      run: async () => void (await client.leaseRevoke(id)),
+      run: async (basis) => {
+        const lease = await readLease(client, id);
+        if (lease !== undefined && shownKeys(lease.row) !== basis)
+          throw new Refusal("The lease has other keys than this dialog shows. It was not revoked. Look again.");
+        await client.leaseRevoke(id);
+      },
     };
   },
 };

@@ -1,6 +1,6 @@
 /** Reads leases, and the locks and elections that they take part in. */
 import { KvError } from "@quorate/api";
-import { compareIds, hexId, type LeaseId } from "@quorate/base";
+import { compareBytes, compareIds, hexId, type LeaseId } from "@quorate/base";
 import { type Client, decodeKeyValue, SortOrder, SortTarget } from "@quorate/client";
 import { holderCount, isQueueKey } from "@quorate/client/queue-rules";
 import { rangeOfPrefix } from "@quorate/keys";
@@ -27,7 +27,7 @@ export async function readLease(
     secondsLeft: ttl,
     ttlSeconds: grantedTtl,
     keyCount: keys.length,
-    keys: keys.slice(0, keysMax).map(encodeBase64Field),
+    keys: keys.toSorted(compareBytes).slice(0, keysMax).map(encodeBase64Field),
   };
   return { row, lockNames: [...new Set(names)] };
 }
@@ -59,15 +59,19 @@ function skipDenied(error: unknown): undefined {
 export const lockNamesOf = async (client: Client, id: LeaseId): Promise<readonly string[]> =>
   (await readLease(client, id).catch(skipDenied))?.lockNames ?? [];
 
+/** @param only a lease to show in place of the page of leases. */
 export async function leasePage(
   client: Client,
   search: LockSearch,
   offsets: { readonly leases: number; readonly locks: number },
+  only?: LeaseId,
 ): Promise<LeasePage> {
   const ids = (await client.leases()).leases.map(({ id }) => id).sort(compareIds);
   const { names, searched } = await search.step(ids);
   const pageOf = <Row>(rows: readonly Row[], offset: number): Row[] => rows.slice(offset, offset + rowsPerPage);
-  const leases = await Promise.all(pageOf(ids, offsets.leases).map((id) => readLease(client, id)));
+  const leases = await Promise.all(
+    (only === undefined ? pageOf(ids, offsets.leases) : [only]).map((id) => readLease(client, id)),
+  );
   const locks = await Promise.all(pageOf(names, offsets.locks).map((name) => readLock(client, name).catch(skipDenied)));
   return {
     total: ids.length,

@@ -226,6 +226,8 @@ export interface Preview {
 export interface Undoable {
   readonly text: string;
   readonly undo: ClusterChange;
+  /** The same undo with `quoratectl`, which outlasts the page. */
+  readonly command: string;
 }
 
 /** Each is a POST to `/api/NAME`. */
@@ -246,7 +248,12 @@ export interface Api {
   /** Reads the newest versions, and asks all members for the authors. A large etcd is scanned only with `mayScan`. */
   versions(request: { readonly key: string; readonly mayScan?: boolean }): Promise<KeyVersions>;
   changes(request: { readonly prefix: string }): Promise<LiveChanges>;
-  leases(request: { readonly offset: number; readonly lockOffset?: number }): Promise<LeasePage>;
+  /** With `id`, only that lease is listed. */
+  leases(request: {
+    readonly offset: number;
+    readonly lockOffset?: number;
+    readonly id?: string | undefined;
+  }): Promise<LeasePage>;
   /** Reads a whole snapshot. Requests at the same time share it. */
   usage(request: object): Promise<Usage>;
   /** Samples all members for some seconds. Requests at the same time share the sample. */
@@ -254,5 +261,8 @@ export interface Api {
   preview(request: { readonly change: ClusterChange }): Promise<Preview>;
   change(request: { readonly change: ClusterChange; readonly basis: string }): Promise<Undoable | null>;
 }
+
+/** The HTTP status after a change that may or may not have happened. */
+export const unknownOutcomeStatus = 504;
 
 export const rowsPerPage = 50;

@@ -76,6 +76,13 @@ export class Monitor {
     return this.#health;
   }
 
+  /** Called after a change, so that no observation from before it is shown again. */
+  async expire(): Promise<void> {
+    await this.#health?.catch(() => undefined);
+    // Another request may have begun a new observation meanwhile.
+    if (this.#staleAtMs !== Number.POSITIVE_INFINITY) this.#staleAtMs = 0;
+  }
+
   async #examine(): Promise<Health> {
     // With a large database, the page would stand still meanwhile, and keep all members busy.
     const isCheap = this.observation !== undefined && !isSlowToHash(this.observation);

@@ -5,10 +5,11 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { KvError } from "@quorate/api";
 import { errorText } from "@quorate/base";
-import { KeysError } from "@quorate/keys";
+import { KeysError, StoppedError } from "@quorate/keys";
 import { ClientError, isOutcomeUnknown } from "@quorate/client";
 import { script, style } from "../dist/console-page.js";
 import { type ConsoleBackend, openBackend, type Target } from "./api.ts";
+import { unknownOutcomeStatus } from "./messages.ts";
 import { Refusal } from "./rows.ts";
 
 /** The largest value in base64, and some more. */
@@ -50,11 +51,16 @@ async function readJson(request: IncomingMessage): Promise<object> {
   }
 }
 
-function failureText(error: unknown, isChange: boolean): string {
+function statusOf(error: unknown, isChange: boolean): number {
+  if (error instanceof Refusal) return 400;
+  const isUnknown = error instanceof StoppedError ? error.mayHaveWrittenMore : isOutcomeUnknown(error);
+  return isChange && isUnknown ? unknownOutcomeStatus : 502;
+}
+
+function failureText(error: unknown): string {
   if (error instanceof KeysError) return [error.message, error.advice].join("\n");
   const explanation = error instanceof KvError || error instanceof ClientError ? error.explanation : undefined;
-  const outcome = isChange && isOutcomeUnknown(error) ? "The change may still have happened." : undefined;
-  return [errorText(error), explanation, outcome].filter((line) => line !== undefined).join("\n");
+  return [errorText(error), explanation].filter((line) => line !== undefined).join("\n");
 }
 
 export class ConsoleServer {
@@ -64,12 +70,7 @@ export class ConsoleServer {
   readonly #server: Server = createServer((request, response) => {
     this.#handle(request, response).catch((error: unknown) => {
       if (response.headersSent) response.destroy();
-      else
-        refuse(
-          response,
-          error instanceof Refusal ? 400 : 502,
-          failureText(error, request.url?.startsWith("/api/change?") === true),
-        );
+      else refuse(response, statusOf(error, request.url?.startsWith("/api/change?") === true), failureText(error));
     });
   });
 
