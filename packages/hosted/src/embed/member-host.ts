@@ -99,9 +99,7 @@ export class MemberHost {
     const clients = await Promise.all(
       (plan.clients.length > 0 ? plan.clients : [`${plan.hasKey ? "https" : "http"}://127.0.0.1:0`]).map(withFreePort),
     );
-    // A machine that has a cluster to join is a member in a moment.
-    const onWaiting = (): void => void setTimeout(this.#onReady, config.electionTimeoutMs);
-    const hooks = plan.hasSeedPeers ? startHooks(onWaiting) : plan.join && toJoinHooks(plan.join, plan.flags);
+    const hooks = plan.hasSeedPeers ? startHooks() : plan.join && toJoinHooks(plan.join, plan.flags);
     const flags = [`--advertise-client-urls=${clients.join()}`, ...plan.flags];
     const { config, notices } =
       hooks === undefined ? configure(flags, listenAsAdvertised) : await configureJoin(flags, hooks);
@@ -148,7 +146,11 @@ export class MemberHost {
       });
       this.#end(end);
     };
-    const overrides = { hooks, once, startPasswordThread: () => startPasswordThread(this.#source) };
+    // The program may start the missing members only after this one. With `join`, the cluster is already there.
+    const onWaiting = (): void => {
+      if (hooks === undefined || hooks.isQuorateStart === true) setTimeout(this.#onReady, config.electionTimeoutMs);
+    };
+    const overrides = { hooks, once, onWaiting, startPasswordThread: () => startPasswordThread(this.#source) };
     this.#server = await QuorateServer.start(config, logger, onStop, overrides);
     const server = this.#server;
     server.serveClients().then(this.#onReady, (error: unknown) => this.#server === server && fail(error));

@@ -93,7 +93,7 @@ export async function openServerParts(
     ...(hooks?.peers && { peers: hooks.peers(config) }),
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
-      hooks?.onWaiting?.();
+      overrides.onWaiting?.();
       overrides.onStarted?.();
       return listening;
     },

@@ -23,6 +23,8 @@ export interface ServerOverrides extends Pick<DialSettings, "portFor"> {
   readonly startPasswordThread?: () => Promise<PasswordThread>;
   /** Called when the member runs, and before each long wait for a cluster or a disk. Its settings are usable then. */
   readonly onStarted?: () => void;
+  /** Called when the machine has opened its ports, and waits for its cluster. */
+  readonly onWaiting?: () => void;
   /** Called when a put, a deletion or a transaction was applied, before its response. */
   readonly onWrite?: (call: Call) => void;
 }

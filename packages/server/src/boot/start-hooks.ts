@@ -51,8 +51,6 @@ export interface StartHooks {
   tls?(config: ServerConfig, logger: Logger): Promise<TlsPolicies> | undefined;
   joiner?(parts: JoinParts): ServerJoiner;
   peers?(config: ServerConfig): PeersPort;
-  /** The machine has opened its ports, and waits for its cluster. */
-  readonly onWaiting?: (() => void) | undefined;
   /** The member has begun to serve clients. */
   onServing?(): void;
 }

@@ -8,14 +8,13 @@ import { MachineSettings } from "./machine-settings.ts";
 import { Restarts } from "./restarts.ts";
 import { parseSeedPeers, resolveSeedPeers } from "./seed-peers.ts";
 
-export function startHooks(onWaiting?: () => void): StartHooks {
+export function startHooks(): StartHooks {
   let policies: TlsPolicies | undefined;
   let restarts: Restarts | undefined;
   let hasServed = false;
   const memory = {};
   return {
     isQuorateStart: true,
-    onWaiting,
     onServing: () => {
       hasServed = true;
     },
