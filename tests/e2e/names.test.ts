@@ -19,7 +19,11 @@ test.runIf(canHaveOwnDns)("the names of two dead members delay neither a startin
   files.certificate("all", { names: [1, 2, 3, 4, 5].map((at) => `DNS:m${at}.test`).join() });
   const tls = { cert: "all.pem", key: "all.key", "trusted-ca": "ca.pem" };
   const flags = Object.entries(tls).map(([flag, file]) => `--peer-${flag}-file=${files.path(file)}`);
-  const cluster = await ServerCluster.create(scope, { program: dns.wrap(command), members: 5, flags });
+  const cluster = await ServerCluster.create(scope, {
+    program: dns.wrap(command),
+    members: 5,
+    flags: [...flags, "--bootstrap-with-majority"],
+  });
   dns.nameMembers(cluster);
   dns.names.set("m1.test", "dropped").set("m2.test", "dropped");
   const living = cluster.members.slice(2);

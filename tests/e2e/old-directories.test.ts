@@ -57,8 +57,8 @@ test("empty members found no cluster next to a single member with data, and the 
   expect(await memberIds(m1)).toHaveLength(3);
 }, 90_000);
 
-test("a cluster that was bootstrapped while the member with the data was down stops when it meets that member", async () => {
-  const { m1, m2, m3 } = await startAlone();
+test("a cluster that a majority bootstrapped while the member with the data was down stops when it meets that member", async () => {
+  const { m1, m2, m3 } = await startAlone(["--bootstrap-with-majority"]);
   await m1.stop();
   for (const member of [m2, m3]) member.start();
   await Promise.all([m2.ready(), m3.ready()]);

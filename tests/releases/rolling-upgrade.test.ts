@@ -83,7 +83,8 @@ test.skipIf(!haveCtl || realBinary("etcd-3.6") === undefined)(
     const old = "etcd-3.6";
     const cluster = await ServerCluster.start(scope, {
       program: old,
-      flags: [...quickElections, ...shortLog(old)],
+      // etcd 3.6 logs the compaction of its log only at this level.
+      flags: [...quickElections, ...shortLog(old), "--log-level=debug"],
     });
     const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
     await transferLeadership(cluster, m3);

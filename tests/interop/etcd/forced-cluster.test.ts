@@ -99,12 +99,17 @@ describe.skipIf(!haveCtl || !haveAllEtcds)("after the loss of two of three membe
     await etcdctl([second], "put", "a", "1");
   });
 
-  test("the flag on a cluster of one member changes nothing", async () => {
+  test("the flag on a cluster of one member raises the revision only once, and keeps the keys", async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1 });
     const [member] = cluster.members as [ServerMember];
     await etcdctl([member], "put", "a", "1");
-    await member.stop();
-    await startForced(member);
+    const revisions = [];
+    for (let start = 0; start < 2; start++) {
+      await member.stop();
+      await startForced(member);
+      revisions.push(JSON.parse(await etcdctl([member], "get", "a", "-w", "json")).header.revision);
+    }
+    expect([revisions[0] > 1e9, revisions[1]]).toEqual([true, revisions[0]]);
     expect(member.process.output).toContain("--force-new-cluster has no effect");
     expect(await etcdctl([member], "get", "a")).toBe("a\n1\n");
   });
