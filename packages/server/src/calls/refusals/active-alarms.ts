@@ -52,7 +52,7 @@ export function explainQuota(view: View): Explained {
   const hasRoom = isOnlyOwn && (quotaBytes <= 0 || size + requestBytesMax < quotaBytes);
   const sentences = [
     ids.length === 0
-      ? "This write reaches the quota. It may have been applied, but later writes are refused."
+      ? "This write would reach the quota. It is refused, and so are later ones."
       : `The alarm NOSPACE of ${ids.map((id) => nameOf(member, id)).join(", ")} refuses writes. Reads and deletions work.`,
     `The database of ${nameOf(member, member.id)} has ${mebibytes(size)}, and ${
       quotaBytes > 0 ? `a quota of ${mebibytes(quotaBytes)}` : "no quota"
