@@ -1,4 +1,5 @@
 /** A member joins over a link that `tc` limits. It catches up while clients write, or the status says why not. */
+import { randomBytes } from "node:crypto";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { pause, Scope, scaled, waitFor } from "../support/index.ts";
 import { canHaveOwnNetwork } from "../support/own-network.ts";
@@ -13,10 +14,11 @@ beforeEach(() => {
 });
 afterEach(() => scope.close());
 
-async function filled(megabytes, options) {
+/** By default, the values do not compress, so that the snapshot takes its time. */
+async function filled(megabytes, options, newValue = () => randomBytes(100_000)) {
   const cluster = await RemoteJoin.start(scope, { program: "quorate", members: 1, ...options });
-  const value = Buffer.alloc(100_000, "v");
-  for (let i = 0; i < megabytes * 10; i++) await cluster.client.put({ key: Buffer.from(`busy/${i % 10}`), value });
+  for (let i = 0; i < megabytes * 10; i++)
+    await cluster.client.put({ key: Buffer.from(`busy/${i % 10}`), value: newValue() });
   return cluster;
 }
 
@@ -58,6 +60,19 @@ describe.skipIf(!canHaveOwnNetwork)("a join over a slow link", { timeout }, () =
       expect(command.output).toMatch(/far: [\d.]+ of [\d.]+ MB sent, \d+ s left/);
     });
     expect([errors, cluster.snapshots]).toEqual([[], 1]);
+  });
+
+  test("a snapshot that compresses arrives in less than half the time, and its time left is true", async () => {
+    const newValue = () => Buffer.concat([randomBytes(20_000), Buffer.alloc(80_000, "v")]);
+    const cluster = await filled(100, { flags: compacted }, newValue);
+    await cluster.limitLink(8);
+    const command = await cluster.apply();
+    const startedMs = performance.now();
+    const { leftMs } = await transferWith(cluster, (one) => one.leftMs > 0 && one.sentBytes > one.totalBytes / 2);
+    const halfMs = performance.now();
+    await succeeded(command);
+    expect(Math.abs(Math.log2(leftMs / (performance.now() - halfMs)))).toBeLessThan(1);
+    expect([performance.now() - startedMs < 50_000, cluster.snapshots]).toEqual([true, 1]);
   });
 
   test("a repeated promotion of a second member succeeds only when it has nearly all entries", async () => {

@@ -242,6 +242,8 @@ export interface MemberObserver {
 /** A database that is being sent to another member. Always call `close` at the end. */
 export interface OutgoingDatabase {
   readonly size: number;
+  /** The receiver reads a database in frames, which the link may compress. */
+  readonly isFramed: boolean;
   chunks(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   close(): void;
 }

@@ -14,7 +14,15 @@ import { Difference, type Target } from "../engine/target.ts";
 const errors = new InternalErrors();
 
 const peerWords = [
-  ...["/raft", "/raft/snapshot", "/raft/stream", "/raft/stream/msgapp/1", "/raft/stream/message/", "/raft/probing"],
+  ...[
+    "/raft",
+    "/raft/snapshot",
+    "/quorate/snapshot",
+    "/raft/stream",
+    "/raft/stream/msgapp/1",
+    "/raft/stream/message/",
+    "/raft/probing",
+  ],
   ...["/members", "/members/hashkv", "/members/promote/", "/leases/internal", "/downgrade/enabled", "/version"],
   ...["ffffffffffffffff", "18446744073709551616", "3.0.0", "4.0.0", ",unix://b:1", "?<a>"],
 ];

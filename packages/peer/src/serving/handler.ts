@@ -46,6 +46,7 @@ import type { Peer } from "../peer.ts";
 import type { RefusalLog } from "./refusal-log.ts";
 import { DuplicateDetector } from "./duplicate-detector.ts";
 import { type RequestPath, requestPath } from "./request-path.ts";
+import { framedSnapshotPath } from "../snapshots/snapshot-frames.ts";
 import { receiveSnapshot } from "../snapshots/snapshot-receiver.ts";
 import { UploadSlots } from "../snapshots/upload-slots.ts";
 import { parseTarget } from "../dialing/urls.ts";
@@ -127,7 +128,8 @@ export class PeerHandler {
     this.#routes = new Map<string, readonly [string, Exchange]>([
       ["/raft", ["POST", (request, response) => this.#onMessage(request, response)]],
       ["/raft/probing", ["", (_request, response) => this.#onProbe(response)]],
-      ["/raft/snapshot", ["POST", (request, response) => this.#onSnapshot(request, response)]],
+      ["/raft/snapshot", ["POST", (request, response) => this.#onSnapshot(request, response, false)]],
+      [framedSnapshotPath, ["POST", (request, response) => this.#onSnapshot(request, response, true)]],
       ["/raft/stream", ["", (request, response) => redirect(request, response, streams)]],
       ["/members/promote", ["", (request, response) => redirect(request, response, learnersOnly)]],
       ["/members", ["GET", (_request, response) => this.#onMembers(response)]],
@@ -278,7 +280,7 @@ export class PeerHandler {
     response.writeHead(204, headers).end();
   }
 
-  async #onSnapshot(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #onSnapshot(request: IncomingMessage, response: ServerResponse, isFramed: boolean): Promise<void> {
     const { host, logger, limits } = this.#context;
     const headers = this.#clusterHeaders();
     const refusal = this.#refusalOf(request);
@@ -297,7 +299,7 @@ export class PeerHandler {
     this.#snapshots.add(body);
     this.#unfinishedSnapshots.push(address);
     const runId = headerOf(request.headersDistinct, runIdHeader);
-    const outcome = await receiveSnapshot(body, host, limits.snapshotMessageBytesMax, runId);
+    const outcome = await receiveSnapshot(body, host, limits.snapshotMessageBytesMax, { runId, isFramed });
     this.#unfinishedSnapshots.splice(this.#unfinishedSnapshots.indexOf(address), 1);
     this.#snapshots.remove(body);
     const from = (headerOf(request.headersDistinct, serverFrom) ?? "").slice(0, 16);

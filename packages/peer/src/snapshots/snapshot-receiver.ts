@@ -5,6 +5,7 @@ import { rethrowBug } from "../bugs.ts";
 import type { PeerHost } from "../host.ts";
 import { refusalToStep } from "../inbox.ts";
 import { ownedBytes } from "../codecs/owned-bytes.ts";
+import { decodeFrames } from "./snapshot-frames.ts";
 
 /** The response to an upload. For status 204, the text is empty. */
 export interface UploadOutcome {
@@ -22,7 +23,7 @@ export async function receiveSnapshot(
   body: BodyReader,
   host: PeerHost,
   messageBytesMax: number,
-  runId?: string,
+  { runId, isFramed = false }: { readonly runId?: string | undefined; readonly isFramed?: boolean } = {},
 ): Promise<UploadOutcome> {
   let message: Message;
   let rest: Uint8Array;
@@ -38,7 +39,8 @@ export async function receiveSnapshot(
   const refusal = refusalToStep(host, message);
   if (refusal !== undefined) return refused(500, `failed to process raft message (${refusal})`);
   try {
-    await saveDatabase(host.receiveSnapshotDb(message.snapshot.metadata.index), rest, body);
+    const parts = partsOf(rest, body);
+    await saveDatabase(host.receiveSnapshotDb(message.snapshot.metadata.index), isFramed ? decodeFrames(parts) : parts);
   } catch (cause) {
     return refused(500, `failed to save KV snapshot (${errorText(cause)})`);
   }
@@ -80,13 +82,14 @@ async function collect(body: BodyReader, first: Uint8Array, from: number, to: nu
   return parts.length === 1 ? first : await body.join(parts, size);
 }
 
-async function saveDatabase(sink: DatabaseSink, first: Uint8Array, body: BodyReader): Promise<void> {
+async function* partsOf(first: Uint8Array, body: BodyReader): AsyncGenerator<Uint8Array[], void, undefined> {
+  if (first.length > 0) yield [first];
+  for (let parts = await body.nextParts(); parts !== undefined; parts = await body.nextParts()) yield parts;
+}
+
+async function saveDatabase(sink: DatabaseSink, database: AsyncIterable<Uint8Array[]>): Promise<void> {
   try {
-    if (first.length > 0) await sink.write(first);
-    for (let parts = await body.nextParts(); parts !== undefined; parts = await body.nextParts()) {
-      const taken = sink.write(...parts);
-      if (taken !== undefined) await taken;
-    }
+    for await (const parts of database) await sink.write(...parts);
     await sink.commit();
   } catch (cause) {
     sink.abort();

@@ -1,19 +1,38 @@
 import { once } from "node:events";
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { hexId, errorText, type SnapshotFailure } from "@quorate/base";
+import { type Clock, hexId, errorText, type SnapshotFailure } from "@quorate/base";
 import { encodeMessage, type Message } from "@quorate/raft";
 import type { PeerContext } from "../context.ts";
 import { type HttpAnswer, readBody } from "../dialing/dialer.ts";
 import { identityHeaders } from "../headers.ts";
 import { checkPosted } from "../dialing/refusal.ts";
+import { CompressionChoice } from "./compression-choice.ts";
+import { encodeFrame, framedSnapshotPath } from "./snapshot-frames.ts";
 import { UploadPace } from "./upload-pace.ts";
 
 /** A copy of the database to send. It is read once, and always closed. */
 export interface SnapshotDatabase {
   /** The expected size in bytes, for the log. */
   readonly size: number;
+  /** The receiver has announced that it reads frames. Then a chunk has at most 1 MiB. */
+  readonly isFramed: boolean;
   chunks(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   close(): void;
+}
+
+/** Writes parts to the connection, and resolves when it can take more. */
+type Write = (...parts: readonly Uint8Array[]) => Promise<void>;
+
+/** Returns a function that writes a chunk as a frame, and compresses it if that saves time. */
+function framing(write: Write, clock: Clock): (chunk: Uint8Array) => Promise<void> {
+  const choice = new CompressionChoice(clock.nowMs());
+  return async (chunk) => {
+    const [startedMs, compresses] = [clock.nowMs(), choice.compressesNext];
+    const [header, data] = await encodeFrame(chunk, compresses);
+    if (compresses) choice.onCompressed(chunk.length, data.length, clock.nowMs() - startedMs);
+    await write(header, data);
+    choice.onSent(data.length, clock.nowMs());
+  };
 }
 
 /** The protocol has only a text for the receiver's error. Members of Quorate and of etcd put the system's words there. */
@@ -29,6 +48,8 @@ function failureOf(cause: unknown, isBlocked: boolean): SnapshotFailure {
  * ```
  * length, 8 bytes big-endian | MsgSnap | database, to the end of the body
  * ```
+ *
+ * etcd gets the database as it is. For a member of Quorate, see `snapshot-frames.ts`.
  */
 export class SnapshotSender {
   readonly #peer: PeerContext;
@@ -80,7 +101,8 @@ export class SnapshotSender {
   async #upload(url: string, message: Message, database: SnapshotDatabase, pace: UploadPace): Promise<HttpAnswer> {
     const { host, limits, dialer } = this.#peer;
     const headers = { ...identityHeaders(host), "Content-Type": "application/octet-stream" };
-    const request = dialer.start(url, "POST", "/raft/snapshot", headers, "own");
+    const path = database.isFramed ? framedSnapshotPath : "/raft/snapshot";
+    const request = dialer.start(url, "POST", path, headers, "own");
     this.#requests.add(request);
     const answered = answerOf(request);
     // `#writeAll` also notices a failure. Avoid an unhandled rejection until then.
@@ -121,9 +143,13 @@ export class SnapshotSender {
     new DataView(head.buffer).setBigUint64(0, BigInt(encoded.length));
     head.set(encoded, 8);
     request.write(head);
+    const write: Write = async (...parts) => {
+      if (!over && parts.map((part) => request.write(part)).includes(false)) await once(request, "drain");
+    };
+    const send = database.isFramed ? framing(write, this.#peer.clock) : write;
     for await (const chunk of database.chunks()) {
       if (over) return;
-      if (!request.write(chunk)) await once(request, "drain");
+      await send(chunk);
       pace.onSent(chunk.length);
     }
   }

@@ -59,21 +59,24 @@ describe("snapshots between members", () => {
     };
   }
 
-  test("a snapshot of 5 MB arrives completely, is saved before Raft gets it, and is reported", async () => {
-    const a = await scope.start(0xa1n);
-    const b = await scope.start(0xb2n);
-    introduce([a, b]);
-    const { state, database: db } = database(5_000_000);
-    b.host.onStep = (message) => {
-      if (message.type === MessageType.snap) expect(b.host.databases.has(5410)).toBe(true);
-    };
-    a.transport.sendSnapshot(snapshot(a, b), db);
-    await a.host.until(() => a.host.snapshots.length > 0);
-    expect(a.host.snapshots).toEqual([{ id: b.host.memberId, ok: true }]);
-    expect(Buffer.compare(b.host.databases.get(5410) ?? emptyBytes, state.whole)).toBe(0);
-    expect(b.host.received).toEqual([snapshot(a, b)]);
-    expect(state.closed).toBe(1);
-  });
+  test.each([false, true])(
+    "a snapshot of 5 MB arrives, is saved before Raft gets it, and is reported; framed: %s",
+    async (isFramed) => {
+      const a = await scope.start(0xa1n);
+      const b = await scope.start(0xb2n);
+      introduce([a, b]);
+      const { state, database: db } = database(5_000_000);
+      b.host.onStep = (message) => {
+        if (message.type === MessageType.snap) expect(b.host.databases.has(5410)).toBe(true);
+      };
+      a.transport.sendSnapshot(snapshot(a, b), { ...db, isFramed });
+      await a.host.until(() => a.host.snapshots.length > 0);
+      expect(a.host.snapshots).toEqual([{ id: b.host.memberId, ok: true }]);
+      expect(Buffer.compare(b.host.databases.get(5410) ?? emptyBytes, state.whole)).toBe(0);
+      expect(b.host.received).toEqual([snapshot(a, b)]);
+      expect(state.closed).toBe(1);
+    },
+  );
 
   /** Uploads `parts` to a member. */
   async function upload(
@@ -125,13 +128,13 @@ describe("snapshots between members", () => {
     expect(release).toHaveBeenLastCalledWith(body);
   });
 
-  test("a snapshot that Raft refuses is reported as failed", async () => {
+  test.each([false, true])("a snapshot that Raft refuses is reported as failed; framed: %s", async (isFramed) => {
     const a = await scope.start(0xa1n);
     const b = await scope.start(0xb2n);
     introduce([a, b]);
     b.host.onStep = () => Promise.reject(new Error("stopped"));
     const { state, database: db } = database(1000);
-    a.transport.sendSnapshot(snapshot(a, b), db);
+    a.transport.sendSnapshot(snapshot(a, b), { ...db, isFramed });
     await a.host.until(() => a.host.snapshots.length > 0);
     expect(a.host.snapshots).toEqual([{ id: b.host.memberId, ok: false }]);
     expect(a.host.unreachable).toContain(b.host.memberId);

@@ -2,6 +2,7 @@ import {
   type DatabaseSink,
   type ClusterId,
   concatBytes,
+  copyBytes,
   type LogFields,
   type Logger,
   type LogLevel,
@@ -107,7 +108,7 @@ export class FakeHost implements PeerHost {
   receiveSnapshotDb(index: number): DatabaseSink {
     const chunks: Uint8Array[] = [];
     return {
-      write: (...more) => void chunks.push(...more),
+      write: (...more) => void chunks.push(...more.map(copyBytes)),
       commit: () => {
         this.databases.set(index, concatBytes(chunks));
         return Promise.resolve();

@@ -54,6 +54,7 @@ export class SnapshotMetrics {
     this.#sent.of(message.to).start();
     link.sendSnapshot(message, {
       size: database.size,
+      isFramed: database.isFramed,
       chunks: () => database.chunks(),
       close: () => {
         this.#reads.observe((performance.now() - startedMs) / 1000);

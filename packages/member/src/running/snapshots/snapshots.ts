@@ -15,6 +15,7 @@ import {
 import type { ConfState, Message, Snapshot } from "@quorate/raft";
 import { clusterVersionText, compareMinor, encodeV2Store, newestClusterVersion, parseVersion } from "@quorate/state";
 import { segmentBytesDefault } from "@quorate/wal";
+import { framedSnapshots } from "../../records/features.ts";
 import type { Applier } from "../applying/applier.ts";
 import type { MemberContext } from "../context.ts";
 import { firstWithoutV2Requests, isProvisional } from "../versions/member-versions.ts";
@@ -29,7 +30,7 @@ const sendsMax = 16;
 /** After a snapshot could not be saved, the next attempt follows after this time. */
 const saveRetryMs = 10_000;
 
-/** A busy leader sends one chunk in a turn. */
+/** A busy leader sends one chunk in a turn. A receiver refuses a larger frame. */
 const sendChunkBytes = 1024 * 1024;
 
 /** A log of this size is also compacted between two snapshots, in steps of this number of entries. */
@@ -276,7 +277,7 @@ export class Snapshots {
   }
 
   async #prepare(message: Message): Promise<void> {
-    const { storage, link } = this.#context;
+    const { storage, link, identity } = this.#context;
     // No entries are applied meanwhile, so the committed database has exactly this index.
     await this.#applier.pauseAfterEntry();
     try {
@@ -291,7 +292,9 @@ export class Snapshots {
         data: encodeV2Store(storage.stateMachine.membership),
         metadata: this.#metadata(),
       };
-      link.sendSnapshot({ ...message, snapshot }, { size: database.size, chunks, close: () => database.close() });
+      const isFramed = identity.peer(message.to).handshake?.features.includes(framedSnapshots) === true;
+      const close = (): void => database.close();
+      link.sendSnapshot({ ...message, snapshot }, { size: database.size, isFramed, chunks, close });
     } finally {
       this.#applier.resume();
       this.#context.schedule();

@@ -1,0 +1,42 @@
+import { randomBytes } from "node:crypto";
+import { brotliCompressSync } from "node:zlib";
+import { expect, test } from "vitest";
+import { decodeFrames, encodeFrame } from "./snapshot-frames.ts";
+
+async function decoded(wire, partBytes = 65_536) {
+  async function* body() {
+    for (let at = 0; at < wire.length; at += partBytes) yield [wire.subarray(at, at + partBytes)];
+  }
+  const chunks = [];
+  for await (const [chunk] of decodeFrames(body())) chunks.push(Buffer.from(chunk));
+  return Buffer.concat(chunks);
+}
+
+function frame(bytes, data, wireBytes = data.length) {
+  const header = Buffer.alloc(8);
+  header.writeUInt32BE(bytes, 0);
+  header.writeUInt32BE(wireBytes, 4);
+  return Buffer.concat([header, data]);
+}
+
+const zeros = (bytes) => brotliCompressSync(Buffer.alloc(bytes));
+
+test.each([1, 7, 8, 4096, 10 ** 6])("frames arrive unchanged in parts of %i bytes", async (partBytes) => {
+  const chunks = [Buffer.alloc(2 ** 20, "pod"), randomBytes(5000), Buffer.alloc(3000, "plain"), Buffer.from("x")];
+  const frames = await Promise.all(chunks.map((chunk, at) => encodeFrame(chunk, at !== 2)));
+  expect(frames.map(([, data], at) => data.length < chunks[at].length)).toEqual([true, false, false, false]);
+  expect((await decoded(Buffer.concat(frames.flat()), partBytes)).equals(Buffer.concat(chunks))).toBe(true);
+});
+
+test.each([
+  ["unpacks to more than it says", frame(1000, zeros(2 ** 20)), /larger than 1000 bytes/],
+  ["unpacks to less than it says", frame(1000, zeros(999)), /999 bytes instead of 1000/],
+  ["is above the limit", frame(2 ** 20 + 1, zeros(2 ** 20 + 1)), /claims to hold 1048577/],
+  ["is longer on the wire", frame(3, Buffer.from("four")), /claims to hold 3/],
+  ["is empty", frame(0, Buffer.alloc(0)), /claims to hold 0/],
+  ["is not Brotli", frame(1000, Buffer.alloc(10, 255)), /Decompression failed/],
+  ["lacks its end", frame(5, Buffer.from("four"), 5), /incomplete/],
+  ["lacks the end of its header", Buffer.alloc(7), /incomplete/],
+])("a frame that %s is refused", async (_, wire, error) => {
+  await expect(decoded(wire)).rejects.toThrow(error);
+});
