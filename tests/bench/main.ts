@@ -11,7 +11,7 @@ import { busyWorkloads } from "./busy-host.ts";
 import { runExport } from "./export.ts";
 import { runFaults } from "./faults/run.ts";
 import { runGrowth } from "./growth.ts";
-import { runLarge } from "./large-store.ts";
+import { runLarge } from "./large/run.ts";
 import { runLibrary } from "./library.ts";
 import { runDatabaseUsage } from "./database-usage.ts";
 import { runLifecycle } from "./lifecycle.ts";

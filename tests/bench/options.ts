@@ -8,7 +8,7 @@ import type { FaultOptions } from "./faults/run.ts";
 import type { ProxyOptions } from "./proxy.ts";
 import type { ReplaceOptions } from "./replace.ts";
 import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
-import { type LargeOptions, largeParts } from "./large-store.ts";
+import { type LargeOptions, largeParts } from "./large/run.ts";
 import type { LightOptions } from "./light/run.ts";
 import type { StandardOptions } from "./standard/run.ts";
 import { standardWorkloads } from "./standard/workloads.ts";
@@ -50,6 +50,7 @@ export function readValues(): Values {
       growth: { type: "boolean", default: false },
       points: { type: "string" },
       keys: { type: "string" },
+      members: { type: "string" },
       kills: { type: "string" },
       "node-options": { type: "string" },
       quick: { type: "boolean", default: false },
@@ -126,13 +127,14 @@ export function readReplaceOptions(values: Values): ReplaceOptions {
 export function readLargeOptions(values: Values): LargeOptions {
   const { rounds, servers } = readBackupOptions(values);
   const only = list(textOf(values["only"])) ?? largeParts;
-  const unknown = only.find((part) => !largeParts.some((known) => known === part));
+  const unknown = only.find((part) => !largeParts.includes(part));
   if (unknown !== undefined) throw new Error(`--large has no part ${unknown}; choose from ${largeParts.join(", ")}`);
   return {
     rounds,
     servers,
     only,
-    keys: Number(values["keys"] ?? 80_000),
+    members: Number(values["members"] ?? 3),
+    keys: Number(values["keys"] ?? 100_000),
     flags: list(textOf(values["flags"])) ?? [],
     nodeOptions: list(textOf(values["node-options"])) ?? [],
   };

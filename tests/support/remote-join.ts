@@ -25,7 +25,7 @@ export interface Writes {
 
 const peerUrlOf = ({ name }: Machine): string => `http://${name}:2380`;
 /** A unix socket is the only way from the test into the network. */
-const socketOf = ({ home }: Machine): string => `unix://${join(home, "socket")}`;
+export const socketOf = ({ home }: Machine): string => `unix://${join(home, "socket")}`;
 
 export class RemoteJoin {
   /** The first members are `m1`, `m2` and so on. */

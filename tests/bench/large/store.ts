@@ -1,32 +1,29 @@
-// `npm run bench -- --large`: three members with a large store of 8 kB values, and a learner that receives it.
+/** The workloads on a cluster with a large store. */
 import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { decodeKeyValue } from "@quorate/api";
+import { decodeKeyValue, encodePutRequest, newPutRequest } from "@quorate/api";
 import { Client } from "@quorate/client";
-import { ownBinary, pause, runProgram, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
-import { newDataDir } from "./bench-data.ts";
-import { usageOf } from "./usage.ts";
+import {
+  ownBinary,
+  pause,
+  runProgram,
+  type Scope,
+  type ServerCluster,
+  type ServerMember,
+  waitFor,
+} from "../../support/index.ts";
+import { callDuring } from "../paced-calls.ts";
+import { usageOf } from "../usage.ts";
+import { keyOf, keysEnd, listInPages, objectOf, putAll } from "./objects.ts";
 
-export const largeParts = ["learner", "traffic", "upkeep"] as const;
-
-export interface LargeOptions {
-  readonly rounds: number;
-  readonly servers: readonly string[];
-  readonly keys: number;
-  readonly only: readonly string[];
-  /** For Quorate's members. */
-  readonly flags: readonly string[];
-  readonly nodeOptions: readonly string[];
-}
-
-type Report = (what: string, value: number) => void;
+export type Report = (what: string, value: number) => void;
 
 const clients = 64;
-const largeValue = randomBytes(8000);
+/** Single puts write this many keys, and rewrite this many before the compaction. */
+const putsMax = 100_000;
 const smallValue = randomBytes(256);
 const often = { intervalMs: 20, timeoutMs: 900_000 } as const;
-const keyOf = (number: number): Buffer => Buffer.from(`large/${String(number).padStart(10, "0")}`);
 
 async function seconds(work: () => Promise<unknown>): Promise<number> {
   const startedMs = performance.now();
@@ -34,7 +31,7 @@ async function seconds(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - startedMs) / 1000;
 }
 
-class LargeStore {
+export class LargeStore {
   readonly #scope: Scope;
   readonly #cluster: ServerCluster;
   readonly #keys: number;
@@ -87,15 +84,15 @@ class LargeStore {
     return next;
   }
 
-  async #measureLoad(
-    name: string,
-    count: number,
-    call: (client: Client, number: number) => Promise<unknown>,
-  ): Promise<void> {
+  async #measure(name: string, work: () => Promise<unknown>): Promise<void> {
     const cpuSeconds = (): number => usageOf(this.#cluster.running().map(({ process }) => process.pid)).cpuMicros / 1e6;
     const before = cpuSeconds();
-    this.#report(`${name}, s`, await seconds(() => this.#load((number) => number < count, call)));
+    this.#report(`${name}, s`, await seconds(work));
     this.#report(`${name}: CPU, s`, cpuSeconds() - before);
+  }
+
+  async #reportSize(when: string): Promise<void> {
+    this.#report(`file ${when}, MB`, (await this.#voter(0).status()).dbSize / 1e6);
   }
 
   async term(): Promise<number> {
@@ -103,9 +100,12 @@ class LargeStore {
   }
 
   async fill(): Promise<void> {
-    await this.#measureLoad("writes", this.#keys, (client, number) =>
-      client.put({ key: keyOf(number), value: largeValue }),
-    );
+    const singles = Math.min(this.#keys, putsMax);
+    const put = (client: Client, number: number) => client.put({ key: keyOf(number), value: objectOf(number) });
+    await this.#measure("puts", () => this.#load((number) => number < singles, put));
+    if (singles < this.#keys)
+      await this.#measure("transactions", () => putAll(this.#voter(0), singles, this.#keys, objectOf));
+    await this.#reportSize("after the writes");
     this.#report("writes: anonymous memory, MB", this.peakMegabytes);
   }
 
@@ -118,7 +118,7 @@ class LargeStore {
       signal: AbortSignal.timeout(2000),
     });
     const { header, kvs } = (await response.json()) as { header?: { revision: string }; kvs?: { value: string }[] };
-    return kvs?.[0]?.value === largeValue.toString("base64") && Number(header?.revision) >= revision;
+    return kvs?.[0]?.value === objectOf(this.#keys - 1).toString("base64") && Number(header?.revision) >= revision;
   }
 
   /** Starts a member, and reports the time until it serves. */
@@ -139,7 +139,9 @@ class LargeStore {
       async () => (await this.#voter(0).memberAdd([learner.peerUrl], true)).member,
     );
     await waitFor("all voters to know it", async () =>
-      (await Promise.all(this.#voters.map((one) => one.memberList()))).every(({ members }) => members.length === 4),
+      (await Promise.all(this.#voters.map((one) => one.memberList()))).every(
+        ({ members }) => members.length > this.#voters.length,
+      ),
     );
     // If no entry follows its snapshot, a learner of etcd can refuse its own publication for minutes.
     const tick = () =>
@@ -184,79 +186,88 @@ class LargeStore {
     }
   }
 
-  async upkeep(): Promise<void> {
-    await this.#measureLoad("20,000 random reads", 20_000, async (client) => {
-      const { kvs } = await client.range({ key: keyOf(Math.floor(Math.random() * this.#keys)) });
-      if (kvs[0] === undefined || !largeValue.equals(decodeKeyValue(kvs[0]).value))
+  async reads(): Promise<void> {
+    const get = async (client: Client): Promise<void> => {
+      const number = Math.floor(Math.random() * this.#keys);
+      const [row] = (await client.range({ key: keyOf(number) })).kvs;
+      if (row === undefined || !objectOf(number).equals(decodeKeyValue(row).value))
         throw new Error("a read has returned another value");
-    });
-    const leader = await this.#cluster.leader();
-    const follower = this.#cluster.members.find((member) => member !== leader) as ServerMember;
-    await follower.stop(120_000);
-    await this.#measureStart("restart of a follower", follower, () => 0);
-    const ctl = async (...args: string[]): Promise<void> => {
-      const flags = [`--endpoints=${leader.clientUrl}`, "--command-timeout=15m"];
-      const { code, stderr } = await runProgram(ownBinary("quoratectl"), [...flags, ...args], often);
-      if (code !== 0) throw new Error(stderr);
     };
-    const backup = join(leader.dataDir, "../backup.db");
-    this.#report("backup, s", await seconds(() => ctl("snapshot", "save", backup)));
-    rmSync(backup);
-    this.#report("defragmentation of the leader, s", await seconds(() => ctl("defrag")));
+    await this.#measure("50,000 random gets", () => this.#load((number) => number < 50_000, get));
+    await this.lists("objects");
   }
-}
 
-async function measure(
-  server: string,
-  { keys, only, flags, nodeOptions }: LargeOptions,
-  report: Report,
-): Promise<void> {
-  const scope = new Scope();
-  try {
-    const all = [`--quota-backend-bytes=${16 * 2 ** 30}`, ...(server.startsWith("etcd") ? [] : flags)];
-    const cluster = await ServerCluster.start(scope, {
-      program: server,
-      flags: all,
-      nodeOptions,
-      dir: newDataDir(scope),
-    });
-    const store = new LargeStore(scope, cluster, keys, report);
-    const firstTerm = await store.term();
-    await store.fill();
-    if (only.includes("learner")) await store.addLearner("new learner");
-    if (only.includes("upkeep")) await store.upkeep();
-    if (only.includes("traffic")) await store.addLearnersUnderTraffic();
-    report("whole run: anonymous memory, MB", store.peakMegabytes);
-    report("whole run: elections", (await store.term()) - firstTerm);
-    // Node writes its profile at the end of the process.
-    if (nodeOptions.length > 0) await Promise.all(cluster.running().map((member) => member.stop()));
-  } finally {
-    await scope.close();
-  }
-}
-
-export async function runLarge(options: LargeOptions): Promise<readonly object[]> {
-  const { rounds, servers } = options;
-  const results: { readonly server: string; readonly what: string; readonly value: number }[] = [];
-  for (let round = 0; round < rounds; round++) {
-    for (const server of round % 2 === 0 ? servers : servers.toReversed()) {
-      await measure(server, options, (what, value) => {
-        results.push({ server, what, value });
-        console.log(`${server.padEnd(9)} ${what.padEnd(40)} ${value.toFixed(1)}`);
+  /** Each page has the count of the rest, for which etcd visits all its keys. So the pages cover at most 100,000 keys. */
+  async lists(what: string): Promise<void> {
+    const [client, listed] = [this.#voter(0), Math.min(this.#keys, 100_000)];
+    const count = async (): Promise<void> => {
+      const found = await client.range({ key: keyOf(0), rangeEnd: keysEnd, countOnly: true });
+      if (found.count !== this.#keys) throw new Error(`the count is ${found.count}`);
+    };
+    const workloads = [
+      ["pages", 3, () => listInPages(client, listed)],
+      ["keys only", 10, () => client.range({ key: keyOf(0), rangeEnd: keyOf(listed), keysOnly: true })],
+      ["counts", Math.ceil(3e7 / this.#keys), count],
+    ] as const;
+    for (const [name, rounds, work] of workloads) {
+      await work(); // The first round warms the member.
+      await this.#measure(`${name} of ${what}`, async () => {
+        for (let round = 0; round < rounds; round++) await work();
       });
     }
   }
-  console.log(`\nmedians of ${servers.join(", ")}`);
-  for (const what of new Set(results.map((one) => one.what))) {
-    const medians = servers.map((server) => {
-      const values = results.flatMap((one) => (one.server === server && one.what === what ? one.value : []));
-      return values.sort((a, b) => a - b)[values.length >> 1] ?? 0;
-    });
-    const [ours = 0, theirs = 0] = ["quorate", "etcd"].map(
-      (name) => medians[servers.findIndex((one) => one.startsWith(name))],
-    );
-    const ratio = ours > 0 && theirs > 0 ? `  ratio ${(ours / theirs).toFixed(2)}` : "";
-    console.log(`${what.padEnd(40)}${medians.map((value) => value.toFixed(1).padStart(9)).join("")}${ratio}`);
+
+  async fillWithSmallValues(): Promise<void> {
+    await putAll(this.#voter(0), 0, this.#keys, () => smallValue);
   }
-  return results;
+
+  async largePuts(): Promise<void> {
+    const value = randomBytes(50_000);
+    const { tookMs, errors } = await callDuring(pause(20_000), {
+      urls: this.#cluster.endpoints,
+      perSecond: 100,
+      timeoutMs: 5000,
+      method: "/etcdserverpb.KV/Put",
+      requestAt: (i) => encodePutRequest({ ...newPutRequest(), key: Buffer.from(`busy/${i % 10}`), value }),
+    });
+    if (errors.length > 0) throw errors[0];
+    this.#report(
+      "puts of 50 kB: 99th percentile, ms",
+      tookMs.sort((a, b) => a - b)[Math.floor(tookMs.length * 0.99)] ?? 0,
+    );
+  }
+
+  async upkeep(): Promise<void> {
+    const leader = await this.#cluster.leader();
+    const client = this.#voter(this.#cluster.members.indexOf(leader));
+    const rewrite = (one: Client) => {
+      const number = Math.floor(Math.random() * this.#keys);
+      return one.put({ key: keyOf(number), value: objectOf(number) });
+    };
+    await this.#load((number) => number < Math.min(this.#keys, putsMax), rewrite);
+    const { header } = await rewrite(client);
+    await this.#measure("compaction", () => client.compact({ revision: header?.revision ?? 0, physical: true }));
+    await this.#reportSize("after the compaction");
+    await this.#measure("defragmentation", () => client.defragment({ timeoutMs: often.timeoutMs }));
+    await this.#reportSize("after the defragmentation");
+  }
+
+  /** The member is a follower, unless it is the only one. */
+  async restart(): Promise<void> {
+    const leader = await this.#cluster.leader();
+    const member = this.#cluster.members.find((one) => one !== leader) ?? leader;
+    await member.kill();
+    await this.#measureStart("restart after a kill", member, () => 0);
+  }
+
+  async backup(): Promise<void> {
+    const { clientUrl, dataDir } = await this.#cluster.leader();
+    const file = join(dataDir, "../backup.db");
+    await this.#measure("backup", async () => {
+      const words = [`--endpoints=${clientUrl}`, "--command-timeout=15m", "snapshot", "save", file];
+      const { code, stderr } = await runProgram(ownBinary("quoratectl"), words, often);
+      if (code !== 0) throw new Error(stderr);
+    });
+    rmSync(file);
+  }
 }
