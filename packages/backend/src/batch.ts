@@ -16,6 +16,8 @@ export interface BatchHost extends ReadOwner {
   /** Limit for the size of changed pages. Many scattered changes can make a commit slow although they are small. */
   readonly changedBytesMax: number;
   readonly readOnly: boolean;
+  /** The batch builds a file that has no readers yet. */
+  readonly isBulk?: boolean;
   /** Called at the first change, and again when the batch reaches a limit. Must not commit synchronously. */
   onPending(full: boolean): void;
 }
@@ -40,7 +42,7 @@ export class Batch extends TreeView implements BatchTx {
   constructor(store: PageStore, registry: BucketRegistry, host: BatchHost) {
     super(store, registry, rootStates(store));
     this.#host = host;
-    this.#writer = new TreeWriter(store);
+    this.#writer = new TreeWriter(store, host.isBulk);
   }
 
   createBucket(name: Uint8Array, parent: Bucket = this.registry.root): Bucket {

@@ -1,10 +1,20 @@
-import { budgets, type Clock, type Disk, emptyBytes, equalBytes, parentDirectory, TurnBudget } from "@quorate/base";
+import {
+  budgets,
+  type Clock,
+  copyBytes,
+  type Disk,
+  emptyBytes,
+  equalBytes,
+  parentDirectory,
+  TurnBudget,
+} from "@quorate/base";
 import { Batch, type BatchHost } from "./batch.ts";
 import type { BucketRegistry } from "./bucket.ts";
 import { pageSizeOf } from "./format.ts";
 import type { CopyPosition, Journal, JournalEntry } from "./journal.ts";
 import { openLocked } from "./lock.ts";
 import { findFreePages } from "./free-pages.ts";
+import { PageMemoryPool } from "./memory-pool.ts";
 import { createFile, updateBothMetas, readMeta } from "./meta.ts";
 import { PageStore } from "./store.ts";
 import type { BackendOptions, DatabaseReader } from "./types.ts";
@@ -61,6 +71,8 @@ export class FileBuilder {
   readonly #batch: Batch;
   readonly #clock: Clock;
   readonly #check: () => void;
+  /** For the pages of the original. The batch uses their rows until its commit. */
+  readonly #originals: PageMemoryPool = new PageMemoryPool(0);
   #turn: TurnBudget;
   #turnRows = 0;
   #turnBytes = 0;
@@ -70,6 +82,7 @@ export class FileBuilder {
   constructor(store: PageStore, registry: BucketRegistry, clock: Clock, check: () => void) {
     const host: BatchHost = {
       readOnly: false,
+      isBulk: true,
       batchLimit: Number.POSITIVE_INFINITY,
       batchBytesMax: Number.POSITIVE_INFINITY,
       changedBytesMax: Number.POSITIVE_INFINITY,
@@ -84,9 +97,12 @@ export class FileBuilder {
   }
 
   /** Copies all buckets with their content, in order. `from` may change between two turns, and records that in `journal`. */
-  async copy(from: DatabaseReader, journal: Journal): Promise<void> {
+  async copy(from: Batch, journal: Journal): Promise<void> {
     for (let position = journal.positions.at(-1); position !== undefined; position = journal.positions.at(-1)) {
-      if (!this.#copySome(from, position, journal)) continue;
+      const at = position;
+      const isTurnOver = from.store.scanInto(this.#originals, () => this.#copySome(from, at, journal));
+      position.after = copyBytes(position.after);
+      if (!isTurnOver) continue;
       await this.#endTurn();
       await this.#apply(journal.take());
     }
@@ -102,7 +118,7 @@ export class FileBuilder {
       const { key, value } = cursor;
       position.after = key;
       if (cursor.isBucket) {
-        journal.positions.push({ bucket: this.#batch.createBucket(key, bucket), after: emptyBytes });
+        journal.positions.push({ bucket: this.#batch.createBucket(copyBytes(key), bucket), after: emptyBytes });
         return this.#isTurnOver(key.length);
       }
       this.#batch.put(bucket, key, value);
@@ -139,6 +155,7 @@ export class FileBuilder {
     if (this.#batch.pending === 0) return;
     this.#unsyncedBytes += this.#batch.pendingBytes;
     this.#batch.buildTree();
+    this.#originals.seal()();
     await this.store.publish(false);
     if (this.#unsyncedBytes >= bytesPerSync) await this.sync();
   }

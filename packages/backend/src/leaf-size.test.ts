@@ -1,9 +1,9 @@
 /** The space that rows need, and reads of leaves with several pages. */
-import { SeededRandom } from "@quorate/base";
-import { expect, test } from "vitest";
+import { equalBytes, SeededRandom } from "@quorate/base";
+import { expect, test, vi } from "vitest";
 import { Backend } from "./backend.ts";
 import { checkDatabase } from "./check.ts";
-import { checkQuota, NoSpaceError } from "./defragment.ts";
+import { checkQuota, FileBuilder, NoSpaceError } from "./defragment.ts";
 import { isLeafComplete } from "./leaf-size.ts";
 import { bytes, newDisk, path, testOptions } from "./testing/harness.ts";
 
@@ -85,4 +85,28 @@ test.each([
   const check = expect(() => checkQuota(path, copy, file, quota));
   if (isRefused) check.toThrow(NoSpaceError);
   else check.not.toThrow();
+});
+
+test("values that are read during a compaction or a defragmentation stay unchanged when these reuse their memory", async () => {
+  const count = 12_000;
+  const { disk, backend } = await filled(count, 4500, { pageCacheBytesMax: 64 * 1024 * 1024 });
+  const held = [];
+  const read = (number) => held.push([number, backend.batch.get(key, rowKey(number))]);
+  for (let from = 0; from < count; from += 1000) {
+    const old = Array.from({ length: 500 }, (_, at) => rowKey(from + 2 * at));
+    for (let done = 0; done < old.length; ) done += backend.batch.deleteSome(key, old.slice(done));
+    read(from + 1);
+    const committed = backend.commit();
+    read(from + 101);
+    await committed;
+  }
+  const readAll = () => Array.from({ length: count / 2 }, (_, at) => read(2 * at + 1));
+  const sync = vi.spyOn(FileBuilder.prototype, "sync");
+  sync.mockImplementation(async () => void readAll());
+  await backend.defragment().finally(() => sync.mockRestore());
+  readAll();
+  expect(held.length).toBeGreaterThan(2 * count);
+  expect(held.filter(([number, value]) => !equalBytes(value, valueOf(number, 4500)))).toEqual([]);
+  await backend.close();
+  expect([...checkDatabase(disk, path)]).toEqual([]);
 });

@@ -46,12 +46,13 @@ function checksum(words: Uint32Array, from: number, to: number): number {
   let b = 0x85a308d3 | 0;
   let c = 0x13198a2e;
   let d = 0x03707344;
-  let at = from;
-  for (; at + 3 < to; at += 4) {
+  // With `| 0`, V8 needs no checks for an overflow of the index.
+  let at = from | 0;
+  for (const last = (to - 3) | 0; at < last; at = (at + 4) | 0) {
     a = mixed(a, words[at] as number);
-    b = mixed(b, words[at + 1] as number);
-    c = mixed(c, words[at + 2] as number);
-    d = mixed(d, words[at + 3] as number);
+    b = mixed(b, words[(at + 1) | 0] as number);
+    c = mixed(c, words[(at + 2) | 0] as number);
+    d = mixed(d, words[(at + 3) | 0] as number);
   }
   for (; at < to; at++) a = mixed(a, words[at] as number);
   return mixed(mixed(mixed(a, b), c), d) >>> 0;

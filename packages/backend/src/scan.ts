@@ -31,12 +31,14 @@ export class RowScan {
   readonly #version: number;
   readonly #visit: RowVisitor;
   readonly #limit: number;
+  readonly #borrows: boolean;
 
-  constructor(view: TreeWalk, visit: RowVisitor, limit: number) {
+  constructor(view: TreeWalk, visit: RowVisitor, limit: number, borrows: boolean) {
     this.#view = view;
     this.#version = view.version;
     this.#visit = visit;
     this.#limit = limit;
+    this.#borrows = borrows;
   }
 
   /**
@@ -50,7 +52,7 @@ export class RowScan {
     const first = firstChild(node, from);
     const last = lastChild(node, end);
     for (let i = first; i <= last; i++) {
-      const child = this.#view.childForScan(node, i);
+      const child = this.#view.childForScan(node, i, this.#borrows);
       if (!this.walk(child, i === first ? from : undefined, i === last ? end : undefined)) return false;
     }
     return true;

@@ -73,9 +73,10 @@ export const canEncodeEarly = (node: TreeNode): boolean => node.leaf && !node.ha
  * Encodes a node and its changed descendants. Leaves come first, so that neighbouring leaves are neighbours in the
  * file. Does not change the nodes, because readers may use them.
  *
+ * @param isBulk see `PageMemoryPool`.
  * @returns the number of the node's page.
  */
-export function writeNode(store: PageStore, node: TreeNode): number {
+export function writeNode(store: PageStore, node: TreeNode, isBulk = false): number {
   let children: number[] | undefined;
   if (!node.leaf) {
     children = [];
@@ -84,6 +85,7 @@ export function writeNode(store: PageStore, node: TreeNode): number {
   const isOnlyRow = node.leaf && node.count === 1;
   const space = store.allocate(
     node.size,
+    isBulk,
     isOnlyRow ? store.valueAllocator.takeMemory(node.key(0), node.value(0)) : undefined,
   );
   const flags = node.leaf ? leafFlag : branchFlag;

@@ -1,4 +1,5 @@
 import { CorruptError, type DiskFile, type FileLock, invariant, InvariantError } from "@quorate/base";
+import { PageMemoryPool } from "./memory-pool.ts";
 import { encodeMeta, freelistFlag, type Meta, pageHeaderSize, readU32 } from "./format.ts";
 import { Freelist } from "./freelist.ts";
 import { pairPagesMax } from "./leaf-size.ts";
@@ -23,6 +24,9 @@ interface Write {
   readonly buffer: Uint8Array;
   readonly from: number;
 }
+
+/** Where a page with overflow is read to. Only a leaf goes into a pool, because the cache keeps branches. */
+type LargeMemory = "own" | "borrowed" | PageMemoryPool;
 
 /** Memory and place in the file for a page that is being encoded. */
 export interface PageSpace {
@@ -70,12 +74,10 @@ export class PageStore {
    */
   readonly #borrowedMemory: PageMemory;
   #borrowed: Page | undefined;
+  #scanMemory: PageMemoryPool | undefined;
   /** Memory for the next pages that are read. */
   #readMemory: PageMemory = pageMemory(0);
-  /** Memory for the next pages that are encoded. Commits share it, so that small commits do not need a slab each. */
-  #chunk: Uint8Array = new Uint8Array(0);
-  #chunkWords: Uint32Array = new Uint32Array(0);
-  #chunkUsed = 0;
+  readonly #encodingMemory: PageMemoryPool;
   /** The error of reads after `close`. */
   #closedBy: Error | undefined;
 
@@ -90,6 +92,7 @@ export class PageStore {
     this.highWaterMark = meta.highWaterMark;
     this.#borrowedMemory = pageMemory(pairPagesMax * meta.pageSize);
     this.#cache = new PageCache(options.pageCacheBytesMax, meta.pageSize);
+    this.#encodingMemory = new PageMemoryPool(this.#cache.slabBytes);
     this.#fileSize = file.size();
   }
 
@@ -104,17 +107,19 @@ export class PageStore {
 
   /** Returns a page from the cache or the file. */
   page(id: number): Page {
-    return this.#cache.get(id) ?? this.#inMemory(id) ?? this.#load(id);
+    return this.#cache.get(id) ?? this.#inMemory(id) ?? this.#load(id, "own");
   }
 
   /** Like `page`, but does not change the cache. The returned page may be borrowed. */
   peek(id: number): Page {
-    return this.#cache.peek(id) ?? this.#inMemory(id) ?? this.#lastBorrowed(id) ?? this.#read(id, undefined, true);
+    return (
+      this.#cache.peek(id) ?? this.#inMemory(id) ?? this.#lastBorrowed(id) ?? this.#read(id, undefined, "borrowed")
+    );
   }
 
   /** Like `page`, for the read of one row. A leaf with several pages may be borrowed. */
   pageForRow(id: number): Page {
-    return this.#cache.get(id) ?? this.#inMemory(id) ?? this.#lastBorrowed(id) ?? this.#load(id, true);
+    return this.#cache.get(id) ?? this.#inMemory(id) ?? this.#lastBorrowed(id) ?? this.#load(id, "borrowed");
   }
 
   /** Tells whether the next read may overwrite a page. The caller must copy what it keeps. */
@@ -130,35 +135,46 @@ export class PageStore {
   pageForScan(id: number): Page {
     const inMemory = this.#cache.peek(id) ?? this.#inMemory(id);
     if (inMemory !== undefined) return inMemory;
-    const page = this.#readNew(id);
+    const page = this.#readNew(id, this.#scanMemory ?? "own");
     if (!page.leaf) this.#cache.add(page);
     return page;
   }
 
-  /** Returns a page that may not be in the file yet. */
-  #inMemory(id: number): Page | undefined {
-    return this.#encoded.get(id) ?? this.#unwritten.get(id);
+  /** Reads leaves with overflow into the bulk slabs of `memory` during `scan`, if it asks with `pageForScan`. */
+  scanInto<T>(memory: PageMemoryPool, scan: () => T): T {
+    this.#scanMemory = memory;
+    try {
+      return scan();
+    } finally {
+      this.#scanMemory = undefined;
+    }
   }
 
-  #load(id: number, mayBorrow = false): Page {
+  /** Returns a page that may not be in the file yet. */
+  #inMemory(id: number): Page | undefined {
+    const page = this.#encoded.get(id) ?? this.#unwritten.get(id);
+    return page !== undefined && this.#encodingMemory.isReused(page) ? page.copyTo(pageMemory(page.length)) : page;
+  }
+
+  #load(id: number, large: LargeMemory): Page {
     const cache = this.#cache;
     if (cache.remembers(id)) {
-      const page = this.#read(id, cache.keptMemory(), mayBorrow);
+      const page = this.#read(id, cache.keptMemory(), large);
       cache.keep(page);
       return page;
     }
-    const page = this.#readNew(id, mayBorrow);
+    const page = this.#readNew(id, large);
     if (this.isBorrowed(page)) cache.remember(page);
     else cache.add(page);
     return page;
   }
 
   /** Reads a page into unused memory. */
-  #readNew(id: number, mayBorrow = false): Page {
+  #readNew(id: number, large: LargeMemory): Page {
     const { pageSize } = this;
     let memory = this.#readMemory;
     if (memory.base + pageSize > memory.bytes.length) memory = pageMemory(this.#cache.slabBytes);
-    const page = this.#read(id, memory, mayBorrow);
+    const page = this.#read(id, memory, large);
     // A page with overflow has other memory.
     const base = page.overflow > 0 ? memory.base : memory.base + pageSize;
     this.#readMemory = { bytes: memory.bytes, words: memory.words, base };
@@ -171,20 +187,19 @@ export class PageStore {
    * @throws CorruptError if it is not a valid branch or leaf page.
    */
   readPage(id: number): Page {
-    return this.#read(id, pageMemory(this.pageSize), false);
+    return this.#read(id, pageMemory(this.pageSize), "own");
   }
 
-  /**
-   * @param memory for a page without overflow.
-   * @param mayBorrow otherwise a page that does not fit into `memory` gets its own.
-   */
-  #read(id: number, memory: PageMemory | undefined, mayBorrow: boolean): Page {
+  /** @param memory for a page without overflow. */
+  #read(id: number, memory: PageMemory | undefined, large: LargeMemory): Page {
     let isBorrowed = false;
+    let head: Page | undefined;
     const page = this.checkedPage(id, (pages) => {
       const length = pages * this.pageSize;
-      if (pages === 1 && memory !== undefined) return this.#readInto(id, memory, length);
+      if (pages === 1 && memory !== undefined) return (head = this.#readInto(id, memory, length));
+      if (typeof large === "object" && head?.leaf === true) return this.#readInto(id, large.take(length, true), length);
       // A page that filled this memory would count as its owner.
-      isBorrowed = mayBorrow && pages < pairPagesMax;
+      isBorrowed = large === "borrowed" && pages < pairPagesMax;
       if (isBorrowed) this.#borrowed = undefined;
       return this.#readInto(id, isBorrowed ? this.#borrowedMemory : pageMemory(length), length);
     });
@@ -313,9 +328,10 @@ export class PageStore {
   /**
    * Allocates pages for `size` bytes of content and the checksum. The next `publish` writes them.
    *
-   * @param memory the memory to use, if the caller already has it.
+   * @param isBulk see `PageMemoryPool`.
+   * @param own the memory to use, if the caller already has it.
    */
-  allocate(size: number, memory?: PageMemory): PageSpace {
+  allocate(size: number, isBulk: boolean, own?: PageMemory): PageSpace {
     const pages = pagesFor(size, this.pageSize);
     let id = this.freelist.allocate(pages);
     if (id === 0) {
@@ -323,21 +339,11 @@ export class PageStore {
       this.highWaterMark += pages;
     }
     const length = pages * this.pageSize;
-    if (memory !== undefined) {
-      this.#writes.push({ first: id, pages, buffer: memory.bytes, from: memory.base });
-      return { id, overflow: pages - 1, ...memory, length };
-    }
-    if (this.#chunkUsed + length > this.#chunk.length) {
-      this.#chunkWords = new Uint32Array(Math.max(length, this.#cache.slabBytes) >>> 2);
-      this.#chunk = new Uint8Array(this.#chunkWords.buffer);
-      this.#chunkUsed = 0;
-    }
-    const base = this.#chunkUsed;
-    this.#chunkUsed += length;
+    const { bytes, words, base } = own ?? this.#encodingMemory.take(length, isBulk);
     const last = this.#writes[this.#writes.length - 1];
-    if (last !== undefined && last.first + last.pages === id && last.buffer === this.#chunk) last.pages += pages;
-    else this.#writes.push({ first: id, pages, buffer: this.#chunk, from: base });
-    return { id, overflow: pages - 1, bytes: this.#chunk, words: this.#chunkWords, base, length };
+    if (last !== undefined && last.first + last.pages === id && last.buffer === bytes) last.pages += pages;
+    else this.#writes.push({ first: id, pages, buffer: bytes, from: base });
+    return { id, overflow: pages - 1, bytes, words, base, length };
   }
 
   /** Adds an encoded page. Until it is written, reads return it from memory. */
@@ -345,7 +351,8 @@ export class PageStore {
     const page = new Page(space.bytes, space.words, space.base, space.length);
     this.#encoded.set(page.id, page);
     if (this.#borrowed?.id === page.id) this.#borrowed = undefined;
-    this.#cache.add(page);
+    if (this.#encodingMemory.isReused(page)) this.#cache.drop(page.id);
+    else this.#cache.add(page);
   }
 
   /** Makes `root` the newest tree. `publish` must write its pages before the next tree is encoded. */
@@ -383,6 +390,7 @@ export class PageStore {
     this.#writes = [];
     this.#unwritten = this.#encoded;
     this.#encoded = new Map();
+    const onWritten = this.#encodingMemory.seal();
     for (let i = 0; i < writes.length; ) {
       const first = (writes[i] as Write).first;
       const parts: Uint8Array[] = [];
@@ -396,6 +404,7 @@ export class PageStore {
       else this.#writeShort(parts, first * pageSize);
     }
     this.#unwritten = new Map();
+    onWritten();
   }
 
   #writeShort(parts: readonly Uint8Array[], from: number): void {

@@ -7,6 +7,6 @@ export interface TreeWalk {
   readonly version: number;
   /** Returns a child of a branch. */
   childOf(branch: Page | TreeNode, index: number): Page | TreeNode;
-  /** The same for scans of many pages, which do not add leaves to the cache. */
-  childForScan(branch: Page | TreeNode, index: number): Page | TreeNode;
+  /** The same for scans of many pages, which do not add leaves to the cache. A borrowed leaf is valid until the next read. */
+  childForScan(branch: Page | TreeNode, index: number, borrows?: boolean): Page | TreeNode;
 }

@@ -1,4 +1,4 @@
-import { compareBytes, invariant } from "@quorate/base";
+import { compareBytes, copyBytes, invariant } from "@quorate/base";
 import { elementSize } from "./format.ts";
 import { isLeafComplete } from "./leaf-size.ts";
 import { TreeNode } from "./node.ts";
@@ -36,6 +36,8 @@ export class TreeWriter {
   generation = 1;
   /** Size of the pages that became nodes. The commit must write them again. */
   ownedBytes = 0;
+  /** Whether complete leaves are bulk pages (`PageMemoryPool`). Those of `removeRun` always are. */
+  #isBulk: boolean;
   /** State of the running `removeRun`. */
   #run: { readonly keys: readonly Uint8Array[]; next: number; removed: number; bytes: number } = {
     keys: [],
@@ -44,8 +46,9 @@ export class TreeWriter {
     bytes: 0,
   };
 
-  constructor(store: PageStore) {
+  constructor(store: PageStore, isBulk = false) {
     this.store = store;
+    this.#isBulk = isBulk;
   }
 
   /** Returns a node with the content of `root` that can be changed. */
@@ -128,7 +131,8 @@ export class TreeWriter {
     for (let index = at; this.#oversize(child); index++) {
       const complete = isAscending && child.leaf ? child.completeAfter(pageSize) : undefined;
       const upper = child.split(complete ?? child.cutFor({ goalBytes, bytesMax, entriesMin: entriesMin(child) }));
-      parent.insertChild(index + 1, upper.keys[0] as Uint8Array, upper);
+      // Without the copy, the key would keep the memory of its whole page until the commit.
+      parent.insertChild(index + 1, copyBytes(upper.keys[0] as Uint8Array), upper);
       if (isAscending) this.#encodeEarly(parent, index, child);
       child = upper;
     }
@@ -136,7 +140,7 @@ export class TreeWriter {
 
   /** Encodes a leaf that will probably not change again, so that the commit has less work. */
   #encodeEarly(parent: TreeNode, index: number, child: TreeNode): void {
-    if (canEncodeEarly(child)) parent.children[index] = writeNode(this.store, child);
+    if (canEncodeEarly(child)) parent.children[index] = writeNode(this.store, child, this.#isBulk);
   }
 
   #ownChild(parent: TreeNode, index: number): TreeNode {
@@ -179,7 +183,10 @@ export class TreeWriter {
    */
   removeRun(root: TreeNode, keys: readonly Uint8Array[], from: number): Removal {
     this.#run = { keys, next: from, removed: 0, bytes: 0 };
+    const wasBulk = this.#isBulk;
+    this.#isBulk = true;
     this.#removeRunBelow(root, undefined);
+    this.#isBulk = wasBulk;
     const { next, removed, bytes } = this.#run;
     return { root: this.#shrinkRoot(root), next, removed, bytes };
   }

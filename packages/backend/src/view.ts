@@ -41,16 +41,18 @@ export class TreeView implements DatabaseReader {
     return this.store.isBorrowed(node) ? node.value(index).slice() : node.value(index);
   }
 
+  /** @param borrows the visitor keeps nothing of a row, and does not read the database. That saves memory for each leaf. */
   range(
     target: Bucket | Uint8Array,
     key: Uint8Array,
     end: Uint8Array | undefined,
     visit: RowVisitor,
     limit: number = Number.POSITIVE_INFINITY,
+    borrows = false,
   ): number {
     if (limit <= 0) return 0;
     if (end !== undefined && compareBytes(key, end) >= 0) return 0;
-    const scan = new RowScan(this, visit, limit);
+    const scan = new RowScan(this, visit, limit, borrows);
     scan.walk(this.root(target), key, end);
     return scan.visited;
   }
@@ -86,10 +88,11 @@ export class TreeView implements DatabaseReader {
     return typeof child === "number" ? this.store.page(child) : child;
   }
 
-  /** The same for scans of many pages, which do not add leaves to the cache. */
-  childForScan(branch: Page | TreeNode, index: number): Page | TreeNode {
+  childForScan(branch: Page | TreeNode, index: number, borrows = false): Page | TreeNode {
     const child = branch.child(index);
-    return typeof child === "number" ? this.store.pageForScan(child) : child;
+    if (typeof child !== "number") return child;
+    const borrowed = borrows ? this.store.peek(child) : undefined;
+    return borrowed?.leaf === true ? borrowed : this.store.pageForScan(child);
   }
 
   state(bucket: Bucket): BucketState {

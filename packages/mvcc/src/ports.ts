@@ -5,10 +5,9 @@
  */
 
 /**
- * Receives one row of a scan.
+ * Receives one row of a scan. Its key and its value are valid only during the call, because the store may reuse their
+ * memory. The visitor must not use the store.
  *
- * @param key valid only during the call, because the store may reuse its memory.
- * @param value never changes afterwards. The visitor may keep it.
  * @returns false to end the scan after this row.
  */
 export type BorrowedRowVisitor = (key: Uint8Array, value: Uint8Array) => boolean;

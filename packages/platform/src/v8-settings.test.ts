@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { transformSync } from "esbuild";
 import { expect, test } from "vitest";
-import { semiSpaceBound, v8Settings } from "./v8-settings.ts";
+import { heapGrowthPercent, semiSpaceBound, v8Settings } from "./v8-settings.ts";
 
 const gib = 1024 ** 3;
 
@@ -11,6 +11,14 @@ test("the running Node knows each setting of V8 that a member changes", () => {
   const settings = v8Settings(gib, process.version, []);
   expect(settings).not.toEqual([]);
   for (const setting of settings) expect(known).toContain(`  ${setting.split("=")[0]} (`);
+});
+
+test.each([
+  ["a small heap in a half empty process", 250, 25, 200],
+  ["a process near its limit", 340, 25, 0],
+  ["a large heap", 200, 100, 0],
+])("the growth of the heap under a limit of 512 MiB: %s", (_, residentMebibytes, heapMebibytes, percent) => {
+  expect(heapGrowthPercent(gib / 2, residentMebibytes * 2 ** 20, heapMebibytes * 2 ** 20)).toBe(percent);
 });
 
 test("a member with little memory keeps the heap small, and the options of the operator stay", () => {

@@ -6,6 +6,8 @@ import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
 const roomyBytes = 1024 ** 3;
+/** Buffers count against the limit of the small heap. By default, they would cause a full collection every 20 MB. */
+const roomyGrowthPercent = 200;
 /** What Node 24 allows on a large machine. The young generation takes up to three times the size of a semi-space. */
 const semiSpaceBytesMax = 64 * 1024 ** 2;
 
@@ -17,8 +19,7 @@ export function v8Settings(memoryLimitBytes: number, nodeVersion: string, given:
   // V8 frees young buffers when they reach a multiple of this size. With the default of Node 24, a full collection
   // always comes first. The maximum of the young generation itself is fixed by now.
   if (nodeVersion.startsWith("v24.")) settings.push("--scavenger-max-new-space-capacity-mb=4");
-  // Buffers count against the limit of the small heap. By default, they would cause a full collection every 20 MB.
-  if (memoryLimitBytes >= roomyBytes) settings.push("--heap-growing-percent=200");
+  if (memoryLimitBytes >= roomyBytes) settings.push(`--heap-growing-percent=${roomyGrowthPercent}`);
   const nameOf = (option: string): string | undefined => option.replaceAll("_", "-").split("=")[0];
   return settings.filter((setting) => !given.some((option) => nameOf(option) === nameOf(setting)));
 }
@@ -50,6 +51,24 @@ function boundSemiSpace(bytesMax: number): void {
   check();
 }
 
+/** Returns how much the heap may grow until the next full collection, under a small memory limit. 0 leaves it to V8. */
+export function heapGrowthPercent(memoryLimitBytes: number, residentBytes: number, heapBytes: number): number {
+  const grownBytes = residentBytes + (heapBytes * roomyGrowthPercent) / 100;
+  return grownBytes <= memoryLimitBytes * 0.7 ? roomyGrowthPercent : 0;
+}
+
+/** Collects as rarely as with a large limit while the process has memory to spare. */
+function adaptHeapGrowth(memoryLimitBytes: number): void {
+  let percent = 0;
+  const check = (): void => {
+    const { rss, heapUsed } = process.memoryUsage();
+    const wanted = heapGrowthPercent(memoryLimitBytes, rss, heapUsed);
+    if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+    percent = wanted;
+  };
+  new PerformanceObserver(check).observe({ type: "gc" });
+}
+
 /** Defined during `delayV8Settings`. */
 let delayed: { memoryLimitBytes?: number } | undefined;
 
@@ -61,6 +80,8 @@ export function tuneV8(memoryLimitBytes: number): void {
   for (const setting of v8Settings(memoryLimitBytes, process.version, process.execArgv)) setFlagsFromString(setting);
   const bound = semiSpaceBound(memoryLimitBytes, [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""]);
   if (bound !== undefined) boundSemiSpace(bound);
+  if (memoryLimitBytes < roomyBytes && !process.execArgv.some((option) => /heap.growing/.test(option)))
+    adaptHeapGrowth(memoryLimitBytes);
 }
 
 /** Lets `tuneV8` take effect only after `ms`, and calls `before` just before that. It does not keep the process alive. */

@@ -83,7 +83,7 @@ describe("quorateutl on data of real etcd", () => {
     const before = await status();
     const { code, err } = await quorateutl("defrag", "--data-dir", dir);
     expect([code, err]).toEqual([0, expect.stringContaining("finished defragmenting directory")]);
-    expect(await status()).toEqual({ ...before, totalSize: 77_824 });
+    expect(await status()).toEqual({ ...before, totalSize: 69_632 });
   });
 
   test("no command touches the database of a running member", async () => {

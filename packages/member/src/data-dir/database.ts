@@ -78,7 +78,7 @@ export function rowsOf(backend: Backend): RowStore {
     },
     deleteSome: (keys) => batch.deleteSome(bucket, keys),
     get: (key) => batch.get(bucket, key),
-    range: (from, to, visit, limit) => batch.range(bucket, from, to, visit, limit),
+    range: (from, to, visit, limit) => batch.range(bucket, from, to, visit, limit, true),
   };
 }
 
