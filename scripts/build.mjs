@@ -34,11 +34,14 @@ export async function buildAll({ quiet, forPacking = false }) {
     const libraries = { testing: `${hosted}/test-cluster/index.ts`, embed: `${hosted}/embed/index.ts` };
     const dist = join(root, "packages/cli/dist");
     const hostedDist = join(root, "packages/hosted/dist");
+    const { quoratectl, ...withChunks } = entries;
     const [built, ctl] = await Promise.all([
       bundleMember(sourceOf("member"), join(dist, "member.cjs")).then((inputs) =>
-        bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, keepOldMs, inputs),
+        bundleCommands(withChunks, dist, keepOldMs, inputs),
       ),
-      bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
+      bundleForCache(sourceOf("everyday-ctl"), join(dist, "everyday-ctl.cjs")),
+      bundleForCache(quoratectl, join(dist, "quoratectl.cjs")),
+      bundleLibraries({ quoratectl: sourceOf("cached-ctl") }, dist, "esm"),
       bundleLibraries({ "password-thread": "packages/server/src/auth/password-thread.ts" }, dist, "cjs"),
       bundleLibraries({ "audit-thread": "packages/server/src/audit/audit-thread.ts" }, dist, "cjs"),
       // quoratectl loads it only for --cluster-key.
@@ -54,8 +57,7 @@ export async function buildAll({ quiet, forPacking = false }) {
       bundleLibraries(client, join(root, "packages/client/dist"), "cjs"),
       bundleCommands(client, join(root, "packages/client/dist"), keepOldMs),
     ]);
-    for (const { name, ...own } of built) {
-      const { bytes, changed } = name === "quoratectl" ? ctl : own;
+    for (const { name, bytes, changed } of [...built, { name: "quoratectl", ...ctl }]) {
       const state = changed ? "built" : "is current";
       if (changed || !quiet)
         console.log(`${name.padEnd(12)} ${state}, loads ${(bytes / 1000).toFixed(0)} kB at its start`);

@@ -1,7 +1,4 @@
 // Starts a bundled command. `npm run build` creates the bundles.
-import { existsSync } from "node:fs";
-import * as nodeModule from "node:module";
-import { fileURLToPath } from "node:url";
 
 /**
  * Runs `dist/<name>.mjs`. Ends the process with 1 if the bundle does not exist.
@@ -17,11 +14,15 @@ export async function launch(name) {
     process.stderr.write(`Quorate needs Node 20.19 or later, but this is Node ${process.versions.node}.\n`);
     process.exit(1);
   }
+  // An import of these modules would also load everything that they load on demand.
+  const { existsSync } = process.getBuiltinModule("node:fs");
   const bundle = new URL(`../dist/${name}.mjs`, import.meta.url);
   if (!existsSync(bundle)) {
     process.stderr.write(`${name} is not built; run "npm run setup" in the repository\n`);
     process.exit(1);
   }
-  nodeModule.enableCompileCache?.(fileURLToPath(new URL("../dist/.cache", import.meta.url)));
+  // quoratectl has a cache of its own.
+  if (name !== "quoratectl")
+    process.getBuiltinModule("node:module").enableCompileCache?.(`${import.meta.dirname}/../dist/.cache`);
   await import(bundle.href);
 }

@@ -37,13 +37,17 @@ async function collect(chunks: AsyncIterable<Buffer>, bytesMax: number): Promise
   return Buffer.concat(parts);
 }
 
+/** Node creates the stream at its first use, which takes time. */
+let usedStdin: typeof process.stdin | undefined;
+const stdin = (): typeof process.stdin => (usedStdin = process.stdin);
+
 /** Reads standard input, line by line or to its end. */
 class Input {
   #buffered: Buffer = Buffer.alloc(0);
   #chunks: AsyncIterator<Buffer> | undefined;
 
   async #more(): Promise<boolean> {
-    this.#chunks ??= process.stdin[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
+    this.#chunks ??= stdin()[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
     const next = await this.#chunks.next();
     if (next.done === true) return false;
     this.#buffered = Buffer.concat([this.#buffered, next.value]);
@@ -79,7 +83,7 @@ class Input {
 async function askHidden(prompt: string): Promise<string> {
   const { createInterface } = await import("node:readline");
   // Without an output, there is no echo.
-  const lines = createInterface({ input: process.stdin, terminal: true, historySize: 0 });
+  const lines = createInterface({ input: stdin(), terminal: true, historySize: 0 });
   process.stderr.write(prompt);
   const answer = await new Promise<string | undefined>((resolve) => {
     lines
@@ -120,7 +124,7 @@ export function guestIo(connect: Connect): Io {
     readAll: () => input.readAll(),
     readLine: () => input.readLine(),
     readSecret: async (prompt) => {
-      if (process.stdin.isTTY) return await askHidden(prompt);
+      if (stdin().isTTY) return await askHidden(prompt);
       return ((await input.readLine()) ?? bytesToText(await input.readAll())).replace(/\r$/, "");
     },
     variables: process.env,
@@ -147,6 +151,6 @@ export function guestIo(connect: Connect): Io {
 
 /** Ends the process after all output was written. */
 export function exitWhenFlushed(code: number): void {
-  process.stdin.destroy();
+  usedStdin?.destroy();
   endProcess(code);
 }

@@ -44,8 +44,13 @@ export interface CachedBundle {
  * users who can change the bundle should be able to change it.
  *
  * @param source the code, if the file contains it in another form.
+ * @param late modules of Node that are loaded at their first use, which makes each use slower.
  */
-export function loadCached(filename: string, source: Buffer = fs.readFileSync(filename)): CachedBundle {
+export function loadCached(
+  filename: string,
+  source: Buffer = fs.readFileSync(filename),
+  late: readonly string[] = [],
+): CachedBundle {
   const path = paths.join(
     paths.dirname(filename),
     ".cache",
@@ -54,19 +59,21 @@ export function loadCached(filename: string, source: Buffer = fs.readFileSync(fi
   const cachedData = readCache(path, source);
   const script = new Script(`(function (require, module) {${source.toString()}\n})`, { filename, cachedData });
   const module = { exports: {} };
-  (script.runInThisContext() as (...args: unknown[]) => void)(requireFor(filename), module);
+  (script.runInThisContext() as (...args: unknown[]) => void)(requireFor(filename, late), module);
   const save = (): void => writeCache(path, () => Buffer.concat([source, script.createCachedData()]));
   return { exports: module.exports, save: script.cachedDataRejected === false ? undefined : save };
 }
 
 /** A closure in `loadCached` would keep the source in memory. */
-function requireFor(filename: string): (name: string) => unknown {
+function requireFor(filename: string, late: readonly string[]): (name: string) => unknown {
+  const load = (name: string): object =>
+    process.getBuiltinModule(name) ?? (process.getBuiltinModule("node:module").createRequire(filename)(name) as object);
   return (name): unknown =>
-    process.getBuiltinModule(name) ?? process.getBuiltinModule("node:module").createRequire(filename)(name);
+    late.includes(name) ? new Proxy({}, { get: (_, key): unknown => Reflect.get(load(name), key) }) : load(name);
 }
 
 /** Like `loadCached`. The first run writes the cache when it ends. */
-export function runCached(filename: string, source?: Buffer): void {
-  const { save } = loadCached(filename, source);
+export function runCached(filename: string, source?: Buffer, late?: readonly string[]): void {
+  const { save } = loadCached(filename, source, late);
   if (save !== undefined) process.once("exit", save);
 }

@@ -2,7 +2,7 @@ import { homedir, hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
 
 /** Returns the name of this machine. */
-export const hostName: () => string = hostname;
+export const hostName = (): string => hostname();
 
 /** Returns the IP addresses of this machine. */
 export function localAddresses(): string[] {

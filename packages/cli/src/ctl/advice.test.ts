@@ -4,7 +4,8 @@ import { expect, test } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
 import { Options, parseOptions, takeVariables } from "../pflag.ts";
 import { sameClusterCommand } from "./advice.ts";
-import { globalOptions, runCtl } from "./main.ts";
+import { globalOptions } from "./global-options.ts";
+import { runCtl } from "./main.ts";
 
 /** Runs quoratectl against a server that refuses everything. Returns what it has printed. */
 async function refused(args: string, explanation: string, variables: Record<string, string> = {}): Promise<FakeIo> {

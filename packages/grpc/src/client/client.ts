@@ -13,7 +13,12 @@ import {
 } from "@quorate/base";
 import { X509Certificate } from "node:crypto";
 import net, { type Socket } from "node:net";
-import tls, { TLSSocket } from "node:tls";
+import {
+  checkServerIdentity as checkHostName,
+  type ConnectionOptions,
+  connect as connectTls,
+  type TLSSocket,
+} from "node:tls";
 import { DeadlineWheel } from "../deadline.ts";
 import { defaultFloodLimits } from "../h2/flood-guard.ts";
 import type { FieldPairs } from "../h2/hpack-encoder.ts";
@@ -30,6 +35,9 @@ import { smallMessageBytes } from "./stream.ts";
 import { UnaryClientCall, type UnaryCallback, type UnaryReply } from "./unary.ts";
 
 const noOptions: GrpcCallOptions = {};
+
+/** `instanceof` would make `quoratectl` load the module for TLS. */
+const isTls = (socket: Socket): socket is TLSSocket => "encrypted" in socket;
 
 export class GrpcClient implements SessionOwner {
   readonly clock: Clock;
@@ -49,7 +57,7 @@ export class GrpcClient implements SessionOwner {
   /** Bun does not check the names of a certificate if no server name was sent, as for an IP address. */
   #checkIdentity: ((socket: TLSSocket) => Error | undefined) | undefined = undefined;
   /** Those of the last attempt to connect. */
-  #tlsOptions: tls.ConnectionOptions | undefined = undefined;
+  #tlsOptions: ConnectionOptions | undefined = undefined;
   /** The socket that is still connecting or in its handshake. */
   #socket: Socket | undefined = undefined;
   #timer: Timer | undefined = undefined;
@@ -214,17 +222,17 @@ export class GrpcClient implements SessionOwner {
       socket.off("error", onError);
       socket.off("close", onClose);
       if (this.#socket !== socket) return;
-      if (socket instanceof TLSSocket && socket.alpnProtocol !== "h2") {
+      if (isTls(socket) && socket.alpnProtocol !== "h2") {
         socket.on("error", () => {});
         socket.destroy();
         this.#onConnectError("the server does not offer h2 by ALPN");
         return;
       }
-      const mismatch = socket instanceof TLSSocket ? this.#checkIdentity?.(socket) : undefined;
+      const mismatch = isTls(socket) ? this.#checkIdentity?.(socket) : undefined;
       if (mismatch === undefined) this.#begin(socket);
       else this.#onConnectError(errorText(mismatch));
     };
-    if (socket instanceof TLSSocket) socket.once("secureConnect", begin);
+    if (isTls(socket)) socket.once("secureConnect", begin);
     else if (socket.connecting) socket.once("connect", begin);
     else begin();
   }
@@ -238,12 +246,12 @@ export class GrpcClient implements SessionOwner {
     const where = "connect" in target ? { socket: target.connect() } : { ...target, ...dial };
     const name = "host" in target && net.isIP(target.host) === 0 ? { servername: target.host } : {};
     const own = typeof secrets === "function" ? secrets() : secrets;
-    const options: tls.ConnectionOptions = { ALPNProtocols: ["h2"], minVersion: "TLSv1.2", ...name, ...where, ...own };
-    const { host, servername = "", rejectUnauthorized, checkServerIdentity = tls.checkServerIdentity } = options;
+    const options: ConnectionOptions = { ALPNProtocols: ["h2"], minVersion: "TLSv1.2", ...name, ...where, ...own };
+    const { host, servername = "", rejectUnauthorized, checkServerIdentity = checkHostName } = options;
     const isUnnamed = servername === "" && host !== undefined && rejectUnauthorized !== false;
     this.#checkIdentity = isUnnamed ? (socket) => checkServerIdentity(host, socket.getPeerCertificate()) : undefined;
     this.#tlsOptions = options;
-    return tls.connect(options);
+    return connectTls(options);
   }
 
   #begin(socket: Socket): void {
@@ -269,7 +277,7 @@ export class GrpcClient implements SessionOwner {
     this.#session = session;
     const used = this.#tlsOptions;
     const read = this.#options.tls;
-    if (socket instanceof TLSSocket && used !== undefined && typeof read === "function")
+    if (isTls(socket) && used !== undefined && typeof read === "function")
       watchTrustedCas(this.clock, socket, { used, read }, () => session.drain("the trusted CAs have changed"));
   }
 

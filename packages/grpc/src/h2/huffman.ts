@@ -28,7 +28,7 @@ const emits = 1;
 const fails = 2;
 /** States in which a string may end: the remaining bits are fewer than eight, and all ones. */
 let mayEnd: Uint8Array;
-let transitions: Int32Array;
+let transitions: Int32Array | undefined;
 
 function assignCodes(): void {
   const order = Array.from({ length: 257 }, (_, symbol) => symbol);
@@ -67,7 +67,8 @@ function buildTree(): number[] {
   return children;
 }
 
-function buildAutomaton(): void {
+/** Runs at the first use. Many connections never receive such a string, and a command would lose a millisecond. */
+function buildAutomaton(): Int32Array {
   const children = buildTree();
   const states = children.length / 2;
   transitions = new Int32Array(states * 16);
@@ -80,6 +81,7 @@ function buildAutomaton(): void {
     mayEnd[node] = 1;
     node = children[node * 2 + 1] as number;
   }
+  return transitions;
 }
 
 function step(children: readonly number[], state: number, nibble: number): number {
@@ -101,7 +103,6 @@ function step(children: readonly number[], state: number, nibble: number): numbe
 }
 
 assignCodes();
-buildAutomaton();
 
 /**
  * Decodes `source[start, end)` into `target`, which needs `(end - start) * 8 / 5` bytes.
@@ -112,7 +113,7 @@ buildAutomaton();
 export function huffmanDecode(source: Uint8Array, start: number, end: number, target: Uint8Array): number {
   let state = 0;
   let length = 0;
-  const table = transitions;
+  const table = transitions ?? buildAutomaton();
   for (let i = start; i < end; i++) {
     const byte = source[i] as number;
     let entry = table[state * 16 + (byte >>> 4)] as number;

@@ -13,7 +13,7 @@ import {
   type Timer,
 } from "@quorate/base";
 import net, { type ListenOptions, type Server as NetServer, type Socket } from "node:net";
-import tls, { type Server as TlsServer, TLSSocket, type TlsOptions } from "node:tls";
+import { createServer as createTlsServer, type Server as TlsServer, TLSSocket, type TlsOptions } from "node:tls";
 import { DeadlineWheel } from "../deadline.ts";
 import { ErrorCode, putFrameHeader, putUint32, FrameType } from "../h2/frames.ts";
 import { isMarked } from "../h2/marked.ts";
@@ -293,7 +293,7 @@ export class GrpcServer implements PrefaceOutcome {
 
   /** Listens with TLS. Offers h2 and http/1.1 with ALPN. */
   listenTls(options: ListenOptions, secrets: TlsOptions, attach: AttachOptions = {}): Promise<TlsServer> {
-    const listener = tls.createServer({
+    const listener = createTlsServer({
       minVersion: "TLSv1.2",
       ALPNProtocols: ["h2", "http/1.1"],
       handshakeTimeout: this.settings.handshakeTimeoutMs,

@@ -1,0 +1,4 @@
+import { everydayCommands } from "../ctl/everyday-commands.ts";
+import { runCtlProcess } from "../ctl/process.ts";
+
+runCtlProcess(everydayCommands);
