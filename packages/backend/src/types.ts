@@ -76,6 +76,7 @@ export interface DatabaseReader {
    *
    * @param end undefined means the end of the bucket.
    * @param visit must not write to the batch.
+   * @param borrows the visitor keeps nothing of a row, and does not read the database. That saves memory for each leaf.
    * @returns the number of visited rows.
    */
   range(
@@ -84,6 +85,7 @@ export interface DatabaseReader {
     end: Uint8Array | undefined,
     visit: RowVisitor,
     limit?: number,
+    borrows?: boolean,
   ): number;
   /** Counts the rows with `from` <= row < `to`, without nested buckets. Reads every page of the range. */
   count(bucket: Bucket | Uint8Array, from?: Uint8Array, to?: Uint8Array): number;

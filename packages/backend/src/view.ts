@@ -41,7 +41,6 @@ export class TreeView implements DatabaseReader {
     return this.store.isBorrowed(node) ? node.value(index).slice() : node.value(index);
   }
 
-  /** @param borrows the visitor keeps nothing of a row, and does not read the database. That saves memory for each leaf. */
   range(
     target: Bucket | Uint8Array,
     key: Uint8Array,

@@ -26,8 +26,11 @@ export async function joinOverLink(
     await cluster.client.put({ key: Buffer.from("tick") });
     // A new client does not wait between its attempts to connect.
     const learner = new Client({ endpoints: [socketOf(cluster.far)], followMembers: false, timeoutMs: 100 });
-    const read = learner.range({ key: keyOf(keys - 1), serializable: true });
-    return (await read.finally(() => learner.close())).kvs.length > 0;
+    try {
+      return (await learner.range({ key: keyOf(keys - 1), serializable: true })).kvs.length > 0;
+    } finally {
+      await learner.close();
+    }
   };
   await waitFor("the learner", serves, { intervalMs: 100, timeoutMs: 900_000 });
   if (cluster.snapshots !== 1) throw new Error(`the learner got ${cluster.snapshots} snapshots`);

@@ -23,7 +23,11 @@ const smallKeys = 100_000;
 
 async function inScope(work: (scope: Scope) => Promise<void>): Promise<void> {
   const scope = new Scope();
-  await work(scope).finally(() => scope.close());
+  try {
+    await work(scope);
+  } finally {
+    await scope.close();
+  }
 }
 
 async function measure(server: string, options: LargeOptions, report: Report): Promise<void> {
