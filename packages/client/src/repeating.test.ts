@@ -1,4 +1,5 @@
 import { errorTable, type KvErrorCode, Status } from "@quorate/api";
+import { closedReason, dialingText } from "@quorate/base";
 import { expect, test } from "vitest";
 import { explainDeadline, givesUp, keepsBeingDisconnected, decideRetry, mayResume, roundPauseMs } from "./repeating.ts";
 import { failed } from "./testing/index.ts";
@@ -112,4 +113,14 @@ test("the last error explains a deadline, unless an error has named the missing 
   expect(explainDeadline(first, missing("m2"), "b: no leader")).toEqual(missing("m2"));
   expect(explainDeadline(missing("m2"), {}, "a: down")).toEqual(missing("m2"));
   expect(explainDeadline(missing("m2"), missing("m3"), "a: no leader")).toEqual(missing("m3"));
+});
+
+test.each([
+  ["a:1", closedReason, true],
+  ["http://a:1", closedReason, true],
+  ["https://a:1", closedReason, false],
+  ["a:1", "connect ECONNREFUSED", false],
+])("the deadline at %s after '%s' suggests credentials: %s", (endpoint, reason, suggests) => {
+  const { explanation } = explainDeadline({ explanation: undefined }, {}, `${endpoint}: ${dialingText(reason)}`);
+  expect(explanation.includes("needs credentials")).toBe(suggests);
 });

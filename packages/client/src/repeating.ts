@@ -85,8 +85,11 @@ export function explainDeadline(
   if (reason === "NO_QUORUM" || reason === "DISK_STALLED") return { explanation, reason, details };
   const { isDialing, fault } = callFailureOf(last);
   const isRejected = isDialing && (fault === "no-protocol" || fault === "closed");
+  // A port with TLS closes a connection without it, and cannot say why.
+  const mayNeedTls = fault === "closed" && !/^(https|unixs):/.test(last);
+  const tls = mayNeedTls ? " If this port requires TLS, the client needs credentials or an https endpoint." : "";
   const hint = isRejected
-    ? ". If this is the client port of a machine that waits for its cluster, `quoratectl doctor` says for what."
+    ? `.${tls} If this is the client port of a machine that waits for its cluster, \`quoratectl doctor\` says for what.`
     : "";
   return before.reason === undefined ? { explanation: lastErrorText(last + hint) } : before;
 }
