@@ -171,6 +171,7 @@ async function storageMetricsOf(program: string): Promise<{ shown: ReadonlyMap<s
   for (let i = 0; i < puts; i++) await client.put(`k${i}`, "x".repeat(200));
   await client.call(MaintenanceMethods.hash, new Uint8Array(0), decodeHashResponse);
   await client.call(MaintenanceMethods.defragment, new Uint8Array(0), () => undefined);
+  await ctlOk(["snapshot", "save", `${scope.dir()}/saved.db`], { endpoints: [endpoint] });
   client.close();
   const shown = samplesOf(await (await fetch(`${endpoint}/metrics`)).text());
   await cluster.stop();
@@ -190,6 +191,7 @@ describe.skipIf(realBinary("etcd-3.6") === undefined)("metrics of storage", () =
       ["etcd_server_apply_duration_seconds", put],
       ["etcd_snap_fsync_duration_seconds", ""],
       ["etcd_disk_backend_defrag_duration_seconds", ""],
+      ["etcd_disk_backend_snapshot_duration_seconds", ""],
       ["etcd_mvcc_hash_duration_seconds", ""],
     ] as const;
     for (const [name, labels] of timed) {

@@ -140,17 +140,6 @@ export class GrpcServer implements PrefaceOutcome {
     this.routes.setUnknown(handler);
   }
 
-  /** Returns the bytes received and sent so far on all connections. */
-  bytes(): { readonly received: number; readonly sent: number } {
-    let received = this.stats.bytesReceived;
-    let sent = this.stats.bytesSent;
-    for (const session of this.#sessions) {
-      received += session.bytesRead;
-      sent += session.sender.output.bytesWritten;
-    }
-    return { received, sent };
-  }
-
   /** Lets the server drop a response that it does not send itself, if its client stalls. Call `removeReader` later. */
   addReader(reader: ReadingClient): void {
     this.#readers.add(reader);

@@ -223,6 +223,7 @@ export class PeerHandler {
     const body = this.#bodyOf(request);
     try {
       const bytes = await body.allCounted(limits.postBytesMax);
+      this.#countReceived(request, body);
       await this.#stepParts(bytes, response, body, headerOf(request.headersDistinct, runIdHeader));
     } catch (cause) {
       rethrowBug(cause);
@@ -302,6 +303,7 @@ export class PeerHandler {
     const outcome = await receiveSnapshot(body, host, limits.snapshotMessageBytesMax, { runId, isFramed });
     this.#unfinishedSnapshots.splice(this.#unfinishedSnapshots.indexOf(address), 1);
     this.#snapshots.remove(body);
+    this.#countReceived(request, body);
     const from = (headerOf(request.headersDistinct, serverFrom) ?? "").slice(0, 16);
     if (outcome.status === 204) {
       logger.log("info", "received and saved database snapshot", { "remote-peer-id": from });
@@ -376,6 +378,12 @@ export class PeerHandler {
     const urls = (headerOf(request.headersDistinct, peerUrlsHeader) ?? "").split(",");
     if (from === undefined || urls.some((url) => parseTarget(url) === undefined)) return;
     this.#context.addRemote(toMemberId(from), urls);
+  }
+
+  #countReceived(request: IncomingMessage, body: BodyReader): void {
+    const from = parsePaddedId(headerOf(request.headersDistinct, serverFrom) ?? "");
+    const peer = from === undefined ? undefined : this.#context.peer(toMemberId(from));
+    if (peer !== undefined) peer.context.traffic.receivedBytes += body.receivedBytes;
   }
 
   #onProbe(response: ServerResponse): void {

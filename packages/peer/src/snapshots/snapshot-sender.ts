@@ -143,7 +143,9 @@ export class SnapshotSender {
     new DataView(head.buffer).setBigUint64(0, BigInt(encoded.length));
     head.set(encoded, 8);
     request.write(head);
+    this.#peer.traffic.sentBytes += head.length;
     const write: Write = async (...parts) => {
+      for (const part of parts) this.#peer.traffic.sentBytes += part.length;
       if (!over && parts.map((part) => request.write(part)).includes(false)) await once(request, "drain");
     };
     const send = database.isFramed ? framing(write, this.#peer.clock) : write;

@@ -75,6 +75,9 @@ describe("snapshots between members", () => {
       expect(Buffer.compare(b.host.databases.get(5410) ?? emptyBytes, state.whole)).toBe(0);
       expect(b.host.received).toEqual([snapshot(a, b)]);
       expect(state.closed).toBe(1);
+      const counted = [a.transport.traffic()[0].sentBytes, b.transport.traffic()[0].receivedBytes];
+      // Frames may be compressed.
+      for (const bytes of counted) expect(bytes).toBeGreaterThan(isFramed ? 10_000 : 5_000_000);
     },
   );
 

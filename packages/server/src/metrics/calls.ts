@@ -1,3 +1,4 @@
+import { MaintenanceMethods } from "@quorate/api";
 import { type Call, statusNames, type UnaryCall } from "@quorate/base";
 import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";
@@ -35,6 +36,8 @@ export class CallMetrics implements GrpcServerObserver {
   hasHistograms = false;
   /** Told about each unary call that has taken longer than `ms`. */
   onSlow: SlowCalls | undefined;
+  /** Told about each snapshot that a client has received. */
+  onSnapshot: ((tookMs: number) => void) | undefined;
   readonly durations: RequestDurations = new RequestDurations();
   readonly traffic: Traffic = new Traffic();
   readonly #methods: Map<string, Method> = new Map();
@@ -63,7 +66,8 @@ export class CallMetrics implements GrpcServerObserver {
     if (method !== undefined) method.started += 1;
   }
 
-  callEnded(path: string, _isStream: boolean, code: number, tookMs: number): void {
+  callEnded(path: string, isStream: boolean, code: number, tookMs: number): void {
+    if (isStream && code === 0 && path === MaintenanceMethods.snapshot) this.onSnapshot?.(tookMs);
     const method = this.#methods.get(path) ?? this.#add(path);
     if (method === undefined) return;
     method.ended[code] = (method.ended[code] ?? 0) + 1;

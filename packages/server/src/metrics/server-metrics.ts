@@ -55,6 +55,7 @@ export class ServerMetrics {
     this.store = new StoreMetrics(this.applies);
     this.store.observer.onProposalEnded = (kind, isApplied, ms) =>
       this.calls.durations.onProposalEnded(kind, isApplied, ms);
+    this.calls.onSnapshot = (ms) => this.snapshots.onDatabaseRead(ms);
     this.requests = new RequestMetrics(this.applies);
   }
 

@@ -57,10 +57,15 @@ export class SnapshotMetrics {
       isFramed: database.isFramed,
       chunks: () => database.chunks(),
       close: () => {
-        this.#reads.observe((performance.now() - startedMs) / 1000);
+        this.onDatabaseRead(performance.now() - startedMs);
         database.close();
       },
     });
+  }
+
+  /** Called after a snapshot for a peer or for a client. */
+  onDatabaseRead(ms: number): void {
+    this.#reads.observe(ms / 1000);
   }
 
   /** Called when a sent database has arrived or failed. */
@@ -92,7 +97,7 @@ export class SnapshotMetrics {
     writeDirection(w, "receive", "From", this.#received);
     w.histogram(
       "etcd_disk_backend_snapshot_duration_seconds",
-      "How long a snapshot for a peer kept the database open.",
+      "How long a snapshot for a peer or a client kept the database open.",
       [[{}, this.#reads]],
     );
     w.histogram(
