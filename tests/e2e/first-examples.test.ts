@@ -34,6 +34,14 @@ describe.runIf(canPlayMachines)("the first examples of the manual", { timeout: 1
     await watch.stop();
   });
 
+  test("a program of the client for Node needs only the variables of the shell, and a flag wins over them", async () => {
+    const program = `import { connect } from "${repositoryRoot}/packages/client/dist/index.mjs";
+      const etcd = connect(); await etcd.keyspace("").put("node", "works"); await etcd.close();`;
+    await machines.run(`node --input-type=module -e '${program}'`);
+    const get = "quoratectl --endpoints 10.0.0.2:2379 get node --print-value-only";
+    expect(await machines.run(`ETCDCTL_ENDPOINTS=127.0.0.1:1 ${get}`)).toBe("works\n");
+  });
+
   test("the lease of the guide is renewed, and holds its key", async () => {
     const printed = await machines.run(`${exampleOf("Let a key expire")}quoratectl lease timetolive --keys $lease`);
     expect(printed).toMatch(/^OK\nlease \w+ keepalived with TTL\(60\)\n.*attached keys\(\[workers\/a\]\)\n$/);

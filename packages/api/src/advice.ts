@@ -19,13 +19,6 @@ export function ctlAdvice(endpoints: readonly string[], ...words: readonly strin
   return `\`${shellCommand("quoratectl", ...target, ...words)}\``;
 }
 
-/**
- * Rewrites the commands in a text for a log, whose reader has an unknown shell. `quoratectl` refuses `--endpoints` if
- * that shell has exported the variable.
- */
-export const forAnyShell = (text: string): string =>
-  text.replaceAll(/`quoratectl --endpoints ((?:'[^']*'|\\'|[^\s'\\])+)/g, "`ETCDCTL_ENDPOINTS=$1 quoratectl");
-
 /** Returns a key and its range end as arguments of a command. Undefined unless they are short, printable ASCII. */
 export function keyArguments(key: Uint8Array, rangeEnd: Uint8Array): string[] | undefined {
   const keys = rangeEnd.length === 0 ? [key] : [key, rangeEnd];

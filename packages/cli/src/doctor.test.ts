@@ -47,7 +47,7 @@ test.each([
 });
 
 test.each([
-  ["a variable", [], undefined, `ETCDCTL_ENDPOINTS=${endpoint} quoratectl`],
+  ["a variable", [], undefined, `quoratectl --endpoints ${endpoint}`],
   ["flags", [`--endpoints=${endpoint}`, "--user=root:secret"], {}, `quoratectl --endpoints ${endpoint} --user root`],
 ])(
   "the commands of quoratectl doctor connect as it did with %s, but have no password",

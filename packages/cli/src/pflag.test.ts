@@ -1,6 +1,5 @@
 import { durationMs, durationText } from "@quorate/base";
 import { expect, test } from "vitest";
-import { CommandError } from "./io.ts";
 import { type Option, Options, parseOptions, takeVariables } from "./pflag.ts";
 
 const list: readonly Option[] = [
@@ -103,7 +102,7 @@ test.each([
   expect(() => parse(...args)).toThrow(message);
 });
 
-test("a variable sets an option without a flag, and conflicts with a given flag", () => {
+test("a variable sets an option without a flag, and yields to a given flag", () => {
   const [options] = parse("--limit=1");
   const warnings: string[] = [];
   const variables = { E_ENDPOINTS: "b:2", E_BOGUS: "1", E_API: "3", OTHER: "1", E_COMMAND_TIMEOUT: "9" };
@@ -114,7 +113,8 @@ test("a variable sets an option without a flag, and conflicts with a given flag"
     'ignored E_COMMAND_TIMEOUT: invalid value "9": time: missing unit in duration "9"\n',
     "unrecognized environment variable E_BOGUS\n",
   ]);
-  expect(() => takeVariables("E_", options, { E_LIMIT: "2" }, () => undefined)).toThrow(CommandError);
+  takeVariables("E_", options, { E_LIMIT: "2" }, expect.unreachable);
+  expect(options.number("limit")).toBe(1);
 });
 
 test.each(['"a:1,b:2"', "'a:1, b:2,'\r", '"a:1", "b:2"', "\ufeffa:1,\n b:2 "])(

@@ -8,7 +8,6 @@ import {
   typedVariableName,
   timerMsMax,
 } from "@quorate/base";
-import { CommandError, Exit } from "./io.ts";
 import { toCounter } from "./numbers.ts";
 import { flagSuggestion } from "./suggestion.ts";
 
@@ -81,6 +80,7 @@ function convert(option: Option, typed: string): OptionValue {
 export class Options {
   readonly #values: Map<string, OptionValue> = new Map();
   readonly #given: Set<string> = new Set();
+  readonly #typed: Set<string> = new Set();
   readonly list: readonly Option[];
   /** Number of arguments before `--`. Undefined without `--`. */
   wordsBeforeDashes: number | undefined = undefined;
@@ -106,6 +106,7 @@ export class Options {
   give(option: Option, text: string): void {
     try {
       this.set(option, text);
+      this.#typed.add(option.name);
     } catch (error) {
       const why = errorText(error);
       const shown = option.letter === undefined ? `--${option.name}` : `-${option.letter}, --${option.name}`;
@@ -115,6 +116,11 @@ export class Options {
 
   given(name: string): boolean {
     return this.#given.has(name);
+  }
+
+  /** Tells whether the value is from the command line, and not from a variable. */
+  isTyped(name: string): boolean {
+    return this.#typed.has(name);
   }
 
   #value(name: string): OptionValue {
@@ -215,9 +221,8 @@ export function warnOfStrayCharacters(what: string, text: string, warn: (text: s
 }
 
 /**
- * Sets options from environment variables, for example `--endpoints` from `ETCDCTL_ENDPOINTS`.
- *
- * @throws CommandError if an option is set by both a flag and a variable.
+ * Sets options from environment variables, for example `--endpoints` from `ETCDCTL_ENDPOINTS`. A flag wins over its
+ * variable.
  */
 export function takeVariables(
   prefix: string,
@@ -234,11 +239,7 @@ export function takeVariables(
     known.add(typedName);
     const text = variables[typedName] ?? "";
     if ((option.isExact === true ? text : cleanSetting(text)) === "") continue;
-    if (options.given(option.name)) {
-      const advice = "(either unset environment variable or disable flag)";
-      const clash = "conflicting environment variable is shadowed by corresponding command-line flag";
-      throw new CommandError(Exit.error, `${clash} ${advice}: ${variable} and --${option.name} are both set`);
-    }
+    if (options.given(option.name)) continue;
     try {
       options.set(option, text);
     } catch (error) {

@@ -22,14 +22,9 @@ export async function refused(at: ServerMember, line: string, pattern: RegExp): 
 
 /** Pastes the first command `member VERB` of an advice into a shell. Returns its output. */
 export async function follow(advice: string, verb: string): Promise<string> {
-  const [, variable, words] =
-    new RegExp(`\`(ETCDCTL_ENDPOINTS=\\S+ |)quoratectl( [^\`]*member ${verb}[^\`]*)\``).exec(advice) ?? [];
+  const [, words] = new RegExp(`\`quoratectl( [^\`]*member ${verb}[^\`]*)\``).exec(advice) ?? [];
   if (words === undefined) throw new Error(`no command "member ${verb}" in: ${advice}`);
-  const { code, stdout, stderr } = await runProgram("/bin/sh", [
-    "-c",
-    `${variable}"$0"${words}`,
-    ownBinary("quoratectl"),
-  ]);
+  const { code, stdout, stderr } = await runProgram("/bin/sh", ["-c", `"$0"${words}`, ownBinary("quoratectl")]);
   expect(code, `${words}\n${stderr}`).toBe(0);
   return stdout;
 }

@@ -48,11 +48,10 @@ test.each([
 
 const advice = "Run `quoratectl --endpoints https://a:1 --command-timeout 10m defrag`, not `--rejoin`.";
 
-test("an advised command sets the variable instead of the flag if the user has set that variable", async () => {
-  const io = await refused("put k v", advice, { ETCDCTL_ENDPOINTS: "b:1" });
-  expect(io.errors).toContain(
-    "Run `ETCDCTL_ENDPOINTS=https://a:1 quoratectl --command-timeout 10m defrag`, not `--rejoin`.",
-  );
+test("an advised command keeps its flags and gets the typed ones, although their variables are set", async () => {
+  const variables = { ETCDCTL_ENDPOINTS: "b:1", ETCDCTL_INSECURE_SKIP_TLS_VERIFY: "false" };
+  const io = await refused("put k v --insecure-skip-tls-verify", advice, variables);
+  expect(io.errors).toContain(advice.replace("defrag", "--insecure-skip-tls-verify=true defrag"));
 });
 
 test("an advised command gets the TLS flags of the refused command", async () => {
@@ -68,6 +67,11 @@ test.each([
     "--endpoints a:1",
     { ETCDCTL_CREDENTIALS: "my keys" },
     "ETCDCTL_CREDENTIALS='my keys' quoratectl undo --endpoints a:1",
+  ],
+  [
+    "--endpoints a:1 --user bob",
+    { ETCDCTL_ENDPOINTS: "b:1", ETCDCTL_USER: "ada" },
+    "quoratectl undo --endpoints a:1 --user bob",
   ],
   ["", { QUORATE_PEERS: "a,b" }, "QUORATE_PEERS=a,b quoratectl undo"],
   ["--endpoints c:1", { QUORATE_PEERS: "a,b" }, "quoratectl undo --endpoints c:1"],

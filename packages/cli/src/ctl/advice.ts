@@ -5,9 +5,10 @@ import type { Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { tlsFileFlags, userName } from "./credentials.ts";
 
-const variableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().replaceAll("-", "_")}`;
+export const ctlVariableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().replaceAll("-", "_")}`;
 
-const hasVariable = (flag: string, variables: Io["variables"]): boolean => (variables[variableOf(flag)] ?? "") !== "";
+const isFromVariable = (flag: string, options: Options, variables: Io["variables"]): boolean =>
+  !options.isTyped(flag) && (variables[ctlVariableOf(flag)] ?? "") !== "";
 
 /** Returns a variable of `quorate start`, or "". */
 export const memberVariable = (variables: Io["variables"], name: string): string =>
@@ -44,7 +45,7 @@ function settingsOf(options: Options, names: readonly string[]): Setting[] {
 
 const flagText = ({ name, value }: Setting): string =>
   name.startsWith("insecure-") ? `--${name}=${value}` : `--${name} ${value}`;
-const variableText = ({ name, value }: Setting): string => `${variableOf(name)}=${value}`;
+const variableText = ({ name, value }: Setting): string => `${ctlVariableOf(name)}=${value}`;
 
 /**
  * Returns a command that reaches the same cluster as the same user. It has no secret.
@@ -59,30 +60,27 @@ export function sameClusterCommand(
 ): string {
   const settings = settingsOf(options, connectionFlags);
   // Omit ETCDCTL_USER. Its value here has no password, and would override the value that the shell has exported.
-  const set = settings.filter(({ name }) => name !== "user" && hasVariable(name, variables)).map(variableText);
+  const set = settings
+    .filter(({ name }) => name !== "user" && isFromVariable(name, options, variables))
+    .map(variableText);
   const peers = memberVariable(variables, "QUORATE_PEERS");
   if (peers !== "" && !["endpoints", "peers", "discovery-srv"].some((name) => options.given(name)))
     set.unshift(`QUORATE_PEERS=${shellWord(peers)}`);
-  const flags = settings.filter(({ name }) => !hasVariable(name, variables)).map(flagText);
+  const flags = settings.filter(({ name }) => !isFromVariable(name, options, variables)).map(flagText);
   return [...set, "quoratectl", ...wordsWith(flags)].join(" ");
 }
 
-/**
- * Adds the caller's TLS flags and user name to the commands in an explanation, because the server does not know them.
- * quoratectl refuses a flag whose environment variable is set too, so in that case the command sets the variable.
- */
+/** Adds the caller's TLS flags and user name to the commands in an explanation, because the server does not know them. */
 export function adaptAdvice(explanation: string, options: Options, variables: Io["variables"]): string {
-  const isSet = (flag: string): boolean => hasVariable(flag, variables);
   const tls = settingsOf(options, credentialFlags)
-    .filter(({ name }) => !isSet(name))
+    .filter(({ name }) => !isFromVariable(name, options, variables))
     .map(flagText);
   const commandText = ({ flags }: AdvisedCommand): string => {
-    const before = flags.filter(({ name }) => isSet(name)).map(variableText);
-    const after = flags.filter(({ name }) => !isSet(name)).map(({ name, value }) => `--${name} ${value}`);
+    const after = flags.map(({ name, value }) => `--${name} ${value}`);
     // Keep --peers, because the environment variables may name another cluster.
     if (options.given("peers") && !options.given("endpoints") && !flags.some(({ name }) => name === "endpoints"))
       after.push(`--peers ${shellWord(options.strings("peers").join())}`);
-    return [...before, "quoratectl", ...after, ...tls].join(" ");
+    return ["quoratectl", ...after, ...tls].join(" ");
   };
   return splitAtCommands(explanation)
     .map((part) => (typeof part === "string" ? part : commandText(part)))

@@ -116,10 +116,20 @@ test("a missing command with a flag that does not exist fails like in etcdctl, s
   expect((await run(["endpoint", "--cluster"])).code).toBe(0);
 });
 
-test("quoratectl refuses an option that is set by both a flag and a variable", async () => {
-  const { code, err } = await run(["--endpoints=y", "get", "k"], { variables: { ETCDCTL_ENDPOINTS: "x" } });
-  expect(code).toBe(1);
-  expect(err).toContain("conflicting environment variable is shadowed by corresponding command-line flag");
+test.each([
+  ["--endpoints=y:1", { ENDPOINTS: "x:1" }, "ENDPOINTS=[y:1]"],
+  ["--endpoints=y:1", { DISCOVERY_SRV: "other.invalid" }, "DISCOVERY_SRV=\n"],
+  ["--command-timeout=1s", { COMMAND_TIMEOUT: "2s" }, "COMMAND_TIMEOUT=1000ms"],
+  ["--credentials=mine", { CACERT: "a", CLUSTER_KEY: "b" }, "CACERT=\nETCDCTL_CERT=\nETCDCTL_CLUSTER_KEY=\n"],
+  ["--cert=mine", { CREDENTIALS: "a" }, "CREDENTIALS=\n"],
+  ["--cert=mine", { CACERT: "a" }, "CACERT=a\n"],
+  ["--user=bob:b", { USER: "ada", PASSWORD: "a" }, "PASSWORD=\n"],
+  ["--user=ada", { USER: "ada", PASSWORD: "a" }, "PASSWORD=*"],
+  ["--user=ada", { PASSWORD: "a" }, "PASSWORD=*"],
+])("the flag %s and the variables %j give the setting %j", async (flag, names, setting) => {
+  const variables = Object.fromEntries(Object.entries(names).map(([name, value]) => [`ETCDCTL_${name}`, value]));
+  const { code, err } = await run([flag, "--debug", "version"], { variables });
+  expect([code, err]).toEqual([0, expect.stringContaining(`ETCDCTL_${setting}`)]);
 });
 
 test("txn refuses an operation with an unknown flag, in one line", async () => {

@@ -2,6 +2,7 @@
 import { hideSecret } from "@quorate/base";
 import type { Io } from "../io.ts";
 import { type Option, Options, takeVariables } from "../pflag.ts";
+import { ctlVariableOf } from "./advice.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import type { CommandShape } from "../tool-shape.ts";
 import type { CtlCommand } from "./command.ts";
@@ -25,7 +26,7 @@ function printOptions(io: Io, options: Options): void {
   for (const name of names) {
     const option = options.find(name) as Option;
     const shown = hideSecret(name, valueText(options, option));
-    io.err(`ETCDCTL_${name.toUpperCase().replaceAll("-", "_")}=${shown}\n`);
+    io.err(`${ctlVariableOf(name)}=${shown}\n`);
   }
 }
 
@@ -50,6 +51,23 @@ class GlobalOptions extends Options {
 /** These commands call no member, so they need not know which cluster is meant. */
 const offlineCommands = ["version", "completion", "backup list", "backup export"];
 
+/** Each row has several ways to set one thing. A flag of one way wins over the variables of the others. */
+const alternatives: readonly (readonly (readonly string[])[])[] = [
+  [["endpoints"], ["discovery-srv"], ["peers"]],
+  [["cacert", "cert", "key"], ["credentials"], ["cluster-key"]],
+];
+
+function outrankedVariables(options: Options, variables: Io["variables"]): string[] {
+  const flags = alternatives.flatMap((ways) => {
+    const others = ways.filter((way) => !way.some((flag) => options.given(flag)));
+    return others.length < ways.length ? others.flat() : [];
+  });
+  // The password in a variable belongs to the user in a variable.
+  if (options.given("user") && (variables["ETCDCTL_USER"] || options.string("user")) !== options.string("user"))
+    flags.push("password");
+  return flags.map(ctlVariableOf);
+}
+
 /** Reads the variables, and finds the endpoints. */
 export async function prepareContext(
   io: Io,
@@ -57,10 +75,10 @@ export async function prepareContext(
   words: readonly string[],
   command?: CommandShape,
 ): Promise<Context> {
-  const isOutranked = (name: string): boolean =>
-    (options.given("peers") && /^ETCDCTL_(ENDPOINTS|DISCOVERY_SRV)$/i.test(name.trim())) ||
-    (options.given("cluster-key") && /^ETCDCTL_(CREDENTIALS|CACERT|CERT|KEY)$/i.test(name.trim()));
-  const variables = Object.fromEntries(Object.entries(io.variables).filter(([name]) => !isOutranked(name)));
+  const outranked = outrankedVariables(options, io.variables);
+  const variables = Object.fromEntries(
+    Object.entries(io.variables).filter(([name]) => !outranked.includes(name.trim().toUpperCase())),
+  );
   takeVariables("ETCDCTL_", new GlobalOptions(options), variables, (text) => io.err(text));
   if (options.bool("debug")) printOptions(io, options);
   if (offlineCommands.includes(command?.path.join(" ") ?? "")) return new Context(io, options, words);
@@ -77,7 +95,7 @@ export async function prepareContext(
 const quoratectl: Omit<Tool<Context>, "commands"> = {
   name: "quoratectl",
   summary: "Command line client for Quorate and etcd, compatible with etcdctl.",
-  note: "Each global option can also be set with an environment variable, for example --endpoints with ETCDCTL_ENDPOINTS.\n",
+  note: "Each global option can also be set with an environment variable, for example --endpoints with ETCDCTL_ENDPOINTS. A flag wins over its variable.\n",
   options: globalOptions,
   prepare: prepareContext,
   adapt: (context, explanation) => context.finalExplanation(explanation),

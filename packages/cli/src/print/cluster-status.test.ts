@@ -63,7 +63,7 @@ test("member status escapes control characters in names", () => {
 
 test.each([
   [["--endpoints=h:1"], {}, "quoratectl --endpoints h:1"],
-  [[], { ETCDCTL_ENDPOINTS: "h:1" }, "ETCDCTL_ENDPOINTS=h:1 quoratectl"],
+  [[], { ETCDCTL_ENDPOINTS: "h:1" }, "quoratectl --endpoints h:1"],
   [["--endpoints=h:1", "--cacert=my ca.pem"], {}, "quoratectl --endpoints h:1 --cacert 'my ca.pem'"],
   [["--endpoints=h:1"], { ETCDCTL_CACERT: "my ca.pem" }, "quoratectl --endpoints h:1"],
 ])(

@@ -1,5 +1,4 @@
 /** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
-import { forAnyShell } from "@quorate/api";
 import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
 import type { Handshake } from "../peer-rpc/handshake.ts";
 import { clusterOf } from "../peer-rpc/init-plan.ts";
@@ -223,7 +222,7 @@ export async function findJoinPlan(
     if (machine.directory.hasChanged()) throw new DirectoryChanged();
     if (result.kind === "join") await writeWitnessFile(options, disk, emptyWitnessFile);
     if (result.kind !== "wait") return result;
-    const reason = forAnyShell(result.reason);
+    const { reason } = result;
     const isRepeated = reason === machine.reason && clock.nowMs() - warnedMs < warnMs;
     machine.reason = reason;
     if (listens === "later") await machine.listen();

@@ -1,4 +1,4 @@
-import { ctlAdvice, forAnyShell, shellWord } from "@quorate/api";
+import { ctlAdvice, shellWord } from "@quorate/api";
 import { hexId, type LogLevel, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
@@ -74,9 +74,7 @@ export class FlagComparison {
       return;
     }
     const [name, urls] = first;
-    const add = forAnyShell(
-      ctlAdvice(options.advertiseClientUrls.slice(0, 1), "member", "add", name, `--peer-urls=${urls.join()}`),
-    );
+    const add = ctlAdvice(options.advertiseClientUrls.slice(0, 1), "member", "add", name, `--peer-urls=${urls.join()}`);
     const join = `stop ${name}, move its data directory away and keep it, run ${add}, and start it with the flags that this prints`;
     if (members.length > 1) {
       const advice = `${counts} This cluster does not have ${listText(unknown)}. To add them, one after the other: ${join}.`;
@@ -111,9 +109,7 @@ export class FlagComparison {
     }
     const all = "start each member with the new --initial-cluster and --addresses-changed";
     if (advertised.join() !== defaultPeerUrl && (await differ(advertised, self.peerUrls))) {
-      const update = forAnyShell(
-        memberCommand(viewOf(this.#context), "update", self, `--peer-urls=${advertised.join()}`),
-      );
+      const update = memberCommand(viewOf(this.#context), "update", self, `--peer-urls=${advertised.join()}`);
       const one = `If only this member has moved, run ${update}.`;
       const several = `If the members have moved together, ${all}.`;
       const ways = moved.length > 0 || this.#context.lead === noMember ? `${several} ${one}` : one;

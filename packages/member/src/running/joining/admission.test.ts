@@ -1,4 +1,3 @@
-import { forAnyShell } from "@quorate/api";
 import { expect, test } from "vitest";
 import { announcementAdvice, whyDistrusted, whyNotAdmitted } from "./admission.ts";
 
@@ -77,10 +76,10 @@ test.each([
     nowMs: 2,
     activeSince: (id) => Number(!dead.includes(id)),
   };
-  const advice = forAnyShell(announcementAdvice(view, { name: "new", peerUrls: ["u"] }, members[old]));
+  const advice = announcementAdvice(view, { name: "new", peerUrls: ["u"] }, members[old]);
   expect(advice.match(/`.*?`/g)).toEqual(
     [...removals, "add new --peer-urls=u"].map(
-      (words) => `\`ETCDCTL_ENDPOINTS='http://[::1]:1' quoratectl member ${words}\``,
+      (words) => `\`quoratectl --endpoints 'http://[::1]:1' member ${words}\``,
     ),
   );
 });

@@ -1,4 +1,4 @@
-import { forAnyShell, KvError } from "@quorate/api";
+import { KvError } from "@quorate/api";
 import { hexId, invariant, LogLimit, type MemberId, plural, shareOfCallMs } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
@@ -140,7 +140,7 @@ export class MembershipChanges {
       throw toChangeError(checkUnchanged(this.#context, verdict.judgedFor) ?? verdict.refusal);
     await this.recordUrls(id, peerUrls, caller, verdict.judgedFor);
     if (verdict.warning === undefined) return;
-    const advice = forAnyShell(verdict.warning);
+    const advice = verdict.warning;
     this.#log.log("warn", "updated a member that does not run at its new peer URLs", { advice });
   }
 

@@ -1,4 +1,4 @@
-import { actionOf, forAnyShell, isAddition, KvError } from "@quorate/api";
+import { actionOf, isAddition, KvError } from "@quorate/api";
 import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
@@ -122,7 +122,7 @@ export class VoterPromoter {
 
   #warn(member: MemberRecord, obstacle: string): void {
     if (this.#isStopped || !this.#repeats.passes(`${member.id} ${obstacle}`)) return;
-    const remove = forAnyShell(memberCommand(viewOf(this.#context), "remove", member));
+    const remove = memberCommand(viewOf(this.#context), "remove", member);
     this.#context.logger.log("warn", "an added member has no vote yet", {
       "member-id": hexId(member.id),
       "peer-urls": [...member.peerUrls],
