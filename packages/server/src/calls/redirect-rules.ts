@@ -55,8 +55,10 @@ export function holdMs({ path, deadlineMs = Number.POSITIVE_INFINITY }: Call, ou
   const { nowMs, ledMs, requestTimeoutMs } = outage;
   // The attempts of a keep-alive stream have no limit.
   const shareMs = path === LeaseMethods.leaseKeepAlive ? 0 : (deadlineMs - nowMs) / 25;
-  const limitMs = Math.max(1000, Math.min((nowMs - ledMs) / 4, requestTimeoutMs));
-  return Math.max(100, Math.min(shareMs, limitMs));
+  // Go's client logs in, without a deadline, before it opens a keep-alive stream. Its renewals wait for that login.
+  const delaysRenewals = path === AuthMethods.authenticate && deadlineMs === Number.POSITIVE_INFINITY;
+  const limitMs = delaysRenewals ? (nowMs - ledMs) / 16 : Math.max(1000, (nowMs - ledMs) / 4);
+  return Math.max(100, Math.min(shareMs, limitMs, requestTimeoutMs));
 }
 
 /**

@@ -68,6 +68,10 @@ test.each([
   [KVMethods.range, Infinity, 600_000, 7000],
   [KVMethods.range, Infinity, 600_000, 15_000, 15_000],
   [LeaseMethods.leaseKeepAlive, Infinity, 600_000, 100],
+  [AuthMethods.authenticate, Infinity, 0, 100],
+  [AuthMethods.authenticate, Infinity, 4000, 250],
+  [AuthMethods.authenticate, 5000, 60_000, 200],
+  [AuthMethods.authenticate, Infinity, 600_000, 7000],
 ])("%s with %d ms left, after an outage of %i ms, waits for %i ms", (path, leftMs, nowMs, expected, timeoutMs) => {
   expect(holdMs({ path, deadlineMs: nowMs + leftMs }, outageOf(nowMs, timeoutMs))).toBe(expected);
 });
@@ -78,8 +82,11 @@ test.each([
   [30_000, 30_000],
   [300_000, 280_000],
   [undefined, 600_000],
-])("with a deadline of %s ms, the 100 attempts of Go's client outlast %i ms", (deadlineMs, expected) => {
-  const call = { path: KVMethods.range, deadlineMs };
+  [5000, 5000, AuthMethods.authenticate],
+  [30_000, 30_000, AuthMethods.authenticate],
+  [undefined, 180_000, AuthMethods.authenticate],
+])("with a deadline of %s ms, the 100 attempts of Go's client outlast %i ms (%#)", (deadlineMs, expected, path) => {
+  const call = { path: path ?? KVMethods.range, deadlineMs };
   let nowMs = 0;
   for (let attempt = 0; attempt < 100; attempt++) nowMs += holdMs(call, outageOf(nowMs));
   expect(nowMs).toBeGreaterThan(expected);
