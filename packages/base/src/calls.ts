@@ -84,6 +84,8 @@ export interface UnaryCall extends Call {
 }
 
 export interface StreamCall extends Call {
+  /** True if the stream needs its own copy of each message. Otherwise streams can share the parts of messages. */
+  readonly copiesMessages?: boolean;
   /** Calls `listener` for each message, in order. Earlier messages wait for it. See also `UnaryCall.message`. */
   onMessage(listener: (message: Uint8Array) => void): void;
   /**
@@ -119,6 +121,10 @@ export interface CallServer {
 export interface Answers {
   /** Tells whether a read must reserve memory before it sends a response of `bytes`. */
   needsReservation(bytes: number): boolean;
+  /** Whether the responses have reached their limit. */
+  readonly isFull: boolean;
+  /** Tells whether a message needs hardly any further memory, because its parts wait for another stream already. */
+  holds(message: readonly Uint8Array[]): boolean;
   /** @param resume continues a response that had to wait. */
   open(resume: () => void, peer?: CallPeer): AnswerReservation;
 }
@@ -128,9 +134,10 @@ export interface AnswerReservation {
   /**
    * Counts a new slice.
    *
+   * @param expectedBytes the approximate size of the whole response, if more slices follow.
    * @returns false if the next slice must wait. Then `resume` is called once, in a later turn.
    */
-  grow(bytes: number): boolean;
+  grow(bytes: number, expectedBytes?: number): boolean;
   /**
    * Frees the memory of a response that must wait, after the caller has dropped its slices. The same amount is reserved
    * again before `resume` is called.

@@ -7,8 +7,8 @@ const limitsOf = (pool: MemoryPool): number[] => Object.values(pool.budgets).map
 test.each([
   ["nothing", {}, [800, 800, 450, 600, 450]],
   ["less than the reserves", { requests: 50, watches: 30 }, [800, 800, 450, 600, 450]],
-  ["many responses", { responses: 600 }, [250, 250, 450, 600, 450]],
-  ["a response that is larger than the pool", { responses: 5000 }, [50, 50, 450, 600, 450]],
+  ["many responses", { responses: 600 }, [350, 350, 450, 600, 450]],
+  ["a response that is larger than the pool", { responses: 5000 }, [350, 350, 450, 600, 450]],
   ["watches, which count one and a half times", { watches: 200 }, [550, 550, 300, 412, 450]],
   ["all watches and open calls that fit", { watches: 450, openCalls: 50 }, [150, 150, 50, 112, 450]],
 ])("the budgets of a pool of 1,000 that holds %s get what the others have left", (_, used, limits) => {
@@ -23,8 +23,8 @@ test("a pool tells once how much the requests held when one was refused", () => 
   const pool = new MemoryPool(1000);
   pool.responses.add(700);
   pool.incompleteRequests.add(20);
-  expect([pool.requests.tryAdd(100), pool.takeRefusal()]).toEqual([true, Number.POSITIVE_INFINITY]);
-  expect([pool.requests.tryAdd(100), pool.takeRefusal()]).toEqual([false, 120]);
+  expect([pool.requests.tryAdd(300), pool.takeRefusal()]).toEqual([true, Number.POSITIVE_INFINITY]);
+  expect([pool.requests.tryAdd(100), pool.takeRefusal()]).toEqual([false, 320]);
   expect(pool.takeRefusal()).toBe(Number.POSITIVE_INFINITY);
 });
 

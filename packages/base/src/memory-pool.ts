@@ -16,6 +16,8 @@ import { SharedMemoryBudget } from "./memory-budgets.ts";
 const heapFactor = 1.5;
 /** The size of a list is known only at its end, and requests cannot wait for memory. So reads leave them some. */
 const responsesPart = 3 / 4;
+/** One response may have any size, and stays until its client has read it. So responses count at most this against requests. */
+const responsesClaimPart = 1 / 2;
 /** A connection can always open a few calls, and so it gets a few watches too. They need less memory than it does. */
 const fewWatchesBytes = 16 * 1024;
 
@@ -49,10 +51,10 @@ export class MemoryPool {
     this.watches = new SharedMemoryBudget(() => this.#lastingBytesMax(this.openCalls));
     this.watches.ownBytes = fewWatchesBytes;
     this.openCalls = new SharedMemoryBudget(() => this.#lastingBytesMax(this.watches));
-    this.incompleteRequests = ofRequests(() => this.#passingBytesMax(this.requests, this.responses));
-    this.requests = ofRequests(() => this.#passingBytesMax(this.incompleteRequests, this.responses));
+    this.incompleteRequests = ofRequests(() => this.#requestsBytesMax(this.requests));
+    this.requests = ofRequests(() => this.#requestsBytesMax(this.incompleteRequests));
     this.responses = new SharedMemoryBudget(() =>
-      this.#passingBytesMax(this.incompleteRequests, this.requests, responsesPart),
+      this.#passingBytesMax(this.#claimOf(this.incompleteRequests) + this.#claimOf(this.requests), responsesPart),
     );
   }
 
@@ -60,9 +62,14 @@ export class MemoryPool {
     return Math.max(Math.floor(this.bytesMax / 2) - this.#claimOf(other), this.reserveBytes);
   }
 
-  #passingBytesMax(one: SharedMemoryBudget, another: SharedMemoryBudget, part = 1): number {
+  #requestsBytesMax(other: SharedMemoryBudget): number {
+    const responseBytes = Math.min(this.#claimOf(this.responses), this.bytesMax * responsesClaimPart);
+    return this.#passingBytesMax(this.#claimOf(other) + responseBytes);
+  }
+
+  #passingBytesMax(othersBytes: number, part = 1): number {
     const lastingBytes = this.#claimOf(this.watches, heapFactor) + this.#claimOf(this.openCalls, heapFactor);
-    const left = this.bytesMax - lastingBytes - this.#claimOf(one) - this.#claimOf(another);
+    const left = this.bytesMax - lastingBytes - othersBytes;
     return Math.max(Math.floor(left * part), this.reserveBytes);
   }
 

@@ -6,6 +6,8 @@ import { HubWatcher, type WatchSpec } from "./watcher.ts";
 export interface WatchSink {
   /** The connection that the watchers count for. */
   readonly peer?: CallPeer | undefined;
+  /** Tells whether there is memory to deliver the batch now. If not, call `WatchChannel.resume` when there is. */
+  admits?(batch: EventBatch): boolean;
   /**
    * Sends the events of whole revisions, in order.
    *
@@ -201,6 +203,7 @@ export class WatchChannel {
 
   /** Called by groups. Sends events to the client, or lets the watcher wait. */
   deliver(watcher: HubWatcher, batch: EventBatch, revision: number): void {
+    this.isBlocked ||= this.#sink.admits?.(batch) === false;
     if (this.isBlocked) {
       watcher.group?.remove(watcher);
       this.#hub.forget(watcher);

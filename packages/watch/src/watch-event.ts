@@ -161,8 +161,9 @@ export class EventBatch {
     const last: Uint8Array[] = [];
     let left = this.earlierBytes;
     for (const part of this.parts) {
-      if (left > 0) earlier.push(part.subarray(0, left));
-      if (left < part.length) last.push(part.subarray(left));
+      // Whole parts keep their identity, by which the server sees that streams share them.
+      if (left > 0) earlier.push(left < part.length ? part.subarray(0, left) : part);
+      if (left < part.length) last.push(left > 0 ? part.subarray(left) : part);
       left = Math.max(0, left - part.length);
     }
     return { earlier, last };

@@ -194,6 +194,10 @@ export abstract class Http2Connection implements FrameSink, SenderOwner, Flushab
     // Only servers limit the memory for unread responses.
   }
 
+  onLargePart(_part: Uint8Array, _change: 1 | -1): void {
+    // See `onUnread`.
+  }
+
   protected remove(stream: Http2Stream, by: "us" | "peer" | "both"): void {
     if (!this.streams.delete(stream.id)) return;
     this.closedStreams.add(stream.id, by);
@@ -248,8 +252,7 @@ export abstract class Http2Connection implements FrameSink, SenderOwner, Flushab
     if (this.state === "closed") return;
     this.state = "closed";
     this.reader.stop();
-    this.sender.closed = true;
-    this.sender.output.drop();
+    this.sender.close();
     this.socket.destroy();
     this.#dropStreams(ErrorCode.cancel, reason, () => this.onClosed(reason));
   }

@@ -10,7 +10,7 @@ import type { Socket } from "node:net";
 const chunkBytes = 4096;
 const pooledChunksMax = 1024;
 /** Up to this size, copying is cheaper than a separate element of the write. */
-const copiedBytesMax = 2048;
+export const copiedBytesMax = 2048;
 
 const pool: Buffer[] = [];
 const noChunk: Buffer = Buffer.alloc(0);
@@ -68,18 +68,23 @@ export class Output {
     else chunk.set(bytes, at);
   }
 
-  /** Gives everything to the socket in one write. */
-  flush(): void {
+  /**
+   * Gives everything to the socket in one write.
+   *
+   * @param onWritten called when the kernel has accepted it. There must be something to write then.
+   */
+  flush(onWritten?: () => void): void {
     const length = this.waitingBytes;
     if (length === 0) return;
     const socket = this.#socket;
     this.bytesWritten += length;
     if (this.#parts.length === 0) {
-      socket.write(this.#chunk.subarray(this.#from, this.#at));
+      socket.write(this.#chunk.subarray(this.#from, this.#at), onWritten);
     } else {
       this.#closePart();
       socket.cork();
-      for (const part of this.#parts) socket.write(part);
+      let left = this.#parts.length;
+      for (const part of this.#parts) socket.write(part, --left === 0 ? onWritten : undefined);
       socket.uncork();
       this.#parts.length = 0;
       this.#partBytes = 0;

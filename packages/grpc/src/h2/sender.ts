@@ -6,6 +6,7 @@
  * responses do not delay small ones.
  */
 import type { Socket } from "node:net";
+import { emptyBytes } from "@quorate/base";
 import {
   defaultFrameBytes,
   defaultWindow,
@@ -16,7 +17,7 @@ import {
   putUint32,
 } from "./frames.ts";
 import { type FieldPairs, HpackEncoder } from "./hpack-encoder.ts";
-import { Output } from "./output.ts";
+import { copiedBytesMax, Output } from "./output.ts";
 import type { Http2Stream } from "./stream.ts";
 
 /** Above this amount of unsent output, data stays in the streams. */
@@ -35,8 +36,10 @@ export interface SenderOwner {
   wantFlush(): void;
   /** Called after the last frame of a stream. */
   onLocalEnd(stream: Http2Stream): void;
-  /** Called when the amount of data that waits in streams changes. `change` is in bytes. */
+  /** Called when the size of the small parts that wait in streams changes. `change` is in bytes. */
   onUnread(change: number): void;
+  /** Called when a large part begins to wait (1), and when the kernel has its last byte or it was dropped (-1). */
+  onLargePart(part: Uint8Array, change: 1 | -1): void;
 }
 
 export class Sender {
@@ -57,6 +60,10 @@ export class Sender {
   /** How many frames `pump` may still send in this turn. */
   #framesLeft = streamsPerTurn;
   #owesSizingAck = false;
+  /** Large parts that have left their streams. They stay in memory until the output is written. */
+  readonly leaving: Uint8Array[] = [];
+  /** How many of them the socket has not got yet. */
+  #unflushedParts = 0;
   closed = false;
   /** Number of sent DATA and HEADERS frames. Pings are legitimate while it grows. */
   productiveFrames = 0;
@@ -124,7 +131,28 @@ export class Sender {
       this.#head(sizingPing.length, FrameType.ping, Flag.ack, 0);
       this.output.put(sizingPing);
     }
-    this.output.flush();
+    const count = this.#unflushedParts;
+    this.#unflushedParts = 0;
+    this.output.flush(count === 0 ? undefined : () => this.#countParts(this.leaving.splice(0, count), 0, -1));
+  }
+
+  /** Drops all output. Call this when the socket has closed. */
+  close(): void {
+    this.closed = true;
+    this.output.drop();
+    this.#unflushedParts = 0;
+    this.#countParts(this.leaving.splice(0), 0, -1);
+  }
+
+  /** Tells the owner that the parts from the index `from` on begin (1) or end (-1) to need memory. */
+  #countParts(parts: readonly Uint8Array[], from: number, change: 1 | -1): void {
+    let smallBytes = 0;
+    for (let i = from; i < parts.length; i++) {
+      const part = parts[i] as Uint8Array;
+      if (part.length > copiedBytesMax) this.#owner.onLargePart(part, change);
+      else smallBytes += part.length;
+    }
+    if (smallBytes > 0) this.#owner.onUnread(change * smallBytes);
   }
 
   reset(streamId: number, code: number): void {
@@ -200,16 +228,17 @@ export class Sender {
     const prefix = Buffer.allocUnsafe(messagePrefixBytes);
     prefix[0] = 0;
     putUint32(prefix, 1, length);
-    stream.pending.push(prefix);
+    const from = stream.pending.push(prefix) - 1;
     for (const part of parts) if (part.length > 0) stream.pending.push(part);
-    return this.#enqueue(stream, total, endStream);
+    return this.#enqueue(stream, from, total, endStream);
   }
 
   /** Sends bytes without a prefix, for HTTP bodies. Returns the same as `message`. */
   data(stream: Http2Stream, bytes: Uint8Array, endStream: boolean): boolean {
     if (this.closed || stream.localClosed) return true;
+    const from = stream.pending.length;
     if (bytes.length > 0) stream.pending.push(bytes);
-    return this.#enqueue(stream, bytes.length, endStream);
+    return this.#enqueue(stream, from, bytes.length, endStream);
   }
 
   /** Sends trailers after all data of the stream. They end the stream. */
@@ -270,9 +299,10 @@ export class Sender {
     this.connectionWindow -= bytes;
   }
 
-  #enqueue(stream: Http2Stream, bytes: number, endStream: boolean): boolean {
+  /** @param from the index of the first new part in `stream.pending`. */
+  #enqueue(stream: Http2Stream, from: number, bytes: number, endStream: boolean): boolean {
     stream.pendingBytes += bytes;
-    this.#owner.onUnread(bytes);
+    this.#countParts(stream.pending, from, 1);
     if (endStream) stream.ending = "data";
     this.resume(stream);
     this.pump();
@@ -356,6 +386,7 @@ export class Sender {
   #takePending(stream: Http2Stream, length: number): void {
     const { pending } = stream;
     let left = length;
+    let copiedBytes = 0;
     while (left > 0) {
       const part = pending[stream.pendingAt] as Uint8Array;
       const from = stream.pendingOffset;
@@ -363,13 +394,18 @@ export class Sender {
       this.output.put(take === part.length ? part : part.subarray(from, from + take));
       left -= take;
       stream.pendingOffset = from + take;
-      if (stream.pendingOffset === part.length) {
-        stream.pendingAt += 1;
-        stream.pendingOffset = 0;
+      if (stream.pendingOffset < part.length) break;
+      pending[stream.pendingAt++] = emptyBytes;
+      stream.pendingOffset = 0;
+      if (part.length <= copiedBytesMax) copiedBytes += part.length;
+      else {
+        this.leaving.push(part);
+        this.#unflushedParts += 1;
       }
     }
     stream.pendingBytes -= length;
-    this.#owner.onUnread(-length);
+    stream.takenBytes += length;
+    if (copiedBytes > 0) this.#owner.onUnread(-copiedBytes);
     if (stream.pendingAt === pending.length) {
       pending.length = 0;
       stream.pendingAt = 0;
@@ -384,7 +420,7 @@ export class Sender {
     stream.localClosed = true;
     if (stream.queued) this.#leaveQueue(stream);
     if (this.#blocked.size > 0) this.#blocked.delete(stream);
-    if (stream.pendingBytes > 0) this.#owner.onUnread(-stream.pendingBytes);
+    this.#countParts(stream.pending, stream.pendingAt, -1);
     stream.pending.length = 0;
     stream.pendingAt = 0;
     stream.pendingOffset = 0;

@@ -13,6 +13,8 @@ export type StreamEnding = "open" | "data" | "trailers";
 export abstract class Http2Stream {
   readonly id: number;
   readonly session: StreamSession;
+  /** True for a streaming call of a server. */
+  readonly isStream: boolean = false;
   /**
    * How much the peer's flow-control window for this stream differs from its initial window. So a change of the initial
    * window needs no work for each stream.
@@ -40,6 +42,8 @@ export abstract class Http2Stream {
   pendingAt = 0;
   pendingOffset = 0;
   pendingBytes = 0;
+  /** Bytes that have left `pending` so far. */
+  takenBytes = 0;
   ending: StreamEnding = "open";
   endFields: FieldPairs | undefined = undefined;
   /** The stream is in the sender's queue. */

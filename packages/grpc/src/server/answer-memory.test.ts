@@ -183,6 +183,15 @@ test("a connection that holds little gets its response while another one has fil
   expect(Array.from({ length: 100 }, () => grows({ address: "" }, 1000)).filter(Boolean)).toHaveLength(4);
 });
 
+test("lists that are expected to be large leave the reserve to a small one", () => {
+  const memory = new AnswerMemory(new VirtualClock(), poolWith({ responses: 10_000 }));
+  const grows = (expectedBytes: number): boolean =>
+    memory.open(() => undefined, { address: "" }).grow(500, expectedBytes);
+  memory.onUnread(10_000);
+  expect(Array.from({ length: 100 }, () => grows(20_000))).not.toContain(true);
+  expect(grows(2000)).toBe(true);
+});
+
 test.each([
   ["in a round of their connections", false, "abcaa"],
   ["newest first after a client has not read its response", true, "cbaaa"],

@@ -12,6 +12,8 @@
  * budget is full, and only because of each other: large ones when they have twice the reserve of the pool, and small
  * ones at three times.
  *
+ * Many watchers can wait for the same event. Such a part counts once in the budget, and in full for each connection.
+ *
  * A connection that holds little neither waits nor loses its responses. It borrows from another such reserve.
  */
 import {
@@ -23,7 +25,9 @@ import {
   type MemoryPool,
   SharedMemoryBudget,
 } from "@quorate/base";
+import { copiedBytesMax } from "../h2/output.ts";
 import type { Http2Stream } from "../h2/stream.ts";
+import { totalBytes } from "../parts.ts";
 
 /** Larger responses are dropped first. */
 export const smallAnswerBytes: number = 64 * 1024;
@@ -50,6 +54,7 @@ class Reservation implements AnswerReservation {
   hasWaited = false;
   /** What the response needs when it continues. It reserves nothing while it waits. */
   wantedBytes = 0;
+  expectedBytes = 0;
 
   constructor(memory: AnswerMemory, resume: () => void, peer?: CallPeer) {
     this.peer = peer;
@@ -57,7 +62,8 @@ class Reservation implements AnswerReservation {
     this.resume = resume;
   }
 
-  grow(bytes: number): boolean {
+  grow(bytes: number, expectedBytes = 0): boolean {
+    this.expectedBytes = expectedBytes;
     return this.#memory.grow(this, bytes);
   }
 
@@ -89,6 +95,9 @@ export class AnswerMemory implements Answers {
   readonly #reservations: Map<CallPeer | undefined, Set<Reservation>> = new Map();
   readonly #unreserved: Map<object, number> = new Map();
   #unreservedBytes = 0;
+  /** For each large part that waits, the number of streams that send it. */
+  readonly #senders: Map<Uint8Array, number> = new Map();
+  #savedBytes = 0;
   #newestFirstUntilMs = 0;
   /**
    * The one response that may exceed the limit until it is complete. Without it, all responses could wait for each
@@ -111,13 +120,18 @@ export class AnswerMemory implements Answers {
     return this.#unreadBytes;
   }
 
-  get #isFull(): boolean {
+  /** How many more bytes would be unread if the streams shared no parts. */
+  get savedBytes(): number {
+    return this.#savedBytes;
+  }
+
+  get isFull(): boolean {
     return this.shares.bytes >= this.shares.bytesMax;
   }
 
   /** Tells whether a read waits because the budget is full. */
   get isHoldingBack(): boolean {
-    if (!this.#isFull) return false;
+    if (!this.isFull) return false;
     for (const ofPeer of this.#reservations.values()) for (const { waits } of ofPeer) if (waits) return true;
     return false;
   }
@@ -129,6 +143,30 @@ export class AnswerMemory implements Answers {
     if (change < 0) this.wakeLater();
   }
 
+  /** Counts a part that begins (1) or ends (-1) to wait in a stream. */
+  onLargePart(part: Uint8Array, change: 1 | -1, peer: CallPeer): void {
+    const before = this.#senders.get(part) ?? 0;
+    const senders = before + change;
+    if (senders === 0) this.#senders.delete(part);
+    else this.#senders.set(part, senders);
+    const bytes = change * part.length;
+    this.onUnread(bytes, peer);
+    if (before === 0 || senders === 0) return;
+    this.#savedBytes += bytes;
+    this.#unreadBytes -= bytes;
+    this.shares.add(-bytes);
+  }
+
+  holds(message: readonly Uint8Array[]): boolean {
+    return message.every((part) => part.length <= copiedBytesMax || this.#senders.has(part));
+  }
+
+  /** Returns a fraction of the size of waiting parts: each counts divided by the number of streams that send it. */
+  ownShareOf(parts: readonly Uint8Array[]): number {
+    const ownBytes = parts.reduce((sum, part) => sum + part.length / (this.#senders.get(part) ?? 1), 0);
+    return ownBytes === 0 ? 1 : ownBytes / totalBytes(parts);
+  }
+
   /** Reads may use a part of the room for unreserved responses, so that they need not wait for a large range. */
   needsReservation(bytes: number): boolean {
     return bytes > tinyAnswerBytes && this.#unreservedBytes + bytes > this.#reserve.bytesMax / 2;
@@ -136,7 +174,7 @@ export class AnswerMemory implements Answers {
 
   /** Tells whether an unreserved response that cannot be sent immediately must be dropped. If not, send it now. */
   mustDrop(bytes: number, peer?: CallPeer): boolean {
-    if (bytes <= tinyAnswerBytes || !this.#isFull) return false;
+    if (bytes <= tinyAnswerBytes || !this.isFull) return false;
     const reserves = bytes > smallAnswerBytes ? 2 : 3;
     return this.#unreservedBytes >= reserves * this.#reserve.bytesMax && !this.#borrows(bytes, peer);
   }
@@ -192,7 +230,7 @@ export class AnswerMemory implements Answers {
     reservation.wantedBytes = bytes;
     reservation.waits = !this.#mayGrow(reservation);
     if (!reservation.waits) this.#addWanted(reservation);
-    else if (this.#isFull) this.shares.reportFull();
+    else if (this.isFull) this.shares.reportFull();
     return reservation;
   }
 
@@ -206,7 +244,7 @@ export class AnswerMemory implements Answers {
     reservation.bytes += bytes;
     this.#countMade(bytes, reservation);
     reservation.waits = !this.#mayGrow(reservation);
-    if (reservation.waits && this.#isFull) this.shares.reportFull();
+    if (reservation.waits && this.isFull) this.shares.reportFull();
     return !reservation.waits;
   }
 
@@ -233,7 +271,10 @@ export class AnswerMemory implements Answers {
   }
 
   #mayGrow(reservation: Reservation): boolean {
-    return this.#hasRoom(reservation) || this.#borrows(reservation.wantedBytes, reservation.peer);
+    if (this.#hasRoom(reservation)) return true;
+    // The first slices of a crowd of large lists would take the whole reserve, and then wait.
+    const isSmall = reservation.expectedBytes <= this.#reserve.bytesMax * borrowedPart;
+    return isSmall && this.#borrows(reservation.wantedBytes, reservation.peer);
   }
 
   #hasRoom(reservation: Reservation): boolean {
@@ -297,15 +338,14 @@ export class AnswerMemory implements Answers {
    * Checks the counters, for tests.
    *
    * @param streams all streams of the server.
+   * @param leaving the parts that have left their streams, but are not written yet.
    * @throws InvariantError if a counter is wrong.
    */
-  verify(streams: Iterable<Http2Stream>): void {
-    let unread = 0;
-    let unreserved = 0;
-    for (const stream of streams) {
-      unread += stream.pendingBytes;
-      unreserved += this.#unreserved.get(stream) ?? 0;
-    }
+  verify(streams: readonly Http2Stream[], leaving: readonly Uint8Array[]): void {
+    const parts = streams.flatMap(({ pending }) => pending).concat(leaving);
+    const large = new Set(parts.filter(({ length }) => length > copiedBytesMax));
+    const unread = totalBytes([...large, ...parts.filter((part) => !large.has(part))]);
+    const unreserved = streams.reduce((sum, stream) => sum + (this.#unreserved.get(stream) ?? 0), 0);
     let made = 0;
     for (const ofPeer of this.#reservations.values()) for (const { bytes } of ofPeer) made += bytes;
     const details = (): Record<string, number> => ({
@@ -318,6 +358,7 @@ export class AnswerMemory implements Answers {
     invariant(unreserved === this.#unreservedBytes, "wrong counter of unreserved responses", details);
     invariant(made === this.#madeBytes, "wrong counter of responses under construction", details);
     invariant(unread + made === this.shares.bytes, "wrong counter of responses by connection", details);
-    invariant(this.#reserve.bytes <= this.shares.bytes, "connections have borrowed more than they hold", details);
+    const heldBytes = this.shares.bytes + this.#savedBytes;
+    invariant(this.#reserve.bytes <= heldBytes, "connections have borrowed more than they hold", details);
   }
 }

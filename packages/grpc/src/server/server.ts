@@ -204,7 +204,8 @@ export class GrpcServer implements PrefaceOutcome {
   /** Checks the counters of buffered memory, for tests. @throws InvariantError if one is wrong. */
   verify(): void {
     for (const { sender } of this.#sessions) invariant(sender.isQueueValid, "closed streams wait to send");
-    this.answers.verify(this.#streams());
+    const leaving = [...this.#sessions].flatMap(({ sender }) => sender.leaving);
+    this.answers.verify([...this.#streams()], leaving);
     let openBytes = this.openCalls.abandonedBytes;
     let heldBytes = 0;
     for (const stream of this.#streams()) {
@@ -226,7 +227,7 @@ export class GrpcServer implements PrefaceOutcome {
   #reclaimMemory(): void {
     const { answers, incoming } = this;
     const { memory } = this.settings;
-    const unreadBytes = this.#slowReaders.check([...this.#sessions, ...this.#readers]);
+    const unreadBytes = this.#slowReaders.check([...this.#sessions, ...this.#readers]) - answers.savedBytes;
     const refusedAtBytes = memory.takeRefusal();
     const { bytesMax } = memory.responses;
     const keptBytes = memory.bytesMax * stalledPart;

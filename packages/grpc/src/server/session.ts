@@ -51,7 +51,7 @@ export class ServerSession extends Http2Session {
   readonly okBlock: RepeatedBlock = new RepeatedBlock(okFields);
   readonly #enforcesPings: boolean;
   readonly #startedMs: number;
-  /** Bytes of responses that wait in their streams. */
+  /** Bytes of the parts of responses that are not sent completely. */
   #unreadBytes = 0;
   #lastPingMs = Number.NEGATIVE_INFINITY;
   #pingStrikes = 0;
@@ -222,6 +222,17 @@ export class ServerSession extends Http2Session {
     this.server.answers.onUnread(change, this.peer);
   }
 
+  override onLargePart(part: Uint8Array, change: 1 | -1): void {
+    this.#unreadBytes += change * part.length;
+    this.server.answers.onLargePart(part, change, this.peer);
+  }
+
+  ownShareOf(stream?: Http2Stream): number {
+    const streams = stream === undefined ? [...this.streams.values()] : [stream];
+    const parts = streams.flatMap(({ pending }) => pending);
+    return this.server.answers.ownShareOf(stream === undefined ? parts.concat(this.sender.leaving) : parts);
+  }
+
   get waitingBytes(): number {
     return this.#unreadBytes + this.sender.output.unsentBytes;
   }
@@ -243,8 +254,10 @@ export class ServerSession extends Http2Session {
       // Its unsent output would stay until the client closes its side.
       this.socket.destroy();
     } else if (this.streams.has(stream.id)) {
-      this.resetStream(stream, ErrorCode.enhanceYourCalm);
-      stream.takeReset(ErrorCode.enhanceYourCalm, reason, false);
+      // etcd's clients resume a watch after an internal error. After ENHANCE_YOUR_CALM, they give up.
+      const code = stream.isStream ? ErrorCode.internalError : ErrorCode.enhanceYourCalm;
+      this.resetStream(stream, code);
+      stream.takeReset(code, reason, false);
     }
   }
 

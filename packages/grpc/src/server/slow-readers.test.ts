@@ -2,7 +2,7 @@
 import { MemoryPool } from "@quorate/base";
 import { expect, test } from "vitest";
 import { ErrorCode, FrameType, SettingId } from "../h2/frames.ts";
-import { grpcMessage, type RawPeer } from "../testing/raw-peer.ts";
+import { frame, grpcMessage, type RawPeer, uint32 } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
 import { SlowReaders } from "./slow-readers.ts";
 
@@ -91,4 +91,58 @@ test("a read that waits for memory takes it from requests that stay incomplete",
   expect(setup.server.answers.reserve(500 * kib, () => (isResumed = true)).waits).toBe(true);
   setup.clock.advanceSync(1000);
   expect([isResumed, memory.incompleteRequests.bytes < memory.bytesMax / 4]).toEqual([true, true]);
+});
+
+/** Opens streams that each send the event that `next` returns, again after each drain. */
+function watching(count: number, next: () => Uint8Array) {
+  const { memory, setup, pause } = pausing();
+  setup.server.stream("/test.Large/Watch", (stream) => {
+    stream.onDrain(() => stream.write(next()));
+    stream.write(next());
+  });
+  const peers = Array.from({ length: count }, () => setup.open([SettingId.initialWindowSize, 0]));
+  for (const peer of peers) peer.send(peer.request(1, "/test.Large/Watch"));
+  return { memory, setup, pause, peers };
+}
+
+const resetCodes = (peer: RawPeer): number[] =>
+  peer.receive().flatMap(({ type, payload }) => (type === FrameType.rstStream ? [payload.readUInt32BE(0)] : []));
+
+test("an event that waits for many watchers counts once, so they keep their streams while a read waits", () => {
+  const event = new Uint8Array(500 * kib);
+  const { memory, setup, pause, peers } = watching(100, () => event);
+  expect(memory.responses.bytes).toBeLessThan(501 * kib);
+  const list = pause(6000);
+  expect(setup.server.answers.reserve(500 * kib, () => undefined).waits).toBe(true);
+  for (let second = 0; second < 10; second++) {
+    list.send(...[0, 1].map((id) => frame(FrameType.windowUpdate, 0, id, uint32(70 * kib))));
+    setup.clock.advanceSync(1000);
+  }
+  expect(peers.flatMap(resetCodes)).toEqual([]);
+  for (const peer of [list, ...peers]) peer.socket.destroy();
+  setup.clock.advanceSync(1000);
+  expect([setup.server.answers.unreadBytes, setup.server.answers.savedBytes]).toEqual([0, 0]);
+});
+
+test("watchers that read slowly keep their streams while the pool is short, and the others get a code to resume", () => {
+  const { setup, peers } = watching(100, () => new Uint8Array(100 * kib));
+  const readers = peers.slice(0, 70);
+  for (let second = 0; second < 20; second++) {
+    for (const peer of readers)
+      peer.send(...[0, 1].map((id) => frame(FrameType.windowUpdate, 0, id, uint32(20 * kib))));
+    setup.clock.advanceSync(1000);
+  }
+  expect(readers.flatMap(resetCodes)).toEqual([]);
+  expect([...new Set(peers.flatMap(resetCodes))]).toEqual([ErrorCode.internalError]);
+});
+
+test("a large part counts until the kernel has taken its last byte", () => {
+  const { memory, setup } = pausing();
+  const peer = setup.open([SettingId.initialWindowSize, 2 ** 20]);
+  peer.socket.stalled = true;
+  peer.send(frame(FrameType.windowUpdate, 0, 0, uint32(2 ** 20)), peer.unary(1, "/test.Large/Get", Buffer.from("200")));
+  setup.clock.advanceSync(100);
+  expect(memory.responses.bytes).toBe(200 * kib);
+  peer.socket.drain();
+  expect(memory.responses.bytes).toBe(0);
 });

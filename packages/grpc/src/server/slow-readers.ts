@@ -11,7 +11,10 @@ import { smallAnswerBytes } from "./answer-memory.ts";
 /** A client stalls if it reads less than this during some checks. There is one check each second. */
 const readBytesMin = 64 * 1024;
 const streamChecksMax = 2;
-/** The same for a whole connection. Its progress is only visible when a write of up to 256 KiB is complete. */
+/**
+ * The same for a whole connection. Its progress is only visible when a write of up to 256 KiB is complete. A streaming
+ * call gets as much time, because hundreds of watchers can share one link, and its end interrupts all its watches.
+ */
 const clientChecksMax = 6;
 /** A client that reads just enough also stalls: if it would need more checks than this for its responses. */
 const readingChecksMax = 600;
@@ -27,6 +30,8 @@ export interface ReadingClient {
   readonly waitingBytes: number;
   /** Number of bytes that the kernel has accepted so far. */
   readonly sentBytes: number;
+  /** Returns the fraction of the unsent bytes of a stream, or of all streams, that other streams do not share. */
+  ownShareOf?(stream?: Http2Stream): number;
   /** Resets a stream. Without one, it closes the connection. */
   dropUnread(stream?: Http2Stream): void;
 }
@@ -46,6 +51,11 @@ interface Progress {
   readonly sentBytes: number;
 }
 
+interface StreamProgress extends Progress {
+  /** `waitingBytes` does not show the progress of a stream, because a watch fills it again. */
+  readonly takenBytes: number;
+}
+
 interface WatchedClient {
   readonly last: Progress;
   /** Where the measurement of its speed began. */
@@ -53,10 +63,8 @@ interface WatchedClient {
 }
 
 /** A queued stream has an open window. It only waits for its share of the connection, so the progress of that counts. */
-function hasProgressed({ queued }: Http2Stream, now: Progress, last: Progress): boolean {
-  return (
-    last.waitingBytes - now.waitingBytes >= readBytesMin || (queued && now.sentBytes - last.sentBytes >= readBytesMin)
-  );
+function hasProgressed({ queued }: Http2Stream, now: StreamProgress, last: StreamProgress): boolean {
+  return now.takenBytes - last.takenBytes >= readBytesMin || (queued && now.sentBytes - last.sentBytes >= readBytesMin);
 }
 
 function watchClient(now: Progress, before: WatchedClient | undefined): WatchedClient {
@@ -86,7 +94,7 @@ function largestOf(stalled: readonly StalledResponse[], keptBytes: number): Stal
 }
 
 export class SlowReaders {
-  #streams: Map<Http2Stream, Progress> = new Map();
+  #streams: Map<Http2Stream, StreamProgress> = new Map();
   #clients: Map<ReadingClient, WatchedClient> = new Map();
   #stalled: StalledResponse[] = [];
   #check = 0;
@@ -112,10 +120,10 @@ export class SlowReaders {
       if (streams === undefined) largestBytes = Math.max(largestBytes, waitingBytes);
       let restBytes = waitingBytes;
       for (const stream of streams?.values() ?? []) {
-        const bytes = stream.pendingBytes;
+        const bytes = stream.pendingOffset + stream.pendingBytes;
         if (bytes <= smallAnswerBytes) continue;
         largestBytes = Math.max(largestBytes, bytes);
-        if (!this.#isStreamStalling(stream, { ...now, waitingBytes: bytes }, streamsBefore.get(stream))) continue;
+        if (!this.#isStreamStalling(stream, now, streamsBefore.get(stream))) continue;
         this.#stalled.push({ client, stream, bytes });
         restBytes -= bytes;
       }
@@ -126,14 +134,20 @@ export class SlowReaders {
     return allBytes - largestBytes;
   }
 
-  #isStreamStalling(stream: Http2Stream, now: Progress, before: Progress | undefined): boolean {
+  #isStreamStalling(stream: Http2Stream, client: Progress, before: StreamProgress | undefined): boolean {
+    const now = { ...client, takenBytes: stream.takenBytes };
     const last = before === undefined || hasProgressed(stream, now, before) ? now : before;
     this.#streams.set(stream, last);
-    return now.check - last.check >= streamChecksMax;
+    return now.check - last.check >= (stream.isStream ? clientChecksMax : streamChecksMax);
   }
 
   /** Returns what must be dropped after the last check, so that the clients that stall keep at most `keptBytes`. */
   toDrop(keptBytes: number): StalledResponse[] {
-    return largestOf(this.#stalled, keptBytes);
+    if (keptBytes === Number.POSITIVE_INFINITY) return [];
+    const own = this.#stalled.map((one) => ({
+      ...one,
+      bytes: Math.ceil(one.bytes * (one.client.ownShareOf?.(one.stream) ?? 1)),
+    }));
+    return largestOf(own, keptBytes);
   }
 }

@@ -9,7 +9,7 @@ import type { GrpcStreamHandler } from "./routes.ts";
 const noBytes: Buffer = Buffer.alloc(0);
 
 export class GrpcStreamCall extends GrpcStream implements ServerStream {
-  readonly isStream: boolean = true;
+  override readonly isStream: boolean = true;
   #messageListener: ((message: Uint8Array) => void) | undefined = undefined;
   #halfCloseListener: (() => void) | undefined = undefined;
   #drainListener: (() => void) | undefined = undefined;

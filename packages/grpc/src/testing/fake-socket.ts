@@ -26,13 +26,15 @@ export class FakeSocket extends EventEmitter {
     return this;
   }
 
-  write(bytes: Uint8Array): boolean {
+  write(bytes: Uint8Array, onWritten?: () => void): boolean {
     // A copy, because the sender reuses the buffer after writing it.
     const copy = Uint8Array.from(bytes);
     if (this.#corked !== undefined) this.#corked.push(copy);
     else this.writes.push([copy]);
     this.bytesWritten += bytes.length;
     if (this.stalled) this.writableLength += bytes.length;
+    if (this.stalled && onWritten !== undefined) this.once("drain", onWritten);
+    else onWritten?.();
     return this.writableLength < 16_384;
   }
 

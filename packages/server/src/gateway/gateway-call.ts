@@ -42,6 +42,7 @@ export interface GatewayRoute {
 
 /** A call that has arrived as JSON. Its handler gets and sends the same messages as over gRPC. */
 export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, IncompleteRequest {
+  readonly copiesMessages: boolean = true;
   readonly path: string;
   readonly metadata: Call["metadata"];
   readonly peer: Call["peer"];

@@ -60,7 +60,11 @@ export class JsonGateway implements CallServer {
   /** @param txnOpsMax the value of `--max-txn-ops`. */
   constructor(server: GrpcServer, commonNameRule: () => CommonNameRule, txnOpsMax: number) {
     const { clock, observer, scheduler, receiveMessageBytesMax: messageBytesMax, memory } = server.settings;
-    const budget = new SharedMemoryBudget(() => memory.responses.bytesMax / 2);
+    // Events and large writes wait at the limit for responses. A burst of requests lowers that limit only for a moment.
+    const budget = new SharedMemoryBudget(
+      () =>
+        memory.responses.bytesMax + memory.requests.bytes + memory.incompleteRequests.bytes + 2 * memory.reserveBytes,
+    );
     const unreserved = new EvictingMemoryBudget<ReadingClient>(budget, "older", (client) => {
       server.answers.onDrop(client.peer, client.waitingBytes);
       client.dropUnread();

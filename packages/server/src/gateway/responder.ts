@@ -10,14 +10,16 @@ const resultStart = '{"result":';
 const resultEnd = "}\n";
 /** During its conversion, a response is in memory as its parts, as one message, and as JSON. */
 const conversionFactor = 3;
+/** The message of a stream counts as the JSON that it will be, with its values in base64. */
+const jsonFactor = 4 / 3;
 
 export interface ResponderParts {
   /** It has the memory budget for responses, and drops those of clients that stall. */
   readonly server: Pick<GrpcServer, "answers" | "addReader" | "removeReader">;
   readonly lane: Lane;
   /**
-   * The responses that could not wait for memory, such as events. If they have half of the budget for responses, the
-   * oldest one loses its connection at once.
+   * The responses without a reservation. If they far exceed the budget for responses, the oldest one loses its
+   * connection at once.
    */
   readonly unreserved: EvictingMemoryBudget<ReadingClient>;
 }
@@ -39,7 +41,6 @@ export class Responder implements ReadingClient {
   #plainBytes = 0;
   /** What it holds of the budget for responses. */
   #countedBytes = 0;
-  /** Many streams can share the bytes of an event, so a stream has memory of its own only after the conversion. */
   #kind: "stream" | "unreserved" | "reserved" = "stream";
   #isStarted = false;
   #takesMore = true;
@@ -126,17 +127,26 @@ export class Responder implements ReadingClient {
       if (this.#http.unreadBytes > partBytes) this.#count(0);
       return;
     }
-    const convertingBytes = this.#kind === "stream" ? bytes : conversionFactor * bytes;
+    const convertingBytes = this.#kind === "stream" ? Math.ceil(jsonFactor * bytes) : conversionFactor * bytes;
     this.#count(convertingBytes);
     this.#later(async () => {
-      const body = await this.#parts.lane.run(this.#steps(parts, bytes));
+      const body = await this.#parts.lane.run(this.#whileOpen(this.#steps(parts, bytes)));
       if (!this.#isClosed) send(body);
       this.#count(-convertingBytes);
     });
   }
 
+  /** A closed response counts in no budget, so its conversion must not go on. */
+  *#whileOpen(steps: Steps<Buffer[]>): Steps<Buffer[]> {
+    while (!this.#isClosed) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      yield;
+    }
+    return [];
+  }
+
   *#steps(parts: readonly Uint8Array[], bytes: number): Steps<Buffer[]> {
-    if (this.#isClosed) return [];
     const message = Buffer.allocUnsafe(bytes);
     const meter = new PartMeter(1024 * 1024);
     let at = 0;

@@ -65,7 +65,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
   const serving = new Serving();
   const contest = new LockQueue(member, context);
   new KvService(context, parts.answers).register(routes);
-  registerWatch(routes, context, parts.random, watchOptions(config));
+  registerWatch(routes, context, parts, watchOptions(config));
   registerLease(routes, context);
   registerAuth(routes, context, parts.passwords);
   registerRangeStream(routes, context);

@@ -8,6 +8,7 @@ import {
   watchDenialText,
 } from "@quorate/api";
 import {
+  type Answers,
   budgets,
   bytesOfText,
   type CallPeer,
@@ -30,6 +31,7 @@ import type { OpenAccess } from "../../auth/open-access.ts";
 import { refuse } from "../../auth/users.ts";
 import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
+import { EventBudget } from "./event-budget.ts";
 import type { WatchServiceOptions } from "./watch-options.ts";
 
 /** `watch_id` of responses that belong to no watcher: a refusal, or progress of the whole stream. */
@@ -53,6 +55,7 @@ const refusals: Readonly<Record<WatchRefusal, string>> = {
 /** What all watch streams share. */
 interface SharedParts {
   readonly context: CallContext;
+  readonly answers: Answers;
   readonly headers: Headers;
   readonly encoded: EncodedHeaders;
   readonly random: Random;
@@ -82,6 +85,7 @@ export class ServerWatchStream implements WatchSink {
   readonly #stream: StreamCall;
   readonly #parts: SharedParts;
   readonly #channel: WatchChannel;
+  readonly #budget: EventBudget;
   /** Watchers that want progress notifications, by ID. */
   readonly #notified: IdMap<number, Notified> = new IdMap();
   /** Watchers whose large responses may be split, by ID. */
@@ -105,6 +109,7 @@ export class ServerWatchStream implements WatchSink {
     this.#stream = stream;
     this.#parts = parts;
     this.#channel = parts.context.member.watches.open(this);
+    this.#budget = new EventBudget(stream, parts.answers, () => this.#resumeEvents());
     parts.context.traffic.watchStreams.set(stream, this.#channel);
     stream.onDrain(() => this.#resume());
     this.#permittedAt = parts.context.access.version;
@@ -196,6 +201,13 @@ export class ServerWatchStream implements WatchSink {
     this.#notified.delete(watchId);
     this.#fragmented.delete(watchId);
     this.#answer({ watchId, canceled: true, cancelReason });
+    this.#onWatcherEnd();
+  }
+
+  /** Memory may be reserved for a watcher that has ended. The others then ask for it again. */
+  #onWatcherEnd(): void {
+    this.#budget.release();
+    this.#resumeEvents();
   }
 
   #requestProgress(): void {
@@ -252,10 +264,28 @@ export class ServerWatchStream implements WatchSink {
   #resume(): void {
     this.#isUnread = false;
     this.#takeMore();
-    this.#channel.resume();
+    this.#resumeEvents();
+  }
+
+  #resumeEvents(): void {
+    if (this.#budget.isWaiting) return;
+    // A client that does not read must not keep a reservation.
+    if (this.#isUnread) this.#budget.release();
+    else this.#channel.resume();
+  }
+
+  admits(batch: EventBatch): boolean {
+    return this.#budget.admits(batch);
   }
 
   deliver(watcher: HubWatcher, batch: EventBatch, revision: number): boolean {
+    const takesMore = this.#sendEvents(watcher, batch, revision);
+    // Only now, so that the events take over what the connection has borrowed.
+    this.#budget.release();
+    return takesMore;
+  }
+
+  #sendEvents(watcher: HubWatcher, batch: EventBatch, revision: number): boolean {
     if (this.#permittedAt !== this.#parts.context.access.version && !this.#keepsAccess(watcher)) return !this.#isUnread;
     const { id } = watcher;
     this.#parts.context.traffic.onEvents(watcher.key, batch.byteLength);
@@ -296,6 +326,7 @@ export class ServerWatchStream implements WatchSink {
   compacted(watcher: HubWatcher, compactRevision: number): void {
     const header = this.#parts.headers.at(0);
     this.#send(encodeWatchResponse({ header, watchId: watcher.id, canceled: true, compactRevision }));
+    this.#onWatcherEnd();
   }
 
   // Progress notifications
@@ -362,6 +393,7 @@ export class ServerWatchStream implements WatchSink {
     this.#parts.context.streams.remove(this.#stream);
     this.#parts.context.traffic.watchStreams.delete(this.#stream);
     this.#progressTimer?.cancel();
+    this.#budget.release();
     this.#channel.close();
   }
 }

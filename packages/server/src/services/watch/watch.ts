@@ -1,5 +1,5 @@
 import { WatchMethods } from "@quorate/api";
-import type { Random } from "@quorate/base";
+import type { Answers, Random } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { EncodedHeaders } from "../../calls/header.ts";
@@ -10,11 +10,11 @@ import { ServerWatchStream } from "./watch-stream.ts";
 export function registerWatch(
   routes: ServiceRoutes,
   context: CallContext,
-  random: Random,
+  { answers, random }: { readonly answers: Answers; readonly random: Random },
   options: WatchServiceOptions,
 ): void {
   const { headers, streams } = context;
-  const shared = { context, headers, encoded: new EncodedHeaders(headers), random, options };
+  const shared = { context, answers, headers, encoded: new EncodedHeaders(headers), random, options };
   routes.stream(WatchMethods.watch, (stream) => {
     const watch = new ServerWatchStream(stream, shared);
     const end = (error: unknown): void => {
