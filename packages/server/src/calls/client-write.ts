@@ -13,6 +13,8 @@ export interface WriteRequest {
   readonly body: Uint8Array;
   /** The applier calls this, so it must not throw. */
   readonly answer: (call: UnaryCall, outcome: ApplyResult) => void;
+  /** Ends the call with an error, in the place of `failCall`. */
+  readonly fail?: (call: UnaryCall, error: unknown) => void;
 }
 
 class ClientWrite implements Write, Waiter<ApplyResult> {
@@ -23,6 +25,7 @@ class ClientWrite implements Write, Waiter<ApplyResult> {
   readonly startedMs: number;
   readonly #context: CallContext;
   readonly #answer: WriteRequest["answer"];
+  readonly #fail: WriteRequest["fail"];
   /** Undefined when it is proposed, because the proposal has a copy of the body. */
   #request: WriteRequest | undefined;
 
@@ -34,6 +37,7 @@ class ClientWrite implements Write, Waiter<ApplyResult> {
     this.#context = context;
     this.caller = request.call;
     this.#answer = request.answer;
+    this.#fail = request.fail;
     this.#request = request;
   }
 
@@ -59,7 +63,8 @@ class ClientWrite implements Write, Waiter<ApplyResult> {
 
   fail(error: unknown): void {
     this.#context.writeQueue.end(this, false);
-    failCall(this.#context, this.caller, error);
+    if (this.#fail === undefined) failCall(this.#context, this.caller, error);
+    else this.#fail(this.caller, error);
   }
 }
 

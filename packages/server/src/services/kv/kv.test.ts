@@ -271,3 +271,37 @@ test.each([
   expect((await served.answerTo(call)).length).toBeGreaterThan(100_000);
   expect([respond.mock.calls[0][1], answers.shares.bytes - answers.unreadBytes]).toEqual([true, 0]);
 });
+
+const putOp = { ...newRequestOp(), requestPut: { ...newPutRequest(), key: utf8Encode("written") } };
+const getOp = { ...newRequestOp(), requestRange: { ...newRangeRequest(), key: utf8Encode("key0") } };
+
+test.each([
+  ["a transaction with a list", KVMethods.txn, encodeTxnRequest({ success: [putOp, rangeOp] })],
+  ["a transaction with many gets", KVMethods.txn, encodeTxnRequest({ success: [putOp, ...Array(20).fill(getOp)] })],
+  ["a deletion", KVMethods.deleteRange, encodeDeleteRangeRequest({ ...rangeOp.requestRange, prevKv: true })],
+])("%s is not proposed while there is no memory for its large response", async (_, path, request) => {
+  const served = await startWithPairs(20);
+  const { answers, member } = served;
+  const peer = { address: "10.0.0.1" };
+  answers.onUnread(2 ** 30, peer);
+  const [cancelled, call] = [0, 1].map(() => served.begin(path, request, undefined, peer));
+  await served.clock.advance(100);
+  expect(member.stateMachine.store.revision).toBe(21);
+  cancelled.cancel();
+  answers.onUnread(-(2 ** 30), peer);
+  expect((await served.answerTo(call)).length).toBeGreaterThan(200_000);
+  expect([member.stateMachine.store.revision, answers.shares.bytes]).toEqual([22, 0]);
+});
+
+test.each([
+  ["a get", getOp],
+  ["a short list", { ...rangeOp, requestRange: { ...rangeOp.requestRange, limit: 5 } }],
+  ["a list of keys", { ...rangeOp, requestRange: { ...rangeOp.requestRange, keysOnly: true } }],
+  ["a count", { ...rangeOp, requestRange: { ...rangeOp.requestRange, countOnly: true } }],
+])("a transaction that writes and returns %s does not wait for memory", async (_, op) => {
+  const served = await startWithPairs(20);
+  const peer = { address: "10.0.0.1" };
+  served.answers.onUnread(2 ** 30, peer);
+  await served.answerTo(served.begin(KVMethods.txn, encodeTxnRequest({ success: [putOp, op] }), undefined, peer));
+  expect(served.member.stateMachine.store.revision).toBe(22);
+});

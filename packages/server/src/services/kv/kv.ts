@@ -40,8 +40,12 @@ import { queueWrite } from "../../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { LargeCalls } from "./large-calls.ts";
 import { sliceRange, type SlicesContext } from "./range-slices.ts";
-import { ReadBudget } from "./read-budget.ts";
+import { ResponseBudget } from "./response-budget.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
+import { expectedDeletionBytes, expectedOpsBytes } from "./response-size.ts";
+
+/** A write whose response is expected to be larger reserves memory for it. */
+const unreservedWriteBytesMax = 64 * 1024;
 
 interface CheckedTxn {
   readonly request: TxnRequest;
@@ -87,8 +91,8 @@ export class KvService {
   readonly #context: CallContext;
   readonly #slices: SlicesContext;
   readonly #large: LargeCalls;
-  /** The reads that have needed a reservation. */
-  readonly #readBudgets: WeakMap<Call, ReadBudget> = new WeakMap();
+  /** The calls that have needed a reservation. */
+  readonly #budgets: WeakMap<Call, ResponseBudget> = new WeakMap();
 
   constructor(context: CallContext, answers: Answers) {
     this.#context = context;
@@ -123,10 +127,10 @@ export class KvService {
     this.#guard(call, () => this.answer(call, outcome, true));
   };
 
-  fail(call: Call, error: unknown): void {
-    this.#readBudgets.get(call)?.close();
+  readonly fail = (call: Call, error: unknown): void => {
+    this.#budgets.get(call)?.close();
     failCall(this.#context, call, error);
-  }
+  };
 
   /** Handles the failed read of a transaction. Calls `ready` if a retry succeeds. */
   retryRead(call: Call, error: KvError, ready: () => void): void {
@@ -142,7 +146,22 @@ export class KvService {
    *   read an empty `range_end` as "all further keys", and etcd 3.7 merges repeated fields.
    */
   #propose(call: UnaryCall, who: Requester, kind: number, body: Uint8Array = call.message): void {
-    queueWrite(this.#context, { call, who, kind, body, answer: this.#settle });
+    queueWrite(this.#context, { call, who, kind, body, answer: this.#settle, fail: this.fail });
+  }
+
+  /** Proposes a write when there is memory for its response, so that writes with large ones wait for each other. */
+  #proposeWithRoom(call: UnaryCall, who: Requester, kind: number, body: Uint8Array, responseBytes: number): void {
+    if (responseBytes <= unreservedWriteBytesMax) return this.#propose(call, who, kind, body);
+    // A cancelled write keeps its place, because the server counts its request until it fails in the queue.
+    const propose = (): void => this.#propose(call, who, kind, body);
+    // The pairs are in memory twice while they are encoded.
+    if (this.#openBudget(call, propose).admits(2 * responseBytes)) propose();
+  }
+
+  #openBudget(call: UnaryCall, resume: () => void): ResponseBudget {
+    const budget = new ResponseBudget(call, this.#slices.answers, this.#context.scheduler.largeRanges, resume);
+    this.#budgets.set(call, budget);
+    return budget;
   }
 
   /** Checks a write before it is proposed, so that strangers cannot fill the log. All members check it again. */
@@ -180,7 +199,7 @@ export class KvService {
       if (auth.isEnabled) refuse(auth.checkKeys(users.current(call, who), "read", request.key, request.rangeEnd));
       const startedMs = performance.now();
       if (request.rangeEnd.length > 0 && this.#readInSlices(call, request, startedMs))
-        return this.#readBudgets.get(call)?.close();
+        return this.#budgets.get(call)?.close();
       const outcome = member.stateMachine.kv.range(request);
       const bytes = outcome.kind === "range" ? (outcome.response.kvs?.[0]?.length ?? 0) : 0;
       if (!this.#admits(call, bytes, () => this.read(call, who, request))) return;
@@ -191,18 +210,19 @@ export class KvService {
 
   /** @returns false if there is no memory for the response of a read. Then `readAgain` is called later. */
   #admits(call: UnaryCall, bytes: number, readAgain: () => void): boolean {
-    const { answers } = this.#slices;
-    let budget = this.#readBudgets.get(call);
+    let budget = this.#budgets.get(call);
     if (budget === undefined) {
-      if (!answers.needsReservation(bytes)) return true;
-      budget = new ReadBudget(call, answers, this.#context.scheduler.largeRanges, readAgain);
-      this.#readBudgets.set(call, budget);
+      if (!this.#slices.answers.needsReservation(bytes)) return true;
+      budget = this.#openBudget(call, () => {
+        if (!call.cancelled) readAgain();
+      });
+      call.onCancel(() => budget?.close());
     }
-    return budget.admits(bytes);
+    return !call.cancelled && budget.admits(bytes);
   }
 
   #respond(call: UnaryCall, message: Uint8Array | readonly Uint8Array[]): void {
-    const budget = this.#readBudgets.get(call);
+    const budget = this.#budgets.get(call);
     budget?.close();
     call.respond(message, budget !== undefined);
   }
@@ -233,6 +253,8 @@ export class KvService {
 
   /** Encodes and sends a large response. */
   #respondInSteps(call: UnaryCall, steps: Steps<readonly Uint8Array[]>, bytes: number, isCommitted: boolean): void {
+    // The work for a cancelled call ends without a response.
+    call.onCancel(() => this.#budgets.get(call)?.close());
     this.#large.start(
       isCommitted ? "outcome" : "response",
       call,
@@ -261,7 +283,10 @@ export class KvService {
       call,
       who,
       (auth, user) => auth.checkDelete(user, request),
-      (user) => this.#propose(call, user, RequestKind.deleteRange, encodeDeleteRangeRequest(request)),
+      (user) => {
+        const bytes = expectedDeletionBytes(request, this.#context.member.stateMachine.store);
+        this.#proposeWithRoom(call, user, RequestKind.deleteRange, encodeDeleteRangeRequest(request), bytes);
+      },
     );
   }
 
@@ -305,15 +330,17 @@ export class KvService {
    * Proposes a transaction. If a range in it names a revision, this member first checks that the revision can be read.
    */
   #writeTxn(call: UnaryCall, who: Requester, request: TxnRequest, body: Uint8Array): void {
-    if (!hasRangeRevision(request)) {
-      this.#propose(call, who, RequestKind.txn, body);
-      return;
-    }
+    const propose = (): void => {
+      const { store } = this.#context.member.stateMachine;
+      const bytes = Math.max(expectedOpsBytes(request.success, store), expectedOpsBytes(request.failure, store));
+      this.#proposeWithRoom(call, who, RequestKind.txn, body, bytes);
+    };
+    if (!hasRangeRevision(request)) return propose();
     const ready = (): void => {
       const begin = (): Steps<KvErrorCode | undefined> => this.#context.member.stateMachine.kv.unreadableRange(request);
       this.#large.start("request", call, begin, (code) => {
         if (code !== undefined) throw new KvError(code);
-        this.#propose(call, who, RequestKind.txn, body);
+        propose();
       });
     };
     this.#context.member.linearizable({ ready, fail: (error) => this.retryRead(call, error, ready) });
@@ -357,7 +384,7 @@ export class KvService {
         const response = { ...outcome.response, header };
         if (isLarge(response.prevKvs))
           this.#respondInSteps(call, deleteRangeParts(response), outcome.bytes, isCommitted);
-        else call.respond(encodeDeleteRangeResponse(response));
+        else this.#respond(call, encodeDeleteRangeResponse(response));
         return;
       }
       case "txn": {

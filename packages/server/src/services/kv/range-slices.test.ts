@@ -75,3 +75,10 @@ test("the values that a range collects for sorting count towards the memory for 
   expect(bytes).toBeGreaterThan(200_000);
   grow.mockRestore();
 });
+
+test("a range tells its expected size after its first slice", async () => {
+  const grow = vi.spyOn(served.answers, "grow");
+  const { length } = await served.call(KVMethods.range, encodeRangeRequest({ key: utf8Encode("key"), rangeEnd }));
+  expect(grow.mock.calls[0][0].expectedBytes / length).toBeCloseTo(1, 1);
+  grow.mockRestore();
+});

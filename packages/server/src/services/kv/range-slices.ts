@@ -61,8 +61,19 @@ export function sliceRange(
     if ("kind" in cursor) throw new KvError(cursor.kind === "future" ? "futureRev" : "compacted");
     return cursor;
   };
-  new SlicedRange(call, open, world, end).run();
+  const countRows = (): number => {
+    const keys = member.stateMachine.store.countOf(request.key, request.rangeEnd);
+    return request.limit > 0 ? Math.min(keys, request.limit) : keys;
+  };
+  new SlicedRange(call, { open, countRows }, world, end).run();
   return true;
+}
+
+interface RangeSource {
+  /** @throws KvError if the revision cannot be read. */
+  open(): RangeCursor;
+  /** Returns the approximate number of rows of the response. */
+  countRows(): number;
 }
 
 /**
@@ -73,8 +84,7 @@ export function sliceRange(
  */
 class SlicedRange {
   readonly #call: UnaryCall;
-  /** @throws KvError if the revision cannot be read. */
-  readonly #open: () => RangeCursor;
+  readonly #source: RangeSource;
   readonly #headers: Headers;
   readonly #scheduler: Scheduler;
   readonly #answers: Answers;
@@ -84,19 +94,16 @@ class SlicedRange {
   #cursor: RangeCursor | undefined;
   readonly #parts: Uint8Array[] = [];
   #partBytes = 0;
+  #rows = 0;
+  #expectedRows: number | undefined;
   #reservedBytes = 0;
   /** Whether the response has had room for its first slice. */
   #hasStarted = false;
   #cancelled = false;
 
-  constructor(
-    call: UnaryCall,
-    open: () => RangeCursor,
-    { headers, scheduler, answers }: SlicesContext,
-    end: SlicesEnd,
-  ) {
+  constructor(call: UnaryCall, source: RangeSource, { headers, scheduler, answers }: SlicesContext, end: SlicesEnd) {
     this.#call = call;
-    this.#open = open;
+    this.#source = source;
     this.#headers = headers;
     this.#scheduler = scheduler;
     this.#answers = answers;
@@ -117,13 +124,14 @@ class SlicedRange {
     if (this.#cancelled) return;
     try {
       const turn = new TurnBudget(this.#scheduler.clock, this.#hasStarted ? budgets.lanes.largeRanges : budgets.slice);
-      const cursor = (this.#cursor ??= this.#open());
+      const cursor = (this.#cursor ??= this.#source.open());
       for (;;) {
         const slice = cursor.step(keysPerLook, bytesPerLook);
         if (slice.kind === "compacted") throw new KvError("compacted");
         const rows = encodeRows(slice.rows);
         if (rows.length > 0) this.#parts.push(rows);
         this.#partBytes += rows.length;
+        this.#rows += slice.rows.length;
         if (slice.done) break;
         if (!this.#reserve(this.#partBytes + cursor.heldBytes)) return;
         if (!turn.isOver) continue;
@@ -144,11 +152,13 @@ class SlicedRange {
   }
 
   /** @param bytes the memory of all slices so far. @returns false if the next one must wait. */
-  #reserve(bytes: number, startsAgain = !this.#hasStarted): boolean {
+  #reserve(bytes: number, isComplete = false): boolean {
     const added = Math.max(0, bytes - this.#reservedBytes);
-    const hasRoom = this.#reservation.grow(added);
+    this.#expectedRows ??= this.#source.countRows();
+    const expectedBytes = isComplete ? 0 : (this.#partBytes * this.#expectedRows) / Math.max(1, this.#rows);
+    const hasRoom = this.#reservation.grow(added, expectedBytes);
     this.#reservedBytes += added;
-    if (!hasRoom && startsAgain) {
+    if (!hasRoom && (isComplete || !this.#hasStarted)) {
       this.#drop();
       this.#reservation.wait();
     }
@@ -161,6 +171,7 @@ class SlicedRange {
     this.#cursor = undefined;
     this.#parts.length = 0;
     this.#partBytes = 0;
+    this.#rows = 0;
   }
 
   /** Releases the memory of a response that no client will receive. */
