@@ -9,6 +9,9 @@ export interface EventFilter {
   readonly skipDeletions: boolean;
 }
 
+const passes = ({ type }: WatchEvent, { skipPuts, skipDeletions }: EventFilter): boolean =>
+  !(type === "put" ? skipPuts : skipDeletions);
+
 /** Events of one watch of the cluster, which are sent to many watchers. Each form is encoded once. */
 export class SharedEventBatch {
   readonly header: ResponseHeader;
@@ -37,22 +40,22 @@ export class SharedEventBatch {
    * @param fromRevision omits earlier events.
    */
   fields(filter: EventFilter, fromRevision: number): readonly Uint8Array[] {
-    if (fromRevision > this.firstRevision) return this.#encode(filter, fromRevision);
     const form = Number(filter.withPrevious) + 2 * Number(filter.skipPuts) + 4 * Number(filter.skipDeletions);
-    this.#encoded[form] ??= this.#encode(filter, 0);
-    return this.#encoded[form];
+    const fields = (this.#encoded[form] ??= this.#encode(filter));
+    if (fromRevision <= this.firstRevision) return fields;
+    // Hundreds of watchers can resume within one batch, and must share its bytes too.
+    const omitted = this.#events.filter((event) => event.kv.modRevision < fromRevision && passes(event, filter));
+    return fields.slice(omitted.length);
   }
 
-  #encode({ withPrevious, skipPuts, skipDeletions }: EventFilter, fromRevision: number): Uint8Array[] {
+  #encode(filter: EventFilter): Uint8Array[] {
     const fields: Uint8Array[] = [];
-    for (const { type, kv, prevKv } of this.#events) {
-      const isPut = type === "put";
-      if (kv.modRevision < fromRevision || (isPut ? skipPuts : skipDeletions)) continue;
+    for (const { type, kv, prevKv } of this.#events.filter((event) => passes(event, filter))) {
       const strip = (pair: typeof kv): Uint8Array => encodeKeyValue({ ...pair, key: this.#namespace.strip(pair.key) });
       const event = {
-        type: isPut ? EventType.PUT : EventType.DELETE,
+        type: type === "put" ? EventType.PUT : EventType.DELETE,
         kv: strip(kv),
-        prevKv: withPrevious && prevKv !== undefined ? strip(prevKv) : undefined,
+        prevKv: filter.withPrevious && prevKv !== undefined ? strip(prevKv) : undefined,
       };
       fields.push(encodeWatchResponse({ events: [event] }));
     }
