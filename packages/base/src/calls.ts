@@ -117,6 +117,20 @@ export interface CallServer {
   stream(path: string, handler: (stream: StreamCall) => void): void;
 }
 
+/** A client connection in the budget for connections. When that is short, it closes those without a call. */
+export interface CountedConnection {
+  /** Set by the protocol. Until then, the connection has no call. */
+  hasCall: () => boolean;
+  /** Set by the protocol. Closes the connection at once. */
+  close: (reason: string) => void;
+  /** Call this whenever the connection was used, and has no call. */
+  onIdle(): void;
+  /** Sets the memory that the connection needs in addition to its socket, such as buffered headers. It may close then. */
+  hold(bytes: number): void;
+  /** Tells whether a call may keep the connection for a long time. The last room is for short calls and for gRPC. */
+  admitsStream(): boolean;
+}
+
 /** Limits the memory for responses. */
 export interface Answers {
   /** Tells whether a read must reserve memory before it sends a response of `bytes`. */

@@ -56,6 +56,8 @@ export class SharedMemoryBudget extends MemoryBudget {
   onFull: (() => void) | undefined;
   /** Each connection may hold less than this, even if the budget is full. */
   ownBytes = 0;
+  /** Frees a little memory of another budget, so that the limit of this one can rise. Returns false if it cannot. */
+  reclaim: () => boolean = () => false;
   readonly #tellOwner: (() => void) | undefined;
   readonly #held: Map<CallPeer, number> = new Map();
 
@@ -87,8 +89,14 @@ export class SharedMemoryBudget extends MemoryBudget {
     return held + bytes < this.ownBytes || (super.hasRoom(bytes) && isWithinShare(held, this.bytes, this.bytesMax));
   }
 
+  /** Like `hasRoom`, but reclaims memory first if that is necessary. */
+  makeRoom(bytes: number, peer?: CallPeer): boolean {
+    while (!this.hasRoom(bytes, peer)) if (!this.reclaim()) return false;
+    return true;
+  }
+
   override tryAdd(bytes: number, peer?: CallPeer): boolean {
-    const hasRoom = this.hasRoom(bytes, peer);
+    const hasRoom = this.makeRoom(bytes, peer);
     if (hasRoom) this.add(bytes, peer);
     else this.reportFull();
     return hasRoom;
@@ -147,6 +155,7 @@ export class EvictingMemoryBudget<Holder> {
     this.#count(holder, bytes - held.bytes, held.peer);
     held.bytes = bytes;
     this.#holders.set(holder, held);
+    this.shares.makeRoom(0);
     this.shrink(this.shares.bytesMax, holder);
   }
 

@@ -1,19 +1,25 @@
 /**
- * The memory for the clients of a process. Five budgets draw from it, so that none is full while the others are empty.
+ * The memory for the clients of a process. Six budgets draw from it, so that none is full while the others are empty.
  *
  * ```
- *  |◄───────────── at most half ─────────────►|
- *  |        watches        |    open calls    | incomplete requests |   requests   |   responses   |
+ *                |◄─────── at most half ───────►|
+ *  | connections |    watches    |  open calls  | incomplete requests |   requests   |   responses   |
  * ```
  *
  * The limit of a budget is what the others have left, and each leaves a small reserve for each other one. Watches and
- * open calls stay for a long time, so they get at most half. They get that half even while the other three have taken
+ * open calls stay for a long time, so they get at most half. They get that half even while the last three have taken
  * it, because those give their memory back: requests end, and the server takes it from clients that stall.
+ *
+ * Connections stay too, but can take more than half. Those without a call give way to a smaller budget that is full.
  */
 import { SharedMemoryBudget } from "./memory-budgets.ts";
 
 /** Watches and open calls are small objects, for which the garbage collector needs half as much room again. */
 const heapFactor = 1.5;
+/** Open connections leave no garbage, whereas the other budgets need about twice their size in the process. */
+const connectionFactor = 1 / 2;
+/** Connections may keep this part of the pool while other budgets are full. */
+const keptConnectionsPart = 1 / 10;
 /** The size of a list is known only at its end, and requests cannot wait for memory. So reads leave them some. */
 const responsesPart = 3 / 4;
 /** One response may have any size, and stays until its client has read it. So responses count at most this against requests. */
@@ -27,6 +33,10 @@ export class MemoryPool {
   readonly reserveBytes: number;
   /** Extra room in `incompleteRequests` for messages that wait for a busy stream. Evicting them would end its watches. */
   readonly waitingMessagesBytes: number;
+  /** Sockets, their state of TLS, and buffered headers. */
+  readonly connections: SharedMemoryBudget;
+  /** Closes the oldest connection without a call. Returns false if there is none. */
+  closeIdleConnection: () => boolean = () => false;
   readonly watches: SharedMemoryBudget;
   /** Calls and their headers, also cancelled ones whose work still waits. */
   readonly openCalls: SharedMemoryBudget;
@@ -56,10 +66,32 @@ export class MemoryPool {
     this.responses = new SharedMemoryBudget(() =>
       this.#passingBytesMax(this.#claimOf(this.incompleteRequests) + this.#claimOf(this.requests), responsesPart),
     );
+    this.connections = new SharedMemoryBudget(() => {
+      const left = this.#settledBytesMax - this.#lastingClaim;
+      return Math.floor(Math.max(left, 2 * this.reserveBytes) / connectionFactor);
+    });
+    for (const budget of [this.watches, this.openCalls, this.incompleteRequests, this.requests, this.responses])
+      budget.reclaim = () =>
+        this.#connectionsClaim > Math.max(budget.bytes, bytesMax * keptConnectionsPart) && this.closeIdleConnection();
+  }
+
+  /** What connections, watches and open calls may claim together. */
+  get #settledBytesMax(): number {
+    return this.bytesMax - 3 * this.reserveBytes;
+  }
+
+  get #connectionsClaim(): number {
+    return Math.ceil(this.connections.bytes * connectionFactor);
+  }
+
+  get #lastingClaim(): number {
+    return this.#claimOf(this.watches, heapFactor) + this.#claimOf(this.openCalls, heapFactor);
   }
 
   #lastingBytesMax(other: SharedMemoryBudget): number {
-    return Math.max(Math.floor(this.bytesMax / 2) - this.#claimOf(other), this.reserveBytes);
+    // A reserve stays for new connections, so that leaked watches do not lock clients out.
+    const left = (this.#settledBytesMax - this.#connectionsClaim - this.reserveBytes) / heapFactor;
+    return Math.max(Math.floor(Math.min(this.bytesMax / 2, left)) - this.#claimOf(other), this.reserveBytes);
   }
 
   #requestsBytesMax(other: SharedMemoryBudget): number {
@@ -68,8 +100,7 @@ export class MemoryPool {
   }
 
   #passingBytesMax(othersBytes: number, part = 1): number {
-    const lastingBytes = this.#claimOf(this.watches, heapFactor) + this.#claimOf(this.openCalls, heapFactor);
-    const left = this.bytesMax - lastingBytes - othersBytes;
+    const left = this.bytesMax - this.#connectionsClaim - this.#lastingClaim - othersBytes;
     return Math.max(Math.floor(left * part), this.reserveBytes);
   }
 
@@ -86,7 +117,14 @@ export class MemoryPool {
 
   /** The budgets, by their names in the metrics and in the log. */
   get budgets(): Readonly<Record<string, SharedMemoryBudget>> {
-    const { watches, openCalls, incompleteRequests, requests, responses } = this;
-    return { incomplete_requests: incompleteRequests, requests, open_calls: openCalls, responses, watches };
+    const { watches, openCalls, incompleteRequests, requests, responses, connections } = this;
+    return {
+      incomplete_requests: incompleteRequests,
+      requests,
+      open_calls: openCalls,
+      responses,
+      watches,
+      connections,
+    };
   }
 }

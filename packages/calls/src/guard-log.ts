@@ -49,7 +49,7 @@ export class GuardLog {
     this.#logger.log("warn", "closed a client connection", { ...clientFields(peer, peer.lastUser), reason });
   };
 
-  /** @param reason why there are no more file descriptors. */
+  /** @param reason which limit the connections have reached. */
   onRefused(peer: CallPeer, connectionsMax: number, reason: string): void {
     if (!this.#repeats.passes("")) return;
     const fields = { ...clientFields(peer), "max-connections": connectionsMax, reason };

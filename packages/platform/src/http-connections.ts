@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse, Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { CallPeer, Clock, Timer } from "@quorate/base";
+import { countedConnection } from "./connection-budget.ts";
 import { disconnect, disconnectEvent, peerOfSocket } from "./disconnect.ts";
 import { InputBudget } from "./input-budget.ts";
 import { ignoreRest } from "./one-by-one.ts";
@@ -8,6 +9,15 @@ import { ignoreRest } from "./one-by-one.ts";
 /** Time for the headers of the first request. After that, a connection may be idle for any time, as with etcd. */
 const firstRequestMs = 60_000;
 const sweepMs = 5000;
+/** The measured memory of an open request, without its headers. */
+const requestBytes = 12 * 1024;
+/** The memory of a name or a value in the headers, without its text. */
+const headerTextBytes = 32;
+/** Node refuses larger headers. It keeps incomplete ones about twice. */
+const headerBytesMax = 16 * 1024;
+
+const bytesOf = ({ url = "", rawHeaders }: IncomingMessage): number =>
+  rawHeaders.reduce((sum, text) => sum + headerTextBytes + text.length, requestBytes + url.length);
 
 /**
  * Keeps the connections of an HTTP server that gets them from another listener. Node itself ends those that never send
@@ -18,8 +28,8 @@ export class HttpConnections {
   readonly #open: Set<Socket> = new Set();
   /** The connections without a request so far, and when they were opened. */
   readonly #newSinceMs: Map<Socket, number> = new Map();
-  /** Connections whose current request is not answered yet. */
-  readonly #busy: WeakSet<Socket> = new WeakSet();
+  /** The response to the current request of a connection, until it is sent. */
+  readonly #busy: WeakMap<Socket, ServerResponse> = new WeakMap();
   #sweeper: Timer | undefined;
   #closed = false;
 
@@ -33,21 +43,52 @@ export class HttpConnections {
       this.#add(socket);
       socket.once(disconnectEvent, (reason: string) => onDisconnected?.(peerOfSocket(socket), reason));
       input.limit(socket);
+      this.#count(socket);
     });
     // A request with an unknown `Expect` header. Node would answer each one itself, and thousands can arrive together.
     server.on("checkExpectation", ({ socket }: IncomingMessage, response: ServerResponse) => {
       response.writeHead(417, { Connection: "close" }).end();
       ignoreRest(socket);
     });
-    server.on("request", (_request: unknown, response: ServerResponse) => {
-      const { socket } = response;
-      if (socket === null) return;
-      this.#newSinceMs.delete(socket);
-      this.#busy.add(socket);
-      response.once("finish", () => {
-        this.#busy.delete(socket);
-        if (this.#closed) socket.destroySoon();
-      });
+    server.on("request", (request: IncomingMessage, response: ServerResponse) => {
+      // A pipelined request gets its socket when the previous one is answered.
+      if (response.socket === null) response.once("socket", () => this.#begin(request, response));
+      else this.#begin(request, response);
+    });
+  }
+
+  #begin(request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    const counted = countedConnection(socket);
+    this.#newSinceMs.delete(socket);
+    this.#busy.set(socket, response);
+    response.once("finish", () => {
+      if (this.#busy.get(socket) !== response) return;
+      this.#busy.delete(socket);
+      counted?.hold(0);
+      counted?.onIdle();
+      if (this.#closed) socket.destroySoon();
+    });
+    counted?.onIdle();
+    counted?.hold(bytesOf(request));
+  }
+
+  /** Charges incomplete headers to the connection. A request whose body is still missing is no call yet. */
+  #count(socket: Socket): void {
+    const counted = countedConnection(socket);
+    if (counted === undefined) return;
+    counted.hasCall = () => {
+      const response = this.#busy.get(socket);
+      return response !== undefined && (response.req.complete || response.headersSent);
+    };
+    let headerBytes = 0;
+    socket.on("data", ({ length }: Buffer) => {
+      if (this.#busy.has(socket)) {
+        headerBytes = 0;
+        return;
+      }
+      headerBytes = Math.min(headerBytes + length, headerBytesMax);
+      counted.hold(2 * headerBytes);
     });
   }
 

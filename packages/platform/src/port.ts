@@ -12,7 +12,7 @@ const handshakeRecord = 0x16;
 export interface PortHandlers {
   readonly plain?: (socket: Socket) => void;
   readonly secure?: TlsGate;
-  /** Limits the number of connections, together with other ports. */
+  /** Limits the connections, together with other ports. */
   readonly budget?: ConnectionBudget;
 }
 
@@ -50,7 +50,7 @@ export class Port {
 
   #accept(socket: Socket): void {
     const { plain, secure, budget } = this.#handlers;
-    if (budget?.admit(socket) === false) return;
+    if (budget?.admit(socket, secure !== undefined) === false) return;
     probeWhenIdle(socket);
     if (secure === undefined) plain?.(socket);
     else if (plain === undefined) this.#secure(socket, secure);

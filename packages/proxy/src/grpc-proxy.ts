@@ -12,7 +12,15 @@ import {
 import { GuardLog } from "@quorate/calls";
 import { Caller, type CallerOptions, Client, type Connect, type TlsOptions, type User } from "@quorate/client";
 import { GrpcServer, type GrpcServerObserver, type KeepaliveOptions } from "@quorate/grpc";
-import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPolicy } from "@quorate/platform";
+import {
+  ConnectionBudget,
+  countedConnection,
+  HttpConnections,
+  oneByOne,
+  Port,
+  TlsGate,
+  type TlsPolicy,
+} from "@quorate/platform";
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
 import { keepChecking, warnUnlessUsers } from "./cluster-check.ts";
@@ -34,7 +42,7 @@ import { registerForwarded } from "./services.ts";
 import { registerProxyWatch } from "./watch/register.ts";
 
 /** File descriptors for connections to the cluster. Clients cannot use them up. */
-const reservedDescriptors = 64;
+const reserved = { descriptors: 64, purpose: "connections to the cluster" };
 
 export interface GrpcProxySettings {
   /** `host:port` */
@@ -83,11 +91,6 @@ function observerOf({ logsCalls }: GrpcProxySettings, logger: Logger): GrpcServe
   return { callEnded: (method, _isStream, code) => logger.log("info", "finished call", { method, code }) };
 }
 
-function budgetOf(log: GuardLog): ConnectionBudget {
-  const reason = "the remaining file descriptors are reserved for connections to the cluster";
-  return new ConnectionBudget((max, peer) => log.onRefused(peer, max, reason), undefined, reservedDescriptors);
-}
-
 /** TLS for a connection of the proxy to itself. It shows its own certificate if clients need one. */
 function ownTls(policy: TlsPolicy): TlsOptions {
   const { cert, key } = policy.material().server;
@@ -110,7 +113,6 @@ class GrpcProxy {
     this.#settings = settings;
     this.#ports = ports;
     const guardLog = new GuardLog(ports);
-    this.#budget = budgetOf(guardLog);
     const { endpoints, tls, user, connect, requestBytesMax, responseBytesMax, clusterKeepalive } = settings;
     const options: CallerOptions = {
       endpoints,
@@ -137,6 +139,7 @@ class GrpcProxy {
     });
     const scheduler = newScheduler(ports.clock);
     const pool = new MemoryPool(settings.memory.pool, requestBytesMax);
+    this.#budget = new ConnectionBudget({ clock: ports.clock, pool, log: guardLog, reserved });
     this.#context = {
       ...ports,
       scheduler,
@@ -160,6 +163,7 @@ class GrpcProxy {
       clock: ports.clock,
       scheduler,
       memory: pool,
+      countedConnection,
       observer: observerOf(settings, ports.logger),
       http1: this.#http,
       receiveMessageBytesMax: requestBytesMax + 512 * 1024,
@@ -247,7 +251,10 @@ class GrpcProxy {
               clock: this.#ports.clock,
               endpoint: "client",
               protocols,
-              onSecure: accept,
+              onSecure: (socket, raw) => {
+                budget.onSecure(socket, raw);
+                accept(socket);
+              },
             }),
           }
         : { budget, plain: accept },

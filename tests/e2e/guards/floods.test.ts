@@ -1,12 +1,12 @@
 /** Floods at once keep a member and a proxy within their memory, and a quiet client loses no call. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { constants } from "node:http2";
 import { join } from "node:path";
 import { encodeRangeRequest, KVMethods, WatchMethods } from "@quorate/api";
 import { afterEach, describe, expect, test } from "vitest";
 import { nodeOfVersion } from "../../../scripts/gate/node-version.ts";
-import { freePort, pause, type Program, repositoryRoot, Scope, ServerCluster } from "../../support/index.ts";
-import { largeKeys, outcomes, PlainClient, times, watchRequest } from "./plain-client.ts";
+import { freePort, pause, repositoryRoot, Scope, ServerCluster } from "../../support/index.ts";
+import { largeKeys, outcomes, peakMib, PlainClient, times, watchRequest } from "./plain-client.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -30,9 +30,6 @@ async function startProxy(node: string, endpoint: string) {
   await flooded.waitForOutput(/started gRPC proxy/);
   return { url: `http://${address}`, flooded };
 }
-
-const peakMib = ({ pid }: Program): number =>
-  Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024;
 
 async function leakWatches(client: PlainClient, name: number): Promise<void> {
   const stream = client.open(WatchMethods.watch).resume();

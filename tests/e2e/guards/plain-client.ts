@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import {
   decodeWatchResponse,
@@ -10,7 +11,7 @@ import {
   WatchMethods,
   type WatchResponse,
 } from "@quorate/api";
-import type { Scope } from "../../support/index.ts";
+import type { Program, Scope } from "../../support/index.ts";
 
 export const largeKeys = { key: Buffer.from("large/"), rangeEnd: Buffer.from("large0") };
 
@@ -20,8 +21,8 @@ function framed(message: Uint8Array): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
-export const watchRequest = (key: string): Buffer =>
-  framed(encodeWatchRequest({ createRequest: { ...newWatchCreateRequest(), key: Buffer.from(key) } }));
+export const watchRequest = (key: string, startRevision = 0): Buffer =>
+  framed(encodeWatchRequest({ createRequest: { ...newWatchCreateRequest(), key: Buffer.from(key), startRevision } }));
 
 /** Resolves with "ok", or with the reason why the call has failed. */
 export function outcomeOf(stream: ClientHttp2Stream): Promise<string> {
@@ -87,7 +88,7 @@ export class PlainClient {
         rest = rest.subarray(end);
       }
     });
-    stream.write(Buffer.concat(keys.map(watchRequest)));
+    stream.write(Buffer.concat(keys.map((key) => watchRequest(key))));
     return { stream, counts };
   }
 
@@ -106,3 +107,6 @@ export const times = <T>(length: number, make: (i: number) => T): T[] => Array.f
 export const outcomes = async (calls: readonly Promise<string>[]): Promise<string[]> => [
   ...new Set(await Promise.all(calls)),
 ];
+
+export const peakMib = ({ pid }: Program): number =>
+  Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024;

@@ -56,6 +56,11 @@ export class FrameReader {
     this.#sink = sink;
   }
 
+  /** The memory of an incomplete frame. */
+  get heldBytes(): number {
+    return this.#state === "payload" ? this.#payload.length : 0;
+  }
+
   /** Ignores all further data, including the rest of the current chunk. */
   stop(): void {
     this.#state = "stopped";

@@ -17,6 +17,11 @@ export class HeaderAssembly {
     this.#bytesMax = bytesMax;
   }
 
+  /** The memory of the incomplete block. */
+  get heldBytes(): number {
+    return this.#block.length;
+  }
+
   /** Starts a block that continues in further frames. */
   begin(streamId: number, endStream: boolean, bytes: Buffer, start: number, end: number): void {
     this.streamId = streamId;

@@ -279,6 +279,7 @@ export class AnswerMemory implements Answers {
 
   #hasRoom(reservation: Reservation): boolean {
     if (reservation === this.#exempt) return true;
+    this.shares.makeRoom(1);
     const { bytes, bytesMax } = this.shares;
     const buildingBytes = this.#madeBytes - (this.#exempt?.bytes ?? 0);
     if (bytes < bytesMax && buildingBytes < bytesMax * buildingPart) return true;

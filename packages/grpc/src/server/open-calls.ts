@@ -24,7 +24,7 @@ export class OpenCalls {
   /** Tells whether a connection may open another call. */
   admits({ byteSize }: HeaderList, peer: CallPeer): boolean {
     const hasFew = this.#budget.heldBy(peer) < fewCalls * (callBytes + smallHeadBytes);
-    if ((hasFew && byteSize <= smallHeadBytes) || this.#budget.hasRoom(1, peer)) return true;
+    if ((hasFew && byteSize <= smallHeadBytes) || this.#budget.makeRoom(1, peer)) return true;
     this.#budget.reportFull();
     return false;
   }

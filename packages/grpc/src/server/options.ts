@@ -2,6 +2,7 @@
 import {
   type Call,
   type Clock,
+  type CountedConnection,
   largestLimits,
   MemoryPool,
   newScheduler,
@@ -70,6 +71,8 @@ export interface GrpcServerOptions {
   readonly unsentBytesMax?: number;
   /** Maximum number of connections. Further ones are closed immediately. */
   readonly connectionsMax?: number;
+  /** Returns the entry of a socket in the budget for connections, if it has one. */
+  readonly countedConnection?: (socket: Socket) => CountedConnection | undefined;
   /** Timeout for the client's preface and settings. */
   readonly handshakeTimeoutMs?: number;
   readonly keepalive?: Partial<KeepaliveOptions>;
@@ -102,6 +105,7 @@ export function toSettings(options: GrpcServerOptions): ServerSettings {
     connectionWindowBytes: options.connectionWindowBytes ?? 4 * 1024 * 1024,
     unsentBytesMax: options.unsentBytesMax ?? 1024 * 1024,
     connectionsMax: options.connectionsMax ?? Number.POSITIVE_INFINITY,
+    countedConnection: options.countedConnection ?? (() => undefined),
     handshakeTimeoutMs: options.handshakeTimeoutMs ?? 10_000,
     keepalive: {
       minPingIntervalMs: 5000,

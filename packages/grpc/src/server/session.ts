@@ -1,5 +1,5 @@
 /** The server's side of one HTTP/2 connection: creates calls, and enforces the limits for clients. */
-import { Status } from "@quorate/base";
+import { type CountedConnection, Status } from "@quorate/base";
 import { ErrorCode, SettingId, streamIdMax } from "../h2/frames.ts";
 import { FieldKind } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -51,6 +51,9 @@ export class ServerSession extends Http2Session {
   readonly okBlock: RepeatedBlock = new RepeatedBlock(okFields);
   readonly #enforcesPings: boolean;
   readonly #startedMs: number;
+  readonly #counted: CountedConnection | undefined;
+  /** Whether the connection had a call at the last check of its timeouts. */
+  #hadCall = false;
   /** Bytes of the parts of responses that are not sent completely. */
   #unreadBytes = 0;
   #lastPingMs = Number.NEGATIVE_INFINITY;
@@ -80,12 +83,33 @@ export class ServerSession extends Http2Session {
     this.#enforcesPings = enforcesPings;
     this.#startedMs = settings.clock.nowMs();
     this.#lastDataMs = this.#startedMs;
+    this.#counted = settings.countedConnection(socket);
+    if (this.#counted !== undefined) {
+      this.#counted.hasCall = () => this.#hasCall;
+      this.#counted.close = (reason) => {
+        // GOAWAY tells the client that a call on its way was not processed.
+        super.fail(ErrorCode.noError, reason);
+        socket.destroy();
+      };
+    }
     // As in etcd, a number that no connection can reach is not announced.
     const { maxConcurrentStreams } = settings;
     this.announce([
       ...(maxConcurrentStreams < streamIdMax ? [[SettingId.maxConcurrentStreams, maxConcurrentStreams] as const] : []),
       [SettingId.maxHeaderListSize, settings.headerBytesMax],
     ]);
+  }
+
+  /** An incomplete header block stops all calls of its connection, so those do not protect it. */
+  get #hasCall(): boolean {
+    return this.assembly.streamId === 0 && (this.streams.size > 0 || this.waitingBytes > 0);
+  }
+
+  override receive(chunk: Buffer | undefined): void {
+    const hadBlock = this.assembly.streamId !== 0;
+    super.receive(chunk);
+    if (this.assembly.streamId !== 0 && !hadBlock) this.#counted?.onIdle();
+    this.#counted?.hold(this.assembly.heldBytes + this.reader.heldBytes);
   }
 
   // Calls
@@ -284,6 +308,9 @@ export class ServerSession extends Http2Session {
       this.fail(ErrorCode.settingsTimeout, "no SETTINGS came");
       return;
     }
+    const hasCall = this.#hasCall;
+    if (!hasCall && (this.#hadCall || this.hasNewData)) this.#counted?.onIdle();
+    this.#hadCall = hasCall;
     if (this.hasNewData) {
       this.hasNewData = false;
       this.#lastDataMs = nowMs;

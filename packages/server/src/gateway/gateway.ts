@@ -19,6 +19,8 @@ import { jsonLimitsOf } from "./json-values.ts";
 import { schemaOf } from "./schema.ts";
 
 const ignoredName = "CommonName of client sending a request against gateway will be ignored and not used as expected";
+const tooManyStreams =
+  "the server has too many connections with open streams; close some, or put many watches on one stream";
 
 /** Returns the path after `/v3/`, or undefined if the URL is not one of the gateway. */
 export const gatewayPath = (url: string): string | undefined => /^\/v3(?:beta)?\/([^?]*)/.exec(url)?.[1];
@@ -109,6 +111,10 @@ export class JsonGateway implements CallServer {
     const timeoutMs = timeout === undefined ? undefined : parseTimeout(timeout);
     if (timeoutMs !== undefined && !(timeoutMs >= 0))
       return refuse(call, Status.invalidArgument, `invalid grpc-timeout: ${timeout}`);
+    if ((route.method.kind !== "unary" || isWebSocket) && call.admitsStream?.() === false) {
+      call.setHeader("Connection", "close");
+      return refuse(call, Status.resourceExhausted, tooManyStreams);
+    }
     const credential = (name: string): string | undefined =>
       call.header(name) ?? (name === "authorization" && isWebSocket ? webSocketToken(call) : undefined);
     const metadata: Call["metadata"] = {

@@ -19,7 +19,7 @@ function listener(handle: RequestListener): ExtraListener {
     tls: undefined,
     endpoint: "metrics",
     handle,
-    budget: new ConnectionBudget(() => undefined),
+    budget: new ConnectionBudget({ clock: new VirtualClock() }),
   });
 }
 

@@ -87,7 +87,10 @@ export class ExtraListener {
       logger,
       clock: scheduler.clock,
       protocols: this.#options.whyNoGrpc === undefined ? ["http/1.1"] : ["http/1.1", "h2"],
-      onSecure: this.#serve,
+      onSecure: (socket, raw) => {
+        this.#options.budget.onSecure(socket, raw);
+        this.#serve(socket);
+      },
     });
   }
 

@@ -1,6 +1,7 @@
 import type { Call } from "@quorate/base";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type HttpExchange, RemoteEnd } from "@quorate/grpc";
+import { countedConnection } from "@quorate/platform";
 import { Http1BodyStream, Http2BodyStream, type HttpStream } from "./http-stream.ts";
 
 /** The clients of HTTP/1.1, by their sockets. */
@@ -28,6 +29,8 @@ export interface HttpCall {
   readonly isTls: boolean;
   /** Use this instead of `body` and `answer` to read and to respond in parts. */
   stream(): HttpStream;
+  /** Tells whether the response may keep its connection for a long time. Absent over HTTP/2. */
+  admitsStream?(): boolean;
   /** Completes the handshake of a WebSocket. Undefined if the request is malformed. Absent over HTTP/2. */
   webSocket?(messageBytesMax: number): Promise<HttpStream | undefined>;
 }
@@ -76,6 +79,10 @@ export class NodeHttpCall implements HttpCall {
 
   stream(): HttpStream {
     return new Http1BodyStream(this.#req, this.#res, this.#headers);
+  }
+
+  admitsStream(): boolean {
+    return countedConnection(this.#req.socket)?.admitsStream() ?? true;
   }
 
   async webSocket(messageBytesMax: number): Promise<HttpStream | undefined> {

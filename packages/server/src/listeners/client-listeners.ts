@@ -5,6 +5,7 @@ import { GuardLog } from "@quorate/calls";
 import { GrpcServer, type GrpcServerObserver, refuseHttp } from "@quorate/grpc";
 import {
   ConnectionBudget,
+  countedConnection,
   distrustedEvent,
   HttpConnections,
   oneByOne,
@@ -64,8 +65,7 @@ export class ClientListeners {
     this.#http = createServer(oneByOne(scheduler, router.handle));
     const guardLog = new GuardLog({ logger, clock });
     this.#httpConnections = new HttpConnections(this.#http, clock, guardLog.onDisconnected);
-    const reason = "the remaining file descriptors are reserved for the WAL, the database and other members";
-    const budget = new ConnectionBudget((connections, peer) => guardLog.onRefused(peer, connections, reason));
+    const budget = new ConnectionBudget({ clock, pool: parts.memory, log: guardLog });
     this.#budget = budget;
     const metrics = metricsOnly(router.handleFromAnywhere);
     this.#metrics = new ExtraListener({
@@ -91,6 +91,7 @@ export class ClientListeners {
       clock,
       scheduler,
       memory: parts.memory,
+      countedConnection,
       observer: parts.observer,
       ...(this.#isGrpcAlone ? {} : { http1: this.#http }),
       http2: (exchange) =>
@@ -193,7 +194,8 @@ export class ClientListeners {
       clock: this.#clock,
       endpoint: "client",
       protocols: this.#isGrpcAlone ? ["h2"] : ["h2", "http/1.1"],
-      onSecure: (socket) => {
+      onSecure: (socket, raw) => {
+        this.#budget.onSecure(socket, raw);
         socket.once(distrustedEvent, (graceMs: number) => this.grpc.dismissClients(graceMs, socket));
         // As in etcd: with TLS, clients must keep the minimum time between pings only if gRPC has its own port.
         this.grpc.attach(socket, { enforcePingInterval: this.#isGrpcAlone });

@@ -50,7 +50,7 @@ export async function openWaitingPorts(
     const headers = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
     response.writeHead(status, headers).end(text);
   };
-  const shared = { scheduler, logger, handle, budget: new ConnectionBudget(() => undefined) };
+  const shared = { scheduler, logger, handle, budget: new ConnectionBudget({ clock: scheduler.clock }) };
   const clients = new ExtraListener({ ...shared, tls: tls.client, endpoint: "client", whyNoGrpc: () => host.reason });
   const metrics = new ExtraListener({ ...shared, tls: tls.metrics, endpoint: "metrics" });
   const peerUrls = config.listenPeerUrls.map((url) => url.text);
