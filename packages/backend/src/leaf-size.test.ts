@@ -87,6 +87,16 @@ test.each([
   else check.not.toThrow();
 });
 
+test("a range gives the same rows if it borrows them, and otherwise its rows outlast later reads", async () => {
+  const { backend } = await filled(250, 4500, { pageCacheBytesMax: 0 });
+  const [kept, copied] = [[], []];
+  backend.batch.range(key, rowKey(0), undefined, (_, value) => void kept.push(value));
+  backend.batch.range(key, rowKey(0), undefined, (_, value) => void copied.push(value.slice()), 250, true);
+  const wrong = (values) => values.filter((value, at) => !equalBytes(value, valueOf(at, 4500))).length;
+  expect([kept.length, copied.length, wrong(kept), wrong(copied)]).toEqual([250, 250, 0, 0]);
+  await backend.close();
+});
+
 test("values that are read during a compaction or a defragmentation stay unchanged when these reuse their memory", async () => {
   const count = 12_000;
   const { disk, backend } = await filled(count, 4500, { pageCacheBytesMax: 64 * 1024 * 1024 });

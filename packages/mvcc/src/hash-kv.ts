@@ -111,6 +111,7 @@ export class HashJob {
         return bytes < bytesPerStep;
       },
       rowsMax,
+      true,
     );
     if (visited >= rowsMax || bytes >= bytesPerStep) {
       this.#from = revisionKey(main, sub + 1, false);

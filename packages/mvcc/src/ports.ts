@@ -5,9 +5,10 @@
  */
 
 /**
- * Receives one row of a scan. Its key and its value are valid only during the call, because the store may reuse their
- * memory. The visitor must not use the store.
+ * Receives one row of a scan.
  *
+ * @param key valid only during the call, because the store may reuse its memory.
+ * @param value never changes afterwards. The visitor may keep it.
  * @returns false to end the scan after this row.
  */
 export type BorrowedRowVisitor = (key: Uint8Array, value: Uint8Array) => boolean;
@@ -38,9 +39,10 @@ export interface RowStore {
   /**
    * Visits the rows with `from <= key < to` in order, at most `limit`. The visitor must not change the store.
    *
+   * @param borrows the visitor keeps no value either, and does not use the store. That saves memory for each row.
    * @returns the number of visited rows.
    */
-  range(from: Uint8Array, to: Uint8Array, visit: BorrowedRowVisitor, limit: number): number;
+  range(from: Uint8Array, to: Uint8Array, visit: BorrowedRowVisitor, limit: number, borrows?: boolean): number;
 }
 
 /** Named values in the bucket `meta`. Batches and the ownership of arrays are as in `RowStore`. */

@@ -78,7 +78,7 @@ export function rowsOf(backend: Backend): RowStore {
     },
     deleteSome: (keys) => batch.deleteSome(bucket, keys),
     get: (key) => batch.get(bucket, key),
-    range: (from, to, visit, limit) => batch.range(bucket, from, to, visit, limit, true),
+    range: (from, to, visit, limit, borrows) => batch.range(bucket, from, to, visit, limit, borrows),
   };
 }
 
