@@ -13,6 +13,8 @@ interface JoinOptions {
   readonly program: string;
   readonly members: number;
   readonly flags?: readonly string[];
+  /** A snapshot from which the only member is restored. */
+  readonly backup?: string;
 }
 
 export interface Writes {
@@ -52,6 +54,16 @@ export class RemoteJoin {
     for (let number = 1; number <= options.members; number++) members.push(await network.add(`m${number}`));
     const cluster = new RemoteJoin(members, await network.add("far"), options);
     scope.defer(() => cluster.client.close());
+    if (options.backup !== undefined) {
+      const url = peerUrlOf(cluster.first);
+      const own = [
+        "--name=m1",
+        "--data-dir=data",
+        `--initial-cluster=m1=${url}`,
+        `--initial-advertise-peer-urls=${url}`,
+      ];
+      await cluster.first.run(ownBinary("quorateutl"), "snapshot", "restore", options.backup, ...own);
+    }
     for (const machine of members) cluster.startMember(machine);
     if (options.program === "start") await cluster.first.run(ownBinary("quorate"), "init", ...cluster.#seedFlags);
     await waitFor("the first put", () => cluster.client.put({ key: Buffer.from("first") }), { timeoutMs: 60_000 });
