@@ -74,7 +74,7 @@ test.each([
 
 test("a member that cannot report its start warns, and goes on", async () => {
   const ports = await freePorts(3);
-  const { member } = startMember(ports, "missing/started");
+  const { member } = startMember(ports, "missing/started", ["--bootstrap-with-majority"]);
   await member.waitForOutput(/cannot tell systemd that the member has started/);
   await waitFor("the peer port", async () => (await fetch(`http://127.0.0.1:${ports[1]}/version`)).ok);
 });

@@ -28,15 +28,13 @@ test("set-version changes each package, the program, the chart and the guides, b
       }
     }
   }
-  for (const path of [
-    "packages/server/src/flags/version.ts",
-    "deploy/chart/Chart.yaml",
-    "deploy/kubernetes.yaml",
-    "docs/install.md",
-  ]) {
+  for (const path of ["deploy/chart/Chart.yaml", "deploy/kubernetes.yaml", "docs/install.md"]) {
     expect(changes.get(path)).toContain("98.76.54");
     expect(changes.get(path)).not.toContain(version);
   }
+  expect(changes.get("packages/base/src/release.ts").match(/^.*98\.76\.54.*$/gm)).toEqual([
+    'export const quorateVersion = "98.76.54";',
+  ]);
   expect(changes.has("CHANGELOG.md")).toBe(false);
 });
 

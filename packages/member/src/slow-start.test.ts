@@ -57,5 +57,5 @@ test("a slow start logs the progress of opening the database, and a fast start d
   expect(await start(disk, 0)).toEqual(new Map());
   const logged = await start(disk, 250);
   expect([...logged.keys()]).toEqual(["still opening the database"]);
-  expect(logged.get("still opening the database")?.join(" ")).toBe("6% 14% 23% 31% 40% 48% 57% 65% 73% 82% 90% 99%");
+  expect(logged.get("still opening the database")?.join(" ")).toBe("7% 17% 27% 37% 47% 57% 67% 76% 86% 96%");
 });
