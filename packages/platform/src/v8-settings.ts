@@ -3,7 +3,7 @@
  * others cannot change once it runs, and some then crash it.
  */
 import { PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 
 const roomyBytes = 1024 ** 3;
 /** Buffers count against the limit of the small heap. By default, they would cause a full collection every 20 MB. */
@@ -61,8 +61,7 @@ export function heapGrowthPercent(memoryLimitBytes: number, residentBytes: numbe
 function adaptHeapGrowth(memoryLimitBytes: number): void {
   let percent = 0;
   const check = (): void => {
-    const { rss, heapUsed } = process.memoryUsage();
-    const wanted = heapGrowthPercent(memoryLimitBytes, rss, heapUsed);
+    const wanted = heapGrowthPercent(memoryLimitBytes, process.memoryUsage.rss(), getHeapStatistics().used_heap_size);
     if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
     percent = wanted;
   };
