@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "vitest";
-import { ctl, realBinary, Scope, ServerCluster, waitFor } from "../support/index.ts";
+import { ctl, pause, realBinary, Scope, ServerCluster, waitFor } from "../support/index.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -51,6 +51,8 @@ const moreSteps: readonly (readonly string[])[] = [
 /** Returns the metrics that count calls and operations. Times and the bytes of responses differ between runs. */
 async function countsAt(url: string): Promise<ReadonlyMap<string, number>> {
   const page = await (await fetch(`${url}/metrics`)).text();
+  // Above 4 MiB of metrics a second, a member repeats its last page.
+  await pause(page.length / 2000);
   const counts = new Map<string, number>();
   for (const [, name = "", value] of page.matchAll(
     /^((?:grpc_server_|etcd_network_client_grpc_received|etcd_server_apply_duration_seconds_count.op="Auth|etcd_mvcc_(?:range|put|delete|txn)_total|etcd_debugging_mvcc_(?:keys_total|compact_revision)|etcd_server_proposals_(?:committed|applied)_total).*) (\S+)$/gm,
