@@ -7,6 +7,7 @@ import { afterEach, expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import {
   ctlOk,
+  freePort,
   ownBinary,
   realBinary,
   repositoryRoot,
@@ -82,6 +83,33 @@ test("a member or the backup agent has each metric that the alerts and dashboard
   expect(text).toMatch(/^grpc_server_handling_seconds_count\{grpc_method="Put",.*\} 1$/m);
   expect(text).toMatch(/^quorate_memory_account_used_bytes\{account=/m);
 });
+
+const prometheus = realBinary("prometheus");
+
+test.skipIf(prometheus === undefined)(
+  "with the manual's configuration, Prometheus scrapes a member, and notices a missing backup agent",
+  async () => {
+    const dir = scope.dir();
+    const [member, agent, web] = await Promise.all([0, 1, 2].map(async () => `127.0.0.1:${await freePort()}`));
+    const flags = [`--listen-metrics-urls=http://${member}`];
+    await ServerCluster.start(scope, { program: "quorate", members: 1, flags });
+    const [, documented] = /^```yaml\n(.*?)^```/ms.exec(read("../docs/monitoring.md"));
+    const config = documented.replaceAll(/10\.0\.0\.\d:2381/g, member).replace("10.0.0.9:2382", agent);
+    writeFileSync(join(dir, "prometheus.yml"), config.replaceAll("15s", "1s"));
+    writeFileSync(join(dir, "alerts.yaml"), read("alerts.yaml"));
+    const args = [`--config.file=${dir}/prometheus.yml`, `--storage.tsdb.path=${dir}`, `--web.listen-address=${web}`];
+    await scope.spawn({ name: "prometheus", command: prometheus, args }).waitForOutput(/Server is ready/);
+    const jobsOf = async (query: string): Promise<string[]> => {
+      const { data } = await (await fetch(`http://${web}/api/v1/query?${new URLSearchParams({ query })}`)).json();
+      return data.result.map(({ metric }) => metric.job);
+    };
+    await expect.poll(() => jobsOf("quorate_cluster_has_quorum == 1"), { timeout: 40_000 }).toEqual(["quorate"]);
+    await expect
+      .poll(() => jobsOf('ALERTS{alertname=~"Quorate(MemberDown|AllMembersDown)"}'), { timeout: 40_000 })
+      .toEqual(["quorate-backup"]);
+  },
+  120_000,
+);
 
 const promtool = realBinary("promtool");
 
