@@ -100,7 +100,7 @@ test.skipIf(prometheus === undefined)(
     const args = [`--config.file=${dir}/prometheus.yml`, `--storage.tsdb.path=${dir}`, `--web.listen-address=${web}`];
     await scope.spawn({ name: "prometheus", command: prometheus, args }).waitForOutput(/Server is ready/);
     const jobsOf = async (query: string): Promise<string[]> => {
-      const { data } = await (await fetch(`http://${web}/api/v1/query?${new URLSearchParams({ query })}`)).json();
+      const { data } = await (await fetch(`http://${web}/api/v1/query?query=${encodeURIComponent(query)}`)).json();
       return data.result.map(({ metric }) => metric.job);
     };
     await expect.poll(() => jobsOf("quorate_cluster_has_quorum == 1"), { timeout: 40_000 }).toEqual(["quorate"]);
