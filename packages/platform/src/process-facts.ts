@@ -58,7 +58,7 @@ function addressSpace(stat: string): number {
   return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[20]);
 }
 
-/** Returns the resident memory of this process in bytes. Undefined on Linux without `/proc`. */
+/** Returns the resident memory of this process in bytes. Undefined on Linux without `/proc`, or without a free descriptor. */
 export const residentBytes = (): number | undefined => attempt(() => process.memoryUsage.rss());
 
 /** False for the root of a rootless container, who is an ordinary user outside of it. */

@@ -21,6 +21,10 @@ test.each([
   expect(heapGrowthPercent(gib / 2, residentMebibytes * 2 ** 20, heapMebibytes * 2 ** 20)).toBe(percent);
 });
 
+test("V8 decides on the growth of the heap if the resident memory is unknown", () => {
+  expect(heapGrowthPercent(gib / 2, undefined, 2 ** 20)).toBe(0);
+});
+
 test("a member with little memory keeps the heap small, and the options of the operator stay", () => {
   expect(v8Settings(gib / 2, "v22.1.0", [])).toEqual([]);
   expect(v8Settings(gib / 2, "v24.1.0", [])).toEqual(["--scavenger-max-new-space-capacity-mb=4"]);

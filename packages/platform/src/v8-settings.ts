@@ -4,6 +4,7 @@
  */
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { residentBytes } from "./process-facts.ts";
 
 const roomyBytes = 1024 ** 3;
 /** Buffers count against the limit of the small heap. By default, they would cause a full collection every 20 MB. */
@@ -52,8 +53,9 @@ function boundSemiSpace(bytesMax: number): void {
 }
 
 /** Returns how much the heap may grow until the next full collection, under a small memory limit. 0 leaves it to V8. */
-export function heapGrowthPercent(memoryLimitBytes: number, residentBytes: number, heapBytes: number): number {
-  const grownBytes = residentBytes + (heapBytes * roomyGrowthPercent) / 100;
+export function heapGrowthPercent(memoryLimitBytes: number, resident: number | undefined, heapBytes: number): number {
+  if (resident === undefined) return 0;
+  const grownBytes = resident + (heapBytes * roomyGrowthPercent) / 100;
   return grownBytes <= memoryLimitBytes * 0.7 ? roomyGrowthPercent : 0;
 }
 
@@ -61,7 +63,7 @@ export function heapGrowthPercent(memoryLimitBytes: number, residentBytes: numbe
 function adaptHeapGrowth(memoryLimitBytes: number): void {
   let percent = 0;
   const check = (): void => {
-    const wanted = heapGrowthPercent(memoryLimitBytes, process.memoryUsage.rss(), getHeapStatistics().used_heap_size);
+    const wanted = heapGrowthPercent(memoryLimitBytes, residentBytes(), getHeapStatistics().used_heap_size);
     if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
     percent = wanted;
   };
