@@ -46,6 +46,7 @@ test("members, a proxy, an agent and a client keep a lease of 2,000 hours, with 
   const endpoints = cluster.servers.endpoints.map(secured);
   const flags = [
     credentials,
+    "--insecure",
     ...long("endpoints-auto-sync-interval", "dial-keepalive-time", "dial-keepalive-timeout"),
     ...long("grpc-keepalive-interval", "grpc-keepalive-timeout"),
   ];

@@ -40,7 +40,7 @@ test.for([
   ["history config/a", /second.*first/s],
   ["history config/b", /delete.*first/s],
   ["history --prefix state/", /state\/1999/],
-  ["undo --prefix config/", /deletion of 1 key/, 128],
+  ["undo --prefix config/", /1 key, at .*"config\/b"\n +--revisions \d+/, 128],
   ["undo --prefix config/ --to-revision 3", /config\/b/, 1],
   ["export config/", /"a": "second"/],
   [`lock ${agedLock} echo held`, /held/],

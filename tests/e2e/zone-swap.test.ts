@@ -75,9 +75,12 @@ describe("the zone swap", () => {
     await client.put({ key: Buffer.from("k"), value: Buffer.from("v") });
     await enter();
     await Promise.all([m2.kill(), m3.kill(), m4.kill()]);
-    expect(await accepted(m1, "member status")).toMatch(/^NO QUORUM.*The configuration is joint/s);
+    // The leader misses a member after two heartbeats.
+    await expect
+      .poll(() => accepted(m1, "member status"), { timeout: 10_000 })
+      .toMatch(/^NO QUORUM.*The configuration is joint/s);
     const backup = `${scope.dir()}/backup.db`;
-    await accepted(m1, `snapshot save ${backup}`);
+    await accepted(m1, `snapshot save ${backup} --consistency s`);
     await m1.kill();
 
     m3.flags.push("--force-new-cluster");
