@@ -9,7 +9,7 @@ export interface HttpStreamListener {
   onData(chunk: Buffer): void;
   /** The request is complete. */
   onEnd(): void;
-  /** Called after `write` has returned false. */
+  /** Called after `write` has returned false, and whenever `unreadBytes` has fallen to 0 after a write. */
   onDrained(): void;
   /** The response was sent, or the client is gone. */
   onClose(): void;
@@ -42,6 +42,7 @@ export class Http1BodyStream implements HttpStream {
   readonly #headers: string[];
   /** The part of a long response that Node has not got yet. */
   #restBytes = 0;
+  #listener: HttpStreamListener | undefined;
 
   /** @param headers names and values in turn, which are added to the response. */
   constructor(req: IncomingMessage, res: ServerResponse, headers: string[]) {
@@ -56,6 +57,7 @@ export class Http1BodyStream implements HttpStream {
 
   listen(listener: HttpStreamListener): void {
     if (this.#req.socket.destroyed) return listener.onClose();
+    this.#listener = listener;
     this.#req.on("data", (chunk: Buffer) => listener.onData(chunk)).on("end", () => listener.onEnd());
     this.#res.on("drain", () => listener.onDrained()).on("close", () => listener.onClose());
   }
@@ -97,7 +99,10 @@ export class Http1BodyStream implements HttpStream {
   }
 
   write(body: Body): boolean {
-    return this.#res.write(joined(body));
+    // Node emits no `drain` for a chunk below its high-water mark.
+    return this.#res.write(joined(body), () => {
+      if (this.unreadBytes === 0) this.#listener?.onDrained();
+    });
   }
 
   end(): void {
