@@ -1,5 +1,5 @@
-import { KvError } from "@quorate/api";
-import { type Call, noMember, textOfBytes, utf8Encode } from "@quorate/base";
+import { KvError, unproposed } from "@quorate/api";
+import { type Call, noMember, sleepOn, textOfBytes, utf8Encode } from "@quorate/base";
 import type { Access } from "@quorate/calls";
 import { BootError, type Member } from "@quorate/member";
 import {
@@ -150,22 +150,42 @@ export class Users {
     const token = tokenOf(call);
     if (token !== undefined) await this.jwt?.verify(token, call);
     let who = this.#find(call);
-    // The entry that issues a simple token follows the index in it.
-    const mayChange = who !== undefined || (indexOfToken(token ?? "") ?? -1) >= this.#member.applied;
-    if (mayChange && this.#denial(who, access) !== undefined) {
-      await this.catchUp();
+    if ((who !== undefined || this.#isAhead(token)) && this.#denial(who, access) !== undefined) {
+      const isCurrent = await this.catchUp();
+      if (!isCurrent && access === "handler") await this.#awaitToken(token);
       who = this.#find(call);
     }
     if (access !== "handler") this.refuse(this.#denial(who, access));
     return who ?? anonymous;
   }
 
+  /** Tells whether a simple token is newer than this member's state. The entry that issues it follows the index in it. */
+  #isAhead(token: string | undefined): boolean {
+    return (indexOfToken(token ?? "") ?? -1) >= this.#member.applied;
+  }
+
+  /**
+   * A client can log in at a healthy member, and then open its watch at a partitioned one. Go's client gives up a watch
+   * whose token is called invalid, but resumes it after the error of a shutdown. The wait keeps it from spinning.
+   */
+  async #awaitToken(token: string | undefined): Promise<void> {
+    await sleepOn(this.#member.clock, this.#member.options.electionMs);
+    const explanation = "This member has no quorum, and has not learnt of this login. Use another member.";
+    if (this.#isAhead(token)) throw unproposed("stopped", { explanation });
+  }
+
   /**
    * Waits until this member knows all acknowledged changes, before it refuses a call: another member may just have issued
    * the token, or granted the permission. Without a quorum, what it knows counts.
+   *
+   * @returns false without a quorum.
    */
-  async catchUp(): Promise<void> {
-    if (this.#member.lead !== noMember) await this.#member.whenLinearizable().catch(() => undefined);
+  async catchUp(): Promise<boolean> {
+    if (this.#member.lead === noMember) return false;
+    return this.#member.whenLinearizable().then(
+      () => true,
+      () => false,
+    );
   }
 
   /** Returns the user of an admitted call if `check` permits it, at the latest after `catchUp`. Rejects with `KvError`. */

@@ -88,3 +88,20 @@ test("before its stream moves, a watcher learns its revision, unless its last ev
   const told = stream.answers.map(api.decodeWatchResponse).map(({ watchId, header }) => [watchId, header.revision]);
   expect([stream.failure, ...told]).toEqual([stopped, [0, 4], [1, 4]]);
 });
+
+test("a partitioned member sends a watch on if it has not learnt of its login, and refuses an expired token", async () => {
+  const { clock, served, cut } = await atFollower();
+  await cut();
+  const { stateMachine, applied } = served.member;
+  stateMachine.auth.setEnabled(true);
+  const [newer, expired] = [applied, applied - 1].map((index) =>
+    served.stream(WatchMethods.watch, new Metadata().add("token", `secret.${index}`)),
+  );
+  await clock.advance(10);
+  expired.send(api.encodeWatchRequest({ createRequest: { key: utf8Encode("k") } }));
+  await clock.advance(900);
+  expect(newer.failure).toBeUndefined();
+  expect(api.decodeWatchResponse(expired.answers[0]).cancelReason).toContain("invalid auth token");
+  await clock.advance(200);
+  expect([newer.failure, expired.failure]).toEqual([stopped, undefined]);
+});
