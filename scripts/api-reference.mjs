@@ -17,11 +17,20 @@ Start with the [guide](../client.md). [\`connect\`](#connect) returns an [\`Etcd
 
 `;
 
-/** These sections only repeat the signature above them. Those with a description stay. */
+/** These parts only repeat a signature or a heading. Those with a description stay. */
 const repetitions = [
   /^#+ (?:Returns|Implementation of|Inherited from|Overrides)\n\n.+\n\n(?=#|<a |\*\*\*)/gm,
   /^#+ (?:Type )?Parameters\n\n(?!.*Description)(?:\|.*\n)+\n/gm,
+  /(?<=^#+ Returns\n\n).+\n\n(?!\|)/gm,
+  /^(?:<a .+\n\n)?#+ (?:Constructor|Get Signature|Call Signature)\n\n/gm,
 ];
+
+/** The signature has the types of the parameters, so a list of the described ones takes the place of their table. */
+const parameterTable = /^#+ Parameters\n\n.+\n.+\n((?:\|.*\n)+)/gm;
+const describedParameters = (_table, rows) =>
+  [...rows.matchAll(/^\| (`.+?`) \| .+? \| (?!- \|)(.+) \|$/gm)]
+    .map(([, name, text]) => `- ${name}: ${text}\n`)
+    .join("");
 
 /** TypeDoc prints all codes of `KvError` wherever their type appears. Only its property `code` keeps the list. */
 const repeatedCodes = /(?<!"api-property-code-1"><\/a> `code` \| )`"emptyKey"`(?: \\\| `"\w+"`)+/g;
@@ -32,7 +41,9 @@ async function generate(out) {
   if (project !== undefined) await app.generateOutputs(project);
   if (app.logger.hasErrors()) throw new Error("TypeDoc has failed");
   const whole = readFileSync(join(out, "README.md"), "utf8");
-  const shortened = repetitions.reduce((text, section) => text.replaceAll(section, ""), whole);
+  const shortened = repetitions
+    .reduce((text, section) => text.replaceAll(section, ""), whole)
+    .replaceAll(parameterTable, describedParameters);
   return head + shortened.replaceAll(repeatedCodes, "[a code of `KvError`](#api-property-code-1)");
 }
 
