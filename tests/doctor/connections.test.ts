@@ -9,25 +9,44 @@ import { ownBinary, runProgram, ServerCluster } from "../support/index.ts";
 import { canHaveOwnDns, startOwnDns } from "../support/own-dns.ts";
 import { doctor, expectHealthy, kinds, noSyncs, type Report, startCluster } from "./support.ts";
 
-test.runIf(canHaveOwnDns)("doctor names DNS first while running members cannot resolve each other", async () => {
+/** Starts a new cluster whose names do not resolve. */
+async function withoutNames(...flags: string[]) {
   const dns = await startOwnDns(scopeOfTest());
   const env = { RES_OPTIONS: "timeout:2 attempts:1" };
   const cluster = await ServerCluster.create(scopeOfTest(), {
     program: dns.wrap(ownBinary("quorate")),
     env,
-    flags: [noSyncs],
+    flags: [noSyncs, ...flags],
   });
   dns.nameMembers(cluster);
   dns.names.clear();
   dns.names.set("m3.test", "dropped");
   cluster.startAll();
-  for (const { clientUrl } of cluster.members)
-    await expect
-      .poll(async () => (await fetch(`${clientUrl}/health`)).text(), { timeout: 30_000 })
-      .toContain("no quorum");
   const ctl = dns.wrap(ownBinary("quoratectl"));
   const run = async (...words: string[]) =>
     (await runProgram(ctl, [`--endpoints=${cluster.endpoints[0]}`, ...words], { timeoutMs: 60_000 })).stdout;
+  const expectHealth = async (text: string) => {
+    for (const { clientUrl } of cluster.members)
+      await expect.poll(async () => (await fetch(`${clientUrl}/health`)).text(), { timeout: 30_000 }).toContain(text);
+  };
+  const repair = async () => {
+    for (const { name } of cluster.members) dns.names.set(`${name}.test`, { address: "127.0.0.1" });
+    await cluster.ready();
+    expect(await run("doctor")).toContain("Nothing needs action");
+  };
+  return { run, expectHealth, repair };
+}
+
+test.runIf(canHaveOwnDns)("members that wait for their bootstrap, and doctor, name DNS as the cause", async () => {
+  const { run, expectHealth, repair } = await withoutNames();
+  await expectHealth("ENOTFOUND");
+  expect(await run("doctor")).toMatch(/ENOTFOUND\s+m2.test/);
+  await repair();
+});
+
+test.runIf(canHaveOwnDns)("doctor names DNS first while running members cannot resolve each other", async () => {
+  const { run, expectHealth, repair } = await withoutNames("--bootstrap-with-majority");
+  await expectHealth("no quorum");
   const text = await run("doctor", "-w", "json");
   expect(text).not.toMatch(/never started|force-new-cluster/);
   expect((JSON.parse(text) as Report).findings).toMatchObject([
@@ -38,10 +57,7 @@ test.runIf(canHaveOwnDns)("doctor names DNS first while running members cannot r
     },
   ]);
   expect(await run("member", "status")).toMatch(/m2 is unreachable: .*ENOTFOUND m2.test.\n.*DNS/);
-
-  for (const { name } of cluster.members) dns.names.set(`${name}.test`, { address: "127.0.0.1" });
-  await cluster.ready();
-  expect(await run("doctor")).toContain("Nothing needs action");
+  await repair();
 });
 
 test("the leader does not say that a member has not started if its URL times out", async () => {

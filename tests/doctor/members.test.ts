@@ -166,6 +166,7 @@ test("doctor names a fenced member of Quorate, and its steps replace it, and the
   await trio[2].kill();
   rmSync(trio[2].dataDir, { recursive: true });
   await Promise.all([trio[0].kill(), trio[1].kill()]);
+  trio[2].flags.push("--bootstrap-with-majority");
   trio[2].start();
   // With an answer from the others, it would refuse to start.
   await waitFor("the new log", () => existsSync(join(trio[2].dataDir, "member/wal")));

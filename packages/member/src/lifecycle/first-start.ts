@@ -62,7 +62,8 @@ async function askSeedPeer(options: MemberOptions, { machines }: StartPorts, url
   if (cluster === undefined && !isClosed && options.bootstrapsWithMajority !== true) {
     const report = await machines.ask(urls, "report", {});
     const isWaiting = report.kind === "answer" && report.value.kind === "waiting" && report.value.condition === "empty";
-    return { urls, finding, cluster, isWaiting };
+    const error = report.kind === "unknown" && !report.isLate ? report.why : undefined;
+    return { urls, finding, cluster, isWaiting, error };
   }
   if (cluster?.members.some(hasRun) !== true) return { urls, finding, cluster };
   const compared = await machines.ask(urls, "token", { token });

@@ -14,7 +14,8 @@ export function obstacleText(options: MemberOptions, obstacle: Obstacle): string
     return (
       `no answer yet from ${members.join(" and ")}. A new cluster begins when all its members have started, because a ` +
       "silent one may have the data of this cluster. Start the missing members, or check their URLs. If you are sure that " +
-      "this cluster has never had data, start the running members with --bootstrap-with-majority"
+      "this cluster has never had data, start the running members with --bootstrap-with-majority" +
+      obstacle.errors.map((error) => `. Connections fail to ${error}`).join("")
     );
   }
   const { peer } = obstacle;

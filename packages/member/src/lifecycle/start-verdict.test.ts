@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { obstacleText } from "./start-text.ts";
 import { decideStart, needsAnswers } from "./start-verdict.ts";
 
 /** This member is m3. Its command line would bootstrap cluster 100 of the members 1, 2 and 3. */
@@ -133,4 +134,14 @@ test.each([
 test("only a start that may bootstrap a cluster or rejoin one asks its seed peers", () => {
   const asks = (flag) => ["new", "existing", "join"].filter((line) => needsAnswers({ line, rejoin: flag }));
   expect([asks("off"), asks("on")]).toEqual([["new"], ["new", "existing"]]);
+});
+
+test("a member that waits for its bootstrap names the errors of its connections", () => {
+  const seedPeers = [{ urls: ["m1"], error: "getaddrinfo ENOTFOUND m1" }, { urls: ["m2"] }];
+  const awaited = new Map(seedPeers.map(({ urls }) => [urls[0], urls]));
+  const memory = { witnesses: [], hasLostData: false };
+  const { action } = decideStart({ line: "new", rejoin: "off", peerUrls: ["m3"], memory, awaited, initial, seedPeers });
+  expect(obstacleText({ initialCluster: awaited }, action.obstacle)).toMatch(
+    /^no answer yet from m1 at m1 and m2 at m2\..* Connections fail to m1: getaddrinfo ENOTFOUND m1$/,
+  );
 });

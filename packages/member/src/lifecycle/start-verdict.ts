@@ -26,6 +26,8 @@ export interface SeedPeerAnswer {
   readonly hasSameToken?: boolean;
   /** It waits with an empty directory, as this member does. */
   readonly isWaiting?: boolean;
+  /** Why the question has failed, unless the port is just closed or the answer is late. */
+  readonly error?: string | undefined;
 }
 
 export interface StartFacts {
@@ -51,7 +53,7 @@ export type Obstacle =
   /** The seed peer does not answer, but its last answer showed a cluster. The witness file remembers that. */
   | { readonly kind: "silent-witness"; readonly peer: SeedPeerAnswer }
   /** These listed members do not answer, so they may have the data of this cluster. */
-  | { readonly kind: "silent-members"; readonly names: readonly string[] }
+  | { readonly kind: "silent-members"; readonly names: readonly string[]; readonly errors: readonly string[] }
   /** This member has lost its data, and the cluster has removed it since. */
   | { readonly kind: "not-admitted" };
 
@@ -140,7 +142,9 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
   invariant(obstacles.length === 0, "an empty directory bootstraps a cluster despite an obstacle");
   const empty = seedPeers.filter((one) => one.isWaiting === true || hasAnswered(one)).map(({ urls }) => urls.join());
   const names = [...facts.awaited].flatMap(([name, urls]) => (empty.includes(urls.join()) ? [] : name));
-  return names.length === 0 ? { kind: "bootstrap" } : { kind: "wait", obstacle: { kind: "silent-members", names } };
+  if (names.length === 0) return { kind: "bootstrap" };
+  const errors = seedPeers.flatMap(({ urls, error }) => (error === undefined ? [] : `${urls.join()}: ${error}`));
+  return { kind: "wait", obstacle: { kind: "silent-members", names, errors } };
 }
 
 /** Tells whether the verdict depends on the answers of the seed peers. */
