@@ -8,7 +8,8 @@ import { expect, onTestFinished, test } from "vitest";
 function install() {
   const dir = mkdtempSync(join(tmpdir(), "quorate-cache-"));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const contents = 'import { runCached } from "./code-cache.ts"; runCached(`${import.meta.dirname}/quoratectl.cjs`);';
+  const contents = `import { runCached } from "./code-cache.ts";
+    runCached(import.meta.dirname + "/quoratectl.cjs", undefined, ["node:tls"]);`;
   const stdin = { contents, resolveDir: import.meta.dirname };
   buildSync({ stdin, bundle: true, format: "esm", outfile: join(dir, "main.mjs") });
   const write = (word) => writeFileSync(join(dir, "quoratectl.cjs"), `require("node:fs").writeSync(1, "${word}");`);
@@ -26,6 +27,15 @@ test("the code cache is written once, and is not used for another bundle of the 
   expect([run(), statSync(cache()).ino]).toEqual(["old", ino]);
   write("new");
   expect([run(), run()]).toEqual(["new", "new"]);
+});
+
+test("a bundle gets the exports of a late module with each kind of import", () => {
+  const { dir, run } = install();
+  const contents = `import { connect } from "node:tls";
+    import("node:tls").then((tls) => console.log(typeof connect, typeof tls.connect));`;
+  const options = { bundle: true, platform: "node", supported: { "dynamic-import": false } };
+  buildSync({ ...options, stdin: { contents }, outfile: join(dir, "quoratectl.cjs") });
+  expect(run()).toBe("function function\n");
 });
 
 test("a command replaces a code cache that V8 refuses", () => {

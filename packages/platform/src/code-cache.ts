@@ -68,8 +68,12 @@ export function loadCached(
 function requireFor(filename: string, late: readonly string[]): (name: string) => unknown {
   const load = (name: string): object =>
     process.getBuiltinModule(name) ?? (process.getBuiltinModule("node:module").createRequire(filename)(name) as object);
-  return (name): unknown =>
-    late.includes(name) ? new Proxy({}, { get: (_, key): unknown => Reflect.get(load(name), key) }) : load(name);
+  // For `await import(…)`, a bundle lists and copies the exports.
+  const loadingLate = (name: string): ProxyHandler<object> => ({
+    get: (_, key): unknown => Reflect.get(load(name), key),
+    ownKeys: () => Object.keys(load(name)),
+  });
+  return (name): unknown => (late.includes(name) ? new Proxy({}, loadingLate(name)) : load(name));
 }
 
 /** Like `loadCached`. The first run writes the cache when it ends. */

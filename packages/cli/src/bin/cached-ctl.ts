@@ -3,7 +3,7 @@
 import { runCached } from "@quorate/platform/code-cache";
 import { isEverydayLine } from "../ctl/everyday-line.ts";
 
-/** A call without TLS needs none of them. The bundle must import their parts by name. */
+/** A call without TLS needs none of them. Importing a whole module with `import *` would load it at once. */
 const late = ["child_process", "crypto", "dns/promises", "fs/promises", "os", "tls", "v8", "zlib"];
 
 const bundle = isEverydayLine(process.argv.slice(2)) ? "everyday-ctl" : "quoratectl";
