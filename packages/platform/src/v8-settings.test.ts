@@ -1,6 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { transformSync } from "esbuild";
+import { buildSync } from "esbuild";
 import { expect, test } from "vitest";
 import { heapGrowthPercent, semiSpaceBound, v8Settings } from "./v8-settings.ts";
 
@@ -41,12 +40,14 @@ test.each([
 });
 
 test("the young generation of the running Node stops growing at the bound", () => {
-  const { code } = transformSync(readFileSync(new URL("v8-settings.ts", import.meta.url), "utf8"), { loader: "ts" });
-  const program = `${code}
+  const contents = `import { getHeapSpaceStatistics } from "node:v8";
+    import { tuneV8 } from "./v8-settings.ts";
     tuneV8(${gib / 4});
     for (const kept = []; kept.length < 300; await new Promise(setImmediate)) kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
     const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
     process.stdout.write(String(Math.round((space.space_used_size + space.space_available_size) / 2 ** 20)));`;
+  const stdin = { contents, resolveDir: import.meta.dirname };
+  const program = buildSync({ stdin, bundle: true, format: "esm", platform: "node", write: false }).outputFiles[0].text;
   const mebibytes = execFileSync(process.execPath, ["--input-type=module"], { input: program, encoding: "utf8" });
   expect(mebibytes).toMatch(/^[1-4]$/);
 });
