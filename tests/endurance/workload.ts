@@ -24,14 +24,14 @@ const writersPerMember = 4;
  */
 const callsPerSecond = { write: 25, lock: 1, lease: 1, connection: 0.5, list: 0.03, scrape: 0.1 } as const;
 
-/** A size is drawn from one of these rows, up to its bytes. The mean is 5.3 kB. */
-const sizes: readonly number[] = [
-  { perMille: 400, bytes: 200 },
-  { perMille: 350, bytes: 3000 },
-  { perMille: 204, bytes: 20_000 },
-  { perMille: 45, bytes: 100_000 },
-  { perMille: 1, bytes: 1_000_000 },
-].flatMap(({ perMille, bytes }) => Array.from({ length: perMille }, () => bytes));
+/** A size in bytes is drawn from one of these rows. Most are those of Kubernetes' pods, and the mean is 5.8 kB. */
+const sizes: readonly { readonly from: number; readonly to: number }[] = [
+  { perMille: 150, from: 0, to: 200 },
+  { perMille: 700, from: 3000, to: 6000 },
+  { perMille: 134, from: 0, to: 20_000 },
+  { perMille: 15, from: 0, to: 100_000 },
+  { perMille: 1, from: 0, to: 1_000_000 },
+].flatMap((row) => Array.from({ length: row.perMille }, () => row));
 
 export async function listKeys(etcd: Etcd, prefix = ""): Promise<{ revision: number; keys: StoredKey[] }> {
   const listing = etcd.keyspace("").list({ prefix });
@@ -97,7 +97,8 @@ export class Workload {
         return deleted > 0 ? header?.revision : undefined;
       });
     }
-    const value = this.#newValue(this.#random.below(sizes[this.#random.below(sizes.length)] as number));
+    const { from, to } = sizes[this.#random.below(sizes.length)];
+    const value = this.#newValue(from + this.#random.below(to - from));
     return this.#ledger.write({ key, value }, async () => (await etcd.keyspace("").put(key, value)).revision);
   }
 
