@@ -70,7 +70,7 @@ async function measureHistory(subject: Subject, { rewrites }: Age): Promise<void
 
   await etcd.client.deleteRange({ key: Buffer.from("config/"), rangeEnd: Buffer.from("config0") });
   const undo = ["undo", "--prefix", "config/"];
-  await timeCommand(subject, "undo, the search for deletions", /deletion of 2 keys/, ...undo);
+  await timeCommand(subject, "undo, the search for deletions", /2 keys in one request/, ...undo);
   const fromBackup = [...undo, `--from=${target}`, `--to-revision=${revision}`, "--yes"];
   await timeCommand(subject, "undo --from for two keys", /config\/b/, ...fromBackup);
 }
