@@ -28,6 +28,19 @@ test.each([1, 7, 8, 4096, 10 ** 6])("frames arrive unchanged in parts of %i byte
   expect((await decoded(Buffer.concat(frames.flat()), partBytes)).equals(Buffer.concat(chunks))).toBe(true);
 });
 
+test("the next frame is read before a chunk is written, and its failure waits for its turn", async () => {
+  const frames = [frame(5, Buffer.from("first")), frame(1000, Buffer.alloc(10, 255)), frame(5, Buffer.from("third"))];
+  async function* body() {
+    while (frames.length > 0) yield [frames.shift()];
+  }
+  const chunks = decodeFrames(body());
+  const [first] = (await chunks.next()).value;
+  expect(frames).toHaveLength(1);
+  await encodeFrame(Buffer.alloc(2 ** 20), true);
+  expect(String(first)).toBe("first");
+  await expect(chunks.next()).rejects.toThrow("Decompression failed");
+});
+
 test.each([
   ["unpacks to more than it says", frame(1000, zeros(2 ** 20)), /larger than 1000 bytes/],
   ["unpacks to less than it says", frame(1000, zeros(999)), /999 bytes instead of 1000/],

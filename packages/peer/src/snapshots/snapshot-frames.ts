@@ -45,10 +45,26 @@ async function decompress(data: Uint8Array, bytes: number): Promise<Uint8Array> 
 /**
  * Turns the parts of a body into the chunks of the database. A chunk is valid until the next one is requested.
  *
+ * The next frame is unpacked while the caller writes a chunk. To the sender, a slow disk here looks like a slow link, so
+ * it compresses, and the two times would otherwise add up.
+ *
  * @throws Error if a frame is malformed or incomplete, or unpacks to another size than its header says.
  */
 export async function* decodeFrames(body: AsyncIterable<Uint8Array[]>): AsyncGenerator<[Uint8Array], void, undefined> {
-  const buffer = Buffer.alloc(frameBytesMax);
+  let previous: Promise<Uint8Array> | undefined;
+  for await (const [data, bytes] of splitFrames(body)) {
+    const chunk = data.length === bytes ? Promise.resolve(data) : decompress(data, bytes);
+    // The upload may end before this chunk is awaited.
+    chunk.catch(() => undefined);
+    if (previous !== undefined) yield [await previous];
+    previous = chunk;
+  }
+  if (previous !== undefined) yield [await previous];
+}
+
+/** Yields the data of each frame with its size in the database. The data stays valid while the next frame is read. */
+async function* splitFrames(body: AsyncIterable<Uint8Array[]>): AsyncGenerator<[Uint8Array, number], void, undefined> {
+  let [buffer, other] = [Buffer.alloc(frameBytesMax), Buffer.alloc(frameBytesMax)];
   let filled = 0;
   /** Undefined while a header is read. */
   let frame: FrameHeader | undefined;
@@ -61,8 +77,10 @@ export async function* decodeFrames(body: AsyncIterable<Uint8Array[]>): AsyncGen
         filled += taken.length;
         part = part.subarray(taken.length);
         if (filled < wanted) break;
-        const data = buffer.subarray(0, filled);
-        if (frame !== undefined) yield [filled === frame.bytes ? data : await decompress(data, frame.bytes)];
+        if (frame !== undefined) {
+          yield [buffer.subarray(0, filled), frame.bytes];
+          [buffer, other] = [other, buffer];
+        }
         frame = frame === undefined ? decodeHeader(buffer) : undefined;
         filled = 0;
       }
