@@ -12,6 +12,7 @@ import { type CallLimits, checkFunction, checkOptions, demand, limitNames } from
 import { type Condition, type LeaseOwner, opsOf, type PutOp } from "./operations.ts";
 import { isUnchanged, leaseOfSession, putOp, throwForLease, toCompares, toRequest } from "./txn.ts";
 
+/** The options of `atomically`. */
 export interface AtomicOptions extends CallLimits {
   /** Limits all attempts together. By default, only each request has a timeout. */
   readonly timeoutMs?: number | undefined;

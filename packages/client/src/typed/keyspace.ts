@@ -42,6 +42,7 @@ import {
 import { deleteOp, isUnchanged, leaseOfSession, putOp, throwForLease } from "./txn.ts";
 import { type ChangesOptions, type Watch, watchIn } from "./watch.ts";
 
+/** The options of `get`. */
 export interface GetOptions extends CallLimits {
   /** Reads the key as it was at this revision. */
   readonly revision?: number | undefined;
@@ -49,6 +50,7 @@ export interface GetOptions extends CallLimits {
   readonly serializable?: boolean | undefined;
 }
 
+/** The options of a write. */
 export interface PutOptions extends CallLimits {
   /** The key ends with this session. */
   readonly session?: LeaseOwner | undefined;

@@ -19,6 +19,7 @@ import {
 import { runTerm, type TermWork } from "./term.ts";
 import type { LocalLocks } from "./local-locks.ts";
 
+/** The options of `lead`. */
 export interface LeadOptions extends CallLimits {
   /** Ends the campaign or the work. `lead` then resolves with undefined. */
   readonly signal?: AbortSignal | undefined;

@@ -8,6 +8,7 @@ import { type OnError, reportingOnce } from "./handlers.ts";
 import type { CallLimits } from "./input.ts";
 import { OrphanedKeys } from "./orphaned-keys.ts";
 
+/** The options of `session`. */
 export interface LiveSessionOptions extends CallLimits {
   /** The keys and locks of a crashed process stay for this time. Default: 15. */
   readonly ttlSeconds?: number | undefined;

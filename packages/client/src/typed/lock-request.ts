@@ -9,6 +9,7 @@ import { InputError, LockBusyError, NameConflictError } from "./errors.ts";
 import { type OnError, reportingOnce } from "./handlers.ts";
 import { type CallLimits, checkFunction, checkInteger, checkName, checkText, demand, limitNames } from "./input.ts";
 
+/** The options of `lock` and `tryLock`. */
 export interface LockOptions extends CallLimits {
   /** Limits the wait for the lock. If it is busy until then, the error is a `LockBusyError`. Only `tryLock` has a default. */
   readonly timeoutMs?: number | undefined;

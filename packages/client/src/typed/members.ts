@@ -14,6 +14,7 @@ import type { Calls } from "./calls.ts";
 import { OperationError } from "./errors.ts";
 import { type CallLimits, checkFunction, checkName, checkNames, checkOptions, demand, limitNames } from "./input.ts";
 
+/** The options of a membership change. */
 export interface ApplyOptions extends CallLimits {
   /** Limits the whole wait. Default: no limit. Quorate goes on with the change; with etcd, it is cancelled. */
   readonly timeoutMs?: number | undefined;

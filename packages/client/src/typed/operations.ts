@@ -41,6 +41,7 @@ export interface When<Input> {
   readonly version: NumberTest;
 }
 
+/** One operation of a transaction. */
 export interface Op<Type, Value = unknown> extends Space<Value> {
   readonly type: Type;
   /** For the operations on many keys, their start. */
@@ -52,6 +53,7 @@ export type ListOp<Value> = Op<"list", Value>;
 export type CountOp = Op<"count">;
 export type DeleteOp = Op<"delete">;
 export type DeletePrefixOp = Op<"deletePrefix">;
+/** A put in a transaction. */
 export interface PutOp extends Op<"put"> {
   readonly value: unknown;
   readonly session?: LeaseOwner | undefined;

@@ -22,6 +22,7 @@ export interface Term {
   readonly session: LeaseOwner;
 }
 
+/** The options of `withLock`. */
 export interface WithLockOptions extends LockOptions {
   /** Ends the wait with an `AbortError`. Later, it fires the signal of the work. */
   readonly signal?: AbortSignal | undefined;
