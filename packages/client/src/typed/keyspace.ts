@@ -50,7 +50,7 @@ export interface GetOptions extends CallLimits {
   readonly serializable?: boolean | undefined;
 }
 
-/** The options of a write. */
+/** The options of `put`, `create` and `replace`. */
 export interface PutOptions extends CallLimits {
   /** The key ends with this session. */
   readonly session?: LeaseOwner | undefined;
