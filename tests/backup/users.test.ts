@@ -1,8 +1,17 @@
 /** A restore to a revision between a change of users and the snapshot that has this change. */
 import { join } from "node:path";
+import { Client } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
-import { etcdVersions, ownBinary, runProgram, Scope, ServerCluster, serverCommand } from "../support/index.ts";
-import { Operator } from "./support.ts";
+import {
+  etcdVersions,
+  freePort,
+  ownBinary,
+  runProgram,
+  Scope,
+  ServerCluster,
+  serverCommand,
+} from "../support/index.ts";
+import { Operator, put } from "./support.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -60,6 +69,15 @@ for (const program of ["quorate", ...etcdVersions])
       await second.stop();
 
       const refusal = await operator.ctl(`backup export TARGET ${join(scope.dir(), "state.db")}`, 1);
+      expect(await operator.ctl("backup list TARGET")).toMatch(
+        / 1-2 +can be restored\n.* 3-3 +GAP: follows a change of users/,
+      );
+      expect(
+        await new Operator(scope, [`127.0.0.1:${await freePort()}`], operator.target).ctl(
+          "backup verify TARGET --command-timeout 1s",
+          1,
+        ),
+      ).toContain("The last safe revision is 2.");
       const [safe] = /--to-revision 2/.exec(refusal);
       const old = await restored(operator, safe);
       expect(await old.anybody.ctl("get app/k --user eve:old")).toBe("app/k\npublic\n");
@@ -79,3 +97,27 @@ for (const program of ["quorate", ...etcdVersions])
       expect(await client.ctl("get app/k --user ada:new")).toBe("app/k\nsecret\n");
     },
   );
+
+test("the last writes before the loss of a cluster with users can be restored", { timeout: 120_000 }, async () => {
+  const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags });
+  const anybody = new Operator(scope, cluster.endpoints);
+  await anybody.ctl("user add root:r");
+  await anybody.ctl("auth enable");
+  const operator = new Operator(scope, cluster.endpoints, undefined, asRoot);
+  const agent = operator.startAgent();
+  await operator.shipped(1);
+  const client = new Client({ endpoints: cluster.endpoints, user: { name: "root", password: "r" } });
+  scope.defer(() => client.close());
+  // The agent rests for at least 100 ms after each check.
+  for (const endMs = performance.now() + 1500; performance.now() < endMs; ) await put(client, "k");
+  const last = await put(client, "k", "last");
+  await put(client, "other");
+  await cluster.members[0].kill();
+  await operator.shipped(last);
+  await agent.stop();
+
+  expect(await operator.ctl("backup list TARGET")).not.toContain("GAP");
+  expect(await operator.ctl("backup verify TARGET --command-timeout 1s", 7)).not.toMatch(/^error/m);
+  const { root } = await restored(operator, "--history 1");
+  expect(await root.ctl("get k")).toBe("k\nlast\n");
+});

@@ -41,5 +41,16 @@ export class LockedSegmentError extends SegmentError {}
 /** The intact segments do not lead to a revision. */
 export class UnrestorableError extends BackupError {}
 
+/** The revision follows a change of users that no snapshot has. */
+export class UsersChangedError extends UnrestorableError {
+  /** The last revision before the change. */
+  readonly safeRevision: number;
+
+  constructor(safeRevision: number, message: string, advice: string) {
+    super(message, advice);
+    this.safeRevision = safeRevision;
+  }
+}
+
 /** The agent must not write to this target. It stops, because another attempt cannot help. */
 export class WrongTargetError extends BackupError {}

@@ -8,6 +8,7 @@ export { retainedTimelineLines, release } from "./restore/choice.ts";
 export { exportSnapshot } from "./restore/export.ts";
 export { retainedAdvice, retainedTimelines, retainedText } from "./restore/retained.ts";
 export type { Rebuilt } from "./restore/rebuild.ts";
+export { type ListedSpan, spansWithUsers } from "./restore/user-changes.ts";
 export { verifyTarget } from "./restore/verify.ts";
 export { withScratchFile } from "./scratch.ts";
 export { openTarget, type BackupTarget } from "./target.ts";

@@ -1,8 +1,7 @@
 /** Events do not show changes of users. So the agent asks for their state after it has received a revision. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClientError, isTemporary, type RequestOptions, Status } from "@quorate/client";
-import { type Recorded, UsersState } from "../format/events.ts";
-import { digestOf } from "../format/names.ts";
+import { type AuthState, type Recorded, setupDigest, UsersState } from "../format/events.ts";
 import type { AgentContext } from "./context.ts";
 
 /** The writes of the last pause stay unchecked if the cluster is lost. But each question is a log entry in etcd. */
@@ -26,10 +25,10 @@ export async function readSetup(
   source: Source,
   options: RequestOptions = {},
 ): Promise<{ setup: string; users: string }> {
-  const digest = (users: unknown): string => digestOf(JSON.stringify([users, source.target.recipients.toSorted()]));
+  const digest = (users: AuthState | unknown[]): string => setupDigest(users, source.target.recipients);
   try {
     const { enabled, authRevision } = await source.client.auth.status(options);
-    return { setup: digest(`${enabled} ${authRevision}`), users: enabled ? `${authRevision}` : UsersState.off };
+    return { setup: digest({ enabled, authRevision }), users: enabled ? `${authRevision}` : UsersState.off };
   } catch (error) {
     if (!(error instanceof ClientError && error.status === Status.unimplemented)) throw error;
     const lists = await listUsers(source, options);

@@ -17,7 +17,7 @@ import {
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import type { Chunks } from "../stores/store.ts";
 import type { LongTask } from "../work.ts";
-import { type RowChange, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
+import { type AuthState, type RowChange, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
 import { digestOf, noMark, type Tail } from "./names.ts";
 
 /** The time to live of a lease that had ended before the agent could ask for it. */
@@ -103,12 +103,6 @@ export const compactedAt = ({ batch }: Backend): number =>
 
 const counterIn = (stored: Uint8Array | undefined): number =>
   stored === undefined ? 0 : Number(Buffer.from(stored).readBigUInt64BE());
-
-export interface AuthState {
-  /** It rises with each change of users or roles, but not with `auth enable`. */
-  readonly authRevision: number;
-  readonly enabled: boolean;
-}
 
 export function authStateOf({ batch }: Backend): AuthState {
   const stored = (name: string): Uint8Array | undefined => batch.get(utf8Encode("auth"), utf8Encode(name));

@@ -68,6 +68,19 @@ export function spansOf(segments: readonly Segment[]): RevisionSpan[] {
   return [...spans, open, ...(end.last > open.last ? [gapAfter(open, "missing", end.last, end.lastMs)] : [])];
 }
 
+/** Returns the segments that continue a revision without a gap, until one has `goal`. They may overlap. */
+export function eventsAfter(segments: readonly Segment[], revision: number, goal: number = Infinity): EventsSegment[] {
+  const after = successors(segments);
+  const events: EventsSegment[] = [];
+  for (let at = revision; at < goal; ) {
+    const next = after(at);
+    if (next === undefined) break;
+    events.push(next);
+    at = next.last;
+  }
+  return events;
+}
+
 export interface RestoreRoute {
   readonly snapshot: SnapshotSegment;
   /** They may overlap. */
@@ -83,15 +96,8 @@ export function routeTo(
   const bases = snapshotsOf(segments).filter(({ last }) => last <= revision);
   const from = (snapshot: SnapshotSegment | undefined): RestoreRoute | undefined => {
     if (snapshot === undefined) return undefined;
-    const after = successors(segments);
-    const events: EventsSegment[] = [];
-    for (let at = snapshot.last; at < revision; ) {
-      const next = after(at);
-      if (next === undefined) return undefined;
-      events.push(next);
-      at = next.last;
-    }
-    return { snapshot, events };
+    const events = eventsAfter(segments, snapshot.last, revision);
+    return (events.at(-1) ?? snapshot).last < revision ? undefined : { snapshot, events };
   };
   return from(bases.findLast(({ lastMs }) => lastMs <= atMs)) ?? from(bases.at(-1));
 }

@@ -14,19 +14,22 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { authpb, decodeKeyValue, encodeKeyValue } from "@quorate/api";
+import { ClientError, Status } from "@quorate/client";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { allKeys } from "@quorate/keys";
 import { mergedSegmentsMax, Merger } from "../agent/merger.ts";
 import { addRevision, liveKeys, databaseTail, withDatabase } from "../format/database.ts";
-import { encodeChanges, type Events, type Recorded } from "../format/events.ts";
+import { encodeChanges, type Events, type Recorded, setupDigest } from "../format/events.ts";
 import { digestOf, timelineName, noMark } from "../format/names.ts";
 import { openTarget, type BackupTarget } from "../target.ts";
 import type { RestoreRequest } from "./point.ts";
 import { exportSnapshot } from "./export.ts";
 import { checkSegments } from "./verify-segments.ts";
 import { rebuild } from "./rebuild.ts";
+import { spansWithUsers } from "./user-changes.ts";
 import { sharedPermission } from "./users.ts";
+import { verifyTarget } from "./verify.ts";
 
 const timeline = timelineName(1, "a");
 const work = { signal: new AbortController().signal, onProgress: () => undefined };
@@ -174,7 +177,9 @@ test("an older snapshot replaces a damaged or missing one only if the events say
   truncateSync(newer, 100);
   expect(await exported({ revision: 5 })).toContain("The last safe revision is 2.");
   rmSync(newer);
-  expect(await exported()).toContain("The last safe revision is 2.");
+  expect(await exported()).toMatch(
+    /^9; the snapshot of .* is lost; the agent could not check the users after revision 2/,
+  );
   const revisions = eventsFrom(3, 10).revisions.map((one) => ({ ...one, users: "off" }));
   await events(3, 10, { snapshotMs: 5, revisions });
   expect(await exported()).toMatch(/^10; the snapshot of .* is lost$/);
@@ -186,7 +191,7 @@ test("keys from after a change of users are exported only with the rights that b
   await events(3, 7, { revisions: told.map((users, at) => ({ ...recorded(at + 3), users })) });
   expect(await exported({ revision: 5 })).toBe("5");
   expect(await exportedAccess()).toEqual(["ada old [r]", "eve e [r]", "r a-m"]);
-  expect(await exported({ revision: 4 })).toContain("The last safe revision is 3.");
+  expect(await exported({ revision: 4 })).toBe("4");
   for (const request of [{}, { revision: 6 }, { atMs: 7 }])
     expect(await exported(request)).toContain("The last safe revision is 5.");
   // Undo and verify need only the keys.
@@ -199,6 +204,43 @@ test("keys from after a change of users are exported only with the rights that b
   await snapshot(9, noMark, { authRevision: 12, users, roles: { r: "c z", s: "a z" } });
   expect(await exported({ revision: 7 })).toMatch(/^7; .* left out: user ada, user bob, role r, role s$/);
   expect(await exportedAccess()).toEqual(["ada new [r]", "r c-m"]);
+});
+
+const lostCluster = {
+  endpoints: ["a:1"],
+  range: () => Promise.reject(new ClientError(Status.unavailable, "gone", "")),
+};
+
+// The snapshot has the users "7" at revision 2, and the answers begin with revision 3.
+test.each([
+  ["7 7 - -", "2-6"],
+  ["- -", "2-4"],
+  ["7 - 7 -", "2-6"],
+  ["7 - 9 -", "2-3 !4-6"],
+  ["9 -", "2-2 !3-4"],
+  ["7 9 off", "2-3 !4-4 5-5"],
+])("a restore, list and verify agree if the agent's checks of users have given %j", async (answers, expected) => {
+  await snapshot(2, noMark, { authRevision: 7, users: { ada: ["a"] }, roles: {} });
+  for (const [at, users] of answers.split(" ").entries())
+    await events(at + 3, at + 3, { revisions: [{ ...recorded(at + 3), users: users.replace("-", "") }] });
+  const spans = await spansWithUsers(target, (await target.timelines())[0], work);
+  const mark = (state) => (state === "usersChanged" ? "!" : "");
+  expect(spans.map(({ state, first, last }) => `${mark(state)}${first}-${last}`).join(" ")).toBe(expected);
+  for (const { state, first, last } of spans) {
+    for (let revision = first; revision <= last; revision++)
+      expect(await exported({ revision })).toMatch(
+        state === "restorable" ? new RegExp(`^${revision}\\b`) : `The last safe revision is ${first - 1}.`,
+      );
+  }
+  const errors = (await verifyTarget(target, lostCluster, work)).filter(({ level }) => level === "error");
+  const refusals = spans.at(-1).state === "restorable" ? [] : [await exported()];
+  expect(errors.map(({ text }) => text)).toEqual(refusals);
+});
+
+test("list reads no snapshot if its name shows that the users are the same", async () => {
+  truncateSync(await snapshot(2, setupDigest({ enabled: true, authRevision: 7 }, [])));
+  await events(3, 3, { revisions: [{ ...recorded(3), users: "7" }] });
+  expect(await spansWithUsers(target, (await target.timelines())[0], work)).toMatchObject([{ first: 2, last: 3 }]);
 });
 
 test.each([

@@ -3,7 +3,7 @@ import type { Backend } from "@quorate/backend";
 import { mapAhead } from "@quorate/base";
 import { BackupError, LockedSegmentError, SegmentError, UnrestorableError } from "../errors.ts";
 import { addRevision, authStateOf, markExport, withDatabase, writeDatabase } from "../format/database.ts";
-import { UsersState } from "../format/events.ts";
+import { fitsSnapshot } from "../format/events.ts";
 import {
   digestOf,
   eventsOf,
@@ -14,6 +14,7 @@ import {
   type SnapshotSegment,
   snapshotsOf,
 } from "../format/names.ts";
+import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
 import { timeText } from "../times.ts";
 import type { LongTask } from "../work.ts";
@@ -25,6 +26,8 @@ export interface Rebuilt {
   readonly revision: number;
   /** The last revision up to `revision` for which the users in the database are known to be right. */
   readonly usersRevision: number;
+  /** The snapshot from which the database has its users. */
+  readonly base: SnapshotSegment;
   readonly warnings: readonly string[];
   readonly timeline: TimelineName;
   /** When the agent has received the revision. */
@@ -36,7 +39,7 @@ export interface Rebuilt {
 /** Number of segments that are read at once. */
 export const readsMax = 8;
 
-export async function* download(
+async function* download(
   target: BackupTarget,
   snapshot: SnapshotSegment,
   work: LongTask,
@@ -50,6 +53,19 @@ export async function* download(
   }
 }
 
+/** Reads a snapshot in a temporary file. @throws SegmentError */
+export function withSnapshot<Result>(
+  target: BackupTarget,
+  snapshot: SnapshotSegment,
+  work: LongTask,
+  use: (database: Backend) => Result | Promise<Result>,
+): Promise<Result> {
+  return withScratchFile(async (path) => {
+    await writeDatabase(path, download(target, snapshot, work));
+    return await withDatabase(path, "read", use);
+  });
+}
+
 /** @returns the time of `goal`, `snapshotMs` of its segment, and `usersRevision`, unless the segments have no `users`. */
 async function replay(
   target: BackupTarget,
@@ -61,8 +77,7 @@ async function replay(
   const base = route.snapshot.last;
   let { last, lastMs, mark } = route.snapshot;
   let newestMs = 0;
-  const { enabled, authRevision } = authStateOf(database);
-  const sameUsers = [UsersState.off, route.snapshot.setup, ...(enabled ? [`${authRevision}`] : [])];
+  const auth = authStateOf(database);
   let usersRevision = base;
   let tellsUsers = true;
   const read = async (segment: EventsSegment) => ({ segment, ...(await target.readEvents(segment)) });
@@ -78,7 +93,7 @@ async function replay(
       last = recorded.revision;
       lastMs = recorded.atMs;
       tellsUsers = recorded.users !== undefined;
-      if (recorded.users !== undefined && sameUsers.includes(recorded.users)) usersRevision = last;
+      if (recorded.users !== undefined && fitsSnapshot(recorded.users, route.snapshot, auth)) usersRevision = last;
     }
     mark = segment.mark;
     newestMs = snapshotMs;
@@ -89,7 +104,7 @@ async function replay(
 }
 
 /** Tells whether a snapshot after `base` has other users, up to the first one that contains `revision`. */
-function changesSetup({ segments }: Timeline, base: SnapshotSegment, revision: number): boolean {
+export function changesSetup({ segments }: Timeline, base: SnapshotSegment, revision: number): boolean {
   const later = snapshotsOf(segments).filter(({ last }) => last > base.last);
   const end = later.find(({ last }) => last >= revision)?.last ?? revision;
   return later.some(({ last, setup }) => last <= end && setup !== base.setup);
@@ -133,7 +148,8 @@ export async function rebuild(
         !snapshotsOf(timeline.segments).some(({ lastMs }) => lastMs === snapshotMs);
       if (isLost) warnings.push(`the snapshot of ${timeText(snapshotMs)} is lost`);
       const bySnapshots = isLost || changesSetup(listed, route.snapshot, revision) ? route.snapshot.last : revision;
-      return { timeline, revision, usersRevision: usersRevision ?? bySnapshots, atMs, warnings, doubt: point.doubt };
+      const users = { base: route.snapshot, usersRevision: usersRevision ?? bySnapshots };
+      return { timeline, revision, ...users, atMs, warnings, doubt: point.doubt };
     } catch (error) {
       if (!(error instanceof SegmentError)) throw error;
       failed.set(error.path, error);

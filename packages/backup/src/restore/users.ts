@@ -4,20 +4,22 @@
  * Only snapshots contain users. Suppose that a snapshot has alice at revision 10, an operator deletes her, and revision
  * 11 writes a secret. The snapshot plus that event would let alice read the secret. The users of the next snapshot are no
  * remedy: bob may have been added after the secret was deleted again. So a login gets only the rights that it has in both
- * snapshots, and without a next snapshot the restore is refused. The price is that a grant from between them is missing.
+ * snapshots, and the price is that a grant from between them is missing. If the agent has seen the change, and has saved no
+ * snapshot since, the restore is refused.
  */
 import { isDeepStrictEqual } from "node:util";
 import { authpb, type Permission, PermissionType, shellWord } from "@quorate/api";
 import type { Backend } from "@quorate/backend";
 import { bytesOfText, compareBytes, copyBytes, emptyBytes, equalBytes, textOfBytes, utf8Encode } from "@quorate/base";
 import { keyText } from "@quorate/keys";
-import { SegmentError, UnrestorableError } from "../errors.ts";
-import { authStateOf, withDatabase, writeDatabase } from "../format/database.ts";
+import { SegmentError, UsersChangedError } from "../errors.ts";
+import { authStateOf, withDatabase } from "../format/database.ts";
+import { fitsSnapshot } from "../format/events.ts";
 import { snapshotsOf, type Timeline } from "../format/names.ts";
-import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
 import type { LongTask } from "../work.ts";
-import { download, type Rebuilt } from "./rebuild.ts";
+import { changesSetup, type Rebuilt, withSnapshot } from "./rebuild.ts";
+import { answersAfter, judgeRuns } from "./user-changes.ts";
 
 const namesShownMax = 10;
 const zero = Uint8Array.of(0);
@@ -88,20 +90,19 @@ function narrowUsers(database: Backend, later: Backend): string[] {
   return narrowed;
 }
 
-/** @returns warnings. @throws UnrestorableError if the users may have changed, and no later snapshot has them. */
+/** @returns warnings. @throws UsersChangedError */
 export async function fitUsers(
   target: BackupTarget,
-  { name, number, segments }: Timeline,
-  { revision, usersRevision }: Rebuilt,
+  timeline: Timeline,
+  { revision, usersRevision, base }: Rebuilt,
   path: string,
   work: LongTask,
 ): Promise<string[]> {
   if (usersRevision === revision) return [];
-  for (const snapshot of snapshotsOf(segments).filter(({ last }) => last >= revision)) {
-    const narrowed = await withScratchFile(async (copy) => {
-      await writeDatabase(copy, download(target, snapshot, work));
-      return await withDatabase(copy, "read", (later) => withDatabase(path, "write", (own) => narrowUsers(own, later)));
-    }).catch((error: unknown) => {
+  for (const snapshot of snapshotsOf(timeline.segments).filter(({ last }) => last >= revision)) {
+    const narrowed = await withSnapshot(target, snapshot, work, (later) =>
+      withDatabase(path, "write", (own) => narrowUsers(own, later)),
+    ).catch((error: unknown) => {
       if (!(error instanceof SegmentError)) throw error;
     });
     if (narrowed === undefined) continue;
@@ -110,9 +111,17 @@ export async function fitUsers(
     const names = [...narrowed, ...(more > 0 ? [`${more} more`] : [])].join(", ");
     return [narrowed.length === 0 ? text : `${text}, and the newer rights of these are left out: ${names}`];
   }
-  throw new UnrestorableError(
-    `users or roles may have changed after revision ${usersRevision}, and timeline ${name} has no snapshot with that change, so an ended login could read newer keys`,
-    `The last safe revision is ${usersRevision}. Restore with --to-revision ${usersRevision}, and repeat the changes of users. ` +
-      `Then get the newer keys with \`quoratectl undo --all-keys --from ${shellWord(target.store.name)} --history ${number} --to-revision ${revision}\`.`,
+  const auth = await withDatabase(path, "read", authStateOf);
+  const runs = judgeRuns(await answersAfter(target, timeline, base, work), (users) => fitsSnapshot(users, base, auth));
+  const verdict = runs.find(({ last }) => last >= revision)?.verdict;
+  if (verdict === "same") return [];
+  const safe = runs.findLast((run) => run.verdict === "same" && run.last < revision)?.last ?? base.last;
+  if (verdict !== "changed" && !changesSetup(timeline, base, revision))
+    return [`the agent could not check the users after revision ${safe}. If you have changed one since, repeat that`];
+  throw new UsersChangedError(
+    safe,
+    `users or roles have changed after revision ${safe}, and timeline ${timeline.name} has no snapshot with that change, so an ended login could read newer keys`,
+    `The last safe revision is ${safe}. Restore with --to-revision ${safe}, and repeat the changes of users. ` +
+      `Then get the newer keys with \`quoratectl undo --all-keys --from ${shellWord(target.store.name)} --history ${timeline.number} --to-revision ${revision}\`.`,
   );
 }

@@ -5,8 +5,9 @@ import { bytesOfText, callFailureOf, errorText, goQuoteBytes, textOfBytes } from
 import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
 import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "@quorate/keys";
 import { NodeDisk } from "@quorate/platform";
-import { UnrestorableError } from "../errors.ts";
-import { type AuthState, authStateOf, liveKeys, withDatabase } from "../format/database.ts";
+import { SegmentError, UnrestorableError, UsersChangedError } from "../errors.ts";
+import { authStateOf, liveKeys, withDatabase } from "../format/database.ts";
+import type { AuthState } from "../format/events.ts";
 import { digestOf, hasNote, type Timeline, snapshotsOf } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
@@ -16,9 +17,12 @@ import { isBehindCluster, storedSettings, waitForAgent, withTimeForSnapshot, typ
 import { lastRevisionOf, retainedAdvice, retainedTimelines, retainedText } from "./retained.ts";
 import { chooseTimeline } from "./point.ts";
 import { rebuild } from "./rebuild.ts";
+import { spansWithUsers } from "./user-changes.ts";
+import { fitUsers } from "./users.ts";
 import { type Check, checkSegments } from "./verify-segments.ts";
 
 const failed = (text: string): Check => ({ level: "error", text });
+const warned = (text: string): Check => ({ level: "warning", text });
 const seeLog = "See whether `quoratectl backup run` is running, and read its log.";
 
 /** What the cluster had when the check began. */
@@ -120,15 +124,25 @@ async function checkState(
   timeline: Timeline,
   path: string,
 ): Promise<Check[]> {
-  const { revision, atMs, warnings } = await rebuild(target, timeline, {}, path, work);
+  const rebuilt = await rebuild(target, timeline, {}, path, work);
+  const { revision, atMs, warnings } = rebuilt;
   const [problem] = checkDatabase(new NodeDisk(), path);
   if (problem !== undefined) return [failed(`the rebuilt database is damaged: ${problem.message}`)];
   const rows = await withDatabase(path, "read", (database) => liveKeys(database, [allKeys], digestOf));
   const checks: Check[] = [
     { level: "ok", text: `rebuilt revision ${revision} of ${timeText(atMs)}; keys: ${rows.size}` },
-    ...warnings.map((text): Check => ({ level: "warning", text })),
+    ...warnings.map(warned),
     ...((await inspect?.(path)) ?? []),
   ];
+  let lacksChange = false;
+  try {
+    checks.push(...(await fitUsers(target, timeline, rebuilt, path, work)).map(warned));
+  } catch (error) {
+    if (!(error instanceof UsersChangedError)) throw error;
+    // A running agent has had no time for a change after the start of this command.
+    lacksChange = "level" in goal || error.safeRevision < goal.revision;
+    checks.push((lacksChange ? failed : warned)(`${error.message}. ${error.advice}`));
+  }
   if (atMs > Date.now() + skewMsMax) {
     const text = "that time is in the future, so the clock of the agent or of this machine was wrong";
     // Without the cluster, nothing else tells the age of the backup.
@@ -139,6 +153,7 @@ async function checkState(
   if (age.level !== "ok") return [...checks, age];
   const comparison = await compare(client, revision, rows, work).catch((error: unknown) => notCompared(client, error));
   if (comparison.level === "error") return [...checks, comparison];
+  if (lacksChange) return [...checks, comparison, lacksUsers];
   if (typeof goal.auth === "string")
     return [...checks, comparison, age, { level: "warning", text: `users and roles were not compared: ${goal.auth}` }];
   return [...checks, comparison, isOlder(await withDatabase(path, "read", authStateOf), goal.auth) ? lacksUsers : age];
@@ -149,6 +164,19 @@ const checkNewest = (verifying: VerifyContext, timelines: readonly Timeline[]): 
     if (!(error instanceof UnrestorableError)) throw error;
     return [failed(`${error.message}. ${error.advice}`)];
   });
+
+/** No agent can mend an earlier timeline, so these are only warnings. */
+async function checkEarlierUsers(target: BackupTarget, timeline: Timeline, work: LongTask): Promise<Check[]> {
+  const spans = await spansWithUsers(target, timeline, work).catch((error: unknown) => {
+    // `checkSegments` reports the segments that cannot be read.
+    if (!(error instanceof SegmentError)) throw error;
+    return [];
+  });
+  const cause = "cannot be restored, because they follow a change of users that no snapshot has";
+  return spans
+    .filter(({ state }) => state === "usersChanged")
+    .map(({ first, last }) => warned(`revisions ${first} to ${last} of timeline ${timeline.name} ${cause}`));
+}
 
 /** This leaves time for a large snapshot and the pause after it. */
 const snapshotDelayMsMax = 3_600_000;
@@ -186,6 +214,7 @@ export async function verifyTarget(
   checks.push(...checkSnapshots(chooseTimeline(timelines, {}), (await storedSettings(target)).snapshotIntervalMs));
   for (const retained of retainedTimelines(timelines))
     checks.push(failed(`${retainedText(retained)}. ${retainedAdvice(target, retained)}`));
+  for (const timeline of timelines.slice(0, -1)) checks.push(...(await checkEarlierUsers(target, timeline, work)));
   for (const timeline of timelines) checks.push(...(await checkSegments(target, timeline, work)));
   return checks;
 }

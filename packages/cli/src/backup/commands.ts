@@ -27,7 +27,7 @@ const commands: readonly CtlCommand[] = [
     path: ["backup", "list"],
     usage: "<target>",
     help: "Prints the times and revisions that can be restored, and the gaps",
-    options: [],
+    options: [identityOption],
     run: async (c) => (await import("./read.ts")).listBackup(c),
   },
   {

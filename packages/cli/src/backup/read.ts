@@ -1,11 +1,13 @@
 /** The commands `backup list`, `backup verify` and `backup export`. */
 import {
+  BackupError,
   exportSnapshot,
+  type ListedSpan,
   retainedAdvice,
   retainedTimelines,
   retainedText,
-  type RevisionSpan,
   spansOf,
+  spansWithUsers,
   timeText,
   verifyTarget,
 } from "@quorate/backup";
@@ -19,38 +21,49 @@ import { asciiTable, columns } from "../print/table.ts";
 import { badArgs, expectArguments, writeOutOf } from "../invocation.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
-const stateTexts: Readonly<Record<RevisionSpan["state"], string>> = {
+const stateTexts: Readonly<Record<ListedSpan["state"], string>> = {
   restorable: "can be restored",
   unrecorded: "GAP: compacted or skipped before an agent read it",
   missing: "GAP: a segment is missing",
   baseless: "GAP: its snapshot is missing",
+  usersChanged: "GAP: follows a change of users that no snapshot has",
 };
+
+const spanJson = (history: string, { state, first, last, firstMs, lastMs }: ListedSpan) => ({
+  history,
+  state,
+  firstRevision: first,
+  lastRevision: last,
+  from: timeText(firstMs),
+  to: timeText(lastMs),
+});
 
 export async function listBackup(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = writeOutOf(c, "json", "table");
-  const [target, timelines] = await withTarget(
-    c,
-    name,
-    async (one) => [one, await one.existingTimelines({ isOutline: true })] as const,
-  );
-  const spans = timelines.flatMap(({ name: timeline, segments }) =>
-    spansOf(segments).map(({ state, first, last, firstMs, lastMs }) => ({
-      history: timeline,
-      state,
-      firstRevision: first,
-      lastRevision: last,
-      from: timeText(firstMs),
-      to: timeText(lastMs),
-    })),
-  );
+  const spans: ReturnType<typeof spanJson>[] = [];
+  const warnings: string[] = [];
+  await withTarget(c, name, async (target, work) => {
+    const timelines = await target.existingTimelines({ isOutline: true });
+    for (const timeline of timelines) {
+      const readable = timeline.isFolded ? await target.timeline(timeline) : timeline;
+      const listed = await spansWithUsers(target, readable, work).catch((error: unknown) => {
+        if (!(error instanceof BackupError)) throw error;
+        const text = `the last revisions of timeline ${timeline.name} were not checked for a change of users: ${error.message}.`;
+        warnings.push(`${text} ${error.advice ?? ""}`.trim());
+        return spansOf(timeline.segments);
+      });
+      spans.push(...listed.map((span) => spanJson(timeline.name, span)));
+    }
+    for (const retained of retainedTimelines(timelines))
+      warnings.push(`${retainedText(retained)}. ${retainedAdvice(target, retained)}`);
+  });
   const header = ["HISTORY", "FROM", "TO", "REVISIONS", "STATE"];
   const rows = spans.map((s) => [s.history, s.from, s.to, `${s.firstRevision}-${s.lastRevision}`, stateTexts[s.state]]);
-  const note = "The times are from the agent's clock. This list is made from names; backup verify reads the content.";
+  const note = "The times are from the agent's clock. Only backup verify reads all segments, and finds damage.";
   if (form === "json") c.io.out(`${JSON.stringify({ spans })}\n`);
   else c.io.out(form === "table" ? asciiTable(header, rows) : `${columns([header, ...rows])}\n${note}\n`);
-  for (const retained of retainedTimelines(timelines))
-    c.io.err(`Warning: ${retainedText(retained)}. ${escapeControls(retainedAdvice(target, retained))}\n`);
+  for (const warning of warnings) c.io.err(`Warning: ${escapeControls(warning)}\n`);
   return Exit.success;
 }
 
