@@ -11,7 +11,7 @@ afterAll(() => scope.close());
 let cluster: ServerCluster;
 beforeAll(async () => {
   cluster = await ServerCluster.start(scope, { program: "quorate", flags: ["--enable-v2"] });
-  await untilClusterVersion(cluster.endpoints);
+  await untilClusterVersion(cluster.members.map(({ peerUrl }) => peerUrl));
 });
 afterAll(() => cluster.stop());
 

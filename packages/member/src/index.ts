@@ -80,4 +80,5 @@ export { anonymous, type Requester } from "@quorate/state";
 export type { PeerCaller } from "./options.ts";
 export { bootstrapRow, compactsNearQuota } from "./records/settings.ts";
 export { drainLimitMs } from "./running/membership/3-proposal/removal-notice.ts";
+export { provisionalVersion } from "./running/versions/cluster-version-monitor.ts";
 export { shutdownLimits } from "./running/policy/shutdown-limits.ts";

@@ -95,7 +95,6 @@ export class QuorateServer {
     this.#access = access;
     this.#keyWait = keyWait;
     this.#audit = overrides.audit;
-    const versionJson = (): string => versionJsonOf(this.member);
     const host = new MemberPeerHost({
       memberId: storage.memberId,
       clusterId: storage.clusterId,
@@ -103,7 +102,7 @@ export class QuorateServer {
       member: () => this.member,
       access,
       metrics,
-      versionJson,
+      versionJson: () => versionJsonOf(this.member, "peer"),
       admitAdmin: (authorization) =>
         admitHttpAdmin(this.#users, this.#passwords, {
           header: (name) => (name === "authorization" ? authorization : undefined),
@@ -171,7 +170,7 @@ export class QuorateServer {
       cors: config.cors,
       advertisedUrls: config.advertiseClientUrls.map(({ text }) => text),
       hosts: config.hostWhitelist,
-      versionJson,
+      versionJson: () => versionJsonOf(this.member, "client"),
       metricsText: () => this.#metricsText(),
       gateway: () => this.#gateway,
       admitAdmin: (call) => admitHttpAdmin(this.#users, this.#passwords, call),

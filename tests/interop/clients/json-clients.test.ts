@@ -13,7 +13,6 @@ import {
   Scope,
   ServerCluster,
   type ServerMember,
-  untilClusterVersion,
   waitFor,
 } from "../../support/index.ts";
 
@@ -148,8 +147,6 @@ test.skipIf(patroni === undefined)(
   async () => {
     const cluster = await ServerCluster.start(scope, { program, flags: [cheapHashes] });
     await addUsers(clientAs(scope, cluster.endpoints));
-    // With `use_proxies`, Patroni reads the cluster version only once, and chooses the path of its requests by it.
-    await untilClusterVersion(cluster.endpoints);
     const first = await startNode("pg1", cluster.endpoints);
     await becomes(first, "primary");
     const second = await startNode("pg2", cluster.endpoints);
@@ -226,7 +223,6 @@ test.skipIf(patroni === undefined || !canTrace).each(Object.keys(outages))(
   "Patroni keeps its primary while its member, one of three, %s",
   async (outage) => {
     const cluster = await ServerCluster.start(scope, { program: "quorate" });
-    await untilClusterVersion(cluster.endpoints);
     const node = await startNode("pg1", cluster.endpoints, {});
     await node.process.waitForOutput(/the leader with the lock/, 60_000);
     const selected = [...node.process.output.matchAll(/Selected new etcd server (\S+)/g)].at(-1)?.[1];

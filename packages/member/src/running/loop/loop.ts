@@ -190,6 +190,7 @@ export class Loop {
         storage.startCompaction();
         this.#parts.snapshots.onApplied(effect.index);
         this.#parts.driver.onApplied();
+        this.#parts.clusterVersion.onApplied();
         return;
       case "stateReplaced":
         peers.replacePeers();

@@ -3,7 +3,7 @@ import type { MemberId } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { ClusterVersionMonitor } from "./cluster-version-monitor.ts";
-import { MemoryCluster } from "../../testing/cluster.ts";
+import { MemoryCluster, Node } from "../../testing/cluster.ts";
 import { partialContext } from "../../testing/context.ts";
 
 test("a leader that fails to set the cluster version tries again until it succeeds", async () => {
@@ -39,7 +39,7 @@ test("a leader that fails to set the cluster version tries again until it succee
 test("a leader asks for the versions of the members only while the cluster version can change", async () => {
   const clock = new VirtualClock();
   const downgrade = { targetVersion: "" };
-  const membership = { clusterVersion: "3.6.0", list: () => [{ id: 2n, peerUrls: [] }] };
+  const membership = { clusterVersion: "3.6.0", list: () => [{ id: 2n, peerUrls: [], clientUrls: [] }] };
   let questions = 0;
   const context = partialContext({
     clock,
@@ -81,4 +81,16 @@ test("a cluster rises to 3.7 when its last member has that version, and stays th
   }
   const rising = ["3.7.3 in 3.6.0", "3.7.3 in 3.6.0", "3.7.3 in 3.7.0"];
   expect(versions).toEqual([...rising, ...Array(3).fill("3.7.0 in 3.7.0")]);
+});
+
+test("a new cluster has its real version as soon as its late member serves, and not only at the next poll", async () => {
+  const cluster = new MemoryCluster();
+  for (const name of ["m1", "m2", "m3"]) cluster.nodes.set(name, new Node(name));
+  const { membership } = (await cluster.boot("m1")).stateMachine;
+  await cluster.boot("m2");
+  await cluster.clock.until(() => membership.clusterVersion !== "");
+  expect(membership.clusterVersion).toBe("3.0.0");
+  await cluster.settle((await cluster.boot("m3")).whenReady());
+  await cluster.clock.advance(50);
+  expect(membership.clusterVersion).toBe("3.6.0");
 });

@@ -13,6 +13,8 @@ import { memberVersions, needsV2Requests } from "./member-versions.ts";
 import type { Requests } from "../requests/requests.ts";
 
 const intervalMs = 4000;
+/** As in etcd, a new cluster has this version until all its members have answered. */
+export const provisionalVersion = "3.0.0";
 
 /** Returns the lowest version, or undefined if one is unknown. */
 function lowestOf(versions: readonly (SemanticVersion | undefined)[]): SemanticVersion | undefined {
@@ -29,6 +31,8 @@ export class ClusterVersionMonitor {
   readonly #requests: Pick<Requests, "propose" | "proposeV2">;
   #timer: Timer | undefined;
   #isDeciding = false;
+  /** The number of members that had published their client URLs when the last decision began. */
+  #published = 0;
   #stopped = false;
 
   constructor(context: MemberContext, requests: Pick<Requests, "propose" | "proposeV2">) {
@@ -57,6 +61,7 @@ export class ClusterVersionMonitor {
   check(): void {
     if (this.#stopped || this.#isDeciding || !this.#isLeader) return;
     this.#isDeciding = true;
+    this.#published = this.#countPublished();
     this.#decide()
       .catch((error: unknown) => {
         const text = errorText(error);
@@ -64,7 +69,18 @@ export class ClusterVersionMonitor {
       })
       .finally(() => {
         this.#isDeciding = false;
+        this.onApplied();
       });
+  }
+
+  /** Replaces the provisional version as soon as the last member runs, because members of etcd show it to clients. */
+  onApplied(): void {
+    const isProvisional = this.#context.membership.clusterVersion === provisionalVersion;
+    if (isProvisional && this.#countPublished() !== this.#published) this.check();
+  }
+
+  #countPublished(): number {
+    return this.#context.membership.list().filter(({ clientUrls }) => clientUrls.length > 0).length;
   }
 
   /** The version cannot rise above that of this member, so the others need not be asked. */
@@ -83,7 +99,7 @@ export class ClusterVersionMonitor {
     const lowest = lowestOf(versions);
     const isV2 = needsV2Requests(versions, clusterVersion);
     if (lowest === undefined) {
-      if (current === undefined) await this.#set("3.0.0", isV2);
+      if (current === undefined) await this.#set(provisionalVersion, isV2);
       return;
     }
     const { targetVersion } = this.#context.storage.stateMachine.downgrade;
