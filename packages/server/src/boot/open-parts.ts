@@ -82,15 +82,16 @@ export async function openServerParts(
     slowness.onTimer(lateMs);
   };
   const scheduler = newScheduler(clock);
+  const directory: ClusterDirectory = createPeerQueries(scheduler, logger, dial);
   const ports: MemberPorts = {
     clock,
     scheduler,
     random,
     disk,
     logger: logger.for("etcdserver/server.go:1", "raft"),
-    directory: createPeerQueries(scheduler, logger, dial) satisfies ClusterDirectory,
+    directory,
     observer: slowness.observing(metrics.store.observer),
-    ...(hooks?.peers && { peers: hooks.peers(config) }),
+    ...(hooks?.peers && { peers: hooks.peers(config, { clock, directory }) }),
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
       overrides.onWaiting?.();
