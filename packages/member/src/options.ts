@@ -165,6 +165,15 @@ export interface MemberPorts extends StoragePorts {
   readonly peers?: PeersPort;
   /** Opens the ports of a machine that runs no member yet. */
   readonly listen?: (host: WaitingHost) => Promise<{ close(): Promise<void> }>;
+  /** Called in each round of a bootstrap that waits for listed members. Its ports are open by then. */
+  readonly onMissingMembers?: (missing: MissingMembers) => void;
+}
+
+/** The members in `--initial-cluster` that have not answered. */
+export interface MissingMembers {
+  readonly names: readonly string[];
+  /** The others are a majority, so members of etcd would serve by now. */
+  readonly hasMajority: boolean;
 }
 
 /** Computes a SHA-256. The platform provides it. */
@@ -192,6 +201,8 @@ export interface PeersPort {
 export interface WaitingHost {
   /** What it waits for, in whole sentences. */
   readonly reason: string;
+  /** It waits for the bootstrap of `--initial-cluster`, where etcd runs a member without a leader. */
+  readonly awaitsBootstrap?: boolean;
   /** Answers `/quorate/identity`. */
   answer(body: string): Promise<string>;
   /** Takes a chunk of a backup. */

@@ -13,7 +13,7 @@ export * from "./node-random.ts";
 export { oneByOne } from "./one-by-one.ts";
 export { Port, type PortHandlers } from "./port.ts";
 export * from "./process-facts.ts";
-export { notifyReady, notifyStarted } from "./service-manager.ts";
+export { notifyReady, notifyStarted, ServiceManager } from "./service-manager.ts";
 export * from "./small-files.ts";
 export * from "./tls/index.ts";
 export { LogOutputs, type LogStyle, ZapLogger } from "./zap-logger.ts";

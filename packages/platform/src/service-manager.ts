@@ -65,27 +65,55 @@ function send(socket: string, text: string): Promise<void> {
   });
 }
 
-/**
- * A unit with `Type=notify`, as etcd's, waits for this call, and otherwise stops the process after 90 s. Does nothing if
- * systemd does not wait. Never rejects.
- *
- * @param variables the environment.
- */
-export async function notifyReady(
-  variables: Readonly<Record<string, string | undefined>>,
-  logger: Logger,
-): Promise<void> {
-  const { NOTIFY_SOCKET: socket = "" } = variables;
-  if (socket === "") return;
-  try {
-    await send(socket, "READY=1");
-    logger.log("info", "successfully notified init daemon");
-  } catch (cause) {
-    const error = `cannot send to ${socket}: ${errorText(cause)}`;
-    const advice = "if the unit has Type=notify, change it to Type=exec, or systemd stops this process";
-    logger.log("error", "failed to notify systemd for readiness", { error, advice });
+interface ServiceState {
+  /** A unit with `Type=notify`, as etcd's, waits for this, and otherwise stops the process after 90 s. */
+  readonly isReady: boolean;
+  /** One line for `systemctl status`. The next state replaces it. */
+  readonly status?: string;
+}
+
+/** Reports the state of this process to systemd. Does nothing if systemd does not listen. */
+export class ServiceManager {
+  readonly #socket: string;
+  readonly #logger: Logger;
+  #reported: Required<ServiceState> = { isReady: false, status: "" };
+  #sent: Promise<void> = Promise.resolve();
+
+  /** @param variables the environment. */
+  constructor(variables: Readonly<Record<string, string | undefined>>, logger: Logger) {
+    this.#socket = variables["NOTIFY_SOCKET"] ?? "";
+    this.#logger = logger;
+  }
+
+  /** Sends what has changed, after all earlier messages. A process that was ready stays so. Never rejects. */
+  notify({ isReady, status = "" }: ServiceState): Promise<void> {
+    const becomesReady = isReady && !this.#reported.isReady;
+    const lines = [
+      ...(becomesReady ? ["READY=1"] : []),
+      ...(status === this.#reported.status ? [] : [`STATUS=${status.replaceAll("\n", " ")}`]),
+    ];
+    this.#reported = { isReady: isReady || this.#reported.isReady, status };
+    if (this.#socket !== "" && lines.length > 0)
+      this.#sent = this.#sent.then(() => this.#send(lines.join("\n"), becomesReady));
+    return this.#sent;
+  }
+
+  async #send(text: string, becomesReady: boolean): Promise<void> {
+    try {
+      await send(this.#socket, text);
+      if (becomesReady) this.#logger.log("info", "successfully notified init daemon");
+    } catch (cause) {
+      if (!becomesReady) return;
+      const error = `cannot send to ${this.#socket}: ${errorText(cause)}`;
+      const advice = "if the unit has Type=notify, change it to Type=exec, or systemd stops this process";
+      this.#logger.log("error", "failed to notify systemd for readiness", { error, advice });
+    }
   }
 }
+
+/** Tells systemd that a process without further states is ready. Never rejects. */
+export const notifyReady = (variables: Readonly<Record<string, string | undefined>>, logger: Logger): Promise<void> =>
+  new ServiceManager(variables, logger).notify({ isReady: true });
 
 /**
  * Creates the file for which `systemctl start` waits with deploy/quorate.service. Does nothing without that unit.

@@ -3,6 +3,7 @@ import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import type { BootstrapPlan } from "../data-dir/first-log.ts";
 import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
+import { toJson } from "../records/json.ts";
 import { findJoinPlan, planFirstStart } from "./first-start.ts";
 import { startPortsOf } from "./start-ports.ts";
 import { emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
@@ -177,3 +178,41 @@ test.each([
     );
   },
 );
+
+test("a member with the state existing answers a waiting bootstrap, and joins after the others have reopened their ports", async () => {
+  const clock = new VirtualClock();
+  const names = ["m1", "m2", "m3"];
+  const report = { kind: "waiting", token: "", name: "", zone: "", condition: "empty", peerUrls: [], peers: [] };
+  let listensSinceMs = Number.POSITIVE_INFINITY;
+  /** The others wait until they have heard m3, and then need two seconds to create their logs. */
+  const stage = (): string => {
+    const sinceMs = clock.nowMs() - listensSinceMs;
+    return sinceMs < 1000 ? "waiting" : sinceMs < 3000 ? "closed" : "running";
+  };
+  const at = (waiting, running) => async () => ({ waiting, running, closed: { kind: "closed" } })[stage()];
+  const unavailable = brokenOff("it answers with the status 503", true);
+  const directory = {
+    identity: at(
+      answered({ status: 200, body: toJson({ ...report, seedPeers: [] }) }),
+      answered({ status: 404, body: "" }),
+    ),
+    members: at(unavailable, answered(view(names, ["m1", "m2"]))),
+    versions: at(unavailable, answered({ cluster: "3.0.0" })),
+  };
+  const options = {
+    name: "m3",
+    dataDir: "/data",
+    advertisePeerUrls: [urlOf("m3")],
+    initialCluster: new Map(names.map((name) => [name, [urlOf(name)]])),
+    initialClusterState: "existing",
+    initialClusterToken: "etcd-cluster",
+    learnersMax: 1,
+  };
+  const listen = async () => {
+    listensSinceMs = clock.nowMs();
+    return { close: async () => undefined };
+  };
+  const ports = startPortsOf(options, { clock, directory, listen, disk: new MemoryDisk(), logger: silentLogger });
+  ports.disk.makeDirectory("/data/member");
+  expect(await clock.finish(planFirstStart(options, ports))).toMatchObject({ kind: "join", memberId: 3n });
+});

@@ -25,6 +25,9 @@ const minVersion = { major: 3, minor: 0, patch: 0 };
  */
 const versionWaitMs = 15_000;
 const versionRetryMs = 500;
+const noVersionText =
+  "incompatible with current running cluster: no other member returned the cluster version; " +
+  "a new cluster has none until it has a leader";
 const urlComparisonText = (urls: readonly string[]): string => urls.join(",");
 
 /** The `--initial-cluster` text that etcd prints: sorted `name=url` pairs. */
@@ -200,12 +203,16 @@ async function settledWithin(promises: readonly Promise<unknown>[], ms: number, 
   timer?.cancel();
 }
 
+/** No other member has returned a list of members. */
+class NoClusterError extends BootError {}
+
 /** Returns the most useful of the errors: a list that does not match explains more than an unreachable member. */
 function notFoundError(errors: readonly unknown[]): BootError {
   const mismatch = errors.find((one) => one instanceof BootError);
   if (mismatch !== undefined) return mismatch;
   const [cause = "--initial-cluster contains no other member"] = errors;
-  return new BootError(`cannot fetch cluster info from peer urls: ${errorText(cause)} (--initial-cluster)`, { cause });
+  const message = `cannot fetch cluster info from peer urls: ${errorText(cause)} (--initial-cluster)`;
+  return new NoClusterError(message, { cause });
 }
 
 /**
@@ -235,19 +242,38 @@ export async function findRemotes(
   }
 }
 
-/** Finds the member that `member add` has prepared. @throws BootError if the flags do not match the cluster. */
-export async function planJoin(options: MemberOptions, ports: StartPorts): Promise<BootstrapPlan> {
+/** How a member joins a cluster whose bootstrap may need its answer first. */
+interface EarlyJoin<Waiting> {
+  /** It has waited for the bootstrap. The others then close their ports for a moment, while they create their logs. */
+  readonly hasWaited: boolean;
+  /** Returns undefined unless the others wait for their bootstrap. */
+  whyWait(): Promise<Waiting | undefined>;
+}
+
+/**
+ * Finds the member that `member add` has prepared, or that a new cluster lists.
+ *
+ * @throws BootError if the flags do not match the cluster.
+ */
+export async function planJoin<Waiting>(
+  options: MemberOptions,
+  ports: StartPorts,
+  early: EarlyJoin<Waiting>,
+): Promise<BootstrapPlan | Waiting> {
   checkConfiguration(options);
   const endMs = ports.clock.nowMs() + versionWaitMs;
-  do {
-    const plan = await tryJoin(options, ports);
-    if (plan !== undefined) return plan;
+  for (;;) {
+    const found = await tryJoin(options, ports).catch((error: unknown) => {
+      if (error instanceof NoClusterError) return error;
+      throw error;
+    });
+    if (found !== undefined && !(found instanceof NoClusterError)) return found;
+    const waiting = await early.whyWait();
+    if (waiting !== undefined) return waiting;
+    if (found !== undefined && !early.hasWaited) throw found;
+    if (ports.clock.nowMs() >= endMs) throw found ?? new BootError(noVersionText);
     await sleepOn(ports.clock, versionRetryMs);
-  } while (ports.clock.nowMs() < endMs);
-  throw new BootError(
-    "incompatible with current running cluster: no other member returned the cluster version; " +
-      "a new cluster has none until it has a leader",
-  );
+  }
 }
 
 /** Returns undefined while no member knows the cluster version. Their member lists may then be outdated too. */

@@ -16,6 +16,7 @@ import type { PeersFacts } from "./peers-verdict.ts";
 import type { StartPorts } from "./start-ports.ts";
 import { obstacleText } from "./start-text.ts";
 import {
+  awaitedBootstrap,
   type SeedPeerAnswer,
   decideStart,
   hasRun,
@@ -36,7 +37,14 @@ const warnMs = 10_000;
 interface Waiting {
   readonly kind: "wait";
   readonly reason: string;
+  readonly obstacle?: Obstacle;
 }
+
+const waitingFor = (options: MemberOptions, obstacle: Obstacle): Waiting => ({
+  kind: "wait",
+  reason: obstacleText(options, obstacle),
+  obstacle,
+});
 
 function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): BootstrapPlan {
   return {
@@ -70,7 +78,8 @@ async function askSeedPeer(options: MemberOptions, { machines }: StartPorts, url
   return { urls, finding, cluster, hasSameToken: compared.kind === "answer" && compared.value.isSame };
 }
 
-async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<StartFacts> {
+/** @param asksAlways asks the seed peers even if `decideStart` does not need their answers. */
+async function collectFacts(options: MemberOptions, ports: StartPorts, asksAlways = false): Promise<StartFacts> {
   const { initialCluster, initialClusterToken: token, name } = options;
   const line = ports.joiner === undefined ? options.initialClusterState : "join";
   const rejoin = options.rejoin === true ? "on" : "off";
@@ -81,7 +90,7 @@ async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<
     [...(memory.hasLostData ? memory.witnesses : []), ...others.values()].map((urls) => [urls.join(), urls]),
   );
   const ask = async (urls: Urls): Promise<SeedPeerAnswer> =>
-    needsAnswers({ line, rejoin })
+    asksAlways || needsAnswers({ line, rejoin })
       ? await askSeedPeer(options, ports, urls)
       : { urls, cluster: undefined, finding: undefined };
   const seedPeers = await Promise.all([...all.values()].map(ask));
@@ -133,7 +142,15 @@ async function act(
     case "bootstrap":
       return await planNew(options, ports);
     case "join-prepared":
-      return await planJoin(options, ports);
+      return await planJoin(options, ports, {
+        hasWaited: machine.awaitsBootstrap,
+        whyWait: async () => {
+          const obstacle = awaitedBootstrap(
+            await collectFacts({ ...options, bootstrapsWithMajority: false }, ports, true),
+          );
+          return obstacle && waitingFor(options, obstacle);
+        },
+      });
     case "apply": {
       invariant(ports.joiner !== undefined, "only quorate join has a joiner");
       const assigned = await ports.joiner.apply(machine);
@@ -182,9 +199,9 @@ async function act(
     case "wait":
     case "refuse": {
       await tellOfLoss(ports, action.obstacle, facts.peerUrls);
-      const reason = obstacleText(options, action.obstacle);
-      if (action.kind === "wait") return { kind: "wait", reason };
-      throw new BootError(reason);
+      const waiting = waitingFor(options, action.obstacle);
+      if (action.kind === "wait") return waiting;
+      throw new BootError(waiting.reason);
     }
   }
 }
@@ -223,10 +240,12 @@ export async function findJoinPlan(
     if (machine.directory.hasChanged()) throw new DirectoryChanged();
     if (result.kind === "join") await writeWitnessFile(options, disk, emptyWitnessFile);
     if (result.kind !== "wait") return result;
-    const { reason } = result;
+    const { reason, obstacle } = result;
     const isRepeated = reason === machine.reason && clock.nowMs() - warnedMs < warnMs;
     machine.reason = reason;
+    machine.awaitsBootstrap = obstacle?.kind === "silent-members" || obstacle?.kind === "no-cluster-yet";
     if (listens === "later") await machine.listen();
+    if (obstacle?.kind === "silent-members") ports.onMissingMembers?.(obstacle);
     if (isRepeated) continue;
     warnedMs = clock.nowMs();
     logger.log("warn", message, { reason, directory: machine.directory.text });

@@ -9,6 +9,12 @@ export function obstacleText(options: MemberOptions, obstacle: Obstacle): string
   if (obstacle.kind === "not-admitted") {
     return "--rejoin: the cluster has no member with this name or peer URL; add one with 'quoratectl member add'";
   }
+  if (obstacle.kind === "no-cluster-yet") {
+    return (
+      "the other members have not formed a cluster yet, and this one has --initial-cluster-state existing. A new cluster " +
+      "needs the state new on a majority of its members"
+    );
+  }
   if (obstacle.kind === "silent-members") {
     const members = obstacle.names.map((name) => `${name} at ${options.initialCluster.get(name)?.join(",")}`);
     return (

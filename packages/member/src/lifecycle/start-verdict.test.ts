@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { obstacleText } from "./start-text.ts";
-import { decideStart, needsAnswers } from "./start-verdict.ts";
+import { awaitedBootstrap, decideStart, needsAnswers } from "./start-verdict.ts";
 
 /** This member is m3. Its command line would bootstrap cluster 100 of the members 1, 2 and 3. */
 const initial = { clusterId: 100n, self: 3n, ids: [1n, 2n, 3n] };
@@ -144,4 +144,34 @@ test("a member that waits for its bootstrap names the errors of its connections"
   expect(obstacleText({ initialCluster: awaited }, action.obstacle)).toMatch(
     /^no answer yet from m1 at m1 and m2 at m2\..* Connections fail to m1: getaddrinfo ENOTFOUND m1$/,
   );
+});
+
+function factsOf(answers, line = "new") {
+  const seedPeers = answers.map((answer, at) => ({ urls: [`m${at + 1}`], ...answer }));
+  const awaited = new Map(seedPeers.map(({ urls }) => [urls[0], urls]));
+  const ids = [...answers.keys(), answers.length].map(BigInt);
+  const memory = { witnesses: [], hasLostData: false };
+  return { line, rejoin: "off", peerUrls: ["m3"], memory, awaited, initial: { ...initial, ids }, seedPeers };
+}
+
+test.each([
+  ["one of two", [silent], false],
+  ["one of three", [silent, silent], false],
+  ["two of three", [waits, silent], true],
+  ["two of three, one of which runs", [empty, silent], true],
+  ["two of four", [waits, silent, silent], false],
+  ["three of five", [waits, waits, silent, silent], true],
+])("a waiting bootstrap knows whether %s are a majority", (_who, answers, hasMajority) => {
+  expect(decideStart(factsOf(answers)).action.obstacle).toMatchObject({ kind: "silent-members", hasMajority });
+});
+
+test.each([
+  ["nobody answers", [silent, silent], undefined],
+  ["the others run without a leader", [empty, empty], undefined],
+  ["one member has data, and the other was wiped", [awaits, waits], undefined],
+  ["the others wait for it", [waits, waits], "no-cluster-yet"],
+  ["one member waits for it, and the other runs etcd", [waits, empty], "no-cluster-yet"],
+  ["one member waits, and the other is silent", [waits, silent], "silent-members"],
+])("what a member with the state existing waits for if %s", (_when, answers, kind) => {
+  expect(awaitedBootstrap(factsOf(answers, "existing"))?.kind).toBe(kind);
 });

@@ -4,11 +4,14 @@
  * Suppose that m1 and m2 are wiped while m3 is down. To m1 and m2, that looks like a first start, and they are a majority
  * that would serve an empty store. So a bootstrap waits until each listed member has shown that it has no data. The price
  * is that a new cluster needs all its machines once.
+ *
+ * An installer may start m3 only when m1 and m2 report success, which etcd's do as soon as they are a majority. So the
+ * waiting members report that at the same moment. It may also give m3 the state `existing`, and m3 then answers them too.
  */
 import { invariant, type MemberId } from "@quorate/base";
 import type { JoinerStatus } from "../peer-rpc/rejoin-messages.ts";
 import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-verdict.ts";
-import type { RemoteCluster, RemoteMember } from "../options.ts";
+import type { MissingMembers, RemoteCluster, RemoteMember } from "../options.ts";
 import { emptyWitnessFile, type WitnessFile } from "../data-dir/witness-file.ts";
 
 export type Urls = readonly string[];
@@ -44,6 +47,12 @@ export interface StartFacts {
   readonly memory: WitnessFile;
 }
 
+/** These listed members do not answer, so they may have the data of this cluster. */
+interface SilentMembers extends MissingMembers {
+  readonly kind: "silent-members";
+  readonly errors: readonly string[];
+}
+
 /** Why an empty directory bootstraps nothing. */
 export type Obstacle =
   /** The seed peer's cluster has this member: as one that has run, as one from `member add`, or under another token. */
@@ -52,8 +61,9 @@ export type Obstacle =
   | { readonly kind: "other-cluster"; readonly peer: SeedPeerAnswer }
   /** The seed peer does not answer, but its last answer showed a cluster. The witness file remembers that. */
   | { readonly kind: "silent-witness"; readonly peer: SeedPeerAnswer }
-  /** These listed members do not answer, so they may have the data of this cluster. */
-  | { readonly kind: "silent-members"; readonly names: readonly string[]; readonly errors: readonly string[] }
+  | SilentMembers
+  /** This member has the state `existing`, and the others have not bootstrapped their cluster yet. */
+  | { readonly kind: "no-cluster-yet" }
   /** This member has lost its data, and the cluster has removed it since. */
   | { readonly kind: "not-admitted" };
 
@@ -116,6 +126,25 @@ function deciderOf(seedPeers: readonly SeedPeerAnswer[]): SeedPeerAnswer | undef
   return best.find(({ finding }) => finding?.isLeader) ?? best[0];
 }
 
+function silentMembersOf({ seedPeers, awaited, initial }: StartFacts): SilentMembers | undefined {
+  const empty = seedPeers.filter((one) => one.isWaiting === true || hasAnswered(one)).map(({ urls }) => urls.join());
+  const names = [...awaited].flatMap(([name, urls]) => (empty.includes(urls.join()) ? [] : name));
+  if (names.length === 0) return undefined;
+  const errors = seedPeers.flatMap(({ urls, error }) => (error === undefined ? [] : `${urls.join()}: ${error}`));
+  return { kind: "silent-members", names, errors, hasMajority: 2 * names.length < initial.ids.length };
+}
+
+/**
+ * Decides for a member with the state `existing` that has found no cluster to join.
+ *
+ * @returns why it waits with open ports. Undefined if no bootstrap needs its answer.
+ */
+export function awaitedBootstrap(facts: StartFacts): Obstacle | undefined {
+  if (!facts.seedPeers.some(({ isWaiting }) => isWaiting)) return undefined;
+  if (facts.seedPeers.some(({ cluster }) => cluster?.members.some(hasRun))) return undefined;
+  return silentMembersOf(facts) ?? { kind: "no-cluster-yet" };
+}
+
 function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostData }: WitnessFile): StartAction {
   const { line, rejoin, seedPeers, initial } = facts;
   const first = (kind: Obstacle["kind"]): Obstacle | undefined => obstacles.find((one) => one.kind === kind);
@@ -140,11 +169,8 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
   const obstacle = first("other-cluster") ?? silent;
   if (obstacle !== undefined) return { kind: "refuse", obstacle };
   invariant(obstacles.length === 0, "an empty directory bootstraps a cluster despite an obstacle");
-  const empty = seedPeers.filter((one) => one.isWaiting === true || hasAnswered(one)).map(({ urls }) => urls.join());
-  const names = [...facts.awaited].flatMap(([name, urls]) => (empty.includes(urls.join()) ? [] : name));
-  if (names.length === 0) return { kind: "bootstrap" };
-  const errors = seedPeers.flatMap(({ urls, error }) => (error === undefined ? [] : `${urls.join()}: ${error}`));
-  return { kind: "wait", obstacle: { kind: "silent-members", names, errors } };
+  const missing = silentMembersOf(facts);
+  return missing === undefined ? { kind: "bootstrap" } : { kind: "wait", obstacle: missing };
 }
 
 /** Tells whether the verdict depends on the answers of the seed peers. */

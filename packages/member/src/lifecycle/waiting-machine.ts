@@ -55,6 +55,7 @@ function callerUrlsIn(question: ParsedRequest | undefined): readonly string[] {
 
 export class WaitingMachine implements WaitingHost {
   reason = "It is asking its seed peers.";
+  awaitsBootstrap = false;
   /** Handles the orders of `quorate init`. Undefined unless the machine runs `quorate start`. */
   readonly reservations: Reservations | undefined;
   readonly directory: WatchedDirectory;

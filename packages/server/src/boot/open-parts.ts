@@ -92,6 +92,7 @@ export async function openServerParts(
     directory,
     observer: slowness.observing(metrics.store.observer),
     ...(hooks?.peers && { peers: hooks.peers(config, { clock, directory }) }),
+    onMissingMembers: (missing) => overrides.onMissingMembers?.(missing),
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
       overrides.onWaiting?.();

@@ -1,6 +1,6 @@
 /** What a server that runs inside another program gets in place of the parts of its own process. */
 import type { Call, Disk } from "@quorate/base";
-import type { MemberOptions } from "@quorate/member";
+import type { MemberOptions, MemberPorts } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
 import type { NodeClock } from "@quorate/platform";
 import type { AuditOutput } from "../audit/audit-output.ts";
@@ -8,7 +8,7 @@ import type { PasswordThread } from "../auth/passwords.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
 import type { StartHooks } from "./start-hooks.ts";
 
-export interface ServerOverrides extends Pick<DialSettings, "portFor"> {
+export interface ServerOverrides extends Pick<DialSettings, "portFor">, Pick<MemberPorts, "onMissingMembers"> {
   readonly hooks?: StartHooks | undefined;
   /** Options for this start only, which the member has asked for when it stopped. */
   readonly once?: Partial<MemberOptions> | undefined;

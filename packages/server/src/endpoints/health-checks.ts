@@ -35,16 +35,14 @@ export async function handleHealth(
   const withLeader = member.isPendingVoter ? "PENDING VOTER" : "NOT READY";
   const waiting = member.lead === noMember ? "RAFT NO LEADER" : withLeader;
   const reason = notReady === undefined ? await unhealthyReason(member, query, writeStall) : `${waiting}: ${notReady}`;
-  if (reason === "") {
-    counters.success += 1;
-    sendText(call, 200, '{"health":"true","reason":""}');
-    return;
-  }
-  counters.failure += 1;
-  call.answer(503, `${JSON.stringify({ health: "false", reason })}\n`, {
-    "Content-Type": "text/plain; charset=utf-8",
-    "X-Content-Type-Options": "nosniff",
-  });
+  counters[reason === "" ? "success" : "failure"] += 1;
+  sendHealth(call, reason);
+}
+
+/** @param reason empty if the machine is healthy. */
+export function sendHealth(call: HttpCall, reason: string): void {
+  if (reason === "") sendText(call, 200, '{"health":"true","reason":""}');
+  else sendError(call, 503, JSON.stringify({ health: "false", reason }));
 }
 
 async function unhealthyReason(member: Member, query: URLSearchParams, writeStall: string): Promise<string> {
@@ -87,20 +85,24 @@ const checksOf: Readonly<Record<"livez" | "readyz", readonly string[]>> = {
 /** The check that fails with the reason why the member serves no clients. */
 const readOf = { livez: "serializable_read", readyz: "linearizable_read" } as const;
 
-/**
- * `/livez` and `/readyz`: all checks, or one check by its name. There is no check with an empty name.
- *
- * @param notReadyNow asked after the read, which can wait for a leader and succeed before the member serves clients.
- */
-export async function handleProbe(
-  member: Member,
-  counters: HealthCounters,
-  type: "livez" | "readyz",
-  check: string | undefined,
+/** A request for `/livez` or `/readyz`: all checks, or one check by its name. There is no check with an empty name. */
+interface HttpProbe {
+  readonly type: "livez" | "readyz";
+  readonly check: string | undefined;
+}
+
+/** Returns undefined if `path` is no probe. */
+export function probeAt(path: string): HttpProbe | undefined {
+  const [, type, check] = /^\/(livez|readyz)(?:\/(.*))?$/s.exec(path) ?? [];
+  return type === "livez" || type === "readyz" ? { type, check } : undefined;
+}
+
+/** @param run throws if the check fails. `isRead` marks the one that tells whether the machine serves clients. */
+export async function answerProbe(
+  { type, check }: HttpProbe,
   call: HttpCall,
   query: URLSearchParams,
-  notReady?: string,
-  notReadyNow?: () => Promise<string | undefined>,
+  run: (name: string, isRead: boolean) => Promise<void> | void,
 ): Promise<void> {
   if (check !== undefined && !checksOf[type].includes(check)) {
     sendError(call, 404, "404 page not found");
@@ -113,19 +115,42 @@ export async function handleProbe(
   let ok = true;
   for (const name of names) {
     try {
-      if (notReady !== undefined && name === readOf[type]) throw new Error(notReady);
-      await checks[name]?.(member);
-      const reason = name === readOf[type] ? await notReadyNow?.() : undefined;
-      if (reason !== undefined) throw new Error(reason);
-      counters.count(type, name, true);
+      await run(name, name === readOf[type]);
       lines.push(`[+]${name} ok\n`);
     } catch (error) {
       ok = false;
-      counters.count(type, name, false);
       lines.push(`[-]${name} failed: ${errorText(error)}\n`);
     }
   }
   const headers = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
   if (ok) call.answer(200, `${query.has("verbose") ? lines.join("") : ""}ok\n`, headers);
   else call.answer(503, `${lines.join("")}\n`, headers);
+}
+
+/**
+ * Answers a probe for a member.
+ *
+ * @param notReadyNow asked after the read, which can wait for a leader and succeed before the member serves clients.
+ */
+export function handleProbe(
+  member: Member,
+  counters: HealthCounters,
+  probe: HttpProbe,
+  call: HttpCall,
+  query: URLSearchParams,
+  notReady?: string,
+  notReadyNow?: () => Promise<string | undefined>,
+): Promise<void> {
+  return answerProbe(probe, call, query, async (name, isRead) => {
+    let hasPassed = false;
+    try {
+      if (notReady !== undefined && isRead) throw new Error(notReady);
+      await checks[name]?.(member);
+      const reason = isRead ? await notReadyNow?.() : undefined;
+      if (reason !== undefined) throw new Error(reason);
+      hasPassed = true;
+    } finally {
+      counters.count(probe.type, name, hasPassed);
+    }
+  });
 }

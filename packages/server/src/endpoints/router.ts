@@ -12,7 +12,7 @@ import { requestUrl } from "../http/request-url.ts";
 import { allowMethods, sendError, sendJson, sendText } from "../http/responses.ts";
 import type { HealthCounters } from "../metrics/health-counters.ts";
 import { debugVars } from "./debug-vars.ts";
-import { handleHealth, handleProbe } from "./health-checks.ts";
+import { handleHealth, handleProbe, probeAt } from "./health-checks.ts";
 import { SharedText } from "./shared-text.ts";
 import { handleV2Members } from "./v2-members.ts";
 
@@ -132,6 +132,7 @@ export class Router {
       return;
     }
     const path = at.pathname;
+    const probe = probeAt(path);
     if (notReady !== undefined && !metricsPath.test(path)) {
       sendError(call, 503, `not ready: ${notReady}`);
     } else if (path === "/version") {
@@ -147,22 +148,13 @@ export class Router {
         isLiveness ? stall : notReady,
         this.#parts.fileLoss?.() ?? this.#parts.writeStall?.(),
       );
-    } else if (path === "/livez" || path.startsWith("/livez/")) {
+    } else if (probe?.type === "livez") {
+      await handleProbe(member, health, probe, call, at.searchParams, stall);
+    } else if (probe?.type === "readyz") {
       await handleProbe(
         member,
         health,
-        "livez",
-        path === "/livez" ? undefined : path.slice(7),
-        call,
-        at.searchParams,
-        stall,
-      );
-    } else if (path === "/readyz" || path.startsWith("/readyz/")) {
-      await handleProbe(
-        member,
-        health,
-        "readyz",
-        path === "/readyz" ? undefined : path.slice(8),
+        probe,
         call,
         at.searchParams,
         notReady,

@@ -92,7 +92,7 @@ test("the v2 error for an invalid URL gives the reason", () => {
 test("a health check with an empty name does not exist, for any method", async () => {
   const probe = (method: string, check: string | undefined): Promise<Said> =>
     answerOf(method, "", (call) =>
-      handleProbe(member, new HealthCounters(), "livez", check, call, new URLSearchParams()),
+      handleProbe(member, new HealthCounters(), { type: "livez", check }, call, new URLSearchParams()),
     );
   expect(await probe("GET", undefined)).toMatchObject({ status: 200, body: "ok\n" });
   expect(await probe("GET", "")).toMatchObject({ status: 404 });

@@ -4,12 +4,16 @@ import type { Logger, Scheduler } from "@quorate/base";
 import { backupPath, type WaitingHost } from "@quorate/member";
 import { type JoinerRoutes, identityPath, listenAsJoiner } from "@quorate/peer";
 import { ConnectionBudget } from "@quorate/platform";
+import { answerProbe, probeAt, sendHealth } from "../endpoints/health-checks.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { gatewayPath } from "../gateway/gateway.ts";
 import { refuseAsNotReady } from "../gateway/not-ready.ts";
 import { ExtraListener } from "../http/extra-listener.ts";
-import { NodeHttpCall } from "../http/http-call.ts";
+import { type HttpCall, NodeHttpCall } from "../http/http-call.ts";
+import { requestUrl } from "../http/request-url.ts";
+import { sendError, sendText } from "../http/responses.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
+import { leaderMetrics } from "../metrics/member.ts";
 import { groupByAddress } from "../network/listen-addresses.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
 
@@ -20,16 +24,38 @@ interface WaitingParts {
   readonly tls: TlsPolicies;
 }
 
-function answerTo(path: string, reason: string): [status: number, text: string] {
-  if (/^\/livez(\/|$)/.test(path)) return [200, "ok\n"];
-  // As at a member, so that a client port in --peers is noticed.
-  if (path === identityPath) return [404, "404 page not found\n"];
-  if (path === "/health") return [503, `${JSON.stringify({ health: "false", reason: `NOT READY: ${reason}` })}\n`];
-  if (path !== "/metrics") return [503, `not ready: ${reason}\n`];
+function metricsOf({ reason, awaitsBootstrap }: WaitingHost): string {
   const metrics = new MetricsWriter();
+  if (awaitsBootstrap === true) leaderMetrics(metrics, { hasLeader: false, isLeader: false });
   metrics.own("quorate_machine_waiting", 1);
   metrics.own("quorate_machine_waiting_info", [[{ reason }, 1]]);
-  return [200, metrics.text()];
+  return metrics.text();
+}
+
+/**
+ * Before a bootstrap, each check that needs no quorum passes, as with etcd. A machine that waits for a running cluster
+ * passes only the probes for liveness, because a load balancer has better members to choose from.
+ */
+async function answer(call: HttpCall, host: WaitingHost, isClientPort: boolean): Promise<void> {
+  const { reason, awaitsBootstrap = false } = host;
+  const at = requestUrl(call.url);
+  if (at === undefined) return sendError(call, 400, "400 Bad Request");
+  const { pathname: path, searchParams: query } = at;
+  const probe = probeAt(path);
+  if (probe?.type === "livez") return await answerProbe(probe, call, query, () => undefined);
+  if (probe !== undefined && awaitsBootstrap) {
+    return await answerProbe(probe, call, query, (_name, isRead) => {
+      if (isRead) throw new Error(reason);
+    });
+  }
+  if (path === "/health") {
+    const isLiveness = query.get("serializable") === "true" && (awaitsBootstrap || !isClientPort);
+    return sendHealth(call, isLiveness ? "" : `NOT READY: ${reason}`);
+  }
+  if (path === "/metrics") return sendText(call, 200, metricsOf(host));
+  // As at a member, so that a client port in --peers is noticed.
+  if (path === identityPath) return sendError(call, 404, "404 page not found");
+  sendError(call, 503, `not ready: ${reason}`);
 }
 
 /** @throws the listener's error. */
@@ -41,18 +67,24 @@ export async function openWaitingPorts(
     [identityPath, async (body: Buffer) => ({ status: 200, body: await host.answer(body.toString()) })],
     [backupPath, (body: Buffer) => host.receive(body)],
   ]);
-  const handle: RequestListener = (request, response) => {
-    const { url = "" } = request;
-    const method = config.enableGrpcGateway ? gatewayPath(url) : undefined;
-    response.setHeader("Connection", "close");
-    if (method !== undefined) return refuseAsNotReady(new NodeHttpCall(request, response), method, host.reason);
-    const [status, text] = answerTo(url.replace(/\?.*/s, ""), host.reason);
-    const headers = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
-    response.writeHead(status, headers).end(text);
-  };
-  const shared = { scheduler, logger, handle, budget: new ConnectionBudget({ clock: scheduler.clock }) };
-  const clients = new ExtraListener({ ...shared, tls: tls.client, endpoint: "client", whyNoGrpc: () => host.reason });
-  const metrics = new ExtraListener({ ...shared, tls: tls.metrics, endpoint: "metrics" });
+  const handlerOf =
+    (isClientPort: boolean): RequestListener =>
+    (request, response) => {
+      const call = new NodeHttpCall(request, response);
+      const method = config.enableGrpcGateway ? gatewayPath(call.url) : undefined;
+      response.setHeader("Connection", "close");
+      if (method !== undefined) return refuseAsNotReady(call, method, host.reason);
+      answer(call, host, isClientPort).catch(() => call.abandon());
+    };
+  const shared = { scheduler, logger, budget: new ConnectionBudget({ clock: scheduler.clock }) };
+  const clients = new ExtraListener({
+    ...shared,
+    handle: handlerOf(true),
+    tls: tls.client,
+    endpoint: "client",
+    whyNoGrpc: () => host.reason,
+  });
+  const metrics = new ExtraListener({ ...shared, handle: handlerOf(false), tls: tls.metrics, endpoint: "metrics" });
   const peerUrls = config.listenPeerUrls.map((url) => url.text);
   const peers = await listenAsJoiner(peerUrls, routes, { clock: scheduler.clock, logger, tls: tls.peer });
   const close = (): Promise<void> => {

@@ -4,12 +4,19 @@ import { type FeatureGate, type ServerConfig, stageGates } from "../flags/index.
 import { healthAlarmName } from "../status/alarm-text.ts";
 import { zeroOrOne, type MetricsWriter } from "./exposition.ts";
 
+export function leaderMetrics(
+  w: MetricsWriter,
+  { hasLeader, isLeader }: Record<"hasLeader" | "isLeader", boolean>,
+): void {
+  w.gauge("etcd_server_has_leader", "1 while this member knows a leader, else 0.", zeroOrOne(hasLeader));
+  w.gauge("etcd_server_is_leader", "1 while this member leads the cluster, else 0.", zeroOrOne(isLeader));
+}
+
 /** Leadership, proposals, versions and alarms. */
 export function serverMetrics(w: MetricsWriter, member: Member, config: ServerConfig): void {
   const counters = member.counters();
   const id = hexId(member.id);
-  w.gauge("etcd_server_has_leader", "1 while this member knows a leader, else 0.", zeroOrOne(member.lead !== noMember));
-  w.gauge("etcd_server_is_leader", "1 while this member leads the cluster, else 0.", zeroOrOne(member.isLeader));
+  leaderMetrics(w, { hasLeader: member.lead !== noMember, isLeader: member.isLeader });
   w.gauge(
     "etcd_server_is_learner",
     "1 while this member is a learner and cannot vote, else 0.",

@@ -1,7 +1,15 @@
 import { isatty } from "node:tty";
 import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, diskErrorText, type MemberStopReason } from "@quorate/member";
-import { LogOutputs, NodeDisk, notifyReady, notifyStarted, tuneV8, warnOfResizes, ZapLogger } from "@quorate/platform";
+import {
+  LogOutputs,
+  NodeDisk,
+  notifyStarted,
+  ServiceManager,
+  tuneV8,
+  warnOfResizes,
+  ZapLogger,
+} from "@quorate/platform";
 import { AuditOutput } from "../audit/audit-output.ts";
 import { hasWalFiles } from "../boot/member-options.ts";
 import { authVariableIn } from "../auth/required-auth.ts";
@@ -145,10 +153,15 @@ async function serve(
     return 1;
   }
   const onStarted = (): void => notifyStarted(env, logger);
+  const manager = new ServiceManager(env, logger);
+  // An installer may start the missing members only when this one is ready.
+  const onMissingMembers: ServerOverrides["onMissingMembers"] = ({ names, hasMajority }) =>
+    void manager.notify({ isReady: hasMajority, status: `waiting for ${names.join(", ")} to bootstrap the cluster` });
   for (let once: Restart["once"]; ; ) {
     // A member that joins again has no data, but its cluster has passed this check.
     const authVariable = once === undefined ? authVariableIn(env) : undefined;
-    const end = await serveOnce(config, logger, env, { hooks, once, audit, onStarted, authVariable }, terminal);
+    const overrides = { hooks, once, audit, onStarted, onMissingMembers, authVariable };
+    const end = await serveOnce(config, logger, manager, overrides, terminal);
     if (typeof end === "number") {
       await audit?.drain();
       // A request to a peer may still fail, and its line would hide the cause of the exit.
@@ -165,7 +178,7 @@ type Restart = Extract<MemberStopReason, { kind: "rejoin" }>;
 async function serveOnce(
   config: ServerConfig,
   logger: ZapLogger,
-  env: Environment,
+  manager: ServiceManager,
   overrides: ServerOverrides,
   terminal: TerminalLog | undefined,
 ): Promise<number | Restart> {
@@ -208,7 +221,7 @@ async function serveOnce(
   server.serveClients().then(
     () => {
       overrides.hooks?.onServing?.();
-      return notifyReady(env, logger);
+      return manager.notify({ isReady: true });
     },
     (error: unknown) => {
       logger.log("fatal", "listener failed", { error: errorText(error) });
