@@ -22,7 +22,7 @@ import {
   type TxnRequest,
 } from "@quorate/api";
 import { concatBytes, emptyBytes, type LeaseId, utf8Decode, utf8Encode } from "@quorate/base";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { Leases } from "../leases.ts";
 import { RequestKind } from "../request.ts";
 import { memoryTables } from "../testing/memory-tables.ts";
@@ -537,5 +537,45 @@ describe("simple tokens", () => {
     const tokens = new SimpleTokens(offlineAuth.tokenTtlMs, () => offlineAuth.nowMs());
     tokens.add("abc", 7, "ann");
     expect([tokens.use("abc.7"), offlineAuth.hashPassword(b("p"))]).toEqual(["ann", ""]);
+  });
+});
+
+describe("rights after a change", () => {
+  const names = Array.from({ length: 20 }, (_, i) => `user ${i}`);
+
+  /** Each user has the role `app`, and the first ten have one of their own too. All have read a key. */
+  function crowded() {
+    const store = enabled();
+    for (const name of names) store.applyAll(addUser(name), grantRole(name, "app"));
+    for (const name of names.slice(0, 10)) store.applyAll(addRole(name), grantRole(name, name));
+    const readers = (key: string) =>
+      names.filter((name) => store.auth.checkKeys(store.as(name), "read", b(key)) === undefined);
+    expect(readers("r")).toEqual(names);
+    return { ...store, readers };
+  }
+
+  test.each<[string, Entry, string, string[], number]>([
+    ["a permission of an unused role", permit("other", READ, "k"), "k", [], 0],
+    ["a permission of one user's role", permit("user 3", READ, "k"), "k", ["user 3"], 2],
+    ["a permission of the role of all", forbid("app", "r", "s"), "r", [], 21],
+    ["the deletion of that role", deleteRole("app"), "r", [], 10],
+    ["a revoked role", revokeRole("user 0", "app"), "r", names.slice(1), 1],
+    ["the role root", grantRole("user 15", "root"), "k", ["user 15"], 0],
+    ["the deletion of a user", deleteUser("user 19"), "r", names.slice(0, 19), 0],
+    ["a new user", addUser("new"), "r", names, 0],
+  ])("after %s, only the changed rights are built again, once for equal roles", (_, change, key, expected, reads) => {
+    const { auth, applyAll, readers } = crowded();
+    applyAll(change);
+    const readRole = vi.spyOn(auth.roles, "get");
+    expect(readers(key)).toEqual(expected);
+    expect(readRole).toHaveBeenCalledTimes(reads);
+  });
+
+  test("a user or a role that is added again under its old name has none of its old rights", () => {
+    const { applyAll, readers } = crowded();
+    applyAll(deleteUser("user 0"), addUser("user 0"));
+    expect(readers("r")).toEqual(names.slice(1));
+    applyAll(deleteRole("app"), addRole("app"), grantRole("user 15", "app"));
+    expect(readers("r")).toEqual([]);
   });
 });

@@ -54,10 +54,12 @@ export interface AuthOptions {
 /** For a state machine that serves no clients. Its tokens never end, and a password of etcd 3.4 matches nothing. */
 export const offlineAuth: AuthOptions = { tokenTtlMs: 0, nowMs: () => 0, hashPassword: () => "" };
 
+/** What some roles permit together. The keys are collected at their first use. */
 interface Rights {
+  readonly roles: readonly string[];
   readonly isRoot: boolean;
-  readonly read: PermittedKeys;
-  readonly write: PermittedKeys;
+  read: PermittedKeys | undefined;
+  write: PermittedKeys | undefined;
 }
 
 const enabledKey = utf8Encode("authEnabled");
@@ -78,8 +80,10 @@ export class AuthStore {
   readonly #table: Tables["auth"];
   readonly #leases: Leases;
   readonly #isVersion37: () => boolean;
-  /** Of the users that have made a request since the last change. */
+  /** Of the users that have made a request since the last change of their record or of one of their roles. */
   readonly #rights: Map<string, Rights> = new Map();
+  /** Those that were created since the last change, by their roles. So users with the same roles share them. */
+  readonly #newRights: Map<string, Rights> = new Map();
   #isEnabled: boolean;
   #revision: number;
 
@@ -91,6 +95,8 @@ export class AuthStore {
   ) {
     this.users = userRecords(tables.authUsers);
     this.roles = roleRecords(tables.authRoles);
+    this.users.onWrite = (name) => void this.#rights.delete(name);
+    this.roles.onWrite = (role) => this.#forgetRole(role);
     this.tokens = new SimpleTokens(options.tokenTtlMs, () => options.nowMs());
     this.#table = tables.auth;
     this.#leases = leases;
@@ -121,30 +127,39 @@ export class AuthStore {
   /** Call this after each change of users or roles. */
   onChange(): void {
     this.#revision += 1;
-    this.#rights.clear();
+    this.#newRights.clear();
     const bytes = new Uint8Array(8);
     new DataView(bytes.buffer).setBigUint64(0, BigInt(this.#revision));
     this.#table.put(revisionKey, bytes);
   }
 
+  #forgetRole(role: string): void {
+    this.#newRights.clear();
+    for (const [name, { roles }] of this.#rights) if (roles.includes(role)) this.#rights.delete(name);
+  }
+
   #rightsOf(name: string): Rights | undefined {
     let rights = this.#rights.get(name);
     if (rights !== undefined) return rights;
-    const user = this.users.get(name);
-    if (user === undefined) return undefined;
-    const all = user.roles.flatMap((role) => this.roles.get(role)?.permissions ?? []);
-    const keysFor = (own: number): PermittedKeys =>
-      new PermittedKeys(
-        all.filter(({ type }) => type === own || type === PermissionType.READWRITE),
-        this.#isVersion37,
-      );
-    rights = {
-      isRoot: user.roles.includes(rootName),
-      read: keysFor(PermissionType.READ),
-      write: keysFor(PermissionType.WRITE),
-    };
+    const roles = this.users.get(name)?.roles;
+    if (roles === undefined) return undefined;
+    const key = JSON.stringify(roles);
+    rights = this.#newRights.get(key) ?? { roles, isRoot: roles.includes(rootName), read: undefined, write: undefined };
+    this.#newRights.set(key, rights);
     this.#rights.set(name, rights);
     return rights;
+  }
+
+  #keysOf(rights: Rights, access: "read" | "write"): PermittedKeys {
+    return (rights[access] ??= this.#collectKeys(rights.roles, access));
+  }
+
+  #collectKeys(roles: readonly string[], access: "read" | "write"): PermittedKeys {
+    const own: number = access === "read" ? PermissionType.READ : PermissionType.WRITE;
+    const permissions = roles
+      .flatMap((role) => this.roles.get(role)?.permissions ?? [])
+      .filter(({ type }) => type === own || type === PermissionType.READWRITE);
+    return new PermittedKeys(permissions, this.#isVersion37);
   }
 
   checkUser({ authRevision }: Requester): Denial {
@@ -163,7 +178,7 @@ export class AuthStore {
     if (!this.#isEnabled) return undefined;
     if (who.authRevision < this.#revision) return who.authRevision === 0 ? "userEmpty" : "authOldRevision";
     const rights = this.#rightsOf(who.username);
-    return rights !== undefined && (rights.isRoot || rights[access].contains(key, rangeEnd))
+    return rights !== undefined && (rights.isRoot || this.#keysOf(rights, access).contains(key, rangeEnd))
       ? undefined
       : this.#deny(who.username, access, key, rangeEnd);
   }

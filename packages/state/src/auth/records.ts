@@ -68,6 +68,8 @@ const roleCodec: ProtoCodec<RoleRecord> = messageCodec({
 export class Records<T extends { readonly name: string }> {
   readonly #table: StateTable;
   readonly #codec: ProtoCodec<T>;
+  /** Called with the name of each record that is written or deleted. */
+  onWrite: (name: string) => void = () => undefined;
 
   constructor(table: StateTable, codec: ProtoCodec<T>) {
     this.#table = table;
@@ -88,10 +90,12 @@ export class Records<T extends { readonly name: string }> {
 
   put(record: T): void {
     this.#table.put(bytesOfText(record.name), this.#codec.encode(record));
+    this.onWrite(record.name);
   }
 
   delete(name: string): void {
     this.#table.delete(bytesOfText(name));
+    this.onWrite(name);
   }
 }
 
