@@ -29,6 +29,8 @@ test.each([
   ["two rows of 17 kB share a page", 1, 17_000, 17_000, false],
   ["two rows of 20 kB would save nothing", 1, 20_000, 20_000, true],
   ["a large value stays alone", 1, 300, 1_000_000, true],
+  ["a small row stays out of the last page of a large value", 1, 1_000_000, 100, true],
+  ["a small row fills the last page of a value of 40 kB", 1, 40_000, 100, false],
 ])("the end of a leaf: %s", (_, rows, size, nextBytes, isComplete) => {
   expect(isLeafComplete(rows, size, nextBytes, 4096)).toBe(isComplete);
 });

@@ -8,7 +8,8 @@
  * used           0.56  0.75  0.84  0.90 ◀ complete
  * ```
  *
- * The price is that a read of one row reads and checks its whole leaf.
+ * The price is that a read of one row reads and checks its whole leaf. So a large value stays alone, even if its last page
+ * has room.
  */
 import { pagesFor } from "./page-checksum.ts";
 
@@ -22,6 +23,7 @@ export const pairPagesMax = 16;
 /** Tells whether a leaf with `rows` rows and `bytes` should leave a row of `nextBytes` to the next leaf. */
 export function isLeafComplete(rows: number, bytes: number, nextBytes: number, pageSize: number): boolean {
   const pages = pagesFor(bytes, pageSize);
+  if (pages >= pairPagesMax) return true;
   const grownPages = pagesFor(bytes + nextBytes, pageSize);
   if (grownPages === pages) return false;
   if (rows === 1 && pages > 1 && grownPages <= pairPagesMax && grownPages < pages + pagesFor(nextBytes, pageSize))

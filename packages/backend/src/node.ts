@@ -173,6 +173,10 @@ export class TreeNode {
     return this.values[index] as Uint8Array;
   }
 
+  valueToKeep(index: number): Uint8Array {
+    return this.value(index);
+  }
+
   isBucket(index: number): boolean {
     return this.flags[index] === bucketElement;
   }

@@ -32,6 +32,10 @@ export interface PageMemory {
 /** Estimated memory of a page object in addition to the page itself. */
 export const pageCost = 150;
 
+/** A value may keep a leaf alive that is so many times larger. Leaves above `smallLeafBytesMax` get the lower factor. */
+const keptFactor = { ofSmallLeaf: 16, ofLargeLeaf: 2 } as const;
+const smallLeafBytesMax = 64 * 1024;
+
 /** Allocates memory for `size` bytes. */
 export function pageMemory(size: number): PageMemory {
   const words = new Uint32Array(size >>> 2);
@@ -154,6 +158,17 @@ export class Page {
       (this.#words[word] as number) +
       (this.#words[word + 1] as number);
     return this.#bytes.subarray(start, start + (this.#words[word + 2] as number));
+  }
+
+  /**
+   * Like `value`, for a caller that may keep it. A minor part of a leaf with several pages is copied. bbolt puts at least
+   * two rows into a leaf, so a value of 100 bytes could otherwise keep megabytes alive.
+   */
+  valueToKeep(index: number): Uint8Array {
+    const value = this.value(index);
+    if (this.overflow === 0) return value;
+    const factor = this.length > smallLeafBytesMax ? keptFactor.ofLargeLeaf : keptFactor.ofSmallLeaf;
+    return this.length > factor * value.length ? value.slice() : value;
   }
 
   /** Whether the value at `index` is a nested bucket. Only for leaves. */

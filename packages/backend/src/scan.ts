@@ -62,7 +62,7 @@ export class RowScan {
     for (let i = first; i < stop; i++) {
       if (node.isBucket(i)) continue;
       this.visited += 1;
-      const more = this.#visit(node.key(i), node.value(i));
+      const more = this.#visit(node.key(i), this.#borrows ? node.value(i) : node.valueToKeep(i));
       invariant(this.#view.version === this.#version, "the batch was changed or the view was closed during a range");
       if (more === false || this.visited >= this.#limit) return false;
     }

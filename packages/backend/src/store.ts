@@ -11,6 +11,9 @@ import { ValueAllocator } from "./value-allocator.ts";
 /** Shorter runs of pages are written synchronously, because passing them to a thread would take longer. */
 const threadBytesMin = 64 * 1024;
 
+/** bbolt puts up to four large values into a leaf. This is enough for four of the default maximum size. */
+const sharedLeafBytesMax = 8 * 1024 * 1024;
+
 /** Readers of one tree. They need the pages that transactions after `txid` freed. */
 export interface Pin {
   readonly txid: number;
@@ -27,6 +30,9 @@ interface Write {
 
 /** Where a page with overflow is read to. Only a leaf goes into a pool, because the cache keeps branches. */
 type LargeMemory = "own" | "borrowed" | PageMemoryPool;
+
+const isSharedLeaf = ({ leaf, count, overflow, length }: Page): boolean =>
+  leaf && count > 1 && overflow + 1 >= pairPagesMax && length <= sharedLeafBytesMax;
 
 /** Memory and place in the file for a page that is being encoded. */
 export interface PageSpace {
@@ -63,6 +69,8 @@ export class PageStore {
   #fileSize: number;
   /** The most pages that readers have kept from being reused. The file may have grown by them. */
   exemptPages = 0;
+  /** See `DatabaseReader`. */
+  overflowBytesRead = 0;
   readonly #pins: Pin[] = [];
   #writes: Write[] = [];
   /** Pages for the next tree, and pages of the newest tree that are not in the file yet. */
@@ -74,6 +82,8 @@ export class PageStore {
    */
   readonly #borrowedMemory: PageMemory;
   #borrowed: Page | undefined;
+  /** The last large leaf with several rows. The cache may not take it, and each of its rows would read it again. */
+  #sharedLeaf: Page | undefined;
   #scanMemory: PageMemoryPool | undefined;
   /** Memory for the next pages that are read. */
   #readMemory: PageMemory = pageMemory(0);
@@ -117,6 +127,15 @@ export class PageStore {
     );
   }
 
+  /** Tells whether a page has overflow pages, without reading these. The answer of a damaged page may be wrong. */
+  hasOverflow(id: number): boolean {
+    const page = this.#cache.peek(id) ?? this.#encoded.get(id) ?? this.#unwritten.get(id) ?? this.#lastBorrowed(id);
+    if (page !== undefined) return page.overflow > 0;
+    const head = new Uint8Array(pageHeaderSize);
+    this.readAt(head, id * this.pageSize);
+    return readU32(head, 12) > 0;
+  }
+
   /** Like `page`, for the read of one row. A leaf with several pages may be borrowed. */
   pageForRow(id: number): Page {
     return this.#cache.get(id) ?? this.#inMemory(id) ?? this.#lastBorrowed(id) ?? this.#load(id, "borrowed");
@@ -150,8 +169,9 @@ export class PageStore {
     }
   }
 
-  /** Returns a page that may not be in the file yet. */
+  /** Returns a page that is in memory outside the cache. It may not be in the file yet. */
   #inMemory(id: number): Page | undefined {
+    if (this.#sharedLeaf?.id === id) return this.#sharedLeaf;
     const page = this.#encoded.get(id) ?? this.#unwritten.get(id);
     return page !== undefined && this.#encodingMemory.isReused(page) ? page.copyTo(pageMemory(page.length)) : page;
   }
@@ -203,7 +223,9 @@ export class PageStore {
       if (isBorrowed) this.#borrowed = undefined;
       return this.#readInto(id, isBorrowed ? this.#borrowedMemory : pageMemory(length), length);
     });
+    this.overflowBytesRead += page.overflow * this.pageSize;
     if (isBorrowed) this.#borrowed = page;
+    else if (typeof large === "string" && isSharedLeaf(page)) this.#sharedLeaf = page;
     return page;
   }
 
@@ -351,6 +373,7 @@ export class PageStore {
     const page = new Page(space.bytes, space.words, space.base, space.length);
     this.#encoded.set(page.id, page);
     if (this.#borrowed?.id === page.id) this.#borrowed = undefined;
+    if (this.#sharedLeaf?.id === page.id) this.#sharedLeaf = undefined;
     if (this.#encodingMemory.isReused(page)) this.#cache.drop(page.id);
     else this.#cache.add(page);
   }

@@ -314,6 +314,8 @@ export class TreeWriter {
   /** Whether `child` and its sibling at `index` fit into one node. */
   #fits(parent: TreeNode, index: number, child: TreeNode): boolean {
     const sibling = parent.children[index] as number | TreeNode;
+    // Otherwise the removal of a small row would read the large values next to it.
+    if (child.leaf && typeof sibling === "number" && this.store.hasOverflow(sibling)) return false;
     const node = typeof sibling === "number" ? this.store.peek(sibling) : sibling;
     const size = (node instanceof TreeNode ? node.size : node.usedBytes()) + child.size;
     if (size <= this.store.pageSize * 0.75) return true;

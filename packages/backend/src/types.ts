@@ -60,13 +60,18 @@ export type RowVisitor = (key: Uint8Array, value: Uint8Array) => boolean | undef
 /**
  * Reads one view of the database.
  *
- * Returned bytes are not copied: they are parts of cached pages, or memory of the caller of `put`. They never change
- * and stay valid after the view is closed, but each keeps up to 64 KiB of memory alive. Copy small values that you keep
- * for long.
+ * Returned bytes are mostly parts of cached pages, or memory of the caller of `put`. They never change and stay valid
+ * after the view is closed. A value from `get` or `range` keeps up to 64 KiB of memory alive, or twice its size. A key, and
+ * the value of a cursor, keep their whole leaf. Copy what you keep for long.
  *
  * Every method except `bucket` throws if the bucket does not exist in this view.
  */
 export interface DatabaseReader {
+  /**
+   * The size of the overflow pages that were read from this file so far. A small row can share its leaf with megabytes, so
+   * the number and the size of its rows do not limit the work of a step.
+   */
+  readonly overflowBytesRead: number;
   /** Returns the handle of a bucket, or undefined if the bucket does not exist in this view. */
   bucket(name: Uint8Array, parent?: Bucket): Bucket | undefined;
   /** Returns the value of `key`, or undefined if there is no such row or if it is a nested bucket. */

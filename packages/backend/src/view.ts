@@ -25,6 +25,10 @@ export class TreeView implements DatabaseReader {
     this.states = states;
   }
 
+  get overflowBytesRead(): number {
+    return this.store.overflowBytesRead;
+  }
+
   bucket(name: Uint8Array, parent?: Bucket): Bucket | undefined {
     const bucket = this.registry.handle(name, parent);
     return this.state(bucket).exists ? bucket : undefined;
@@ -38,7 +42,7 @@ export class TreeView implements DatabaseReader {
     }
     const index = node.search(key);
     if (index < 0 || node.isBucket(index)) return undefined;
-    return this.store.isBorrowed(node) ? node.value(index).slice() : node.value(index);
+    return this.store.isBorrowed(node) ? node.value(index).slice() : node.valueToKeep(index);
   }
 
   range(

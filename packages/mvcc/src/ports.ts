@@ -15,6 +15,8 @@ export type BorrowedRowVisitor = (key: Uint8Array, value: Uint8Array) => boolean
 
 /** The rows of the bucket `key`, ordered by unsigned bytes. Reads see all earlier writes, also uncommitted ones. */
 export interface RowStore {
+  /** Grows by the size of each large leaf that is read from the disk. Even the read of a small row can need one. */
+  readonly overflowBytesRead: number;
   /** Sets a row. The store keeps both arrays, so the caller must not change them any more. */
   put(key: Uint8Array, value: Uint8Array): void;
   /**

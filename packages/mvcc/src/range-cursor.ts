@@ -13,6 +13,7 @@ import {
   SortTarget,
 } from "./range-query.ts";
 import type { RowReads } from "./row-reads.ts";
+import { RowCopies } from "./row-slab.ts";
 import { SortedRuns } from "./sorted-runs.ts";
 
 /** When sorting by value, this number of bytes makes a row count as one more. */
@@ -48,6 +49,7 @@ interface SortColumns {
   readonly sub: WordColumn;
   readonly target: NumberColumn;
   readonly values: Uint8Array[];
+  readonly copies: RowCopies;
   readonly runs: SortedRuns;
 }
 
@@ -141,7 +143,7 @@ export class RangeCursor {
   }
 
   /**
-   * Continues until about `keysMax` keys are visited, or the rows have about `bytesMax` bytes, or the range is done.
+   * Continues until about `keysMax` keys are visited, or about `bytesMax` bytes are read, or the range is done.
    * A step may return no rows, because collecting, sorting and counting takes steps too.
    */
   step(keysMax: number, bytesMax: number): RangeSlice | RangeCompacted {
@@ -152,7 +154,7 @@ export class RangeCursor {
     }
     const rows: Uint8Array[] = [];
     this.#walk.left = keysMax;
-    if (this.#phase === "gather") this.#gather(keysMax === Number.POSITIVE_INFINITY);
+    if (this.#phase === "gather") this.#gather(bytesMax, keysMax === Number.POSITIVE_INFINITY);
     if (this.#phase === "emit") this.#emit(bytesMax, rows);
     if (this.#phase === "sorted") this.#emitSorted(bytesMax, rows);
     if (this.#phase === "count") this.#countRest();
@@ -210,10 +212,11 @@ export class RangeCursor {
   }
 
   /** @param unbounded whether the caller wants the whole range in one step. */
-  #gather(unbounded: boolean): void {
-    const { main, sub, target, values, runs } = this.#gathered as SortColumns;
+  #gather(bytesMax: number, unbounded: boolean): void {
+    const { main, sub, target, values, copies, runs } = this.#gathered as SortColumns;
     const { index, reads } = this.#host;
     const { records } = index;
+    const lastBytes = reads.bytes + bytesMax;
     while (this.#nextMatch()) {
       this.#matched += 1;
       const { record } = this.#walk;
@@ -223,13 +226,13 @@ export class RangeCursor {
       let weight = 1;
       if (this.#target === SortTarget.value) {
         const value = valueOf(reads.row(mainRevision, records.sub(record)));
-        values.push(value);
+        values.push(copies.keep(value));
         this.#valueBytes += value.length;
         weight += Math.floor(value.length / bytesPerWeight);
       } else if (this.#target === SortTarget.version) target.push(records.version(record));
       else if (this.#target === SortTarget.create) target.push(records.createRevision(record));
       // Sorting a run is enough work for one step.
-      if (runs.add(weight) && !unbounded) return;
+      if ((runs.add(weight) || reads.bytes >= lastBytes) && !unbounded) return;
     }
     if (!this.#walk.ended) return;
     this.#more = this.#limit > 0 && this.#matched > this.#limit;
@@ -273,12 +276,14 @@ export class RangeCursor {
     return row.length;
   }
 
-  /** Adds a row to `rows`. @returns its stored size, because reading and sorting take time for the whole row. */
+  /** Adds a row to `rows`. @returns the bytes that were read for it, which can be far more than it has. */
   #fetch(main: number, sub: number, rows: Uint8Array[]): number {
-    const row = this.#host.reads.row(main, sub);
+    const { reads } = this.#host;
+    const before = reads.bytes;
+    const row = reads.row(main, sub);
     rows.push(this.#keysOnly ? withoutValue(row) : row);
     this.#emitted += 1;
-    return row.length;
+    return reads.bytes - before;
   }
 }
 
@@ -291,7 +296,8 @@ function gatherBy(target: SortTarget, descend: boolean): SortColumns {
   const byNumber = (a: number, b: number): number => sign * (column.at(a) - column.at(b));
   const byValue = (a: number, b: number): number =>
     sign * compareBytes(values[a] as Uint8Array, values[b] as Uint8Array);
-  return { main, sub, target: column, values, runs: new SortedRuns(target === SortTarget.value ? byValue : byNumber) };
+  const runs = new SortedRuns(target === SortTarget.value ? byValue : byNumber);
+  return { main, sub, target: column, values, copies: new RowCopies(), runs };
 }
 
 function successor(key: Uint8Array): Uint8Array {

@@ -123,7 +123,7 @@ export class RestoreJob {
       bytes += row.length;
       return bytes < bytesPerStep;
     };
-    const visited = this.#rows.range(this.#builder.nextKey, lastBound, visit, rowsMax);
+    const visited = this.#rows.range(this.#builder.nextKey, lastBound, visit, rowsMax, true);
     if (visited >= rowsMax || bytes >= bytesPerStep) return false;
     this.#leases = this.#builder.takeLeases();
     this.#onRestored(this.revision);

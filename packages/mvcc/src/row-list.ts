@@ -22,6 +22,7 @@ const revisionScale = 2 ** 31;
 const searchWork = 4;
 export const listedRowWork = 64;
 const workPerStep = 2048;
+const bytesPerStep = 256 * 1024;
 
 /** The wanted rows of the revisions `[from, to)`. `collect` finds them in the key index, and then `step` reads them. */
 export class RowList implements HistoryReader {
@@ -95,12 +96,14 @@ export class RowList implements HistoryReader {
 
   step(changesMax: number, visit: ChangeVisitor): boolean {
     this.#sorted ??= Float64Array.from(this.#found).sort();
-    const { rows, compactRevision } = this.#store();
+    const { reads, compactRevision } = this.#store();
+    const lastBytes = reads.bytes + bytesPerStep;
     for (const end = Math.min(this.#next + changesMax, this.length); this.#next < end; this.#next++) {
+      if (reads.bytes >= lastBytes) return false;
       const listed = this.#sorted[this.#next] as number;
       const main = this.#from + Math.floor(listed / revisionScale);
       const isTombstone = listed % 2 === 1;
-      const row = rows.get(revisionKey(main, (listed % revisionScale) >>> 1, isTombstone));
+      const row = reads.get(revisionKey(main, (listed % revisionScale) >>> 1, isTombstone));
       // If a revision changes a key twice, a compaction to exactly this revision removes the first row.
       if (row === undefined && main <= compactRevision) continue;
       invariant(row !== undefined, "a change is in the key index, but its row is missing", () => ({ main }));

@@ -6,7 +6,7 @@ import { revisionBytes, writeRevision } from "./revision.ts";
 export class RowReads {
   readonly #rows: RowStore;
   readonly #key: Uint8Array = new Uint8Array(revisionBytes);
-  /** Bytes of all rows that were read so far. */
+  /** The work of all reads so far: for each, the size of its row, or of the pages from the disk if that is more. */
   bytes = 0;
 
   constructor(rows: RowStore) {
@@ -16,9 +16,16 @@ export class RowReads {
   /** Returns the row of a put. The index has this put, so its row must exist. */
   row(main: number, sub: number): Uint8Array {
     writeRevision(this.#key, main, sub);
-    const row = this.#rows.get(this.#key);
+    const row = this.get(this.#key);
     invariant(row !== undefined, "a put is in the key index, but its row is missing", () => ({ main, sub }));
-    this.bytes += row.length;
+    return row;
+  }
+
+  /** Like `RowStore.get`. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    const before = this.#rows.overflowBytesRead;
+    const row = this.#rows.get(key);
+    this.bytes += Math.max(row?.length ?? 0, this.#rows.overflowBytesRead - before);
     return row;
   }
 }

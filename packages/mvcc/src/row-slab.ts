@@ -11,9 +11,9 @@ const slabBytes = 64 * 1024;
 export class RowSlab {
   #slab: Uint8Array = new Uint8Array(0);
   #used = 0;
-  readonly #rows: RowStore;
+  readonly #rows: Pick<RowStore, "room">;
 
-  constructor(rows: RowStore) {
+  constructor(rows: Pick<RowStore, "room">) {
     this.#rows = rows;
   }
 
@@ -27,5 +27,27 @@ export class RowSlab {
     const start = this.#used;
     this.#used += size;
     return this.#slab.subarray(start, start + size);
+  }
+}
+
+/** Most holders have only a few rows, and drop them at once. */
+const uncopiedMax = 16;
+
+/**
+ * Gives rows that are kept for many steps memory of their own, so that their length is what they need. A row from the
+ * store keeps its page alive, or the slab of that page.
+ */
+export class RowCopies {
+  #slab: RowSlab | undefined;
+  #count = 0;
+
+  /** Returns the same bytes. */
+  keep(row: Uint8Array): Uint8Array {
+    if (++this.#count <= uncopiedMax) return row;
+    if (row.length > slabBytes / 4 && row.buffer.byteLength <= row.length * (9 / 8)) return row;
+    this.#slab ??= new RowSlab({ room: (_keyBytes, size) => new Uint8Array(size) });
+    const copy = this.#slab.take(row.length);
+    copy.set(row);
+    return copy;
   }
 }

@@ -6,15 +6,26 @@ import {
   type ResponseHeader,
 } from "@quorate/api";
 import type { PartMeter, Steps } from "@quorate/base";
-import type { MvccStore, RangeQuery, RevisionRefusal, SortOrder, SortTarget } from "@quorate/mvcc";
+import {
+  type MvccStore,
+  type RangeQuery,
+  type RevisionRefusal,
+  RowCopies,
+  type SortOrder,
+  type SortTarget,
+} from "@quorate/mvcc";
 
 /** What is read between two checks of the work. */
 const keysPerPart = 256;
 const bytesPerPart = 256 * 1024;
 /** Reading this number of bytes counts as one more unit of work. */
-export const bytesPerWork = 1024;
+const bytesPerWork = 1024;
 /** Memory of a pair in addition to its bytes. */
 const pairCost = 110;
+
+/** Returns the work of the reads since `reads.bytes` was `bytesBefore`. It includes bytes that no response has. */
+export const readWork = ({ reads }: MvccStore, bytesBefore: number): number =>
+  Math.floor((reads.bytes - bytesBefore) / bytesPerWork);
 
 /** Converts a range request to a query of the store. */
 export function toRangeQuery(request: RangeRequest): RangeQuery {
@@ -47,6 +58,7 @@ export class RangeReader {
   /** Whether the store may accept compactions between two parts. */
   readonly #pin: boolean;
   readonly #bytesMax: number;
+  readonly #copies: RowCopies = new RowCopies();
   #bytes = 0;
 
   constructor(store: MvccStore, meter: PartMeter, pin: boolean, bytesMax: number) {
@@ -67,7 +79,7 @@ export class RangeReader {
     if (refusal !== undefined) return revisionErrorCode(refusal);
     const before = this.#store.reads.bytes;
     const outcome = this.#store.rangeAt(toRangeQuery(request), newest);
-    this.#countReads(before);
+    this.#meter.count(readWork(this.#store, before));
     if (outcome.kind !== "ok") return revisionErrorCode(outcome);
     const kvs: Uint8Array[] = [];
     if (!this.add(kvs, outcome.rows)) return "responseTooLarge";
@@ -86,7 +98,7 @@ export class RangeReader {
       for (;;) {
         const before = this.#store.reads.bytes;
         const slice = cursor.step(keysPerPart, bytesPerPart);
-        this.#countReads(before);
+        this.#meter.count(readWork(this.#store, before));
         if (slice.kind === "compacted") return "compacted";
         if (!this.add(kvs, slice.rows)) return "responseTooLarge";
         this.#meter.count(slice.done ? slice.rows.length : keysPerPart);
@@ -99,16 +111,11 @@ export class RangeReader {
     return { header: header(newest), kvs, more: cursor.more, count: cursor.count };
   }
 
-  /** Counts the bytes that were read from the store, also those of values that the response does not have. */
-  #countReads(bytesBefore: number): void {
-    this.#meter.count(Math.floor((this.#store.reads.bytes - bytesBefore) / bytesPerWork));
-  }
-
   /** Adds rows to a response. @returns false if the response of the transaction would be too large. Then it adds none. */
   add(kvs: Uint8Array[], rows: readonly Uint8Array[]): boolean {
     for (const row of rows) this.#bytes += row.length + pairCost;
     if (this.#bytes > this.#bytesMax) return false;
-    for (const row of rows) kvs.push(row);
+    for (const row of rows) kvs.push(this.#copies.keep(row));
     return true;
   }
 }

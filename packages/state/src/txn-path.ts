@@ -2,7 +2,7 @@ import { type Compare, CompareResult, CompareTarget, type RequestOp, type TxnReq
 import { compareBytes, emptyBytes, type LeaseId, type PartMeter, type Steps } from "@quorate/base";
 import { type KeyRevisions, keyWork, leaseOf, type MvccStore, valueOf } from "@quorate/mvcc";
 import type { OperationCounts } from "./operation-counts.ts";
-import { bytesPerWork } from "./range-reader.ts";
+import { readWork } from "./range-reader.ts";
 
 const noLease = 0n as LeaseId;
 /** A search compares its keys with many stored ones. So each kilobyte of a key counts as several visited keys. */
@@ -96,8 +96,9 @@ export class PathChooser {
   }
 
   #rowOf(state: KeyRevisions): Uint8Array {
+    const before = this.#store.reads.bytes;
     const row = this.#store.row(state.modRevision, state.modSub);
-    this.#meter.count(Math.floor(row.length / bytesPerWork));
+    this.#meter.count(readWork(this.#store, before));
     return row;
   }
 }

@@ -16,7 +16,7 @@ import type { Leases } from "./leases.ts";
 import { LeaseUpdater } from "./lease-updater.ts";
 import type { OperationCounts } from "./operation-counts.ts";
 import type { ApplyResult } from "./apply-result.ts";
-import { bytesPerWork, header, RangeReader } from "./range-reader.ts";
+import { header, RangeReader, readWork } from "./range-reader.ts";
 import type { TxnPath } from "./txn-path.ts";
 
 /** Number of keys that are deleted between two checks of the work. */
@@ -93,9 +93,11 @@ export class TxnRun {
     if (requestPut !== undefined) {
       if (requestPut.prevKv || requestPut.ignoreValue || requestPut.ignoreLease) this.#host.counts.add("range");
       const previous: Uint8Array[] = [];
+      const before = this.#host.store.reads.bytes;
       this.#keep(previous, this.#host.putIn(this.#txn, requestPut));
       // The value may come from the store.
-      this.#meter.count((this.#txn.changes.at(-1) as KeyChange).row.length >> 10);
+      const writeWork = (this.#txn.changes.at(-1) as KeyChange).row.length >> 10;
+      this.#meter.count(Math.max(writeWork, readWork(this.#host.store, before)));
       return responseOp({ responsePut: { header: header(this.#txn.revision), prevKv: previous[0] } });
     }
     if (requestRange === undefined || requestRange.rangeEnd.length > 0) return undefined;
@@ -148,9 +150,9 @@ export class TxnRun {
     for (const change of changes) {
       // Reading large values counts as more work.
       if (change !== changes[0] && this.#meter.add(0)) yield* this.#pause();
-      const row = this.#host.previous(change);
-      if (row !== undefined) this.#meter.count(Math.floor(row.length / bytesPerWork));
-      this.#keep(prevKvs, row);
+      const before = this.#host.store.reads.bytes;
+      this.#keep(prevKvs, this.#host.previous(change));
+      this.#meter.count(readWork(this.#host.store, before));
     }
   }
 

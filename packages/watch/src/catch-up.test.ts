@@ -1,7 +1,8 @@
 /** Watchers that start in the past, and compactions. */
 import { DiskError, utf8Encode } from "@quorate/base";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { scaled } from "../../../tests/support/scale.ts";
+import { WatchGroup } from "./watch-group.ts";
 import { createWatcher, everything, revisionsOf, TestClient, WatchWorld } from "./testing/watch-world.ts";
 
 const bytes = utf8Encode;
@@ -111,4 +112,31 @@ test("the history of long keys and large values is read without keeping them, an
   expect(events.map((step) => WatchWorld.kv(step).value)).toEqual(rounds.map(value));
   const before = rounds.map((round) => (round === 1 ? undefined : value(round - 1)));
   expect(events.map((step) => WatchWorld.kv(step).previous)).toEqual(before);
+});
+
+test.each([
+  ["rows that the index has listed", { key: bytes("a"), rangeEnd: bytes("b"), startRevision: 2 }, 40, 100],
+  ["previous rows", { ...everything, withPrevious: true, startRevision: 52 }, 0, 50],
+])("a step reads at most one large leaf for %s", (_, spec, others, events) => {
+  const world = new WatchWorld();
+  const keys = Array.from({ length: 50 }, (_, i) => `a${i}`);
+  for (const put of keys) {
+    world.apply({ put });
+    for (let i = 0; i < others; i++) world.apply({ put: "other" });
+  }
+  world.apply({ delete: "a", end: "b" });
+  const { rows } = world.store;
+  rows.leafBytes = 1e6;
+  const read = [];
+  const { step } = Object.getOwnPropertyDescriptors(WatchGroup.prototype);
+  const spy = vi.spyOn(WatchGroup.prototype, "step").mockImplementation(function () {
+    const before = rows.overflowBytesRead;
+    step.value.call(this);
+    read.push(rows.overflowBytesRead - before);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const client = new TestClient(world.hub);
+  const { id } = createWatcher(world, client, spec);
+  world.settle();
+  expect([client.events.get(id).length, Math.max(...read)]).toEqual([events, 1e6]);
 });

@@ -230,7 +230,12 @@ export class WatchGroup {
       if (revision <= this.#readableFrom) return undefined;
       if (isKnown) return last;
       this.#row.read(row);
-      return this.#feed.store.previousRow(row.subarray(this.#row.keyStart, this.#row.keyEnd), revision);
+      const { store } = this.#feed;
+      const before = store.reads.bytes;
+      const previous = store.previousRow(row.subarray(this.#row.keyStart, this.#row.keyEnd), revision);
+      // The row itself counts with its event.
+      this.#bytesLeft -= store.reads.bytes - before - (previous?.length ?? 0);
+      return previous;
     };
     this.keys.search(key);
     this.#event = new EncodedEvent(key, row, revision, isDeletion, findPrevious);

@@ -71,6 +71,9 @@ export function rowsOf(backend: Backend): RowStore {
   const { batch } = backend;
   const bucket = backend.bucket(utf8Encode("key"));
   return {
+    get overflowBytesRead() {
+      return batch.overflowBytesRead;
+    },
     put: (key, value) => batch.put(bucket, key, value),
     room: (keyBytes, valueBytes) => batch.allocateValue(keyBytes, valueBytes),
     delete: (key) => {

@@ -11,6 +11,9 @@ export class MemoryRows implements RowStore {
   #rows: Row[] = [];
   /** The number of rows that `get` and `range` have read. */
   visited = 0;
+  /** Each `get` counts as the read of a leaf of this size. */
+  leafBytes = 0;
+  overflowBytesRead = 0;
 
   /** All rows in order. */
   get all(): readonly Row[] {
@@ -38,6 +41,7 @@ export class MemoryRows implements RowStore {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.visited += 1;
+    this.overflowBytesRead += this.leafBytes;
     const at = this.#lowerBound(key);
     return this.#is(at, key) ? this.#rows[at]?.value : undefined;
   }

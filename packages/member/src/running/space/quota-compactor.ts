@@ -110,10 +110,11 @@ export class QuotaCompactor {
       const visit = (key: Uint8Array, row: Uint8Array): boolean => {
         revision = mainOf(key);
         from = Uint8Array.of(...key, 0);
+        const readBefore = stateMachine.store.reads.bytes;
         const cost = this.#resource.costOf(decodeKeyValue(row).key, revision, row.length);
         writtenBytes += cost.writtenBytes;
         freedBytes += cost.freedBytes;
-        leftBytes -= row.length + cost.freedBytes;
+        leftBytes -= row.length + Math.max(cost.freedBytes, stateMachine.store.reads.bytes - readBefore);
         return leftBytes > 0 && (writtenBytes < dueBytes || !budget.isOver);
       };
       if (rowsOf(backend).range(from, revisionBound(last + 1), visit, slice.rows) === 0) return;
