@@ -7,7 +7,7 @@ import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
 import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
 import { ownBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
-import { Operator, patient, put, restart, runAgentHere } from "./support.ts";
+import { Operator, patient, put, restart, revisionOf, runAgentHere } from "./support.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -111,4 +111,20 @@ test("the events from before a lost connection count towards the next snapshot",
   expect(count("saved a snapshot")).toBe(1);
   await ship(30);
   await waitFor("the second snapshot", () => count("many events were shipped") === 1, patient);
+});
+
+test("an agent that begins at the revision of a jump leaves no gap, also across its restart", slow, async () => {
+  const { member, client, operator } = await setUp("plain");
+  await put(client, "k");
+  await restart(member, client, () => member.flags.push("--force-new-cluster"));
+  const first = await revisionOf(client);
+  expect(first).toBeGreaterThan(1e9);
+  const agent = operator.startAgent();
+  await agent.waitForOutput(/following the cluster/);
+  await agent.stop();
+  const second = operator.startAgent();
+  await second.waitForOutput(/following the cluster/, 20_000);
+  await Promise.all(["a", "b", "c"].map((key) => put(client, key)));
+  await operator.shipped(client);
+  expect(await operator.spans()).toMatchObject([[{ state: "restorable", first, last: first + 3 }]]);
 });

@@ -1,5 +1,17 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
-import { ctl, ctlOk, realBinary, Scope, ServerCluster } from "../support/index.ts";
+import {
+  ctl,
+  ctlOk,
+  ownBinary,
+  realBinary,
+  runProgram,
+  Scope,
+  ServerCluster,
+  serverCommand,
+  waitFor,
+} from "../support/index.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -85,3 +97,48 @@ describe.skipIf(realBinary("etcd-3.6") === undefined)("the quota of the database
     expect(lines("put after => 0 OK").length).toBe(2);
   });
 });
+
+test.for([
+  ["a restore", "quorate"],
+  ["a restore", "etcd-3.6"],
+  ["a forced start", "quorate"],
+])(
+  "after %s with NOSPACE, compact, defrag and disarm let %s write again",
+  { timeout: 90_000 },
+  async ([how, program], { skip }) => {
+    skip(serverCommand(program) === undefined);
+    const flags = [`--quota-backend-bytes=${2 * 1024 * 1024}`];
+    const cluster = await ServerCluster.start(scope, { program, members: 1, flags });
+    const [member] = cluster.members;
+    const options = { endpoints: cluster.endpoints };
+    const revisionNow = async () =>
+      /"revision":(\d+)/.exec(await ctlOk(["endpoint", "status", "-w", "json"], options))[1];
+    for (let i = 0; (await ctl(["put", `full${i}`, largeValue], options)).code === 0; i++) expect(i).toBeLessThan(100);
+    await ctlOk(["del", "full", "--prefix"], options);
+    const old = await revisionNow();
+    const file = join(scope.dir(), "full.db");
+    await ctlOk(["snapshot", "save", file], options);
+    await member.stop();
+    if (how === "a restore") {
+      rmSync(member.dataDir, { recursive: true });
+      const { name, dataDir, peerUrl } = member;
+      const own = [
+        `--name=${name}`,
+        `--initial-cluster=${name}=${peerUrl}`,
+        `--initial-advertise-peer-urls=${peerUrl}`,
+      ];
+      const restore = ["snapshot", "restore", file, `--data-dir=${dataDir}`, ...own];
+      expect(await runProgram(ownBinary("quorateutl"), restore)).toMatchObject({ code: 0 });
+    } else member.flags.push("--force-new-cluster");
+    member.start();
+    await waitFor("the alarm", async () => (await ctl(["alarm", "list"], options)).stdout.includes("NOSPACE"));
+    expect((await ctl(["get", "full0", `--rev=${old}`], options)).stderr).toContain("has been compacted");
+    for (const step of [
+      ["compact", "--physical", await revisionNow()],
+      ["defrag"],
+      ["alarm", "disarm"],
+      ["put", "k", "v"],
+    ])
+      await ctlOk(step, options);
+  },
+);

@@ -35,7 +35,7 @@ async function goOnAlone(disk: RecordingDisk, options: MemberOptions): Promise<{
   const keys = stateMachine.store.countOf(new Uint8Array([0]), new Uint8Array([0]));
   if (options.jumpRevision === true) {
     expect(stateMachine.store.compactRevision).toBeGreaterThan(1e9);
-    expect(stateMachine.store.revision).toBe(stateMachine.store.compactRevision);
+    expect(stateMachine.store.revision).toBe(stateMachine.store.compactRevision + 1);
     // A member that joins must get the raised revision with a snapshot, so the log must begin after the jump.
     expect(storage.initial.entries.filter(({ data }) => Buffer.from(data).includes("revision-jump"))).toEqual([]);
   }

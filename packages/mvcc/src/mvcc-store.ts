@@ -4,6 +4,7 @@ import { HashCache, HashJob, type KvHash } from "./hash-kv.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { withoutValue } from "./key-value.ts";
 import { finishedCompact, readMark, scheduledCompact, writeMark } from "./meta-keys.ts";
+import { revisionKey } from "./revision.ts";
 import { RevisionPins } from "./revision-pins.ts";
 import type { MetaStore, RowStore } from "./ports.ts";
 import { type CursorHost, RangeCursor } from "./range-cursor.ts";
@@ -84,6 +85,11 @@ export class MvccStore implements TxnHost, CursorHost {
   /** Reads below this revision are refused. −1 if the store was never compacted. */
   get compactRevision(): number {
     return this.#compactRevision;
+  }
+
+  /** Tells whether a jump has led to this revision, as long as no compaction has removed its row. */
+  isJump(revision: number): boolean {
+    return this.rows.get(revisionKey(revision, 0, false))?.length === 0;
   }
 
   /** The revision of the last compaction that has deleted all its rows, or −1. */

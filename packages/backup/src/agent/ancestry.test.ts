@@ -144,3 +144,8 @@ test("events give the same sample as a snapshot, and it ends after 1,000 rows", 
   expect([sample.last, sample]).toEqual([1001, sampleOf(database, 1012)]);
   expect(extendSample(sample, revisions.slice(-1))).toBe(sample);
 });
+
+test("two jumps without a write between them count as one", async () => {
+  const [cluster, backup] = [await databaseOf("a b ^ ^ c"), await databaseOf("a b")];
+  expect(ancestryByRows(cluster, backup, 3)).toMatchObject({ hasDiverged: false, jumpedTo: 2003 });
+});

@@ -20,15 +20,20 @@ export interface Ancestry {
   readonly jumpedTo: number | undefined;
 }
 
-/** Returns the first jump after `last`, and the last revision with a row before it. A jump leaves a row without content. */
+/**
+ * Returns the first jump after `last`, and the last revision with a row before it. A jump leaves a row without content.
+ * Jumps without a write between them count as one.
+ */
 function findJump({ batch }: Backend, last: number): { before: number; to: number } | undefined {
   const cursor = batch.cursor(keyBucket);
   let before = 1;
+  let to: number | undefined;
   for (let has = cursor.first(); has; has = cursor.next()) {
-    if (mainOf(cursor.key) > last && cursor.value.length === 0) return { before, to: mainOf(cursor.key) };
-    before = mainOf(cursor.key);
+    if (mainOf(cursor.key) > last && cursor.value.length === 0) to = mainOf(cursor.key);
+    else if (to === undefined) before = mainOf(cursor.key);
+    else break;
   }
-  return undefined;
+  return to === undefined ? undefined : { before, to };
 }
 
 /** Returns the revisions of the oldest row, of the last one that fits the sample, and of the first one that contradicts it. */

@@ -1,6 +1,6 @@
 /** The revisions of a cluster, complete and without gaps, from one watch of all keys. */
 import { encodeKeyValue } from "@quorate/api";
-import { hexId } from "@quorate/base";
+import { emptyBytes, hexId } from "@quorate/base";
 import { type Client, ClientError, CompactedError, isTemporary, Status, type WatchEvent } from "@quorate/client";
 import { allKeys, isCompacted, isCompactedError } from "@quorate/keys";
 import { type RowChange, encodeChanges, type Recorded } from "../format/events.ts";
@@ -9,6 +9,9 @@ import type { AgentContext } from "./context.ts";
 import type { Overlap } from "./decisions.ts";
 
 export type Revision = Pick<Recorded, "revision" | "changes">;
+
+/** The mark of the revision to which a restore or a recovery has jumped. No watch delivers its empty row. */
+const jumpMark = digestOf(encodeChanges([{ isDeletion: false, row: emptyBytes }]));
 
 function toRevisions(events: readonly WatchEvent[]): Revision[] {
   const revisions: Revision[] = [];
@@ -71,7 +74,8 @@ export async function* revisionsAfter(
   { last, mark }: Tail,
   signal: AbortSignal,
 ): AsyncGenerator<Revision[], void> {
-  for await (const revisions of watchRevisions(client, clusterId, mark === noMark ? last + 1 : last, signal)) {
+  const first = mark === noMark || mark === jumpMark ? last + 1 : last;
+  for await (const revisions of watchRevisions(client, clusterId, first, signal)) {
     const repeated = revisions[0]?.revision === last ? revisions.shift() : undefined;
     if (repeated !== undefined && digestOf(repeated.changes) !== mark) throw new Error("the cluster was replaced");
     yield revisions;
@@ -84,7 +88,7 @@ export async function findOverlap(
   clusterId: string,
   tail: Tail,
 ): Promise<Overlap> {
-  if (await isCompacted(client, Math.max(1, tail.last - 1), signal)) return "unknown";
+  if (tail.mark === jumpMark || (await isCompacted(client, Math.max(1, tail.last - 1), signal))) return "unknown";
   // Every timeline begins without keys.
   if (tail.last === 1) return "same";
   if (tail.mark === noMark) return "different";

@@ -51,7 +51,7 @@ const options: readonly Option[] = [
     name: "mark-compacted",
     kind: "bool",
     fallback: "false",
-    help: "Mark all older revisions as compacted; required with --bump-revision, implied by --cluster",
+    help: "Mark the new revision as compacted, and not only the older ones; required with --bump-revision, except with --cluster",
   },
   {
     name: "initial-memory-map-size",

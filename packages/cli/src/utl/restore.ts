@@ -58,7 +58,7 @@ function parseCluster(c: UtlContext, text: string): Cluster {
   return new Map([...parseInitialCluster(text)].map(([name, urls]) => [name, urls.map((url) => url.text)]));
 }
 
-/** Returns `--bump-revision`, or `fallback`, which implies `--mark-compacted`. @throws CommandError */
+/** Returns `--bump-revision`, or `fallback`, which needs no `--mark-compacted`. @throws CommandError */
 function revisionBump(c: UtlContext, fallback: number): number {
   const { options } = c;
   const bump = options.given("bump-revision") ? options.number("bump-revision") : fallback;
@@ -110,6 +110,7 @@ async function restore(c: UtlContext, backupPath: string, target: Target, ports:
       memberId: member.id,
       skipChecksum: c.options.bool("skip-hash-check"),
       bumpRevision: bump,
+      marksCompacted: c.options.bool("mark-compacted"),
       dropsSpaceAlarms,
     },
     ports,

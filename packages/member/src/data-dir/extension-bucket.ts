@@ -35,8 +35,10 @@ export function originOf(
   backend: Backend,
   { revision, compactRevision }: Pick<MvccStore, "revision" | "compactRevision">,
 ): number {
-  let sum = revision > 1 ? crc32cUpdate(0, utf8Encode(`${revision} ${compactRevision}`)) : 0;
   const cursor = backend.batch.cursor(utf8Encode("key"));
+  // Tools differ in whether they compact the revision to which they jump. Their restores still have the same data.
+  const isJump = compactRevision === revision - 1 && cursor.last() && cursor.value.length === 0;
+  let sum = revision > 1 ? crc32cUpdate(0, utf8Encode(`${revision} ${isJump ? revision : compactRevision}`)) : 0;
   for (let rows = 0, found = cursor.last(); found && rows < comparedRows; rows++, found = cursor.prev()) {
     sum = crc32cUpdate(sum, cursor.value);
   }

@@ -46,20 +46,24 @@ function machineWith(backup: Uint8Array = withChecksum(database), diskOptions: M
 }
 
 test.each([
-  [0, 3, -1],
-  [100, 103, 103],
+  [0, 3, { a: -1, b: -1 }, ""],
+  [1, 4, { a: 4, b: 4 }, ""],
+  [100, 103, { a: 102, b: 102 }, ""],
+  [100, 103, { a: 103, b: 103 }, "ab"],
+  // etcdutl and earlier releases always compact the new revision.
+  [100, 103, { a: 102, b: 103 }, "b"],
 ])(
-  "members that were restored with a bump of %d form the new cluster after a power cut, at revision %d",
-  async (bumpRevision, revision, compacted) => {
+  "members that were restored with a bump of %d form the new cluster after a power cut, at revision %d, compacted to %j",
+  async (bumpRevision, revision, compacted, marking) => {
     const restored = new MemoryCluster();
     for (const name of ["a", "b"]) {
       const { disk, restore, logged } = machineWith();
-      await restore({ memberId: idOf(name), bumpRevision });
+      await restore({ memberId: idOf(name), bumpRevision, marksCompacted: marking.includes(name) });
       disk.crash();
       restored.nodes.set(name, new Node(name, disk));
-      const bump = { "latest-revision": 3, "bump-amount": 100, "new-latest-revision": 103 };
+      const bump = { "latest-revision": 3, "bump-amount": bumpRevision, "new-latest-revision": revision };
       expect(logged.filter(([message]) => message.includes("revision")).map(([, fields]) => fields)).toEqual(
-        bumpRevision === 0 ? [] : [bump, { revision }],
+        bumpRevision === 0 ? [] : [bump, { revision: compacted[name] }],
       );
     }
     const a = await restored.boot("a");
@@ -68,7 +72,7 @@ test.each([
       expect([id, clusterId]).toEqual([idOf(options.name), cluster.clusterId]);
       expect(stateMachine.membership.list()).toEqual(cluster.members);
       expect([stateMachine.appliedState.index, stateMachine.store.revision]).toEqual([2, revision]);
-      expect(stateMachine.store.compactRevision).toBe(compacted);
+      expect(stateMachine.store.compactRevision).toBe(compacted[options.name]);
     }
     expect(valueAt(b, "k")).toBe("2");
     await restored.clock.until(() => restored.leader() !== undefined);

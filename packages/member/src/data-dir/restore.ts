@@ -73,6 +73,8 @@ export interface RestoreOptions {
   readonly skipChecksum: boolean;
   /** Raises the revision by this number and marks all older ones as compacted. 0: changes nothing. */
   readonly bumpRevision: number;
+  /** The raised revision itself counts as compacted too, as with etcd's `--mark-compacted`. */
+  readonly marksCompacted?: boolean;
   /** Removes NOSPACE alarms. Members raise them again if their database is still too large. */
   readonly dropsSpaceAlarms: boolean;
   /** Size of the log's first file. Undefined: `segmentBytesDefault`. */
@@ -182,7 +184,10 @@ export async function inspectBackup(backupPath: string, ports: RestorePorts): Pr
   }
 }
 
-type Source = Pick<RestoreOptions, "backupPath" | "skipChecksum" | "bumpRevision" | "dropsSpaceAlarms">;
+type Source = Pick<
+  RestoreOptions,
+  "backupPath" | "skipChecksum" | "bumpRevision" | "marksCompacted" | "dropsSpaceAlarms"
+>;
 
 /** Writes the database, and Raft's snapshot at the last of the first entries. */
 async function restoreDatabase(
@@ -318,7 +323,7 @@ function* readDatabase(
 async function rewriteDatabase(
   path: string,
   index: number,
-  { cluster, bumpRevision: bump, dropsSpaceAlarms }: Source & Pick<RestoreOptions, "cluster">,
+  { cluster, bumpRevision: bump, marksCompacted, dropsSpaceAlarms }: Source & Pick<RestoreOptions, "cluster">,
   ports: RestorePorts,
 ): Promise<void> {
   const backend = await openOffline(path, false, ports);
@@ -333,13 +338,13 @@ async function rewriteDatabase(
     applied.write();
     if (bump > 0) {
       const latest = newestRevision(backend);
-      const revision = bumpRevision(rowsOf(backend), tables.meta, latest, bump);
+      const { revision, compactRevision } = bumpRevision(rowsOf(backend), tables.meta, latest, bump, marksCompacted);
       ports.logger.log("info", "bumping latest revision", {
         "latest-revision": latest,
         "bump-amount": bump,
         "new-latest-revision": revision,
       });
-      ports.logger.log("info", "marking revision compacted", { revision });
+      ports.logger.log("info", "marking revision compacted", { revision: compactRevision });
     }
     const alarms = new Alarms(tables.alarm);
     runAtOnce(alarms.load());

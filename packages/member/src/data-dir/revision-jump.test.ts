@@ -14,7 +14,10 @@ test("--jump-revision raises the revision once, until there was a start without 
     const member = await cluster.boot("m1");
     await cluster.clock.until(() => member.isLeader);
     expect(valueAt(member, "k")).toBe("v");
-    return member.stateMachine.store.revision > before;
+    const { store } = member.stateMachine;
+    if (store.revision === before) return false;
+    expect([store.compactRevision, store.isJump(store.revision)]).toEqual([store.revision - 1, true]);
+    return true;
   };
   const jump = { forceNewCluster: true, jumpRevision: true };
   const raised = [];

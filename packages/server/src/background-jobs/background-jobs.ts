@@ -133,6 +133,10 @@ class MemberCluster implements CheckedCluster {
     return this.#member.stateMachine.store.revision;
   }
 
+  isJump(revision: number): boolean {
+    return this.#member.stateMachine.store.isJump(revision);
+  }
+
   get compactionHashes(): readonly KeysHash[] {
     return this.#member.stateMachine.store.compactionHashes;
   }

@@ -18,6 +18,7 @@ class FakeCluster implements CheckedCluster {
   readonly memberId = leader;
   readonly logger = { log: vi.fn() };
   readonly storeRevision = 10;
+  isJump = (_revision: number): boolean => false;
   compactionHashes: KeysHash[] = [];
   readonly asked: number[] = [];
   readonly alarms: MemberId[] = [];
@@ -69,6 +70,19 @@ describe("the regular check of the leader", () => {
     await checkPresentData(cluster);
     expect(cluster.alarms).toEqual(expected);
   });
+
+  test.each([
+    [6, []],
+    [7, [second]],
+  ])(
+    "after a restore has jumped to revision 6, a peer that is compacted to %d gets the alarms %s",
+    async (at, alarms) => {
+      const cluster = new FakeCluster([hash(7, 5)], [peer(second, hash(9, at))]);
+      cluster.isJump = (revision) => revision === 6;
+      await checkPresentData(cluster);
+      expect(cluster.alarms).toEqual(alarms);
+    },
+  );
 
   test.each([
     ["two hashes of the leader at the same revision differ", [hash(7), hash(8)], peer(second, hash(9, 6), 11)],

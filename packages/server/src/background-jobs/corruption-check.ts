@@ -28,6 +28,8 @@ export interface CheckedCluster extends LocalHashes {
   readonly advice: string;
   /** The newest revision of this member. */
   readonly storeRevision: number;
+  /** As in `MvccStore`. */
+  isJump(revision: number): boolean;
   /** Hashes that this member stored before its compactions, newest first. */
   readonly compactionHashes: readonly KeysHash[];
   /** Resolves when this member has applied everything that is committed. */
@@ -74,7 +76,10 @@ async function takeSurvey(cluster: CheckedCluster): Promise<Survey> {
   const peers = await cluster.peerHashes(reference.revision);
   await cluster.whenLinearizable();
   const caughtUp = await cluster.hash(0);
-  return { leaderId: cluster.memberId, reference, peers, caughtUp, storeRevision: cluster.storeRevision };
+  const { memberId: leaderId, storeRevision } = cluster;
+  const next = caughtUp.compactRevision + 1;
+  const compactRevisionMax = next > 1 && cluster.isJump(next) ? next : caughtUp.compactRevision;
+  return { leaderId, reference, peers, caughtUp, storeRevision, compactRevisionMax };
 }
 
 /** Compares the present data of all members. Only the leader calls it. */

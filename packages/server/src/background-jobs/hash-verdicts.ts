@@ -49,6 +49,8 @@ export interface Survey {
   readonly caughtUp: KeysHash;
   /** The leader's revision, not older than `caughtUp`. */
   readonly storeRevision: number;
+  /** The compact revision of `caughtUp`, or the jump right after it, to which another tool may have compacted a restored peer. */
+  readonly compactRevisionMax: number;
 }
 
 interface Suspect {
@@ -77,7 +79,7 @@ const proofs: readonly Proof[] = [
     reason: ({ storeRevision }) => `revision ${storeRevision} is ahead of the leader`,
   },
   {
-    holds: ({ hash }, { caughtUp }) => hash.compactRevision > caughtUp.compactRevision,
+    holds: ({ hash }, { compactRevisionMax }) => hash.compactRevision > compactRevisionMax,
     reason: ({ hash }) => `compact revision ${hash.compactRevision} is ahead of the leader`,
   },
   {
