@@ -131,9 +131,9 @@ export class StreamReader {
 
   /** A refused connection means that the process does not run. Other errors, such as a timeout, do not prove this. */
   #onDialError(cause: NodeJS.ErrnoException): void {
-    this.#refused = cause.code === "ECONNREFUSED" ? this.#refused + 1 : 0;
     const { host, peerId, urls, activity } = this.#peer;
     const isClosed = cause.code === "ECONNREFUSED" || cause.code === "ENOENT";
+    this.#refused = isClosed ? this.#refused + 1 : 0;
     activity.dialError = isClosed ? undefined : withoutOpensslPrefix(errorText(cause));
     if (!this.#stopped && this.#refused > 0 && this.#refused >= urls.count) host.reportGone(peerId);
   }
