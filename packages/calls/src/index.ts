@@ -1,4 +1,5 @@
 export * from "./client-names.ts";
+export * from "./go-client.ts";
 export * from "./guard-log.ts";
 export * from "./failures.ts";
 export * from "./methods.ts";

@@ -212,7 +212,7 @@ export class WatchChannel {
     }
     watcher.batch = undefined;
     watcher.nextRevision = revision + 1;
-    watcher.lastEventRevision = batch.event.revision;
+    watcher.resumeRevision = batch.event.revision + 1;
     this.#toldRevision = Math.max(this.#toldRevision, revision);
     this.#hub.onEvents(batch.count);
     if (!this.#sink.deliver(watcher, batch, revision)) this.isBlocked = true;

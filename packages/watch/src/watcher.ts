@@ -56,8 +56,11 @@ export class HubWatcher {
   readonly startRevision: number;
   /** Events below this revision are not delivered: the client has them already, or did not request them. */
   nextRevision: number;
-  /** The revision of the last delivered event, or 0. */
-  lastEventRevision = 0;
+  /**
+   * The revision at which its client would create it again, without a progress notification: after its last event, at
+   * its start revision, or at the revision of its creation.
+   */
+  resumeRevision: number;
   /** The group that delivers its events. Undefined if it is held, compacted or closed. */
   group: WatcherGroup | undefined = undefined;
   isCanceled = false;
@@ -81,6 +84,7 @@ export class HubWatcher {
     this.rangeEnd = rangeEnd;
     this.startRevision = spec.startRevision ?? 0;
     this.nextRevision = nextRevision;
+    this.resumeRevision = this.startRevision || nextRevision - 1;
     this.withPrevious = spec.withPrevious === true;
     this.skipPuts = spec.skipPuts === true;
     this.skipDeletions = spec.skipDeletions === true;

@@ -131,6 +131,59 @@ test("a permitted watch goes on when others of its stream are cancelled, also in
   expect([hasSecret(stream), stream.failure]).toEqual([false, denied]);
 });
 
+/** ann watches with Go's client. Then two keys are written, and the history is compacted if `isCompacted`. */
+async function watchedByGo(isCompacted: boolean, ...ranges: object[]) {
+  const world = await started();
+  const metadata = metadataOf("ann").add("user-agent", "grpc-go/1.80.0").add("client-api-version", "3.7");
+  const stream = world.served.stream(WatchMethods.watch, metadata);
+  for (const range of ranges) stream.send(encode(WatchMethods.watch, { create_request: range }));
+  await world.pass(300);
+  for (const key of ["a", "b"]) await world.put(key, "v");
+  if (isCompacted) await world.ask(KVMethods.compact, { revision: 3 });
+  stream.answers.length = 0;
+  return { ...world, stream };
+}
+
+test.for([
+  ["nothing is compacted", false, prefix("news"), []],
+  ["the other watch has asked for progress", true, { ...prefix("news"), progress_notify: true }, [1]],
+  ["the other watch is revoked too", true, { key: btoa("shop/key") }, []],
+] as const)(
+  "a revocation ends the stream of Go's client without a cancel if %s",
+  async ([, isCompacted, other, ids]) => {
+    const { ask, put, pass, stream } = await watchedByGo(isCompacted, prefix("shop"), other);
+    await ask(AuthMethods.roleRevokePermission, { role: "ann", ...prefix("shop") });
+    await put("shop/other", "secret");
+    stream.send(encode(WatchMethods.watch, { progress_request: {} }));
+    await pass(300);
+    const told = stream.answers.map(decodeWatchResponse).map(({ watchId, canceled }) => [watchId, canceled]);
+    expect([stream.failure, told]).toEqual([denied, ids.map((id) => [id, false])]);
+  },
+);
+
+test("a quiet watch that could not resume keeps the stream of Go's client open, and revoked ones end as compacted", async () => {
+  const { ask, put, pass, stream } = await watchedByGo(true, prefix("news"), prefix("shop"));
+  const permission = { ...prefix("shop"), permType: "READ" };
+  for (const watchId of [1, 2]) {
+    await ask(AuthMethods.roleRevokePermission, { role: "ann", ...prefix("shop") });
+    await put("shop/key", "secret");
+    await pass(300);
+    await put("news/key", "v");
+    stream.send(encode(WatchMethods.watch, { progress_request: {} }));
+    await pass(300);
+    const [end, ...rest] = stream.answers.splice(0).map(decodeWatchResponse);
+    expect(end).toMatchObject({ watchId, canceled: true, cancelReason: expect.stringContaining(denied), events: [] });
+    expect(end?.compactRevision).toBeGreaterThan(0);
+    expect([stream.failure, ...rest.map((one) => one.watchId)]).toEqual([undefined, 0, -1]);
+    await ask(AuthMethods.roleGrantPermission, { name: "ann", perm: permission });
+    stream.send(encode(WatchMethods.watch, { create_request: prefix("shop") }));
+    await put("a", "v");
+    await put("b", "v");
+    await ask(KVMethods.compact, { revision: 3 + 4 * watchId });
+    stream.answers.length = 0;
+  }
+});
+
 test("a watch of all keys from one on needs more than the permission for that key", async () => {
   const { ask, put, watch } = await started();
   const key = btoa("shop/");

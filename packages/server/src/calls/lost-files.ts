@@ -1,10 +1,10 @@
 /** Decides which calls a member refuses after its files were deleted. */
 import { ElectionMethods, KVMethods, unproposed } from "@quorate/api";
 import type { Call, UnaryCall } from "@quorate/base";
-import { type Method, methods } from "@quorate/calls";
+import { isEtcdGoClient, type Method, methods } from "@quorate/calls";
 import { decodeTxn, isReadOnlyTxn } from "@quorate/state";
 import type { CallContext } from "./context.ts";
-import { isEstablished, isEtcdGoClient, RedirectError } from "./redirect-rules.ts";
+import { isEstablished, RedirectError } from "./redirect-rules.ts";
 
 /** An operator needs the other services to replace the member. */
 const dataService = /\.(KV|Lease|Auth|Lock|Election)\//;

@@ -1,5 +1,5 @@
 import { KvError, LeaseMethods } from "@quorate/api";
-import { noMember, type StreamCall, type Timer } from "@quorate/base";
+import { noMember, type Steps, type StreamCall, type Timer } from "@quorate/base";
 import { failCall, type FailContext, requiresLeader, type StreamReceiver } from "@quorate/calls";
 import type { Member } from "@quorate/member";
 import type { AccessCheck, AccessGuard, OpenAccess } from "../auth/open-access.ts";
@@ -9,7 +9,7 @@ import { isMovableWatch, ReturningWatches } from "./silent-watches.ts";
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
 export const looksWithoutLeaderMax = 3;
 
-/** Other watches stay for this number of checks without a leader, so that a short outage does not disturb them. */
+/** Other watches stay for this number of checks at which they may miss events, so that a short outage spares them. */
 const silentLooksMax = 15;
 
 const noEntries =
@@ -19,13 +19,17 @@ const longWithoutLeader = "This member has no leader, so its watches may miss ev
 /** Ends a stream with an error. Called once. */
 export type EndStream = (error: Error) => void;
 
+/** Prepares a stream for its end at this member. Returns false if its client could not resume it. */
+export type PrepareResume = () => Steps<boolean>;
+
 /** Lets a stream end as soon as `check` denies its user. Returns `AccessGuard.holds`. Call it at most once. */
 export type KeepChecking = (check: AccessCheck) => () => boolean;
 
 /**
  * The open streaming calls. The server ends them when it stops. It also ends a stream when the member has no leader, or
  * gets no entries from it, and the client requires one (`hasleader` in its metadata). Other watches end later, with the
- * error of a shutdown, after which their clients resume them.
+ * error of a shutdown, so that their clients resume them elsewhere. Some clients never resume, so these watches stay if
+ * no other member can have newer events.
  */
 export class OpenStreams {
   readonly #member: Member;
@@ -36,12 +40,14 @@ export class OpenStreams {
   readonly #streams: Map<StreamCall, EndStream> = new Map();
   /** Streams whose clients require a leader. */
   readonly #needLeader: Set<StreamCall> = new Set();
-  /** The other watches, each with the function that moves it. */
-  readonly #movable: Map<StreamCall, EndStream> = new Map();
+  /** The other watches, which this member ends if it cannot keep them current. */
+  readonly #movable: Map<StreamCall, PrepareResume | undefined> = new Map();
   readonly #closeListeners: Set<() => void> = new Set();
   #onWorkOver: (() => void) | undefined;
   #timer: Timer | undefined;
   #looksWithoutLeader = 0;
+  /** The checks in a row at which the other members may have had a leader, and this one had none. */
+  #looksLeftOut = 0;
   #isClosed = false;
 
   constructor(member: Member, failures: FailContext, access: OpenAccess) {
@@ -58,16 +64,16 @@ export class OpenStreams {
 
   /**
    * @param end not called after `remove`.
-   * @param move called instead of `end` for a watch that this member cannot keep current.
+   * @param prepareResume runs before the end of a watch that this member cannot keep current.
    */
-  add(stream: StreamCall, end: EndStream, move: EndStream = end): void {
+  add(stream: StreamCall, end: EndStream, prepareResume?: PrepareResume): void {
     const isMovable = !requiresLeader(stream) && isMovableWatch(stream);
     if (this.#isClosed || (isMovable && this.#returning.turnsAway(stream))) {
       end(new KvError("stopped"));
       return;
     }
     this.#streams.set(stream, end);
-    if (isMovable) this.#movable.set(stream, move);
+    if (isMovable) this.#movable.set(stream, prepareResume);
     else if (requiresLeader(stream)) this.#needLeader.add(stream);
     else return;
     this.#lookLater();
@@ -148,12 +154,14 @@ export class OpenStreams {
       this.#needLeader.clear();
       this.#member.scheduler.clients.each(streams, (stream) => this.#end(stream, new KvError("noLeader")));
     }
-    const looks = this.#looksWithoutLeader;
+    const mayMissEvents = this.#looksWithoutLeader > 0 && this.#member.otherQuorum.mayExist;
+    this.#looksLeftOut = mayMissEvents ? this.#looksLeftOut + 1 : 0;
     // A client may resume at this member, so the watches move again and again.
-    if (looks > 0 && looks % (silentLooksMax + 1) === 0) this.#moveWatches(longWithoutLeader);
+    if (mayMissEvents && this.#looksLeftOut % (silentLooksMax + 1) === 0) this.#moveWatches(longWithoutLeader);
     if (this.#replication.check()) this.#endSilentWatches();
     if (this.#needLeader.size + this.#movable.size > 0) return this.#lookLater();
     this.#looksWithoutLeader = 0;
+    this.#looksLeftOut = 0;
     this.#replication.reset();
   }
 
@@ -167,13 +175,21 @@ export class OpenStreams {
   }
 
   #moveWatches(explanation: string): void {
-    this.#member.scheduler.clients.each([...this.#movable.keys()], (stream) => {
-      const move = this.#movable.get(stream);
-      if (move === undefined) return;
-      this.remove(stream);
-      this.#returning.onMoved(stream);
-      move(new KvError("stopped", { explanation }));
-    });
+    const error = new KvError("stopped", { explanation });
+    this.#member.scheduler.clients
+      .run(this.#endResumable(error))
+      .catch((cause: unknown) => this.#failures.onFatal?.(cause));
+  }
+
+  *#endResumable(error: KvError): Steps<void> {
+    for (const [stream, prepareResume] of [...this.#movable]) {
+      const canResume = prepareResume === undefined || (yield* prepareResume());
+      if (canResume && this.#movable.has(stream)) {
+        this.#returning.onMoved(stream);
+        this.#end(stream, error);
+      }
+      yield;
+    }
   }
 
   /** Ends each stream for which `errorFor` returns an error. If there are very many, this takes several turns. */

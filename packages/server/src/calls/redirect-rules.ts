@@ -4,13 +4,12 @@ import {
   ClusterMethods,
   decodeMemberListRequest,
   decodeRangeRequest,
-  isGoClient,
   KVMethods,
   LeaseMethods,
   MaintenanceMethods,
 } from "@quorate/api";
 import { type Call, runAtOnce, type UnaryCall } from "@quorate/base";
-import { type Method, requiresLeader, shortBytesMax } from "@quorate/calls";
+import { isEtcdGoClient, type Method, requiresLeader, shortBytesMax } from "@quorate/calls";
 import { decodeTxn, isSerializableTxn } from "@quorate/state";
 
 /**
@@ -24,10 +23,6 @@ export class RedirectError extends Error {
     super("there is no connection available");
   }
 }
-
-/** Other programs with gRPC for Go send no version. */
-export const isEtcdGoClient = ({ metadata }: Call): boolean =>
-  metadata.get("client-api-version") !== undefined && isGoClient(metadata.get("user-agent"));
 
 /** Tells whether a call comes from etcd's Go client, and does not ask for the refusal "no leader". */
 export const followsRedirects = (call: Call): boolean => isEtcdGoClient(call) && !requiresLeader(call);

@@ -1,13 +1,12 @@
 import { KvError, KVMethods } from "@quorate/api";
 import { type Call, type Logger, noMember } from "@quorate/base";
-import type { Method } from "@quorate/calls";
+import { isEtcdGoClient, type Method } from "@quorate/calls";
 import type { Member } from "@quorate/member";
 import { looksWithoutLeaderMax, type OpenStreams } from "./open-streams.ts";
 import {
   followsRedirects,
   holdMs,
   isEstablished,
-  isEtcdGoClient,
   isMovableStream,
   needsQuorum,
   type OutageTimes,

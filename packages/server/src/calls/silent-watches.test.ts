@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { ServedMember } from "../testing/served-member.ts";
 import { isMovableWatch, ReturningWatches } from "./silent-watches.ts";
 
-const { ElectionMethods, LeaseMethods, WatchMethods } = api;
+const { ElectionMethods, KVMethods, LeaseMethods, WatchMethods } = api;
 const stopped = "etcdserver: server stopped";
 
 test.each([
@@ -34,20 +34,44 @@ test("a member refuses one watch of Go's client for each that it has just moved 
   expect(returning.turnsAway(go)).toBe(false);
 });
 
+/** A key that ends with `?` asks for progress notifications. */
+const createRequest = (key, more = {}) =>
+  api.encodeWatchRequest({ createRequest: { key: utf8Encode(key), progressNotify: key.endsWith("?"), ...more } });
+/** Takes the watch ID and the revision of each response since the last call. */
+const taken = ({ answers }) =>
+  answers
+    .splice(0)
+    .map(api.decodeWatchResponse)
+    .map(({ watchId, header }) => [watchId, header.revision]);
+
 async function atFollower(overrides = {}) {
   const cluster = await MemoryCluster.start(3, { overrides });
   const member = cluster.up().find(({ isLeader }) => !isLeader);
   const served = ServedMember.around(member, cluster.clock);
   const watch = (...keys) => {
     const stream = served.stream(WatchMethods.watch, new Metadata());
-    for (const key of keys) stream.send(api.encodeWatchRequest({ createRequest: { key: utf8Encode(key) } }));
+    for (const key of keys) stream.send(createRequest(key));
     return stream;
   };
   const cut = async () => {
     cluster.isolate(cluster.nameOf(member));
     await cluster.clock.until(() => member.lead === 0n);
   };
-  return { cluster, clock: cluster.clock, served, watch, cut };
+  const put = async (...keys) => {
+    for (const key of keys) await cluster.settle(cluster.put(cluster.leader(), key, "v"));
+    await cluster.clock.advance(500);
+  };
+  const compact = (revision) =>
+    served.answerTo(served.begin(KVMethods.compact, api.encodeCompactionRequest({ revision })));
+  /** Lets time pass, while the transport finds the ports of `closed` other members closed. */
+  const refusing = async (closed, ms) => {
+    const others = cluster.up().filter((one) => one !== member);
+    for (let passed = 0; passed < ms; passed += 2000) {
+      for (const { id } of others.slice(0, closed)) member.reportGone(id);
+      await cluster.clock.advance(2000);
+    }
+  };
+  return { cluster, clock: cluster.clock, served, watch, cut, put, compact, refusing };
 }
 
 test.each([1000, 3000])("a partitioned member ends its watches every 15 election timeouts of %i ms", async (ms) => {
@@ -77,17 +101,97 @@ test("watches stay through several outages that are shorter than 15 election tim
   expect([stream.failure, stream.answers.length]).toEqual([undefined, 1]);
 });
 
-test("before its stream moves, a watcher learns its revision, unless its last event has told that", async () => {
-  const { cluster, clock, watch, cut } = await atFollower();
-  const stream = watch("quiet", "earlier", "last");
-  for (const key of ["earlier", "other", "last"]) await cluster.settle(cluster.put(cluster.leader(), key, "v"));
-  await clock.advance(500);
-  stream.answers.length = 0;
+test.each([1, 2])(
+  "watches and observers stay without a leader while %i of three voters refuse connections",
+  async (closed) => {
+    const { cluster, clock, served, watch, cut, put, refusing } = await atFollower();
+    const observer = served.stream(ElectionMethods.observe);
+    observer.send(api.encodeLeaderRequest({ name: utf8Encode("e") }));
+    const stream = watch("k");
+    await clock.advance(100);
+    taken(stream);
+    // The voters need some seconds to start, which must not count as the end of a long partition.
+    for (const downMs of [12_000, 26_000]) {
+      await cut();
+      await refusing(closed, downMs);
+      await clock.advance(12_000);
+      cluster.heal();
+      await clock.advance(5000);
+    }
+    await put("k");
+    expect([stream.failure, observer.failure, ...taken(stream)]).toEqual([undefined, undefined, [0, 2]]);
+  },
+);
+
+test("a watch ends if the voters that have refused connections become silent, because they may run again", async () => {
+  const { clock, watch, cut, refusing } = await atFollower();
+  const stream = watch("k");
+  await cut();
+  await refusing(2, 18_000);
+  await clock.advance(15_000);
+  expect(stream.failure).toBeUndefined();
+  await clock.advance(5000);
+  expect(stream.failure).toBe(stopped);
+});
+
+test("before its stream moves, a watcher that has asked for progress learns its revision, unless an event has told that", async () => {
+  const { clock, watch, cut, put } = await atFollower();
+  const stream = watch("quiet?", "earlier?", "last?", "quiet", "earlier");
+  await put("earlier?", "earlier", "last?");
+  taken(stream);
   await cut();
   await clock.advance(17_000);
-  const told = stream.answers.map(api.decodeWatchResponse).map(({ watchId, header }) => [watchId, header.revision]);
-  expect([stream.failure, ...told]).toEqual([stopped, [0, 4], [1, 4]]);
+  expect([stream.failure, ...taken(stream)]).toEqual([stopped, [0, 4], [1, 4]]);
 });
+
+test.each([
+  ["is quiet", ["quiet"], 2, undefined, []],
+  ["is quiet, next to one that has asked for progress", ["quiet?", "quiet"], 2, undefined, []],
+  ["has asked for progress", ["quiet?"], 4, stopped, [[0, 4]]],
+  ["has an event just before the compaction", ["a"], 3, stopped, []],
+  ["has an older event", ["a"], 4, undefined, []],
+])("at a partitioned member, a watch that %s moves only if it can resume", async (_, keys, revision, failure, told) => {
+  const { clock, watch, cut, put, compact } = await atFollower();
+  const stream = watch(...keys);
+  await put("a", "b", "c");
+  await compact(revision);
+  taken(stream);
+  await cut();
+  await clock.advance(17_000);
+  expect([stream.failure, taken(stream)]).toEqual([failure, told]);
+});
+
+test("a stream that has stayed for a quiet watch moves in the round after that watch is cancelled", async () => {
+  const { clock, watch, cut, put, compact } = await atFollower();
+  const stream = watch("quiet", "b");
+  await put("a", "b");
+  await compact(3);
+  await cut();
+  await clock.advance(20_000);
+  expect(stream.failure).toBeUndefined();
+  stream.send(api.encodeWatchRequest({ cancelRequest: { watchId: 0 } }));
+  await clock.advance(16_000);
+  expect(stream.failure).toBe(stopped);
+});
+
+test.each([
+  [undefined, stopped],
+  [2, undefined],
+])(
+  "the answer to a progress request lets quiet watches move, but no later one that starts at %s",
+  async (start, failure) => {
+    const { clock, watch, cut, put, compact } = await atFollower();
+    const stream = watch("quiet");
+    await put("a", "b", "c");
+    stream.send(api.encodeWatchRequest({ progressRequest: {} }));
+    if (start !== undefined) stream.send(createRequest("later", { startRevision: start }));
+    await clock.advance(500);
+    await compact(4);
+    await cut();
+    await clock.advance(17_000);
+    expect(stream.failure).toBe(failure);
+  },
+);
 
 test("a partitioned member sends a watch on if it has not learnt of its login, and refuses an expired token", async () => {
   const { clock, served, cut } = await atFollower();

@@ -1,6 +1,6 @@
 import { ElectionMethods, WatchMethods } from "@quorate/api";
 import type { Call, CallPeer, Clock } from "@quorate/base";
-import { isEtcdGoClient } from "./redirect-rules.ts";
+import { isEtcdGoClient } from "@quorate/calls";
 
 /** A watch that opens within this time after a move on its connection counts as the moved one. */
 const returnMs = 2000;

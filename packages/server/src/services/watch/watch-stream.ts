@@ -19,6 +19,7 @@ import {
   type Timer,
   TurnBudget,
 } from "@quorate/base";
+import { isEtcdGoClient, revokedAsCompacted } from "@quorate/calls";
 import {
   bytesPerDelivery,
   type EventBatch,
@@ -102,6 +103,10 @@ export class ServerWatchStream implements WatchSink {
   #judge: ReturnType<OpenAccess["judgeOf"]> | undefined;
   /** The version of users and roles that permits all watchers. */
   #permittedAt: number;
+  /** Watchers of Go's client that have lost their permission. They get nothing more, but the client does not know yet. */
+  #revoked: HubWatcher[] = [];
+  /** The progress requests have told the client that all its watchers can resume at this revision. */
+  #progressRevision = 0;
   readonly #unfollow: () => void;
 
   constructor(stream: StreamCall, parts: SharedParts) {
@@ -173,6 +178,7 @@ export class ServerWatchStream implements WatchSink {
       this.#refuse(refusals[watcher]);
       return;
     }
+    this.#progressRevision = Math.min(this.#progressRevision, watcher.resumeRevision);
     if (request.fragment) this.#fragmented.set(watcher.id, watcher);
     if (request.progressNotify) this.#notifyProgress(watcher);
     this.#answer({ watchId: watcher.id, created: true });
@@ -196,12 +202,15 @@ export class ServerWatchStream implements WatchSink {
   }
 
   #cancel(watchId: number, cancelReason = ""): void {
-    const watcher = this.#channel.cancel(watchId);
-    if (watcher === undefined) return;
-    this.#notified.delete(watchId);
-    this.#fragmented.delete(watchId);
+    if (!this.#remove(watchId)) return;
     this.#answer({ watchId, canceled: true, cancelReason });
     this.#onWatcherEnd();
+  }
+
+  #remove(watchId: number): boolean {
+    this.#notified.delete(watchId);
+    this.#fragmented.delete(watchId);
+    return this.#channel.cancel(watchId) !== undefined;
   }
 
   /** Memory may be reserved for a watcher that has ended. The others then ask for it again. */
@@ -226,22 +235,54 @@ export class ServerWatchStream implements WatchSink {
   }
 
   /**
-   * Cancels a watcher that is no longer permitted. If no other one can stay, the stream ends as unavailable instead.
-   * Go's client reports no reason for a cancelled watch, but after this status it logs in, and resumes or reports the refusal.
+   * Ends a watcher that is no longer permitted. If no other one can stay, the stream ends as unavailable. Otherwise it
+   * stays open for most clients, because some of them never resume a watch.
    */
-  #keepsAccess({ id, key, rangeEnd }: HubWatcher): boolean {
+  #keepsAccess(watcher: HubWatcher): boolean {
+    const { id, key, rangeEnd } = watcher;
     const end = rangeEnd === "" ? zeroKey : bytesOfText(rangeEnd ?? "");
     const denial = this.#judge?.((auth, who) => auth.checkKeys(who, "read", bytesOfText(key), end));
     if (denial === undefined) return true;
     const error = new KvError(denial);
-    if (denial === "permissionDenied" && this.#channel.size > 1) {
+    if (denial !== "permissionDenied" || this.#channel.size === 1) this.#interrupt(error);
+    else if (isEtcdGoClient(this.#stream)) this.#revoke(watcher, error);
+    else {
       this.#parts.context.refusals.access.note(this.#stream, error);
       this.#cancel(id, watchDenialText(error));
-    } else {
-      this.close();
-      this.#parts.context.refusals.refuse(this.#stream, error, Status.unavailable);
     }
     return false;
+  }
+
+  /** After this status, Go's client logs in, and resumes each watch or reports its refusal. */
+  #interrupt(error: KvError): void {
+    this.close();
+    this.#parts.context.refusals.refuse(this.#stream, error, Status.unavailable);
+  }
+
+  #revoke(watcher: HubWatcher, error: KvError): void {
+    const { context } = this.#parts;
+    const report = (): void => {
+      context.scheduler.clients.run(this.#reportRevoked(error)).catch((cause: unknown) => context.onFatal?.(cause));
+    };
+    if (this.#revoked.push(watcher) === 1) context.clock.nextTurn(report);
+    this.#remove(watcher.id);
+    this.#onWatcherEnd();
+  }
+
+  /** Go's client must not get an ordinary cancel. `revokedAsCompacted` says why. */
+  *#reportRevoked(error: KvError): Steps<void> {
+    // Only a permitted watcher may keep the stream open.
+    yield* this.#review();
+    const canResume = yield* this.prepareResume();
+    if (this.#isClosed) return;
+    if (canResume) return this.#interrupt(error);
+    for (const { id, resumeRevision } of this.#revoked) {
+      if (this.#isClosed) return;
+      this.#parts.context.refusals.access.note(this.#stream, error);
+      this.#answer(revokedAsCompacted(id, resumeRevision));
+      yield;
+    }
+    this.#revoked = [];
   }
 
   // Answers
@@ -331,21 +372,40 @@ export class ServerWatchStream implements WatchSink {
 
   // Progress notifications
 
-  progress(revision: number, watchId: number = noWatcher): void {
+  progress(revision: number): void {
+    // The client would take it for a revoked watcher too, which may have missed an event.
+    if (this.#revoked.length > 0) return;
+    this.#progressRevision = revision;
+    this.#notify(noWatcher, revision);
+  }
+
+  #notify(watchId: number, revision: number): void {
     this.#send(encodeWatchResponse({ header: this.#parts.headers.at(revision), watchId }));
   }
 
   /**
-   * Tells each watcher up to which revision it has all events, before the stream moves. A quiet watcher would otherwise
-   * resume at the revision of its last response, which is often compacted.
+   * Tells whether the client can resume each watcher after the end of this stream.
+   *
+   * A quiet watcher resumes at the revision of its last response, which is often compacted. A progress notification
+   * prevents that. But only a watcher that has asked for them gets one, because many programs read the first event of each
+   * response without a check.
    */
-  *tellRevisions(): Steps<void> {
+  *prepareResume(): Steps<boolean> {
+    const { watches, stateMachine } = this.#parts.context.member;
+    const progressOf = (watcher: HubWatcher): number =>
+      (this.#notified.has(watcher.id) ? watches.progressOf(watcher) : undefined) ?? 0;
     for (const watcher of [...this.#channel.watchers]) {
-      const revision = watcher.isClosed ? undefined : this.#parts.context.member.watches.progressOf(watcher);
-      // Go's client 3.4 resumes at the told revision, and would repeat an event of that revision.
-      if (revision !== undefined && revision > watcher.lastEventRevision) this.progress(revision, watcher.id);
+      const revision = Math.max(watcher.resumeRevision, this.#progressRevision, progressOf(watcher));
+      if (!watcher.isClosed && revision < stateMachine.store.compactRevision) return false;
       yield;
     }
+    for (const { watcher } of [...this.#notified.values()]) {
+      const revision = watcher.isClosed ? 0 : progressOf(watcher);
+      // Go's client 3.4 resumes at the told revision, and would repeat an event of that revision.
+      if (revision >= watcher.resumeRevision) this.#notify(watcher.id, revision);
+      yield;
+    }
+    return true;
   }
 
   #notifyProgress(watcher: HubWatcher): void {
@@ -376,7 +436,7 @@ export class ServerWatchStream implements WatchSink {
       if (next.done === true) break;
       const { watcher, isQuiet } = next.value;
       const revision = isQuiet ? member.watches.progressOf(watcher) : undefined;
-      if (revision !== undefined) this.progress(revision, watcher.id);
+      if (revision !== undefined) this.#notify(watcher.id, revision);
       next.value.isQuiet = true;
       if (!budget.isOver) continue;
       clock.nextTurn(() => this.#notifySome(watchers));

@@ -21,9 +21,7 @@ export function registerWatch(
       watch.close();
       failCall(context, stream, error);
     };
-    streams.add(stream, end, (error) => {
-      context.scheduler.clients.run(watch.tellRevisions()).then(() => end(error), end);
-    });
+    streams.add(stream, end, () => watch.prepareResume());
     return watch;
   });
 }
