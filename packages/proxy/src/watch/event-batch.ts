@@ -34,6 +34,11 @@ export class SharedEventBatch {
     return this.#events.length === 0;
   }
 
+  /** Returns the revision of the last event that passes the filter, or 0. */
+  lastRevisionOf(filter: EventFilter): number {
+    return this.#events.findLast((event) => passes(event, filter))?.kv.modRevision ?? 0;
+  }
+
   /**
    * Returns the events as encoded fields of a `WatchResponse`, one for each event.
    *

@@ -3,6 +3,7 @@ import {
   decodeWatchResponse,
   encodeWatchRequest,
   EventType,
+  KvError,
   KVMethods,
   MaintenanceMethods,
   newWatchCreateRequest,
@@ -447,6 +448,66 @@ test("all watchers of a watch that the member ends get its reason, and their IDs
     "4 created at 10",
   ]);
   expect([world.live, world.context.metrics.watchersShared]).toEqual([[1], 0]);
+});
+
+const goClient = { "user-agent": "grpc-go/1.80.0", "client-api-version": "3.7" };
+const denied = "etcdserver: permission denied";
+const revocation = { canceled: true, cancelReason: `rpc error: code = PermissionDenied desc = ${denied}` };
+
+/** Opens a stream with one watch for each letter. The cluster then fails the reads of old revisions as `refusalOf` says. */
+async function beforeRevocation(metadata: object, keys: string, refusalOf: (key: string, revision: number) => unknown) {
+  const world = new Watching();
+  const client = world.client(metadata);
+  for (const key of keys) await world.create(client, { key: bytes(key) });
+  taken(client);
+  world.members.handlers[KVMethods.range] = (call) => {
+    const { key, revision } = call.request;
+    const code = revision > 0 && refusalOf(key, revision);
+    const error = code && new KvError(code);
+    return error ? call.fail(error.status, error.message) : call.answer({ header: headerAt(world.revision) });
+  };
+  return { world, client };
+}
+
+test.each([
+  ["another client, with one watch", {}, "a", {}, []],
+  ["another client", {}, "ab", {}, [`0 cancelled at 0: ${denied}`, "1 +b@11"]],
+  ["Go's client", goClient, "ab", {}, []],
+  ["Go's client, whose other watch starts in the future", goClient, "ab", { b: "futureRev" }, []],
+  ["Go's client, whose next watch is revoked too", goClient, "abc", { b: "permissionDenied" }, []],
+  ["Go's client, with a compacted revision", goClient, "ab", { b: "compacted" }, ["0 compacted to 10 at 0", "1 +b@11"]],
+  [
+    "Go's client, with an expired token",
+    goClient,
+    "ab",
+    { b: "invalidAuthToken" },
+    ["0 compacted to 10 at 0", "1 +b@11"],
+  ],
+])(
+  "after a revocation, a proxy ends either the stream or the one watch of %s",
+  async (_, metadata, keys, codes, told) => {
+    const { world, client } = await beforeRevocation(metadata, keys, (key) => codes[key]);
+    await world.send(0, revocation);
+    await world.send(1, { events: [put(11, "b")] });
+    expect([taken(client), client.failure?.status]).toEqual([told, told.length > 0 ? undefined : Status.unavailable]);
+  },
+);
+
+test.each([
+  ["an event", (world: Watching) => world.send(1, { events: [put(19, "b")] })],
+  [
+    "the answer to a progress request",
+    async (world: Watching, client: ProxiedCall) => {
+      await world.request(client, { progressRequest: {} });
+      for (const watchId of [0, 1]) await world.send(watchId);
+    },
+  ],
+])("a proxy knows that Go's client resumes a watch after %s, and not at its start", async (_, tell) => {
+  const { world, client } = await beforeRevocation(goClient, "ab", (_key, revision) => revision < 20 && "compacted");
+  world.revision = 20;
+  await tell(world, client);
+  await world.send(0, revocation);
+  expect([taken(client).length, client.failure?.status]).toEqual([1, Status.unavailable]);
 });
 
 test.each([

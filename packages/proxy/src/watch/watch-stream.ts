@@ -1,6 +1,7 @@
 import {
   encodeWatchResponse,
   KvError,
+  newResponseHeader,
   type ResponseHeader,
   Status,
   type WatchCreateRequest,
@@ -19,12 +20,14 @@ import {
   type SharedMemoryBudget,
   type StreamCall,
 } from "@quorate/base";
+import { isEtcdGoClient, revokedAsCompacted } from "@quorate/calls";
 import type { Caller, Fields } from "@quorate/client";
 import { isOpenEnd, type EncodedRange } from "../key-range.ts";
 import type { Namespace } from "../namespace.ts";
 import type { Broadcasts } from "./broadcasts.ts";
 import type { CurrentRevision } from "./current-revision.ts";
 import { denialOf } from "../permissions.ts";
+import { canResume } from "./resuming.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 
 /** `watch_id` of responses that belong to no watcher. */
@@ -83,6 +86,8 @@ export class ProxyWatchStream implements WatcherOwner {
   readonly #watchers: IdMap<number, Watcher> = new IdMap();
   /** Watchers that get no events until the client reads again. */
   readonly #paused: Set<Watcher> = new Set();
+  /** Watchers of Go's client that have lost their permission. They get nothing more, but the client does not know yet. */
+  readonly #revoked: Watcher[] = [];
   #requests: WatchRequest[] = [];
   /** Size of the keys in `#requests`. */
   #requestBytes = 0;
@@ -177,8 +182,11 @@ export class ProxyWatchStream implements WatcherOwner {
 
   #answerProgress(): void {
     if (this.#progress === undefined || this.#progress.behind.size > 0 || !this.isReading) return;
+    // The client would take the answer for a revoked watcher too, which may have missed an event.
+    if (this.#revoked.length > 0) return;
     const { header } = this.#progress;
     this.#endProgress();
+    for (const watcher of this.#watchers.values()) watcher.onTold(header.revision);
     this.#answer({ header, watchId: noWatcher });
   }
 
@@ -215,7 +223,7 @@ export class ProxyWatchStream implements WatcherOwner {
   #cancel(watchId: number, header: ResponseHeader): void {
     const watcher = this.#watchers.get(watchId);
     if (watcher === undefined) return;
-    this.remove(watcher);
+    this.#remove(watcher);
     this.#answer({ header, watchId, canceled: true });
   }
 
@@ -259,7 +267,30 @@ export class ProxyWatchStream implements WatcherOwner {
     this.#stream.fail(Status.unavailable, `the proxy cannot watch for this client: ${reason}`);
   }
 
-  remove(watcher: Watcher): void {
+  /** As at a member, the stream stays open for the other watchers of most clients, because some never resume a watch. */
+  revoke(watcher: Watcher, denial: KvError): void {
+    if (this.#watchers.size === 1) return this.interrupt(denial.message);
+    if (!isEtcdGoClient(this.#stream)) return this.end(watcher, denial.message);
+    const isFirst = this.#revoked.push(watcher) === 1;
+    this.#remove(watcher);
+    if (isFirst) this.#reportRevoked(denial).catch((error: unknown) => this.interrupt(errorText(error)));
+  }
+
+  /** Go's client must not get an ordinary cancel. `revokedAsCompacted` says why. */
+  async #reportRevoked(denial: KvError): Promise<void> {
+    const isOpen = (watcher: Watcher): boolean => !this.#isClosed && this.#watchers.get(watcher.id) === watcher;
+    if (await canResume(this.#parts, [...this.#watchers.values()], isOpen)) return this.interrupt(denial.message);
+    for (const { id, resumeRevision } of this.#revoked.splice(0))
+      this.#answer({ header: newResponseHeader(), ...revokedAsCompacted(id, resumeRevision) });
+    this.#answerProgress();
+  }
+
+  end(watcher: Watcher, cancelReason: string): void {
+    this.#answer({ header: newResponseHeader(), watchId: watcher.id, canceled: true, cancelReason });
+    this.#remove(watcher);
+  }
+
+  #remove(watcher: Watcher): void {
     if (this.#watchers.delete(watcher.id))
       this.#parts.memory.add(-watchBytes - keyBytesOf(watcher.range), this.#stream.peer);
     this.#paused.delete(watcher);
@@ -274,6 +305,6 @@ export class ProxyWatchStream implements WatcherOwner {
     this.#stopWaiting?.();
     this.#requests = [];
     this.#endProgress();
-    this.#parts.scheduler.clients.each([...this.#watchers.values()], (watcher) => this.remove(watcher));
+    this.#parts.scheduler.clients.each([...this.#watchers.values()], (watcher) => this.#remove(watcher));
   }
 }

@@ -35,7 +35,6 @@ test("a client that stops reading again and again gets each event once, if its w
     pause: () => void pauses++,
     onProgress: () => undefined,
     onCompacted: () => undefined,
-    remove: () => undefined,
   };
   const watcher = new Watcher(0, newWatchCreateRequest(), { key, rangeEnd: emptyBytes }, 1, owner);
   while (watcher.nextRevision <= 200) {

@@ -1,4 +1,4 @@
-import { encodeWatchResponse, newResponseHeader, type WatchCreateRequest } from "@quorate/api";
+import { encodeWatchResponse, type KvError, newResponseHeader, type WatchCreateRequest } from "@quorate/api";
 import { type CallPeer, errorText } from "@quorate/base";
 import { CompactedError } from "@quorate/client";
 import type { EncodedRange } from "../key-range.ts";
@@ -24,7 +24,10 @@ export interface WatcherOwner {
   onCompacted(): void;
   /** Ends the stream in a way that lets the client create its watches again. */
   interrupt(reason: string): void;
-  remove(watcher: Watcher): void;
+  /** Ends a watcher whose user has lost the permission. */
+  revoke(watcher: Watcher, denial: KvError): void;
+  /** Removes a watcher, and tells its client why. */
+  end(watcher: Watcher, reason: string): void;
 }
 
 /** One watcher of a client. */
@@ -33,6 +36,8 @@ export class Watcher implements BroadcastReceiver {
   range: EncodedRange;
   readonly #startRevision: number;
   nextRevision: number;
+  /** The revision at which its client would create it again. */
+  resumeRevision: number;
   isCompacted = false;
   readonly #filter: EventFilter;
   readonly #wantsProgress: boolean;
@@ -50,6 +55,7 @@ export class Watcher implements BroadcastReceiver {
     this.range = range;
     this.#startRevision = startRevision;
     this.nextRevision = startRevision;
+    this.resumeRevision = request.startRevision || startRevision - 1;
     this.#filter = {
       withPrevious: request.prevKv,
       skipPuts: request.filters.includes(Filter.noPut),
@@ -87,11 +93,19 @@ export class Watcher implements BroadcastReceiver {
     }
     const fields = batch.fields(this.#filter, this.nextRevision);
     this.nextRevision = batch.lastRevision + 1;
-    if (fields.length > 0) this.#send(encodeWatchResponse({ header: batch.header, watchId: this.id }), fields);
+    if (fields.length === 0) return;
+    this.resumeRevision = batch.lastRevisionOf(this.#filter) + 1;
+    this.#send(encodeWatchResponse({ header: batch.header, watchId: this.id }), fields);
+  }
+
+  /** Called when its client gets a progress notification. Go's client 3.4 resumes at that revision, not after it. */
+  onTold(revision: number): void {
+    this.resumeRevision = Math.max(this.resumeRevision, revision);
   }
 
   #progress(batch: SharedEventBatch): void {
     if (this.#wantsProgress && this.#owner.isReading) {
+      this.onTold(batch.lastRevision);
       this.#owner.send([encodeWatchResponse({ header: batch.header, watchId: this.id })]);
     }
     this.#owner.onProgress(this);
@@ -119,20 +133,16 @@ export class Watcher implements BroadcastReceiver {
   }
 
   fail(error: unknown): void {
-    // The token has ended, for example with the restart of a member. Only the client can get a new one.
-    if (isPermissionDenial(error) && error.code !== "permissionDenied") return this.#owner.interrupt(error.message);
-    const canceled = { watchId: this.id, canceled: true };
-    if (error instanceof CompactedError) {
-      const { header, compactRevision } = error;
-      this.#owner.send([encodeWatchResponse({ header: header ?? newResponseHeader(), ...canceled, compactRevision })]);
-      // As in etcd, the ID is in use until the client cancels the watch too.
-      this.isCompacted = true;
-      this.#owner.onCompacted();
-      return;
+    if (isPermissionDenial(error)) {
+      if (error.code === "permissionDenied") return this.#owner.revoke(this, error);
+      // The token has ended, for example with the restart of a member. Only the client can get a new one.
+      return this.#owner.interrupt(error.message);
     }
-    this.#owner.send([
-      encodeWatchResponse({ header: newResponseHeader(), ...canceled, cancelReason: errorText(error) }),
-    ]);
-    this.#owner.remove(this);
+    if (!(error instanceof CompactedError)) return this.#owner.end(this, errorText(error));
+    const { header = newResponseHeader(), compactRevision } = error;
+    this.#owner.send([encodeWatchResponse({ header, watchId: this.id, canceled: true, compactRevision })]);
+    // As in etcd, the ID is in use until the client cancels the watch too.
+    this.isCompacted = true;
+    this.#owner.onCompacted();
   }
 }
