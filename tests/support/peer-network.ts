@@ -1,4 +1,4 @@
-import { connect, createServer, type Socket } from "node:net";
+import { connect, createServer, type Server, type Socket } from "node:net";
 import { once } from "node:events";
 import type { ServerCluster, ServerMember } from "./cluster.ts";
 import { freePort } from "./ports.ts";
@@ -27,6 +27,7 @@ interface Link {
  */
 export class PeerNetwork {
   readonly #advertised = new Map<ServerMember, string>();
+  readonly #relays = new Map<ServerMember, Server>();
   readonly #links = new Set<Link>();
   #cutOff: string | undefined;
   #isAllCut = false;
@@ -52,12 +53,24 @@ export class PeerNetwork {
     const server = createServer({ noDelay: true }, (incoming) => {
       this.#connect(url, incoming, connect({ host: hostname, port: Number(port), noDelay: true }));
     });
-    server.listen(Number(new URL(url).port), hostname);
-    await once(server, "listening");
+    this.#relays.set(member, server);
+    await this.accept(member);
     scope.defer(() => {
       for (const { sockets } of this.#links) for (const socket of sockets) socket.destroy();
       server.close();
     });
+  }
+
+  /** Closes the advertised port of a member, as the end of its process would without a proxy. */
+  refuse(member: ServerMember): void {
+    this.#relays.get(member)?.close();
+  }
+
+  /** Opens the advertised port of a member. */
+  async accept(member: ServerMember): Promise<void> {
+    const { hostname, port } = new URL(this.urlOf(member));
+    const server = this.#relays.get(member);
+    if (server !== undefined) await once(server.listen(Number(port), hostname), "listening");
   }
 
   /** Returns the URL at which the other members reach this one. */

@@ -1,7 +1,8 @@
-/** The matrix of faults. Each program gets the same steps, under the mixed load of etcd's Go client. */
+/** The matrix of faults. Each program gets the same steps, under the mixed load of etcd's Go client and a plain one. */
 import { ctl, ctlOk, pause, type PeerNetwork, type Scope, type ServerMember } from "../../support/index.ts";
 import { SteadyClient } from "../../support/steady-client.ts";
 import { at, byRole, idOf, startRelayed } from "./members.ts";
+import { PlainClient } from "./plain-client.ts";
 import { type Failure, failureOf, type CaseOutcome } from "./verdict.ts";
 
 interface Profile {
@@ -26,6 +27,7 @@ const profiles: Readonly<Record<string, Profile>> = {
 interface Stage {
   readonly leader: ServerMember;
   readonly follower: ServerMember;
+  readonly other: ServerMember;
   readonly network: PeerNetwork;
   readonly faultMs: number;
   /** Pauses the client that knows only the follower, and removes that member. */
@@ -38,7 +40,7 @@ type Fault = (stage: Stage) => Promise<void>;
 async function during(ms: number, begin: () => unknown, end: () => unknown): Promise<void> {
   await begin();
   await pause(ms);
-  end();
+  await end();
 }
 
 const down = (member: ServerMember, ms: number, how: "stop" | "kill"): Promise<void> =>
@@ -70,6 +72,13 @@ const faults: Readonly<Record<string, Fault>> = {
   "leader-partitioned": ({ network, leader, faultMs }) => partitioned(network, leader, faultMs),
   "no-quorum-5s": ({ network }) => partitioned(network, "all", 5000),
   "no-quorum-60s": ({ network }) => partitioned(network, "all", 60_000),
+  "two-killed-25s": async ({ network, leader, other }) => {
+    await during(
+      25_000,
+      () => Promise.all([leader, other].map((member) => member.kill().then(() => network.refuse(member)))),
+      () => Promise.all([leader, other].map((member) => network.accept(member).then(() => member.start()))),
+    );
+  },
   "member-removed": ({ removeFollower }) => removeFollower(),
 };
 
@@ -99,6 +108,8 @@ const caseOf =
       const endpoints = members.map(({ clientUrl }) => clientUrl);
       clients.set(name, await SteadyClient.start(scope, "3.7", endpoints, load));
     }
+    const plain = new PlainClient(user);
+    await plain.open(scope, { leader, follower, "other follower": other });
     await pause(settleMs);
     const { header } = JSON.parse(await ctlOk(["put", "k", "v", "-w=json", ...login], at(leader))) as {
       header: { revision: number };
@@ -115,7 +126,7 @@ const caseOf =
       if (code !== 0) failures.push(failureOf("leader", `member remove: ${stderr.trim().split("\n").at(-1)}`));
     };
     return async () => {
-      await fault({ leader, follower, network, faultMs, removeFollower });
+      await fault({ leader, follower, other, network, faultMs, removeFollower });
       await Promise.all([...staying].map((member) => member.ready(60_000)));
       await pause(3000);
       const counts = [...clients].map(async ([name, client]) => {
@@ -123,7 +134,9 @@ const caseOf =
         failures.push(...phase.failures.map((text) => failureOf(name, text)));
         return phase.calls;
       });
-      return { calls: (await Promise.all(counts)).reduce((sum, calls) => sum + calls), failures };
+      const [watched, ...calls] = await Promise.all([plain.end(leader), ...counts]);
+      failures.push(...watched.failures);
+      return { calls: calls.reduce((sum, count) => sum + count), failures, plainResponses: watched.plainResponses };
     };
   };
 

@@ -11,6 +11,8 @@ export interface Failure {
 export interface CaseOutcome {
   readonly calls: number;
   readonly failures: readonly Failure[];
+  /** How many responses of each kind the plain client has received. */
+  readonly plainResponses: Readonly<Record<string, number>>;
 }
 
 /** @param text the kind and the error, with a colon between them. */
@@ -21,7 +23,8 @@ export function failureOf(endpoint: string, text: string): Failure {
 
 /** A client has few of these, so a single failure counts. All other kinds are calls at a steady rate. */
 const singleKinds = ["session", "quiet watch", "lock waiter", "candidate", "member remove"];
-const isSingle = ({ kind }: Failure): boolean => singleKinds.some((single) => kind.startsWith(single));
+const isSingle = ({ kind }: Failure): boolean =>
+  [...singleKinds, "plain watch"].some((single) => kind.startsWith(single));
 
 function groupsOf(failure: Failure): string[] {
   const { endpoint, kind } = failure;
@@ -41,13 +44,18 @@ function grouped({ failures }: CaseOutcome): Map<string, Failure[]> {
 /** The margin allows for the calls that are open when a fault begins, and for random election timeouts. */
 const isClearlyMore = (failed: number, inControl: number): boolean => failed > 1.2 * inControl + 3;
 
+/** A plain watch that learns of its end is no worse off than the same one that misses writes without knowing it. */
+const noBetterGroupsOf = (name: string): string[] => [name, name.replace(/, ended$/, ", silent")];
+
 /** Returns the groups of failures in which `subject` is worse, each with both counts and its last error. */
 export function worseGroups(subject: CaseOutcome, control: CaseOutcome): Map<string, string> {
   const theirs = grouped(control);
   const marks = new Map<string, string>();
   for (const [name, failures] of grouped(subject)) {
     const inControl = theirs.get(name)?.length ?? 0;
-    const isWorse = failures.some(isSingle) ? inControl === 0 : isClearlyMore(failures.length, inControl);
+    const isWorse = failures.some(isSingle)
+      ? !noBetterGroupsOf(name).some((group) => theirs.has(group))
+      : isClearlyMore(failures.length, inControl);
     if (isWorse) marks.set(name, `${failures.length} against ${inControl} (${failures.at(-1)?.error})`);
   }
   return marks;
@@ -72,5 +80,10 @@ export function summaryOf(outcome: CaseOutcome): string {
     .map((single) => ({ single, count: outcome.failures.filter(({ kind }) => kind.startsWith(single)).length }))
     .filter(({ count }) => count > 0)
     .map(({ single, count }) => `${single} ${count}`);
-  return `of ${outcome.calls} calls, ${one} fail with one endpoint and ${three} with three; ended: ${ended.join(", ") || "nothing"}`;
+  const plain = Object.entries(outcome.plainResponses).map(([kind, count]) => `${kind} ${count}`);
+  return [
+    `of ${outcome.calls} calls, ${one} fail with one endpoint and ${three} with three`,
+    `ended: ${ended.join(", ") || "nothing"}`,
+    `plain watches: ${plain.join(", ")}`,
+  ].join("; ");
 }
