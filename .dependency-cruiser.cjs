@@ -28,7 +28,7 @@ below.client = ["base", "api", "grpc", "platform"]; // Users install it without 
 below.keys = ["base", "api", "platform", "client"]; // Knows only etcd's API.
 below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
 below.doctor = ["base", "api", "mvcc", "backend", "member", "platform", "client"]; // Sees a cluster from outside.
-below.backup = ["base", "api", "mvcc", "backend", "platform", "client", "keys"]; // Knows etcd's API and database file.
+below.backup = ["base", "api", "mvcc", "state", "backend", "platform", "client", "keys"]; // Knows etcd's API and database file.
 below.console = ["base", "api", "client", "keys", "doctor"]; // Knows no member, only etcd's API.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");

@@ -19,9 +19,9 @@ afterEach(() => scope.close());
 const flags = ["--bcrypt-cost=4"];
 const asRoot = { ETCDCTL_USER: "root:r" };
 
-async function restored(from: Operator, to: string): Promise<{ root: Operator; anybody: Operator }> {
+async function restored(from: Operator, to: string): Promise<{ root: Operator; anybody: Operator; said: string }> {
   const file = join(scope.dir(), "state.db");
-  await from.ctl(`backup export TARGET ${file} ${to}`);
+  const said = await from.ctl(`backup export TARGET ${file} ${to}`);
   const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1, flags });
   const [member] = cluster.members;
   const own = [
@@ -34,7 +34,7 @@ async function restored(from: Operator, to: string): Promise<{ root: Operator; a
   member.start();
   await member.ready();
   const { endpoints } = cluster;
-  return { root: new Operator(scope, endpoints, from.target, asRoot), anybody: new Operator(scope, endpoints) };
+  return { root: new Operator(scope, endpoints, from.target, asRoot), anybody: new Operator(scope, endpoints), said };
 }
 
 for (const program of ["quorate", ...etcdVersions])
@@ -121,3 +121,40 @@ test("the last writes before the loss of a cluster with users can be restored", 
   const { root } = await restored(operator, "--history 1");
   expect(await root.ctl("get k")).toBe("k\nlast\n");
 });
+
+for (const program of ["quorate", ...etcdVersions])
+  test.skipIf(serverCommand(program) === undefined)(
+    `a restore of ${program} to the time before an incident revives no login, and its commands let the users in again`,
+    { timeout: 180_000 },
+    async () => {
+      const { endpoints } = await ServerCluster.start(scope, { program, members: 1, flags });
+      const anybody = new Operator(scope, endpoints);
+      const setUp = ["role add app", "role grant-permission app readwrite app/ --prefix", "user add root:old"];
+      for (const name of ["ada", "eve"]) setUp.push(`user add ${name}:old`, `user grant-role ${name} app`);
+      for (const line of [...setUp, "put app/k good", "auth enable"]) await anybody.ctl(line);
+      const before = new Operator(scope, endpoints, undefined, { ETCDCTL_USER: "root:old" });
+      const first = before.startAgent();
+      await before.shipped(2);
+      await first.stop();
+      await anybody.ctl("put app/k bad --user eve:old");
+      for (const line of ["user delete eve", "role grant-permission app read app/ --prefix"]) await before.ctl(line);
+      const typing = (env, line: string, password: string) =>
+        runProgram(ownBinary("quoratectl"), line.split(" "), { env, input: `${password}\n` });
+      await typing(before.env, "user passwd root --interactive=false", "r");
+      const operator = new Operator(scope, endpoints, before.target, asRoot);
+      await operator.startAgent().waitForOutput(/saved a snapshot/);
+
+      const { root, anybody: client, said } = await restored(operator, "--to-revision 2");
+      expect(await client.ctl("get app/k --user ada:old")).toBe("app/k\ngood\n");
+      expect(await client.ctl("put app/k v --user ada:old", 1)).toContain("permission denied");
+      for (const login of ["eve:old", "root:old"])
+        expect(await client.ctl(`put app/k v --user ${login}`, 2)).toContain("authentication failed");
+      expect(said.match(/(?<=^Warning: user )\w+/gm)).toEqual(["eve", "root", "ada"]);
+      const commands = said.match(/(?<=`quoratectl )[^`]*/g);
+      for (const line of commands.toSorted((a, b) => Number(a.includes("root")) - Number(b.includes("root")))) {
+        const asks = /^user (add|passwd)/.test(line) ? " --interactive=false" : "";
+        expect(await typing(root.env, line + asks, "old")).toMatchObject({ code: 0 });
+      }
+      for (const name of ["ada", "eve", "root"]) await client.ctl(`put app/k v --user ${name}:old`);
+    },
+  );

@@ -30,5 +30,7 @@ export {
   permissionRevokeRequest,
   userRoleRequest,
 } from "./auth/messages.ts";
+export { PermittedKeys } from "./auth/permitted-keys.ts";
+export { type PermissionRecord, type RoleRecord, roleRecords, type UserRecord, userRecords } from "./auth/records.ts";
 export { indexOfToken } from "./auth/simple-tokens.ts";
 export { mayBeClientWrite } from "./client-writes.ts";

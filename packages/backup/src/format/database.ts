@@ -109,6 +109,14 @@ export function authStateOf({ batch }: Backend): AuthState {
   return { authRevision: Math.max(1, counterIn(stored("authRevision"))), enabled: stored("authEnabled")?.[0] === 1 };
 }
 
+export function putAuthState({ batch }: Backend, { authRevision, enabled }: AuthState): void {
+  const bucket = batch.createBucket(utf8Encode("auth"));
+  const counter = Buffer.alloc(8);
+  counter.writeBigUInt64BE(BigInt(authRevision));
+  batch.put(bucket, utf8Encode("authRevision"), counter);
+  batch.put(bucket, utf8Encode("authEnabled"), Uint8Array.of(Number(enabled)));
+}
+
 /** Records that `addRevision` has taken the database beyond its applied index. */
 export function markExport({ batch }: Backend, snapshotRevision: number, revision: number): void {
   const index = counterIn(batch.get(metaBucket, utf8Encode("consistent_index")));

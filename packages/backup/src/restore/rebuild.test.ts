@@ -19,7 +19,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { allKeys } from "@quorate/keys";
 import { mergedSegmentsMax, Merger } from "../agent/merger.ts";
-import { addRevision, liveKeys, databaseTail, withDatabase } from "../format/database.ts";
+import { addRevision, authStateOf, liveKeys, databaseTail, withDatabase } from "../format/database.ts";
 import { encodeChanges, type Events, type Recorded, setupDigest } from "../format/events.ts";
 import { digestOf, timelineName, noMark } from "../format/names.ts";
 import { openTarget, type BackupTarget } from "../target.ts";
@@ -28,7 +28,6 @@ import { exportSnapshot } from "./export.ts";
 import { checkSegments } from "./verify-segments.ts";
 import { rebuild } from "./rebuild.ts";
 import { spansWithUsers } from "./user-changes.ts";
-import { sharedPermission } from "./users.ts";
 import { verifyTarget } from "./verify.ts";
 
 const timeline = timelineName(1, "a");
@@ -189,9 +188,9 @@ test("keys from after a change of users are exported only with the rights that b
   await snapshot(2, noMark, { authRevision: 7, users: { ada: ["old", "r"], eve: ["e", "r"] }, roles: { r: "a m" } });
   const told = ["7", "", "7", "", "9"];
   await events(3, 7, { revisions: told.map((users, at) => ({ ...recorded(at + 3), users })) });
-  expect(await exported({ revision: 5 })).toBe("5");
+  expect(await exported({ revision: 5 })).toMatch(/^5; no intact snapshot has the changes of users/);
   expect(await exportedAccess()).toEqual(["ada old [r]", "eve e [r]", "r a-m"]);
-  expect(await exported({ revision: 4 })).toBe("4");
+  expect(await exported({ revision: 4 })).toMatch(/^4; no intact snapshot has the changes of users/);
   for (const request of [{}, { revision: 6 }, { atMs: 7 }])
     expect(await exported(request)).toContain("The last safe revision is 5.");
   // Undo and verify need only the keys.
@@ -201,8 +200,8 @@ test("keys from after a change of users are exported only with the rights that b
   });
 
   const users = { ada: ["new", "r", "s"], bob: ["b", "r"] };
-  await snapshot(9, noMark, { authRevision: 12, users, roles: { r: "c z", s: "a z" } });
-  expect(await exported({ revision: 7 })).toMatch(/^7; .* left out: user ada, user bob, role r, role s$/);
+  await snapshot(9, noMark, { authRevision: 12, users, roles: { r: "c z", s: "m z" } });
+  expect(await exported({ revision: 7 })).toMatch(/^7; .* left out: user ada, user bob, role r, role s; /);
   expect(await exportedAccess()).toEqual(["ada new [r]", "r c-m"]);
 });
 
@@ -243,18 +242,39 @@ test("list reads no snapshot if its name shows that the users are the same", asy
   expect(await spansWithUsers(target, (await target.timelines())[0], work)).toMatchObject([{ first: 2, last: 3 }]);
 });
 
-test.each([
-  ["2 a m", "0 c z", "0 c m"],
-  ["1 a \0", "2 c \0", "1 c \0"],
-  ["0 a \0", "0 c d", "0 c d"],
-  ["2 c", "2 a \0", "2 c"],
-  ["0 c", "0 c d", "0 c"],
-  ["0 c", "0 d", undefined],
-  ["0 a c", "0 c d", undefined],
-  ["0 a z", "1 a z", undefined],
-])("the permissions %j and %j share %j", (a, b, shared) => {
-  expect(sharedPermission(permission(a), permission(b))).toEqual(shared && permission(shared));
-  expect(sharedPermission(permission(b), permission(a))).toEqual(shared && permission(shared));
+test("a restore to an earlier time takes the limits of the newest snapshot, and names what no snapshot has", async () => {
+  await snapshot(2, noMark, { authRevision: 7, users: { ada: ["old", "r"], eve: ["e", "r"] }, roles: { r: "a m" } });
+  const told = (first, ...answers) =>
+    events(first, first, { revisions: answers.map((users, at) => ({ ...recorded(first + at), users })) });
+  await told(3, "7", "9");
+  const newest = await snapshot(4, digestOf("9"), {
+    authRevision: 9,
+    users: { ada: ["new", "r"] },
+    roles: { r: "a m" },
+  });
+  for (const request of [{ revision: 2 }, { revision: 3 }, { atMs: 3 }]) {
+    expect(await exported(request)).toMatch(
+      /^[23]; user ada has the password that was set later.*; user eve is left out/,
+    );
+    expect(await exportedAccess()).toEqual(["ada new [r]", "r a-m"]);
+    expect(await withDatabase(join(dir, "out.db"), "read", authStateOf)).toEqual({ enabled: true, authRevision: 9 });
+  }
+  expect(await exported()).toBe("4");
+  await told(5, "10");
+  expect(await exported({ revision: 4 })).toMatch(/^4; no intact snapshot has the changes of users after/);
+  truncateSync(newest, 100);
+  expect(await exported({ revision: 2 })).toMatch(/^2; no intact snapshot has the changes of users after/);
+});
+
+test("a restore to an earlier time needs the secret key of the newest snapshot, or a target without that snapshot", async () => {
+  await Promise.all([snapshot(2), events(3, 3)]);
+  const [identity, other] = [await generateIdentity(), await generateIdentity()];
+  target = await openTarget(dir, {}, { recipients: [await identityToRecipient(identity)], identities: other });
+  const newest = await snapshot(3);
+  expect(await exported({ revision: 2 })).toContain("could revive logins");
+  expect(await exported({ revision: 2 }, await openTarget(dir, {}, { identities: identity }))).toBe("2");
+  rmSync(newest);
+  expect(await exported({ revision: 2 })).toBe("2");
 });
 
 test("events of another timeline are not joined to a segment with the same revisions", async () => {
