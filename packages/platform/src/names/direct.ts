@@ -29,18 +29,51 @@ async function search<Found>(
   throw errors.find((error) => !isAbsent(error)) ?? errors[0];
 }
 
-/** A new resolver has the current servers of the system, and no cached answer with the old address of a member. */
-async function withResolver<Found>(
-  { timeoutMs, attempts, servers }: NameSettings,
-  use: (resolver: Resolver) => Promise<Found>,
+/** The name servers that have not answered their last query. */
+const silentServers: Set<string> = new Set();
+/** Such a server gets this time before the next one is asked too. */
+const silentServerWaitMs = 200;
+/** If the next one has answered first, the silent one gets this further time to show that it is back. */
+const lateAnswerMs = 1000;
+
+/** Empty if Node cannot ask them one by one, because it omits the interface of a link-local address. */
+function systemServers(): string[] {
+  const servers = new Resolver().getServers();
+  return servers.some((server) => /^\[?fe80:/i.test(server)) ? [] : servers;
+}
+
+/**
+ * Asks the name servers in their order, as the system does. But only the first query waits the whole timeout for a dead
+ * server, because each new connection needs a lookup.
+ */
+async function askServers<Found>(
+  settings: NameSettings,
+  query: (resolver: Resolver) => Promise<Found>,
+  [server, ...later]: readonly string[] = settings.servers ?? systemServers(),
 ): Promise<Found> {
-  const resolver = new Resolver({ timeout: timeoutMs, tries: attempts });
-  if (servers !== undefined) resolver.setServers(servers);
-  try {
-    return await use(resolver);
-  } finally {
-    setImmediate(() => resolver.cancel());
-  }
+  // A new resolver has no cached answer with the old address of a member.
+  const resolver = new Resolver({ timeout: settings.timeoutMs, tries: settings.attempts });
+  if (server !== undefined) resolver.setServers([server]);
+  const own = query(resolver).finally(() => setImmediate(() => resolver.cancel()));
+  if (server === undefined || later.length === 0) return await own;
+  const waitMs = silentServers.has(server) ? silentServerWaitMs : settings.timeoutMs;
+  const hasAnswered = own
+    .then(() => true, isAbsent)
+    .then((isAnswer) => {
+      if (isAnswer) silentServers.delete(server);
+      return isAnswer;
+    });
+  if (await Promise.race([hasAnswered, sleep(waitMs, false, { ref: false })])) return await own;
+  silentServers.add(server);
+  const next = askServers(settings, query, later);
+  // If the later servers fail too, this one may still answer.
+  const hasNextFailed = next.then(
+    () => false,
+    (error: unknown) => !isAbsent(error),
+  );
+  if (await Promise.race([hasNextFailed, hasAnswered.then((isAnswer) => isAnswer || hasNextFailed)])) return await own;
+  setTimeout(() => resolver.cancel(), lateAnswerMs).unref();
+  return await next;
 }
 
 async function bothFamilies(resolver: Resolver, name: string): Promise<string[]> {
@@ -60,13 +93,13 @@ export async function directAddresses(host: string, settings: NameSettings): Pro
   const found =
     listed.length > 0
       ? listed
-      : await withResolver(settings, (resolver) => search(host, settings, (name) => bothFamilies(resolver, name)));
+      : await search(host, settings, (name) => askServers(settings, (resolver) => bothFamilies(resolver, name)));
   return found.map((address) => ({ address, family: isIP(address) })).sort((a, b) => a.family - b.family);
 }
 
 export async function directName(address: string, settings: NameSettings): Promise<string> {
   const [name] =
-    hostsWith(address, settings)[0]?.names ?? (await withResolver(settings, (resolver) => resolver.reverse(address)));
+    hostsWith(address, settings)[0]?.names ?? (await askServers(settings, (resolver) => resolver.reverse(address)));
   if (name === undefined) throw new Error(`${address} has no name`);
   return name;
 }

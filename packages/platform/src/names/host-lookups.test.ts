@@ -1,7 +1,7 @@
 import { lookup, lookupService } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { DnsServer } from "../testing/index.ts";
 import { HostLookups } from "./host-lookups.ts";
 import type { NameSettings } from "./settings.ts";
@@ -115,4 +115,27 @@ test("the next lookup finds the new address of a member, although the old record
     dns.names.set("moving.test", { address });
     expect(await lookups.addressesOf("moving.test")).toEqual([{ address, family: 4 }]);
   }
+});
+
+test("only the first query waits for a dead name server, and that server decides again when it is back", async () => {
+  const first = await new DnsServer().listen();
+  onTestFinished(() => first.close());
+  for (const name of ["living.other", "living.test"]) first.names.set(name, "dropped");
+  const servers = [...first.settings().servers, ...dns.settings().servers];
+  const lookUp = async (timeoutMs: number) =>
+    (await lookupsWith({ servers, timeoutMs, searchDomains: ["other", "test"] }).addressesOf("living"))[0].address;
+  expect(await lookUp(300)).toBe("127.0.0.2");
+  // The test would end before this timeout.
+  expect(await lookUp(3_600_000)).toBe("127.0.0.2");
+  first.names.clear();
+  first.names.set("living.test", { address: "127.0.0.7" });
+  expect(await lookUp(3_600_000)).toBe("127.0.0.7");
+});
+
+test("a name is not absent while no name server answers for it", async () => {
+  const closed = await new DnsServer().listen();
+  const servers = [...dns.settings().servers, ...closed.settings().servers];
+  closed.close();
+  const lookups = lookupsWith({ servers, timeoutMs: 50, attempts: 1 });
+  await expect(lookups.addressesOf("dead0.test")).rejects.toThrow("DNS does not answer");
 });
