@@ -1,5 +1,7 @@
 /** Runs programs with a DNS server of the test. Each gets its own resolv.conf, in a mount namespace. */
 import { spawnSync } from "node:child_process";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { shellWord } from "@quorate/api";
@@ -19,7 +21,7 @@ export interface OwnDns {
   nameMembers(cluster: ServerCluster): void;
 }
 
-export async function startOwnDns(scope: Scope): Promise<OwnDns> {
+export async function startOwnDns(scope: Scope, { hasDeadServerFirst = false } = {}): Promise<OwnDns> {
   // The port is fixed, so a free port number makes the address unique.
   const [number = 0] = await freePorts(1);
   const address = `127.53.${number >> 8}.${number & 255}`;
@@ -27,7 +29,14 @@ export async function startOwnDns(scope: Scope): Promise<OwnDns> {
   scope.defer(() => server.close());
   const folder = scope.dir("dns");
   const conf = join(folder, "resolv.conf");
-  writeFileSync(conf, `nameserver ${address}\nsearch test\noptions timeout:30\n`);
+  let first = "options timeout:30";
+  if (hasDeadServerFirst) {
+    const dead = createSocket("udp4").bind(53, address.replace("127.53", "127.54"));
+    await once(dead, "listening");
+    scope.defer(() => void dead.close());
+    first = `nameserver ${dead.address().address}`;
+  }
+  writeFileSync(conf, `${first}\nnameserver ${address}\nsearch test\n`);
   return {
     names: server.names,
     wrap: (command) => {

@@ -1,8 +1,10 @@
 /** Asks the machines of `--peers` or `QUORATE_PEERS` for their members. */
+import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { text as readText } from "node:stream/consumers";
 import type { SecureContext } from "node:tls";
 import { isLoopbackUrl } from "@quorate/base";
+import { hostLookups } from "@quorate/platform/names";
 import { isOnThisMachine, parseSeedPeers, resolveSeedPeers } from "@quorate/server/seed-peers";
 import type { PeerMemberList } from "./local-verdict.ts";
 
@@ -22,6 +24,7 @@ async function membersAt(
   const options = {
     signal,
     agent: false,
+    lookup: hostLookups.forSocket().lookup,
     ...(secureContext && { secureContext, checkServerIdentity: () => undefined }),
   };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -41,6 +44,21 @@ async function peerContextOf(file: string): Promise<SecureContext> {
     .clientContext;
 }
 
+/** Tells whether the certificate at a URL lacks the address at which it answers, so that only its name can be called. */
+async function needsName(url: string, timeoutMs: number): Promise<boolean> {
+  const { connect, checkServerIdentity } = await import("node:tls");
+  const { hostname: host, port } = new URL(url);
+  const { lookup } = hostLookups.forSocket();
+  // Nothing is sent, and the client checks the certificate when it connects.
+  const socket = connect({ host, servername: host, port: Number(port || 443), lookup, rejectUnauthorized: false });
+  try {
+    await once(socket, "secureConnect", { signal: AbortSignal.timeout(timeoutMs) });
+    return checkServerIdentity(socket.remoteAddress ?? "", socket.getPeerCertificate()) !== undefined;
+  } finally {
+    socket.destroy();
+  }
+}
+
 /** @param keyPath empty without a cluster key. @throws if the list or the key is invalid. */
 export async function namedPeers(
   list: string,
@@ -48,10 +66,18 @@ export async function namedPeers(
   keyPath: string,
   timeoutMs: number,
 ): Promise<NamedPeers> {
-  const urls = await resolveSeedPeers(parseSeedPeers(list, isTls), timeoutMs);
+  const seedPeers = parseSeedPeers(list, isTls);
   const context = keyPath === "" ? undefined : await peerContextOf(keyPath);
   // The credentials of a client do not open the peer port.
-  const asked = isTls && context === undefined ? [] : urls;
+  const canAsk = !isTls || context !== undefined;
+  const isOneMachine = async (url: string): Promise<boolean> => {
+    // The only name in a list usually stands for all members, and they would log each of these connections.
+    if (!canAsk) return seedPeers.length > 1 && (await needsName(url, timeoutMs));
+    const { members } = await membersAt(url, context, AbortSignal.timeout(timeoutMs));
+    return members.some(({ peerUrls }) => peerUrls.includes(url));
+  };
+  const urls = await resolveSeedPeers(seedPeers, (url) => isOneMachine(url).catch(() => false), timeoutMs);
+  const asked = canAsk ? urls : [];
   const ask: NamedPeers["ask"] = (isEnough) =>
     new Promise((resolve, reject) => {
       const answers: PeerMemberList[] = [];

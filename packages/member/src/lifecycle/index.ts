@@ -6,6 +6,7 @@ export type { RecoveryPlan } from "./recover-verdict.ts";
 export { planRecovery, recoverCluster } from "./recover.ts";
 export { KeyWait } from "./outdated-key.ts";
 export { checkNoDuplicateMember } from "./duplicate-member-check.ts";
+export { nameAsker } from "./shared-names.ts";
 export { openMember } from "./start-opening.ts";
 export { DirectoryChanged } from "./waiting-machine.ts";
 export { type Choice, joinsByItself, keepBranch } from "./keep.ts";

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { afterAll, expect, test } from "vitest";
 import { Certificates } from "../testing/certificates.ts";
-import { checkServerName, isValidFor } from "./names.ts";
+import { checkServerName, isSourceFor, isValidFor } from "./names.ts";
 
 const files = new Certificates();
 afterAll(() => files.remove());
@@ -22,4 +22,15 @@ test.each<[string, string[]]>([
   const certificate = new X509Certificate(files.read("member.pem"));
   expect(hosts.filter((host) => isValidFor(certificate, host))).toEqual(expected);
   expect(hosts.filter((host) => checkServerName(host, certificate.toLegacyObject()) === undefined)).toEqual(expected);
+});
+
+test.each([
+  ["127.0.0.1", "127.0.1.1", true],
+  ["127.0.0.2", "127.0.1.1", false],
+  ["127.0.0.1", "10.0.0.1", false],
+  ["10.0.0.1", "127.0.1.1", false],
+  ["10.0.0.1", "10.0.0.1", true],
+  ["fd00::1", "fd00:0::1", true],
+])("a connection from %s fits a certificate whose name resolves to %s: %s", (source, address, expected) => {
+  expect(isSourceFor(source, address)).toBe(expected);
 });

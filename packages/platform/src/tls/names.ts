@@ -102,10 +102,17 @@ async function resolvesTo(hosts: readonly string[], address: string): Promise<bo
     return hosts.some((host) => (host.startsWith("*.") ? name.endsWith(host.slice(1)) : name === host));
   };
   const forward = async (host: string): Promise<boolean> =>
-    (await lookups.addressesOf(host)).some((one) => canonicalAddress(one.address) === canonicalAddress(address));
+    (await lookups.addressesOf(host)).some((one) => isSourceFor(address, one.address));
   const checks = [backward(), ...hosts.filter((host) => !host.includes("*")).map(forward)];
   return (await findFastest(checks, (check) => check.catch(() => false))) !== undefined;
 }
+
+/**
+ * Tells whether a connection from `source` comes from the host at `address`. Debian resolves the name of its own machine to
+ * 127.0.1.1, and Linux connects to each loopback address from 127.0.0.1.
+ */
+export const isSourceFor = (source: string, address: string): boolean =>
+  canonicalAddress(address) === canonicalAddress(source) || (source === "127.0.0.1" && address.startsWith("127."));
 
 /** Returns the normalized form of an address. */
 function canonicalAddress(address: string): string {

@@ -1,7 +1,7 @@
 /** `quorate init --without`: hosts, `host:port` or peer URLs. */
 import { isIP } from "node:net";
 import type { ToolPorts } from "@quorate/member";
-import { addressesOf } from "./seed-peers.ts";
+import { outerAddressesOf } from "./seed-peers.ts";
 
 function partsOf(text: string): { readonly host: string; readonly port: string | undefined } {
   if (isIP(text) === 6) return { host: text.toLowerCase(), port: undefined };
@@ -13,7 +13,7 @@ function partsOf(text: string): { readonly host: string; readonly port: string |
 export function evictedHosts(texts: readonly string[]): Promise<NonNullable<ToolPorts["without"]>> {
   const hosts = texts.map(async (text) => {
     const { host, port } = partsOf(text);
-    const addresses = await addressesOf(host);
+    const addresses = await outerAddressesOf(host);
     const names = [host, ...(addresses.length === 1 ? addresses : [])];
     const has = (url: string): boolean =>
       names.includes(partsOf(url).host) && [undefined, partsOf(url).port].includes(port);

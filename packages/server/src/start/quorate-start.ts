@@ -1,12 +1,13 @@
 /** Connects `quorate start` with the start of a server. The member may start several times in one process. */
 import { createHash } from "node:crypto";
 import { invariant } from "@quorate/base";
+import { nameAsker } from "@quorate/member";
 import type { StartHooks } from "../boot/start-hooks.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
 import { openKeyPolicies } from "./key-policies.ts";
 import { MachineSettings } from "./machine-settings.ts";
 import { Restarts } from "./restarts.ts";
-import { parseSeedPeers, resolveSeedPeers } from "./seed-peers.ts";
+import { type IsOneMachine, isOnThisMachine, parseSeedPeers, resolveSeedPeers } from "./seed-peers.ts";
 
 export function startHooks(): StartHooks {
   let policies: TlsPolicies | undefined;
@@ -31,14 +32,23 @@ export function startHooks(): StartHooks {
       invariant(restarts !== undefined, "a server starts before its flags were read");
       return restarts.start(...args);
     },
-    peers: ({ peers, isInsecure, rejoinsRemoved }) => ({
-      // A member that is removed while it runs is about to be stopped, and must not undo its removal.
-      rejoinsRemoved: rejoinsRemoved && !hasServed,
-      memory,
-      isOutdated: () => restarts?.isOutdated === true,
-      hosts: parseSeedPeers(peers, !isInsecure).map(({ host }) => host),
-      seedPeers: () => resolveSeedPeers(parseSeedPeers(peers, !isInsecure)),
-      sha256: () => createHash("sha256"),
-    }),
+    peers: ({ peers, isInsecure, rejoinsRemoved, initialAdvertisePeerUrls }, ports) => {
+      const seedPeers = parseSeedPeers(peers, !isInsecure);
+      const ask = nameAsker(ports);
+      // The others believe what this machine reports about its own name, so it cannot ask itself.
+      const isOneMachine: IsOneMachine = async (url, addressUrls) =>
+        initialAdvertisePeerUrls.some(({ text }) => text === url)
+          ? addressUrls.every(isOnThisMachine)
+          : await ask(url, addressUrls);
+      return {
+        // A member that is removed while it runs is about to be stopped, and must not undo its removal.
+        rejoinsRemoved: rejoinsRemoved && !hasServed,
+        memory,
+        isOutdated: () => restarts?.isOutdated === true,
+        hosts: seedPeers.map(({ host }) => host),
+        seedPeers: () => resolveSeedPeers(seedPeers, isOneMachine),
+        sha256: () => createHash("sha256"),
+      };
+    },
   };
 }

@@ -5,7 +5,7 @@ import { settingItems } from "@quorate/base";
 import { hostLookups, hostName, localAddresses } from "@quorate/platform";
 import { ValueError } from "../flags/go-values.ts";
 import { urlText } from "../network/url-text.ts";
-import { isSameHost } from "./own-address.ts";
+import { isLoopback, isSameHost } from "./own-address.ts";
 
 export interface SeedPeerAddress {
   readonly scheme: "http" | "https";
@@ -76,11 +76,25 @@ export async function addressesOf(host: string, timeoutMs: number = lookupMs): P
   return [...new Set(all.flatMap((one) => (one.family === family ? one.address : [])))].sort();
 }
 
+/** Like `addressesOf`, but without the further address 127.0.1.1 that Debian gives the name of its own machine. */
+export async function outerAddressesOf(host: string, timeoutMs?: number): Promise<string[]> {
+  const all = await addressesOf(host, timeoutMs);
+  return all.every(isLoopback) ? all : all.filter((one) => !isLoopback(one));
+}
+
+/** Tells whether the host of `url` is one machine. `addressUrls` are that URL with each of its addresses. Never rejects. */
+export type IsOneMachine = (url: string, addressUrls: readonly string[]) => Promise<boolean>;
+
 /** Returns one peer URL for each machine. The name of a single machine stays, because its certificate may have only that. */
-export async function resolveSeedPeers(seedPeers: readonly SeedPeerAddress[], timeoutMs?: number): Promise<string[]> {
+export async function resolveSeedPeers(
+  seedPeers: readonly SeedPeerAddress[],
+  isOneMachine: IsOneMachine,
+  timeoutMs?: number,
+): Promise<string[]> {
   const lists = seedPeers.map(async ({ scheme, host, port }) => {
-    const addresses = await addressesOf(host, timeoutMs);
-    return (addresses.length > 1 ? addresses : [host]).map((one) => urlText(scheme, one, port));
+    const url = urlText(scheme, host, port);
+    const addressUrls = (await outerAddressesOf(host, timeoutMs)).map((one) => urlText(scheme, one, port));
+    return addressUrls.length <= 1 || (await isOneMachine(url, addressUrls)) ? [url] : addressUrls;
   });
   return [...new Set((await Promise.all(lists)).flat())];
 }

@@ -1,6 +1,6 @@
 /** Connects `quorate init` and `quorate recover` to the peer ports, with the credentials of a member. */
 import { errorText, newScheduler, silentLogger } from "@quorate/base";
-import type { ToolPorts } from "@quorate/member";
+import { nameAsker, type ToolPorts } from "@quorate/member";
 import { NodeClock, NodeRandom, type TlsPolicy, TlsFiles, type TlsVersions } from "@quorate/platform";
 import { ValueError } from "../flags/index.ts";
 import { createPeerQueries } from "../network/peer-queries.ts";
@@ -60,10 +60,12 @@ export async function openToolPorts(access: PeerAccess): Promise<ToolPorts> {
   };
   const tls = isInsecure ? undefined : await policyOf(access).catch(refuse);
   const clock = new NodeClock();
+  const directory = createPeerQueries(newScheduler(clock), silentLogger, { tls });
+  const isOneMachine = nameAsker({ clock, directory });
   return {
     clock,
     random: new NodeRandom(),
-    directory: createPeerQueries(newScheduler(clock), silentLogger, { tls }),
-    seedPeers: (timeoutMs) => resolveSeedPeers(seedPeers, timeoutMs),
+    directory,
+    seedPeers: (timeoutMs) => resolveSeedPeers(seedPeers, isOneMachine, timeoutMs),
   };
 }
