@@ -10,6 +10,7 @@ import { type Clock, listenHost, type Logger } from "@quorate/base";
 import { InputBudget, TlsGate, type TlsPolicy } from "@quorate/platform";
 import { listenBacklog } from "@quorate/platform/tcp";
 import { PeerConnectionLimits } from "./connection-limits.ts";
+import { mayBeFromPage } from "./web-pages.ts";
 import type { PeerLimits } from "../limits.ts";
 import { parseTarget, type UrlTarget } from "../dialing/urls.ts";
 
@@ -140,9 +141,8 @@ class Listener {
   #newHttpServer(): HttpServer {
     const { handler, limits } = this.#options;
     const http = createHttpServer({ requestTimeout: 0, noDelay: true }, (request, response) => {
-      // A browser lets any web page post here. No member sends this header.
-      if (request.headers.origin !== undefined) {
-        response.writeHead(403, { Connection: "close" }).end("The peer port serves no web pages.\n");
+      if (mayBeFromPage(request.headers)) {
+        response.writeHead(403, { Connection: "close" }).end("The peer port serves no web pages. Use curl.\n");
         return;
       }
       if (request.url === "/raft/snapshot") this.#uploads.set(request.socket, response);

@@ -1,2 +1,3 @@
 export { searchSrv } from "./direct.ts";
+export { isFixedHost } from "./fixed-host.ts";
 export { HostLookups, hostLookups, type SocketLookup } from "./host-lookups.ts";

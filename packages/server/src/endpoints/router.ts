@@ -7,7 +7,7 @@ import { type JsonGateway, gatewayPath } from "../gateway/gateway.ts";
 import { refuseAsNotReady } from "../gateway/not-ready.ts";
 import { metricsPath } from "../http/extra-listener.ts";
 import { type HttpCall, Http2Call, NodeHttpCall } from "../http/http-call.ts";
-import { originKind, type OriginRules } from "../http/origins.ts";
+import { isLibraryWebSocket, originKind, type OriginRules } from "../http/origins.ts";
 import { requestUrl } from "../http/request-url.ts";
 import { allowMethods, sendError, sendJson, sendText } from "../http/responses.ts";
 import type { HealthCounters } from "../metrics/health-counters.ts";
@@ -179,7 +179,7 @@ export class Router {
     const { cors, logger } = this.#parts;
     const any = cors.includes("*");
     const origin = any ? "*" : call.header("origin");
-    if (origin === undefined) return true;
+    if (origin === undefined || isLibraryWebSocket(call)) return true;
     const kind = originKind(this.#parts, { origin, host: call.header("host") ?? "", isTls: call.isTls });
     if (kind === "listed") {
       call.setHeader("Access-Control-Allow-Methods", allowedMethods);

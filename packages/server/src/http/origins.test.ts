@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { originKind } from "./origins.ts";
+import { isLibraryWebSocket, originKind } from "./origins.ts";
 
 const rules = {
   cors: ["https://app.example", "http://old.example:80/", "chrome-extension://abc"],
@@ -34,4 +34,18 @@ test.for([
 
 test("--cors=* lists each origin", () => {
   expect(originKind({ ...rules, cors: ["*"] }, { origin: "null", host: "", isTls: false })).toBe("listed");
+});
+
+const key = { "sec-websocket-key": "dGhlIHNhbXBsZSBub25jZQ==" };
+
+test.for([
+  [key, true],
+  [{ ...key, "user-agent": "billing/1.0", authorization: "token" }, true],
+  [{ upgrade: "websocket" }, false],
+  [{ ...key, "user-agent": "Mozilla/5.0" }, false],
+  [{ ...key, "accept-language": "en" }, false],
+  [{ ...key, pragma: "no-cache" }, false],
+  [{ ...key, "sec-websocket-extensions": "permessage-deflate" }, false],
+] as const)("a request with the headers %j is the WebSocket of a library: %s", ([headers, expected]) => {
+  expect(isLibraryWebSocket({ header: (name) => headers[name] })).toBe(expected);
 });

@@ -2,7 +2,7 @@
  * Keeps foreign web pages from the client port. A browser sends a plain POST or a WebSocket of any page without a
  * preflight. So the headers of CORS hide only the response, and the member must refuse the request itself.
  */
-import { isIP } from "node:net";
+import { isFixedHost } from "@quorate/platform";
 import { isPageOrigin } from "./credential-headers.ts";
 
 export interface OriginRules {
@@ -29,8 +29,17 @@ function webUrl(text: string): URL | undefined {
 const addressOf = (url: URL | undefined): string | undefined =>
   url && `${url.hostname}:${url.port || (url.protocol.endsWith("s:") ? 443 : 80)}`;
 
-/** DNS rebinding cannot lead such a host to this member. */
-const isFixedHost = (name: string): boolean => name === "localhost" || isIP(name.replace(/^\[(.*)\]$/, "$1")) !== 0;
+/** Each browser sends these when it opens a WebSocket, and there a page can neither set nor remove a header. */
+const browserHeaders: readonly string[] = ["accept-language", "pragma", "sec-websocket-extensions"];
+
+/**
+ * Tells whether a library opens a WebSocket. Some name the address that they call as the origin, such as Python's
+ * websocket-client, and behind a service name or a proxy the member cannot know that address.
+ */
+export const isLibraryWebSocket = (call: { header(name: string): string | undefined }): boolean =>
+  call.header("sec-websocket-key") !== undefined &&
+  call.header("user-agent")?.startsWith("Mozilla/") !== true &&
+  browserHeaders.every((name) => call.header(name) === undefined);
 
 export function originKind({ cors, advertisedUrls }: OriginRules, { origin, host, isTls }: OriginRequest): OriginKind {
   if (cors.some((one) => one === "*" || one === origin || webUrl(one)?.origin === origin)) return "listed";
