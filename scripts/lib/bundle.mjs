@@ -190,7 +190,8 @@ export async function bundleLibraries(entries, outdir, format) {
   const outExtension = { ".js": format === "esm" ? ".mjs" : ".cjs" };
   const options = { ...common, entryPoints: entries, outdir, format, outExtension, sourcemap: false };
   const define = format === "cjs" ? { ...common.define, "import.meta.filename": "__filename" } : common.define;
-  (await esbuild({ ...options, define, plugins: [threadSource] })).outputFiles.forEach(replace);
+  const inject = ["scripts/lib/text-codecs.mjs"];
+  (await esbuild({ ...options, define, inject, plugins: [threadSource] })).outputFiles.forEach(replace);
 }
 
 /** What `runCached` needs. With lines, a stack trace does not print the whole text. */

@@ -25,7 +25,7 @@ const ownTool = (path: string): string => join(repositoryRoot, "node_modules", p
 beforeAll(async () => {
   packed = await pack(scope);
   project = await installPacked(scope, packed);
-  const tools = ["jest@29.7.0", "zod@4", "valibot@1", "arktype@2", "typescript@5.4"];
+  const tools = ["jest@29.7.0", "jest-environment-jsdom@29.7.0", "zod@4", "valibot@1", "arktype@2", "typescript@5.4"];
   await run(project, "npm", "install", "--ignore-scripts", "--no-audit", ...tools);
 }, 2 * timeoutMs);
 
@@ -140,6 +140,14 @@ test("the libraries work under Jest with fake timers from the start, and leave n
     await node("node_modules/jest/bin/jest.js", "--config", config, "--json", "--detectOpenHandles", file),
   );
   expect(report).toMatchObject({ numPassedTests: 1, openHandles: [] });
+});
+
+test("the libraries load in Jest's jsdom, which has no TextEncoder", async () => {
+  const text = `${imports.cjs} require("quorate/client");
+    test("codec", () => expect(protocol.decodeMember(protocol.encodeMember({ name: "é" })).name).toBe("é"));`;
+  const config = JSON.stringify({ testEnvironment: "jsdom", testTimeout: 120_000 });
+  const report = await node("node_modules/jest/bin/jest.js", "--config", config, "--json", write("dom.test.js", text));
+  expect(JSON.parse(report)).toMatchObject({ numPassedTests: 1 });
 });
 
 const typed = `import { Client, connect, decodeKeyValue, type Entry, type Etcd, json, type KeyValue, utf8Encode } from "@quorate/client";
