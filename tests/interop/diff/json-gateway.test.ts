@@ -19,7 +19,8 @@ const large = "9223372036854775807";
 /** In this order. Texts, because JSON.stringify cannot write the large numbers. */
 const sameAnswers: readonly (readonly [route: string, body: string])[] = [
   ["kv/put", `{"key":"${a}","value":"${b}"}`],
-  ["kv/put", `{"key":"${a}","value":"-_8","prevKv":true,"unknown":{"x":[1]},"lease":null}`],
+  ["kv/put", `{"key":"${a}","value":"-_8","prevKv":true,"unknown":{},"lease":null}`],
+  ["kv/range", `{"key":"${a}","unknown":{"x":[1]}}`],
   ["kv/put", ` \r\n{"key":"${b}"} {"key":"ignored"}`],
   ["kv/put", ""],
   ["kv/range", `{"key":"AA==","range_end":"AA==","sort_order":"DESCEND","sortTarget":3,"limit":"1"}`],
@@ -181,6 +182,13 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)("the JSON gateway", () => 
       ];
     });
     expect(outcome[0]).toBe(status);
+  });
+
+  test("only etcd executes a write with an unknown field", async () => {
+    const answers = await Promise.all(pair.sides.map((side) => post(side, "lease/grant", `{"ID":77,"ttl":600}`)));
+    expect(answers.map(([status]) => status)).toEqual([200, 400]);
+    expect(JSON.parse(answers[1][1]).message).toBe('unknown field "ttl"; the fields in its place are: TTL, ID');
+    await post(pair.sides[0], "lease/revoke", `{"ID":77}`);
   });
 
   test("only etcd executes a request with an origin that --cors does not name", async () => {

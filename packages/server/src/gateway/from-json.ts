@@ -1,4 +1,4 @@
-/** Encodes a parsed request as protobuf, by the JSON mapping of proto3. Unknown fields are ignored, as in etcd. */
+/** Encodes a parsed request as protobuf, by the JSON mapping of proto3. It drops unknown fields. */
 import { startWriter, type Writer } from "@quorate/api";
 import { JsonError } from "./json-values.ts";
 import type { Field, Schema } from "./schema.ts";

@@ -17,6 +17,7 @@ import { jsonFailure } from "./json-errors.ts";
 import { JsonError, type JsonLimits, JsonValues } from "./json-values.ts";
 import { Responder, type ResponderParts } from "./responder.ts";
 import type { Schema } from "./schema.ts";
+import { isWrite, refuseUnknownFields } from "./unknown-fields.ts";
 
 /** Messages of a stream that are delivered before other work gets its turn. */
 const messagesAtOnce = 64;
@@ -162,12 +163,15 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
     // Only the first value counts, and an empty body is an empty request.
     const isLast = kind !== "bidi_stream" || value === undefined;
     if (isLast) this.#values = undefined;
-    if (value !== undefined || kind !== "bidi_stream") this.#take(requestFromJson(this.#route.request, value ?? {}));
+    if (value !== undefined || kind !== "bidi_stream") this.#take(value ?? {});
     if (isLast && !this.#isOver) this.#onHalfClose?.();
     return !isLast;
   }
 
-  #take(message: Uint8Array): void {
+  #take(json: object): void {
+    const { request, method } = this.#route;
+    const message = requestFromJson(request, json);
+    if (isWrite(method)) refuseUnknownFields(request, json);
     const { messageBytesMax, server } = this.#parts;
     if (message.length > messageBytesMax) {
       throw new JsonError(
