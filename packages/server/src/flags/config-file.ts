@@ -4,8 +4,10 @@
  */
 import { cleanSetting, quoteSetting } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
+import { itemsOf, type RequestedRestriction } from "./dropped-restrictions.ts";
 import { parseDurationMs, ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
+import { meantRestriction } from "./restriction-names.ts";
 import { findSetting, serverFlags } from "./table.ts";
 import type { FlagValues } from "./values.ts";
 import { YamlError, type YamlMap, type YamlValue, YamlWord } from "./yaml-value.ts";
@@ -191,17 +193,37 @@ class FileLoader {
   }
 }
 
+/** Finds the restrictions at all levels of a file, whatever their names and places. */
+function restrictionsIn(map: YamlMap, path: string, outer: readonly string[] = []): RequestedRestriction[] {
+  return [...map].flatMap(([key, value]) => {
+    const keys = [...outer, key];
+    const all: readonly YamlValue[] = Array.isArray(value) ? value : [value];
+    const inner = all.flatMap((one) => (one instanceof Map ? restrictionsIn(one as YamlMap, path, keys) : []));
+    const flag = meantRestriction(key, outer);
+    if (flag === undefined) return inner;
+    const words = all.filter((one) => typeof one === "string" || one instanceof YamlWord).map(wordOf);
+    const items = Array.isArray(value) ? words.map(cleanSetting) : words.flatMap((word) => itemsOf(flag, word));
+    return [...inner, { setting: `${keys.join(".")} in ${path}`, flag, items }];
+  });
+}
+
+/** Returns where the configuration file has a flag. */
+export function placeInFile(flag: string): string {
+  for (const [group, keys] of groups) for (const [key, name] of keys) if (name === flag) return `${key} below ${group}`;
+  return `${flag} at the top level`;
+}
+
 /**
  * Reads the values of a configuration file.
  *
  * @param parseYaml parses the text. It throws YamlError.
- * @returns lines for the log.
+ * @returns lines for the log, and the restrictions that the file asks for.
  * @throws FlagFailure if the file is invalid.
  */
 export function parseConfigFile(
   { path, text, parseYaml }: { readonly path: string; readonly text: string; readonly parseYaml: YamlParser },
   values: FlagValues,
-): Notice[] {
+): { readonly notices: Notice[]; readonly restrictions: RequestedRestriction[] } {
   const loader = new FileLoader(path, values);
   let content: YamlValue;
   try {
@@ -218,5 +240,5 @@ export function parseConfigFile(
     if (keys === undefined) loader.take(key, lower, value);
     else loader.group(key, keys, value);
   }
-  return loader.notices;
+  return { notices: loader.notices, restrictions: restrictionsIn(content as YamlMap, path) };
 }

@@ -51,6 +51,13 @@ function hasTlsPort(config: ServerConfig, portKind: "client" | "peer"): boolean 
   return listensWithTls(config, portKind) && !isOpen;
 }
 
+/** Tells whether a port admits only those with a trusted certificate. Call it after `unenforcedProblem`. */
+export function asksForCertificates(config: ServerConfig, portKind: "client" | "peer"): boolean {
+  const tls = portKind === "client" ? config.clientTls : config.peerTls;
+  const asks = config.clusterKey !== "" || restrictions(portKind, tls).some((one) => one.asks);
+  return asks && hasTlsPort(config, portKind);
+}
+
 function unenforcedAt(config: ServerConfig, portKind: "client" | "peer"): Unenforced[] {
   const [tls, prefix] = portKind === "client" ? [config.clientTls, "--"] : [config.peerTls, "--peer-"];
   const given = restrictions(portKind, tls);

@@ -1,7 +1,8 @@
 /** Turns the command line into a configuration, or into the reasons for a refusal. */
 import { errorText, invariant } from "@quorate/base";
 import { buildConfig } from "./build.ts";
-import { parseConfigFile, type YamlParser } from "./config-file.ts";
+import { placeInFile, parseConfigFile, type YamlParser } from "./config-file.ts";
+import { droppedProblem, restrictionsInFlags, restrictionsInVariables } from "./dropped-restrictions.ts";
 import { type FindMember, keepEtcdLocation } from "./etcd-location.ts";
 import { helpText } from "./help.ts";
 import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "./outcome.ts";
@@ -69,7 +70,7 @@ function refused(problems: readonly FlagProblem[], notices: readonly Notice[]): 
   return { kind: "refused", problems, notices, exitCode: first.stage === "usage" ? 2 : 1 };
 }
 
-function readConfigFile(path: string, values: FlagValues, env: FlagEnvironment): Notice[] {
+function readConfigFile(path: string, values: FlagValues, env: FlagEnvironment): ReturnType<typeof parseConfigFile> {
   let text: string;
   try {
     text = env.readFile(path);
@@ -79,10 +80,24 @@ function readConfigFile(path: string, values: FlagValues, env: FlagEnvironment):
   }
   const { parseYaml } = env;
   invariant(parseYaml !== undefined, "reading a configuration file needs a YAML parser");
-  const notices = parseConfigFile({ path, text, parseYaml }, values);
+  const file = parseConfigFile({ path, text, parseYaml }, values);
   const message = "read the configuration file; it replaces etcd's flags and their variables";
-  notices.push({ level: "info", message, fields: { path } });
-  return notices;
+  file.notices.push({ level: "info", message, fields: { path } });
+  return file;
+}
+
+/** Returns how to write a flag so that it counts. @param path of the configuration file, or empty. */
+function spelling(flag: string, path: string): string {
+  if (path !== "")
+    return `write it as ${placeInFile(flag)} in ${path}, which replaces etcd's flags and their variables`;
+  return findFlag(flag) === undefined
+    ? `write it as ${placeInFile(flag)} in a file for --config-file`
+    : `write it as ${variableOf(flag)}`;
+}
+
+function isSameFile(a: string, b: string, env: FlagEnvironment): boolean {
+  const isReadable = (path: string): boolean => path !== "" && env.fileProblem(path) === undefined;
+  return a === b || (isReadable(a) && isReadable(b) && env.readFile(a) === env.readFile(b));
 }
 
 /** Applies the values of older flags to the newer ones, and collects the warnings about them. */
@@ -136,10 +151,13 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
   if (values.bool("version")) return { kind: "version" };
   const path = configFilePath(env.variables, values);
   let used = values;
+  const restrictions = restrictionsInVariables(env.variables);
   if (path === "") notices.push(...parseVariables(env.variables, values));
   else {
     used = new FlagValues();
-    notices.push(...readConfigFile(path, used, env));
+    const file = readConfigFile(path, used, env);
+    notices.push(...file.notices);
+    restrictions.push(...restrictionsInFlags(values), ...file.restrictions);
     // An operator adds `--restored` to the usual command for one start. Ignoring it could lose writes.
     notices.push(...parseOwnVariables(env.variables, values));
     for (const { name } of ownFlags) if (values.isGiven(name)) used.give(name, values.get(name));
@@ -170,7 +188,9 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
   notices.push(...configNotices(used));
   notices.push(...unsupportedNotices(used));
   const config = buildConfig(used);
-  const tls = verifyTls(config, env.fileProblem);
+  const settings = { values: used, config, isSameFile: (a: string, b: string) => isSameFile(a, b, env) };
+  const tls =
+    verifyTls(config, env.fileProblem) ?? droppedProblem(restrictions, settings, (flag) => spelling(flag, path));
   if (tls !== undefined) return refused([tls], notices);
   notices.push(...tlsNotices(config));
   return { kind: "serve", config, notices };

@@ -3,7 +3,7 @@
  * when needed.
  */
 import { errorText } from "@quorate/base";
-import { LineCounter, parseDocument, type Scalar, type Tags, visit } from "yaml";
+import { isMap, isScalar, LineCounter, parseDocument, type Scalar, type Tags, visit, type YAMLMap } from "yaml";
 import { type YamlMap, YamlError, type YamlValue, YamlWord } from "./yaml-value.ts";
 
 /** Removes sexagesimal numbers such as `12:30`, and dates. Go's YAML library supports neither. */
@@ -36,7 +36,7 @@ export function parseYaml(text: string): YamlValue {
     const cause = hiddenCauses.find(([pattern]) => pattern.test(text))?.[1] ?? "";
     throw new YamlError(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}${cause}`);
   }
-  refusable(() => visit(document, { Scalar: keepText }));
+  refusable(() => visit(document, { Scalar: keepText, Map: renameHiddenGroups }));
   return toValue(refusable((): unknown => document.toJS({ mapAsMap: true })));
 }
 
@@ -45,6 +45,16 @@ function keepText(_position: unknown, node: Scalar): void {
   const { value, source } = node;
   if (typeof value === "number" || typeof value === "bigint" || typeof value === "boolean") {
     node.value = new YamlWord(source ?? String(value), value);
+  }
+}
+
+/** Of two groups with one name, only the last counts, as in etcd. The first stays visible, because it may have a restriction. */
+function renameHiddenGroups(_position: unknown, { items }: YAMLMap): void {
+  const later = new Set<unknown>();
+  for (const { key, value } of items.toReversed()) {
+    if (!isScalar(key) || typeof key.value !== "string" || key.value === "<<") continue;
+    if (later.has(key.value) && isMap(value)) key.value += " (repeated further down)";
+    else later.add(key.value);
   }
 }
 
