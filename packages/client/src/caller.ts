@@ -47,7 +47,17 @@ export class Caller {
 
   /** The addresses in use: those from the caller as they were written, and those of other members. */
   get endpoints(): readonly string[] {
-    return this.#failover.connections.all.map(({ endpoint }) => endpoint.text);
+    return this.knownAddresses.map(({ text }) => text);
+  }
+
+  /** Like `addresses`, but also those of members that were down at the last attempt. @internal */
+  get knownAddresses(): readonly Endpoint[] {
+    return this.#failover.connections.all.map(({ endpoint }) => endpoint);
+  }
+
+  /** The cluster that `oneCluster` has chosen. Undefined until a member has told it. @internal */
+  get clusterId(): bigint | undefined {
+    return this.#failover.dialer.clusterId;
   }
 
   /** @internal */

@@ -97,6 +97,11 @@ export class ClusterGuard {
     this.#id = id;
   }
 
+  /** Undefined until a member has told it. */
+  get id(): bigint | undefined {
+    return this.#id === 0n ? undefined : this.#id;
+  }
+
   isOwn(facts: ClusterFacts): boolean {
     return facts.id === 0n || facts.id === this.#id;
   }

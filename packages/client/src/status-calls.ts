@@ -28,7 +28,8 @@ export class StatusCalls {
   readonly #end: ReturnType<typeof firstOf>;
 
   constructor(caller: Caller, request: CallerRequest, deadlineMs: number) {
-    this.endpoints = caller.addresses;
+    // A member that has restarted without a quorum still counts as down, because it accepts no ordinary connection.
+    this.endpoints = caller.keepsStatusConnections ? caller.knownAddresses : caller.addresses;
     this.#caller = caller;
     this.#request = request;
     this.#deadlineMs = deadlineMs;

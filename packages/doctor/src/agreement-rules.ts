@@ -39,8 +39,10 @@ function clusterFindings(c: RuleContext): Finding[] {
     const names = members?.map(({ name, id }) => name || hexId(id)).join(", ") ?? "unknown";
     return `${textsOf(views)}: cluster ${hexId(clusterId)}, members ${names}, revision ${status?.header?.revision ?? "unknown"}`;
   };
+  // The endpoints of a followed cluster may all have got a new owner.
+  const seen = given.some((view) => own.includes(view)) ? given : [...own, ...given];
   const byId = groupsOf(
-    given.filter(({ clusterId }) => clusterId !== undefined),
+    seen.filter(({ clusterId }) => clusterId !== undefined),
     ({ clusterId }) => clusterId,
   );
   const groups = byId.length > 1 ? byId : twinsIn(own);
@@ -189,7 +191,19 @@ function addressFindings({ observation }: RuleContext): Finding[] {
   }
   const failed = given.filter((view) => view.id === undefined && !view.isDenied && !advertised.has(view));
   const evidenceOf = ({ endpoint, error }: EndpointView): string => `${endpoint.text}: ${error}`;
-  if (failed.length === given.length) {
+  const isUnanswered = observation.own.length === 0;
+  if (isUnanswered && given.some(({ id }) => id !== undefined)) {
+    const title = "no member answers, and another cluster has taken over an endpoint";
+    const evidence = given.map((view) =>
+      view.clusterId === undefined ? evidenceOf(view) : `${view.endpoint.text}: cluster ${hexId(view.clusterId)}`,
+    );
+    const steps = [
+      { text: "Start the members with their data." },
+      { text: "Restart the console.", onlyIf: "the other cluster is meant" },
+    ];
+    return [critical("no-answer", "", { title, evidence, steps })];
+  }
+  if (isUnanswered && failed.length === given.length) {
     if (failed.every(({ error }) => connectionFaultOf(error) === "name")) {
       const title = "the host names of the endpoints do not resolve on this machine";
       const steps = [{ text: "Check their spelling." }, repairNames];

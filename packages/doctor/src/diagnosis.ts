@@ -15,6 +15,7 @@ import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations
 import { blockedFindings, deletedFileFindings } from "./disk-rules.ts";
 import { electionFindings } from "./election-rules.ts";
 import { bySeverity, counted, type Finding, needsAction, type DoctorReport, warning } from "./finding.ts";
+import type { FollowedCluster } from "./followed-cluster.ts";
 import { hasUnjudgedDisk, mayHaveSlowDisk } from "./fsync-history.ts";
 import { keyFindings } from "./key-rules.ts";
 import { isSlowToHash, type Observation, observeCluster } from "./observation.ts";
@@ -174,6 +175,11 @@ export class Diagnosis {
     this.#revocations = revocations;
     this.#prober = prober;
     this.#start = start;
+  }
+
+  /** From now on, each observation is of the cluster of this client, and also asks the members that it knows. */
+  follow(cluster: FollowedCluster): void {
+    this.#prober.followed = cluster;
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Sends a request that only Quorate knows, and only root may make, to each member on a connection of its own. */
 import { KvError, type MemberHealth, type ResponseHeader } from "@quorate/api";
 import { errorText } from "@quorate/base";
-import { Caller, type CallerOptions, Client, isUnsupported } from "@quorate/client";
+import { Caller, type CallerOptions, Client, isUnsupported, parseEndpoint } from "@quorate/client";
 
 /** Every member would refuse this user. */
 const denials: ReadonlySet<string> = new Set(["permissionDenied", "userEmpty", "userNotFound", "authFailed"]);
@@ -34,6 +34,13 @@ export async function askEndpoints<Response>(
   }
 }
 
+/** Tells whether the credentials of a client stay protected at this advertised URL. */
+export function mayConnect(url: string, { endpoints, tls, user, metadata }: CallerOptions): boolean {
+  if (user === undefined && metadata === undefined) return true;
+  const given = endpoints.map((text) => parseEndpoint(text, tls !== undefined));
+  return !/^http:/i.test(url) || given.some((endpoint) => !endpoint.tls);
+}
+
 /**
  * Returns the response of one member, or why it is missing. The given endpoints count too, because this machine may not
  * reach the advertised URLs.
@@ -56,7 +63,8 @@ export async function askMember<Response extends WithHeader>(
     };
     return askEndpoints({ ...options, endpoints }, { ...request, send });
   };
-  const advertised = await askAt(clientUrls);
+  const usable = clientUrls.filter((url) => mayConnect(url, options));
+  const advertised = usable.length === 0 ? "it advertises no URL with TLS" : await askAt(usable);
   if (typeof advertised !== "string") return advertised;
   const others = options.endpoints.filter((endpoint) => !clientUrls.some((url) => url.endsWith(endpoint)));
   const given = await Promise.all(others.map((endpoint) => askAt([endpoint])));

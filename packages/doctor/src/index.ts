@@ -1,5 +1,7 @@
 export { findAuthors } from "./authors/find-authors.ts";
 export { findingCodes } from "./codes.ts";
+export { isDenial, mayConnect } from "./each-member.ts";
+export { keepsTls } from "./followed-cluster.ts";
 export type { CommandStart } from "./rule-context.ts";
 export { Diagnosis } from "./diagnosis.ts";
 export type { ExaminedDirectory } from "./directory-recovery.ts";

@@ -33,7 +33,7 @@ export interface Observation {
   readonly given: readonly EndpointView[];
   /** Also those of the advertised client URLs. */
   readonly views: readonly EndpointView[];
-  /** The views of the cluster that most endpoints belong to. */
+  /** The views of the followed cluster, or else of the one that most endpoints belong to. */
   readonly own: readonly EndpointView[];
   readonly members: readonly ObservedMember[];
   readonly status: ClusterStatusResponse;
@@ -102,11 +102,14 @@ function clusterOf(given: readonly EndpointView[]): bigint | undefined {
   return groupsOf(answering, (view) => view.clusterId)[0]?.[0].clusterId;
 }
 
-/** Starts the questions to the addresses that `given` lists. Returns the views of the other client URLs. */
-function askListed(round: QuestionRound, given: readonly EndpointView[]): Promise<EndpointView[]> {
-  const clusterId = clusterOf(given);
-  const known = new Set(given.map(({ endpoint }) => addressOf(endpoint)));
-  const listed = ownOf(given, clusterId).flatMap<Pick<MemberHealth, "peerUrls" | "clientUrls">>(
+/** Starts the questions to the addresses that `seeds` list. Returns the views of the other client URLs. */
+function askListed(
+  round: QuestionRound,
+  seeds: readonly EndpointView[],
+  clusterId: bigint | undefined,
+): Promise<EndpointView[]> {
+  const known = new Set(seeds.map(({ endpoint }) => addressOf(endpoint)));
+  const listed = ownOf(seeds, clusterId).flatMap<Pick<MemberHealth, "peerUrls" | "clientUrls">>(
     ({ members, health }) => members ?? health?.members ?? [],
   );
   for (const endpoint of endpointsIn(listed.flatMap(({ peerUrls }) => peerUrls)))
@@ -143,10 +146,16 @@ export async function observeCluster(
 ): Promise<Observation> {
   const round = new QuestionRound(prober);
   const asked = Promise.all(prober.given.map((endpoint) => prober.view(endpoint)));
-  askListed(round, previous?.given ?? []).catch(() => undefined);
-  const given = await asked;
-  const views = [...given, ...(await askListed(round, given))];
-  const own = ownOf(views, clusterOf(given));
+  const { clusterId: followedId, knownAddresses = [] } = prober.followed ?? {};
+  const givenAddresses = new Set(prober.given.map(addressOf));
+  const learnt = knownAddresses.filter((endpoint) => !givenAddresses.has(addressOf(endpoint)));
+  const askedLearnt = Promise.all(learnt.map((endpoint) => round.view(endpoint, followedId)));
+  const earlier = previous?.given ?? [];
+  askListed(round, earlier, followedId ?? clusterOf(earlier)).catch(() => undefined);
+  const [given, others] = await Promise.all([asked, askedLearnt]);
+  const clusterId = followedId ?? clusterOf(given);
+  const views = [...given, ...others, ...(await askListed(round, [...given, ...others], clusterId))];
+  const own = ownOf(views, clusterId);
   const sorted = own.toSorted((a, b) => usefulness(b) - usefulness(a));
   const hasQuorum = own.some(reachesQuorum);
   const health = sorted.find((view) => view.health?.hasQuorum === hasQuorum && view.health.members.length > 0)?.health;

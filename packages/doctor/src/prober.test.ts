@@ -196,6 +196,22 @@ describe("the prober", () => {
     expect(count("login")).toBe(logins);
   });
 
+  test.each([
+    ["of this cluster gets the token of that client", 0xc1n, true],
+    ["of another cluster gets no token", 0xc2n, false],
+  ])("if a client follows a cluster, a given address %s", async (_, clusterId, getsToken) => {
+    const { prober, view, calls, count } = setUp({ anonymous: locked() });
+    prober.followed = { clusterId, logIn: async () => undefined, metadataWith: () => [["token", "shared"]] };
+    expect(await view()).toMatchObject({ canRead: getsToken });
+    expect([count("login"), calls.some(({ hasToken }) => hasToken)]).toEqual([0, getsToken]);
+  });
+
+  test("a learner at an address without TLS gets no token from a client with TLS", async () => {
+    const { view, calls } = setUp({ anonymous: { ...locked(), txn: learner } });
+    await view(0n);
+    expect(calls.filter(({ hasToken, name }) => hasToken || name === "login")).toEqual([]);
+  });
+
   test("a failed login is remembered until the next one succeeds", async () => {
     const anonymous = {
       ...locked(),

@@ -49,6 +49,7 @@ import {
   parseEndpoint,
   type TlsOptions,
 } from "@quorate/client";
+import type { FollowedCluster } from "./followed-cluster.ts";
 import { getText, type HttpProbeResult } from "./http-probe.ts";
 import { Metrics } from "./metrics.ts";
 import { type PortTrust, readTrust } from "./trust-probe.ts";
@@ -117,6 +118,8 @@ export class EndpointProber {
   readonly tls: TlsOptions | undefined;
   /** Why the user could not log in. */
   loginError = "";
+  /** If it is set, it names the cluster, and logs in. */
+  followed: FollowedCluster | undefined;
   readonly #caller: Caller;
   readonly #asker: Asker;
   #login: Promise<void> | undefined;
@@ -144,7 +147,7 @@ export class EndpointProber {
   #send(to: Endpoint, path: string, message: Uint8Array, hasToken: boolean, timeoutMs: number): Promise<Outcome> {
     const transport = this.#caller.keptForStatus(to);
     const options = {
-      metadata: hasToken ? this.#caller.metadataWith([]) : [],
+      metadata: hasToken ? (this.followed ?? this.#caller).metadataWith([]) : [],
       timeoutMs,
       signal: this.#caller.closing,
     };
@@ -155,7 +158,7 @@ export class EndpointProber {
   async #ask(to: Endpoint, isTrusted: boolean, path: string, message: Uint8Array, timeoutMs: number): Promise<Outcome> {
     const anonymous = await this.#send(to, path, message, false, timeoutMs);
     if (!isTrusted || !needsRights(anonymous)) return anonymous;
-    this.#login ??= this.#caller.logIn().then(
+    this.#login ??= (this.followed ?? this.#caller).logIn().then(
       () => void (this.loginError = ""),
       (error: unknown) => void (this.loginError = errorText(error)),
     );
@@ -176,7 +179,7 @@ export class EndpointProber {
     this.#isStale = false;
   }
 
-  /** @param clusterId an address that the user has not given gets a token only if it belongs to this cluster. */
+  /** @param clusterId an address that the user has not given gets a token only if it belongs to this cluster. With 0, it gets none. */
   async view(endpoint: Endpoint, clusterId?: bigint): Promise<EndpointView> {
     const askHttp = (ms: number): Promise<[HttpProbeResult, HttpProbeResult, HttpProbeResult | undefined]> =>
       Promise.all([
@@ -193,14 +196,13 @@ export class EndpointProber {
     });
     let answer = told;
     let { header } = decoded(answer, decodeStatusResponse) ?? {};
-    let isTrusted = clusterId === undefined || header?.clusterId === clusterId;
+    let isTrusted = this.#trusts(header?.clusterId, clusterId);
     if (needsRights(answer)) {
       // An empty transaction needs no user. A learner refuses it, and has no other way to show its cluster.
       const empty = await this.#send(endpoint, KVMethods.txn, emptyBytes, false, ms);
       header = decoded(empty, decodeTxnResponse)?.header;
-      isTrusted ||= empty.ok
-        ? header?.clusterId === clusterId
-        : codeOfMessage(empty.message) === "notSupportedForLearner";
+      const isLearner = !empty.ok && codeOfMessage(empty.message) === "notSupportedForLearner";
+      isTrusted = (isLearner && clusterId !== 0n) || this.#trusts(header?.clusterId, clusterId);
       answer = await this.#ask(endpoint, isTrusted, MaintenanceMethods.status, emptyBytes, ms);
     }
     const status = decoded(answer, decodeStatusResponse);
@@ -260,6 +262,12 @@ export class EndpointProber {
       certificate: handshake?.certificate,
       clockAheadMs: scrape.clockAheadMs,
     };
+  }
+
+  /** A given address is trusted unless it shows another cluster than the followed one. A proxy shows none. */
+  #trusts(shown: bigint | undefined, required: bigint | undefined): boolean {
+    if (required !== undefined) return required !== 0n && shown === required;
+    return shown === undefined || shown === 0n || shown === (this.followed?.clusterId ?? shown);
   }
 
   async #hasUsers(endpoint: Endpoint, timeoutMs: number): Promise<boolean> {

@@ -1,4 +1,5 @@
 import type { Endpoint } from "@quorate/client";
+import { keepsTls } from "./followed-cluster.ts";
 import type { HttpProbeResult } from "./http-probe.ts";
 import type { EndpointProber, EndpointView } from "./prober.ts";
 
@@ -24,8 +25,7 @@ export class QuestionRound {
 
   /** Asks an advertised client URL, which gets a token only if it belongs to this cluster. */
   view(endpoint: Endpoint, clusterId: bigint | undefined): Promise<EndpointView> {
-    // A client that was told to use TLS must not send its token in the clear.
-    const trusted = endpoint.tls || this.#prober.given.some(({ tls }) => !tls) ? (clusterId ?? 0n) : 0n;
+    const trusted = keepsTls(endpoint, this.#prober.given) ? (clusterId ?? 0n) : 0n;
     return once(this.#views, `${trusted} ${endpoint.text}`, () => this.#prober.view(endpoint, trusted));
   }
 

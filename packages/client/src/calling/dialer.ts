@@ -26,6 +26,10 @@ export class EndpointDialer {
     this.#guard = new ClusterGuard({ ...owner, connect: unguarded }, oneCluster === true ? undefined : oneCluster);
   }
 
+  get clusterId(): bigint | undefined {
+    return this.#guard?.id;
+  }
+
   /** @param onLost called when the server ends the connection. */
   dial(endpoint: Endpoint, purpose: Purpose, onLost: () => void): Transport {
     const guard = this.#guard;
