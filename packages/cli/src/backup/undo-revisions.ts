@@ -1,5 +1,4 @@
 /** The plan of `undo --revisions`. */
-import { X509Certificate } from "node:crypto";
 import type { Client } from "@quorate/client";
 import {
   allKeys,
@@ -12,17 +11,15 @@ import {
   type RequestRange,
   scanCostOf,
 } from "@quorate/keys";
-import { commonName } from "@quorate/platform";
 import type { Context } from "../ctl/context.ts";
+import { userOfOptions } from "../ctl/user-of-options.ts";
 import { badArgs } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 
 const otherForms = ["to-revision", "to-time", "from", "history", "identity", "lost-after", "deleted-only"];
 
 async function ownRanges(c: Context, client: Client): Promise<RequestRange[]> {
-  const { user, tls } = await c.callerOptions();
-  const name = user?.name ?? (tls?.cert === undefined ? undefined : commonName(new X509Certificate(tls.cert)));
-  const ranges = await readableRanges(client, name);
+  const ranges = await readableRanges(client, userOfOptions(await c.callerOptions()));
   if (ranges !== undefined) c.io.err("Note: the undo covers only the keys that this user may read.\n");
   return ranges ?? [allKeys];
 }

@@ -1,5 +1,4 @@
 /** The commands auth export and auth import. */
-import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { escapeControls, plural } from "@quorate/base";
 import type { Auth } from "@quorate/client";
@@ -15,8 +14,8 @@ import {
   readAccess,
   readAccessFile,
 } from "@quorate/keys";
-import { commonName } from "@quorate/platform";
 import { type Context, toCommandError } from "../ctl/context.ts";
+import { userOfOptions } from "../ctl/user-of-options.ts";
 import { expectArguments, withWork, writeOutOf } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { confirmImport, readInput } from "./import-input.ts";
@@ -33,12 +32,6 @@ export async function exportAccess(c: Context): Promise<number> {
   await printAll(c.io, [write(rules)]);
   c.io.err(`Exported ${usersAndRoles(rules.users.size, rules.roles.size)}, without passwords.\n`);
   return Exit.success;
-}
-
-/** Undefined without a login and a certificate. */
-async function callerOf(c: Context): Promise<string | undefined> {
-  const { user, tls } = await c.callerOptions();
-  return user?.name ?? (tls?.cert === undefined ? undefined : commonName(new X509Certificate(tls.cert)));
 }
 
 function* previewLines(c: Context, clusterId: string, { changes, kept }: AccessPlan): Generator<string, void> {
@@ -87,7 +80,7 @@ export async function importAccess(c: Context): Promise<number> {
   const { auth } = await c.client();
   const now = await readAccess(auth);
   const plan = planAccess(now, file, prunes);
-  checkNoLockout(plan, now, await callerOf(c));
+  checkNoLockout(plan, now, userOfOptions(await c.callerOptions()));
   const { changes, kept } = plan;
   const writes = changes.length > 0 && !options.bool("check") && !options.bool("dry-run");
   if (!isJson) await printAll(io, previewLines(c, now.clusterId, plan), "\n");
