@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { pipeline } from "node:stream";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { shared } from "../doctor/support.ts";
-import { ownBinary, runProgram } from "../support/index.ts";
+import { ownBinary, pause, runProgram, waitFor } from "../support/index.ts";
 import { apply, card, follow, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
 
 const soon = { timeout: 30_000 };
@@ -30,13 +30,66 @@ describe.runIf(hasBrowser)("the editor of the console", { timeout: 180_000 }, ()
     }
     await press(page, "Delete…");
     await apply(page);
-    const command = await card(page, "Undo").locator("code").innerText();
-    await inspect(page, "undo-offer");
     await page.reload();
     await see(page, "This key does not exist");
+    const command = await card(page, "Undo").locator("code").innerText();
+    await inspect(page, "undo-offer");
     const env = { PATH: `${dirname(ownBinary("quoratectl"))}:${process.env["PATH"]}` };
     expect(await runProgram("sh", ["-c", `echo y | ${command}`], { env })).toMatchObject({ code: 0 });
     expect((await keys.get("race/a")).value).toBe("Delete all…");
+    await press(page, "Dismiss");
+    await card(page, "Undo").waitFor({ state: "detached" });
+  });
+
+  test("a folder that a program keeps writing is deleted after a refusal, and the undo restores it", async () => {
+    const keys = started().etcd.keyspace("busy/");
+    await keys.put("config", "kept");
+    const stop = new AbortController();
+    let beats = 0;
+    const writing = (async () => {
+      for (; !stop.signal.aborted; await pause(20)) await keys.put("beat", `${++beats}`);
+    })();
+    onTestFinished(() => stop.abort());
+    const page = await openKey("busy/config");
+    await press(page, "Delete all…");
+    await see(page, "Delete 2 keys");
+    const seen = beats;
+    await waitFor("another write", () => beats > seen + 1);
+    expect(await page.getByRole("button", { name: "Delete anyway" }).count()).toBe(0);
+    await press(page, "Apply");
+    await see(page, "Nothing was deleted");
+    await inspect(page, "delete-anyway");
+    await apply(page, "Delete anyway");
+    expect(await keys.get("config")).toBeUndefined();
+    await waitFor("the next write", () => keys.get("beat"));
+    await page.reload();
+    await press(page, "Undo…");
+    await see(page, "1 to put, 0 to delete, 1 to skip");
+    await apply(page);
+    expect((await keys.get("config")).value).toBe("kept");
+    stop.abort();
+    await writing;
+  });
+
+  test("the dialog warns before broken JSON replaces valid JSON, and only then", async () => {
+    const keys = started().etcd.keyspace("");
+    await keys.put("json", '{"on":true}');
+    const page = await openKey("json");
+    const steps = [
+      ['{"on":false}', "Apply"],
+      ['{"on":<img src=x>', "Save anyway"],
+      ["still none", "Apply"],
+    ];
+    for (const [at, [text, button]] of steps.entries()) {
+      await see(page, `Version ${at + 1},`);
+      await page.getByLabel("Value", { exact: true }).fill(text);
+      await press(page, "Save…");
+      await see(page, "It is written only if");
+      expect(await page.getByText("the new one is not").count()).toBe(Number(button !== "Apply"));
+      if (button !== "Apply") await inspect(page, "broken-json");
+      await apply(page, button);
+      expect((await keys.get("json")).value).toBe(text);
+    }
   });
 
   test("a save whose response is lost has an unknown outcome, and a second attempt writes nothing", async () => {

@@ -98,7 +98,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await see(page, '"app/users/1000": it has changed again since');
     expect(await apply(page)).toContain("--revisions=");
     expect([await keys.count(), (await keys.get("app/users/1000")).value]).toEqual([153, "after the preview"]);
-    expect(await page.getByRole("button", { name: "Undo…" }).count()).toBe(0);
+    await card(page, "Undo").waitFor({ state: "detached" });
   });
 
   test("a lock is revoked, and space is won back", long, async () => {

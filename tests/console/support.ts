@@ -85,10 +85,10 @@ export const goTo = (page: Page, name: string): Promise<void> =>
   page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
 
 /** Confirms the open dialog, and returns the command that it has shown. */
-export async function apply(page: Page): Promise<string> {
+export async function apply(page: Page, button = "Apply"): Promise<string> {
   const dialog = page.getByRole("dialog");
   const command = await dialog.locator(".command code").innerText();
-  await press(dialog, "Apply");
+  await press(dialog, button);
   await dialog.waitFor({ state: "detached" }).catch(async () => expect.fail(await dialog.innerText()));
   return command;
 }

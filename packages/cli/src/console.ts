@@ -3,6 +3,7 @@ import { errorText } from "@quorate/base";
 import { ConsoleServer, type Target } from "@quorate/console";
 import { systemConnect } from "./connect.ts";
 import type { Context } from "./ctl/context.ts";
+import { userOfOptions } from "./ctl/user-of-options.ts";
 import { commandStartOf, diagnosisOf } from "./ctl/diagnosis.ts";
 import { globalOptions } from "./ctl/global-options.ts";
 import { prepareContext } from "./ctl/run-commands.ts";
@@ -42,8 +43,10 @@ async function serve(c: Context): Promise<RunningConsole> {
   const allowsChanges = c.options.bool("allow-changes");
   const port = c.options.number("port");
   try {
+    const callerOptions = await c.callerOptions();
     const target: Target = {
-      options: await c.callerOptions(),
+      options: callerOptions,
+      user: userOfOptions(callerOptions),
       diagnosis: await diagnosisOf(c),
       commandStart: commandStartOf(c),
     };

@@ -1,10 +1,12 @@
 /** Every change passes this dialog: it shows the effects and the equal command first. */
 import { createContext, type Context, type JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import type { ClusterChange, Undoable } from "../src/messages.ts";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { ClusterChange } from "../src/messages.ts";
+import { escaped } from "./bytes.ts";
 import { ValueDiff } from "./difference.tsx";
 import { CommandBox, Loaded, StepList } from "./parts.tsx";
-import { ask, LostResponseError, usePolled } from "./server.ts";
+import { ask, LostResponseError, NewerWritesError, usePolled } from "./server.ts";
+import { brokenJsonFault } from "./value-forms.ts";
 
 export interface PendingChange {
   readonly change: ClusterChange;
@@ -26,7 +28,7 @@ export function Confirm({
 }: {
   request: PendingChange;
   allowsChanges: boolean;
-  onApplied: (undoable: Undoable | null) => void;
+  onApplied: () => void;
   onClose: () => void;
 }): JSX.Element {
   const { change, onDone, before = "" } = request;
@@ -37,11 +39,17 @@ export function Confirm({
   const isUnknown = run instanceof LostResponseError;
   // A save compares first, and succeeds if the key has the value already.
   const mayRepeat = isUnknown && change.kind === "save";
-  const apply = (): void => {
+  const mayForce = run instanceof NewerWritesError && change.kind === "delete";
+  const jsonFault = useMemo(
+    () => (change.kind === "save" ? brokenJsonFault(before, change.value) : undefined),
+    [before, change],
+  );
+  const verb = jsonFault === undefined ? "Apply" : "Save anyway";
+  const apply = (wanted: ClusterChange): void => {
     setRun("running");
-    ask("change", { change, basis: preview.value?.basis ?? "" }).then(
-      (undoable) => {
-        onApplied(undoable);
+    ask("change", { change: wanted, basis: preview.value?.basis ?? "" }).then(
+      () => {
+        onApplied();
         onDone?.();
         dialog.current?.close();
       },
@@ -62,6 +70,12 @@ export function Confirm({
         {({ effects, steps, difference, command }) => (
           <>
             {steps !== undefined && <StepList steps={steps} />}
+            {jsonFault !== undefined && (
+              <p class="problem warn" role="alert">
+                The stored value is valid JSON, but the new one is not. Programs that read it may fail.
+                {`\n${escaped(jsonFault)}`}
+              </p>
+            )}
             {change.kind === "save" && <ValueDiff before={before} after={change.value} />}
             {difference !== undefined && (
               <pre class="difference" tabIndex={0}>
@@ -91,6 +105,11 @@ export function Confirm({
         {!allowsChanges && (
           <span class="quiet">This console is read-only. Run the command, or start it with --allow-changes.</span>
         )}
+        {mayForce && (
+          <button type="button" class="danger" onClick={() => apply({ ...change, isForced: true })}>
+            Delete anyway
+          </button>
+        )}
         <button type="button" autofocus disabled={run === "running"} onClick={() => dialog.current?.close()}>
           Close
         </button>
@@ -99,9 +118,9 @@ export function Confirm({
             type="button"
             class="primary"
             disabled={preview.value === undefined || (run !== "waiting" && !mayRepeat)}
-            onClick={apply}
+            onClick={() => apply(change)}
           >
-            {run === "running" ? "Working…" : "Apply"}
+            {run === "running" ? "Working…" : verb}
           </button>
         )}
       </footer>

@@ -5,6 +5,7 @@ import { useContext, useEffect, useState } from "preact/hooks";
 import { encodeText, fromBase64, shown, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, DataTable } from "./parts.tsx";
+import { ReadableKeys } from "./rights.tsx";
 import { keysHref, type KeysRoute, navigate } from "./route.ts";
 import { usePolled } from "./server.ts";
 import { Value } from "./value.tsx";
@@ -25,11 +26,21 @@ function emptyText(prefix: string, filter: string, hasPrevious: boolean, hasNext
   return prefix === "" ? "The store is empty. Type a key above to create it." : "No key begins like this.";
 }
 
+interface FolderProps {
+  readonly route: KeysRoute;
+  readonly round: string;
+  /** Learns whether the user may not read this folder. */
+  readonly onDenied: (isDenied: boolean) => void;
+}
+
 /** One page of a folder. */
-function Children({ route, filter, round }: { route: KeysRoute; filter: string; round: string }): JSX.Element {
+function Children({ route, filter, round, onDenied }: FolderProps & { filter: string }): JSX.Element {
   const { folder: prefix } = route;
   const [starts, setStarts] = useState<readonly string[]>([]);
   const page = usePolled("keys", { prefix, from: starts.at(-1), filter }, 5000, round);
+  const rights = page.value?.rights;
+  useEffect(() => onDenied(rights !== undefined), [rights]);
+  if (rights !== undefined && page.error === undefined) return <ReadableKeys {...rights} />;
   // After a search, the names stay whole.
   const skipped = fromBase64(prefix).lastIndexOf(0x2f) + 1;
   return (
@@ -75,16 +86,10 @@ function Children({ route, filter, round }: { route: KeysRoute; filter: string; 
 }
 
 function Folder({
-  route,
-  round,
   typed,
   onType,
-}: {
-  route: KeysRoute;
-  round: string;
-  typed: string;
-  onType: (filter: string) => void;
-}): JSX.Element {
+  ...folder
+}: FolderProps & { typed: string; onType: (filter: string) => void }): JSX.Element {
   const [filter, setFilter] = useState(typed);
   useEffect(() => {
     const timer = setTimeout(() => setFilter(typed), typingPauseMs);
@@ -100,7 +105,7 @@ function Folder({
         value={typed}
         onInput={(event) => onType(event.currentTarget.value)}
       />
-      <Children key={filter} route={route} filter={filter} round={round} />
+      <Children key={filter} {...folder} filter={filter} />
     </>
   );
 }
@@ -132,7 +137,16 @@ function Live({ prefix }: { prefix: string }): JSX.Element {
   );
 }
 
-export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: boolean }): JSX.Element {
+/** @param applied changes after each change of this page. */
+export function KeysScreen({
+  route,
+  hasQuorum,
+  applied,
+}: {
+  route: KeysRoute;
+  hasQuorum: boolean;
+  applied: number;
+}): JSX.Element {
   const propose = useContext(Propose);
   const { folder: prefix, key: selected } = route;
   const [typed, setTyped] = useState("");
@@ -140,17 +154,18 @@ export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: 
   const filter = lastFilter.prefix === prefix ? lastFilter.text : "";
   const [round, setRound] = useState(0);
   const refresh = (): void => setRound((old) => old + 1);
+  const [isDenied, setDenied] = useState(false);
   const path = pathOf(prefix);
   const find = (event: Event): void => {
     event.preventDefault();
     navigate(keysHref({ ...route, folder: encodeText(typed) }));
   };
   // It deletes the whole folder, also the keys that a filter hides.
-  const remove = prefix !== "" && (
+  const remove = prefix !== "" && !isDenied && (
     <button
       type="button"
       disabled={filter !== ""}
-      onClick={() => propose({ kind: "delete", key: prefix, isPrefix: true }, refresh)}
+      onClick={() => propose({ kind: "delete", key: prefix, isPrefix: true })}
     >
       Delete all…
     </button>
@@ -185,7 +200,8 @@ export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: 
         <Folder
           key={prefix}
           route={route}
-          round={`${round} ${hasQuorum}`}
+          round={`${round} ${applied} ${hasQuorum}`}
+          onDenied={setDenied}
           typed={filter}
           onType={(text) => setLastFilter({ prefix, text })}
         />
@@ -194,7 +210,7 @@ export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: 
         {selected !== undefined && (
           <Value key={selected} name={selected} route={route} hasQuorum={hasQuorum} onChanged={refresh} />
         )}
-        {hasQuorum && <Live prefix={prefix} />}
+        {hasQuorum && !isDenied && <Live prefix={prefix} />}
       </div>
     </div>
   );

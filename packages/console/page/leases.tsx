@@ -5,6 +5,7 @@ import { type LeasePage, type LockRow, rowsPerPage } from "../src/messages.ts";
 import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, LeaseLink, Loaded, DataTable } from "./parts.tsx";
+import { ReadableKeys } from "./rights.tsx";
 import { usePolled } from "./server.ts";
 
 const more = (count: number): string => (count > 0 ? ` and ${count.toLocaleString("en-US")} more` : "");
@@ -28,9 +29,10 @@ function Owners({ owners }: { owners: LockRow["queue"] }): JSX.Element {
   );
 }
 
-function Locks({ locks, searched, total, lockTotal }: LeasePage): JSX.Element | null {
-  if (locks.length === 0 && (searched < total || lockTotal > 0)) return null;
-  if (locks.length === 0) return <p class="quiet">Nobody holds a lock or takes part in an election.</p>;
+function Locks({ locks, searched, total, lockTotal, scan }: LeasePage): JSX.Element | null {
+  if (locks.length === 0 && (searched < total || scan?.isComplete === false || lockTotal > 0)) return null;
+  if (locks.length === 0)
+    return <p class="quiet">Nobody holds a lock or takes part in an election{scan && " on these keys"}.</p>;
   return (
     <DataTable columns={["Name", "Holder", "Time left", "Queue"]}>
       {locks.map(({ name, queue, holders, count, secondsLeft }) => (
@@ -85,17 +87,26 @@ export function LeasesScreen({ only }: { only: string | undefined }): JSX.Elemen
   const [lockOffset, setLockOffset] = useState(0);
   const [isSearching, setSearching] = useState(false);
   const page = usePolled("leases", { offset, lockOffset, id: only }, isSearching ? 200 : 2000);
-  const { total = 0, searched = 0, lockTotal = 0 } = page.value ?? {};
-  useEffect(() => setSearching(searched < total), [searched, total]);
+  const { total = 0, searched = 0, lockTotal = 0, scan } = page.value ?? {};
+  const isScanning = scan?.isComplete === false;
+  useEffect(() => setSearching(searched < total || isScanning), [searched, total, isScanning]);
   return (
     <>
+      {scan !== undefined && (
+        <Card title="Rights">
+          <ReadableKeys {...scan.rights} />
+          <p class="quiet">This screen leaves out all other keys, and the locks and leases that have only those.</p>
+        </Card>
+      )}
       <Card
         title="Locks and elections"
         actions={<Paging offset={lockOffset} total={lockTotal} onTurn={setLockOffset} />}
       >
         {isSearching && (
           <p class="quiet" role="status">
-            Searching: {searched.toLocaleString("en-US")} of {total.toLocaleString("en-US")} leases are read.
+            {isScanning
+              ? "Searching these keys…"
+              : `Searching: ${searched.toLocaleString("en-US")} of ${total.toLocaleString("en-US")} leases are read.`}
           </p>
         )}
         <Loaded from={page}>{(value) => <Locks {...value} />}</Loaded>
@@ -114,7 +125,13 @@ export function LeasesScreen({ only }: { only: string | undefined }): JSX.Elemen
         <Loaded from={page}>
           {({ leases }) =>
             leases.length === 0 ? (
-              <p class="quiet">{only === undefined ? "There are no leases." : `Lease ${only} has ended.`}</p>
+              <p class="quiet">
+                {only === undefined
+                  ? scan === undefined
+                    ? "There are no leases."
+                    : "No lease of these keys was found."
+                  : `Lease ${only} has ended.`}
+              </p>
             ) : (
               <DataTable columns={["Lease", "Time left", "Keys", ""]}>
                 {leases.map(({ id, secondsLeft, ttlSeconds, keys, keyCount }) => (

@@ -3,17 +3,16 @@ import "uplot/dist/uPlot.min.css";
 import "./style.css";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { Undoable } from "../src/messages.ts";
 import { ClientsScreen } from "./clients.tsx";
 import { Confirm, Propose, type PendingChange } from "./confirm.tsx";
 import { KeysScreen } from "./keys.tsx";
 import { LeasesScreen } from "./leases.tsx";
 import { MembersScreen } from "./members.tsx";
-import { Card, CommandBox } from "./parts.tsx";
 import { Findings, QuorumScreen } from "./quorum.tsx";
 import { useRoute } from "./route.ts";
 import { OfflineError, usePolled } from "./server.ts";
 import { SpaceScreen } from "./space.tsx";
+import { UndoOffer } from "./undo.tsx";
 
 const screens = {
   quorum: "Quorum",
@@ -46,13 +45,7 @@ function App(): JSX.Element {
   const route = useRoute();
   const screen = Object.hasOwn(screens, route.screen) ? (route.screen as Screen) : "quorum";
   const [request, setRequest] = useState<PendingChange>();
-  const [offer, setOffer] = useState<PendingChange & Pick<Undoable, "text" | "command">>();
   const [applied, setApplied] = useState(0);
-  const onApplied = (undoable: Undoable | null): void => {
-    setApplied(applied + 1);
-    if (undoable !== null) setOffer({ ...undoable, change: undoable.undo, onDone: request?.onDone });
-    else if (request === offer) setOffer(undefined);
-  };
   // A joint configuration may last less than a second.
   const [isChanging, setChanging] = useState(false);
   const { value: state, error } = usePolled("state", {}, isChanging ? 150 : 1000, Number(request === undefined));
@@ -63,7 +56,7 @@ function App(): JSX.Element {
     {
       quorum: () => <QuorumScreen state={state} health={health} isStale={error !== undefined} />,
       members: () => <MembersScreen state={state} />,
-      keys: () => <KeysScreen route={route} hasQuorum={state.hasQuorum} />,
+      keys: () => <KeysScreen route={route} hasQuorum={state.hasQuorum} applied={applied} />,
       leases: () => <LeasesScreen only={route.lease} />,
       space: () => <SpaceScreen health={health} />,
       clients: () => <ClientsScreen />,
@@ -100,25 +93,14 @@ function App(): JSX.Element {
           </p>
         )}
         {error !== undefined && state === undefined && <Findings health={health} />}
-        {offer !== undefined && screen === "keys" && (
-          <Card title="Undo" focus={offer.command}>
-            <p class="row" role="status">
-              <span class="lines">{offer.text}</span>
-              <button type="button" onClick={() => setRequest(offer)}>
-                Undo…
-              </button>
-            </p>
-            <p class="quiet">After a reload or another deletion, only this command undoes it:</p>
-            <CommandBox text={offer.command} />
-          </Card>
-        )}
+        {screen === "keys" && <UndoOffer applied={applied} />}
         <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
       </main>
       {request !== undefined && (
         <Confirm
           request={request}
           allowsChanges={state?.allowsChanges === true}
-          onApplied={onApplied}
+          onApplied={() => setApplied(applied + 1)}
           onClose={() => setRequest(undefined)}
         />
       )}

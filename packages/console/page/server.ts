@@ -1,6 +1,6 @@
 /** Asks the server of the console. */
 import { useEffect, useState } from "preact/hooks";
-import { type Api, unknownOutcomeStatus } from "../src/messages.ts";
+import { type Api, newerWritesStatus, unknownOutcomeStatus } from "../src/messages.ts";
 
 type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
 type AnswerOf<Name extends keyof Api> = Awaited<ReturnType<Api[Name]>>;
@@ -10,6 +10,9 @@ export class OfflineError extends Error {}
 
 /** The response to a change is lost, so it may have happened. */
 export class LostResponseError extends Error {}
+
+/** A deletion was refused, because another client has written since its preview. */
+export class NewerWritesError extends Error {}
 
 export const withToken = (path: string): string =>
   `${path}?token=${encodeURIComponent(new URLSearchParams(location.search).get("token") ?? "")}`;
@@ -23,6 +26,7 @@ export async function ask<Name extends keyof Api>(name: Name, request: RequestOf
     });
   if (status === 200) return JSON.parse(text) as AnswerOf<Name>;
   if (status === unknownOutcomeStatus) throw new LostResponseError(text.trim());
+  if (status === newerWritesStatus) throw new NewerWritesError(text.trim());
   throw new (status === 401 ? OfflineError : Error)(text.trim());
 }
 

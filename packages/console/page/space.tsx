@@ -4,9 +4,10 @@ import type { JSX } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import type { Health, Point } from "../src/messages.ts";
+import { BackupFailure, startBackup } from "./backup.tsx";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, DataTable } from "./parts.tsx";
-import { type Polled, withToken } from "./server.ts";
+import type { Polled } from "./server.ts";
 import { UsageCard } from "./usage.tsx";
 
 const height = 180;
@@ -79,6 +80,7 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
   const { revision = 0, alarms = [], points = [] } = health.value ?? {};
   // A compaction outdates the measurement, so it drops the card that holds it.
   const [compactions, setCompactions] = useState(0);
+  const [download, setDownload] = useState<string>();
   const actions = (
     <>
       <button
@@ -91,9 +93,9 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
       <button type="button" onClick={() => propose({ kind: "defragment" })}>
         Defragment…
       </button>
-      <a class="button" href={withToken("/backup")} download>
+      <button type="button" onClick={() => setDownload(startBackup())}>
         Download a backup
-      </a>
+      </button>
     </>
   );
   return (
@@ -113,6 +115,7 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
         </section>
       )}
       <Card title="Databases" actions={actions}>
+        {download !== undefined && <BackupFailure key={download} id={download} />}
         <Loaded from={health}>
           {({ space }) => (
             <>

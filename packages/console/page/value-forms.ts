@@ -12,13 +12,26 @@ export interface ValueForms {
   readonly hasCrLf: boolean;
 }
 
-/** Indents JSON, and leaves its numbers and strings as they are. Returns undefined for another text. */
-function indented(text: string): string | undefined {
+/** Returns the error of the parser, or undefined for valid JSON. */
+function jsonFaultOf(text: string | undefined): string | undefined {
+  if (text === undefined) return "It is not UTF-8";
   try {
     JSON.parse(text);
-  } catch {
     return undefined;
+  } catch (error) {
+    return (error as Error).message;
   }
+}
+
+/** Returns why `after` is no JSON, if `before` is. Both are base64. */
+export function brokenJsonFault(before: string, after: string): string | undefined {
+  const faultOf = (value: string): string | undefined => jsonFaultOf(textOf(fromBase64(value)));
+  return faultOf(before) === undefined ? faultOf(after) : undefined;
+}
+
+/** Indents JSON, and leaves its numbers and strings as they are. Returns undefined for another text. */
+function indented(text: string): string | undefined {
+  if (jsonFaultOf(text) !== undefined) return undefined;
   let depth = 0;
   const line = (): string => `\n${"  ".repeat(Math.min(depth, 40))}`;
   return text.replaceAll(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {

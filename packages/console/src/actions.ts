@@ -7,7 +7,7 @@ import type { Operations } from "./operations.ts";
 /** What changes work with. */
 export interface Tools {
   readonly client: Client;
-  /** Returns a line of `quoratectl` for the endpoints of the console. */
+  /** Returns a line of `quoratectl` for endpoints that work. */
   readonly ctl: (...words: readonly string[]) => string;
   readonly ctlAt: (endpoint: string, ...words: readonly string[]) => string;
   /** Runs calls at one member. */
@@ -16,10 +16,16 @@ export interface Tools {
   readonly operations: Operations;
 }
 
+/** A change that was made, and can be taken back. */
+export interface DoneChange extends Omit<Undoable, "command"> {
+  /** The endpoints in it change when members fail. */
+  commandNow(): string;
+}
+
 export interface ConsoleAction {
   preview(): Promise<Omit<Preview, "basis"> & { readonly basis?: string }>;
   /** @param basis from the preview. */
-  run(basis: string): Promise<Undoable | void>;
+  run(basis: string): Promise<DoneChange | void>;
 }
 
 export type Actions = {

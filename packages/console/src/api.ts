@@ -1,26 +1,30 @@
 /** Answers the page, with clients of one cluster. */
+import { isDeepStrictEqual } from "node:util";
 import { type ClusterStatusResponse, type MemberHealth, newMachineWords, policyLines, shellWord } from "@quorate/api";
 import { hexId, toLeaseId } from "@quorate/base";
-import { Caller, type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
+import { type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
 import {
   type CommandStart,
   type DatabaseUsage,
   type Diagnosis,
+  mayConnect,
   type Observation,
   sampleCluster,
   type Top,
   usageOfCluster,
 } from "@quorate/doctor";
-import type { ConsoleAction, Actions, Tools } from "./actions.ts";
+import type { ConsoleAction, Actions, DoneChange, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
+import { Downloads } from "./downloads.ts";
 import { downtimeOf } from "./downtime.ts";
+import { FollowingClient, workingEndpoints } from "./following.ts";
 import { keyActions } from "./key-changes.ts";
 import { Feeds, keyPage, modRevisionOf, type ReadRange, versionOf } from "./keys.ts";
-import { leasePage, lockNamesOf } from "./leases.ts";
-import { LockSearch } from "./lock-search.ts";
+import { LeasePages } from "./leases.ts";
 import type { Api, ClusterChange, MemberRow } from "./messages.ts";
 import { Monitor } from "./monitor.ts";
 import { Operations } from "./operations.ts";
+import { toRights, UserRights } from "./rights.ts";
 import { bytesOf, counterOf, faultText, memberRow, parseIdField, toOperationRow, Refusal } from "./rows.ts";
 import { readFromSurvivor } from "./survivor.ts";
 import { readKeyVersions } from "./versions.ts";
@@ -34,12 +38,15 @@ export interface Target {
   readonly options: CallerOptions;
   /** Of the same endpoints. Its prober stays open when the console closes. */
   readonly diagnosis: Diagnosis;
+  /** The user of `options`, from the login or the certificate. Undefined if it is unknown. */
+  readonly user: string | undefined;
   /** For the commands that the page shows. */
   readonly commandStart: CommandStart;
 }
 
 export interface ConsoleBackend {
   readonly api: Api;
+  readonly downloads: Downloads;
   /** Yields the parts of a backup. @throws after the last one if it is damaged. */
   backup(signal: AbortSignal): AsyncIterable<{ readonly blob: Uint8Array }>;
   close(): Promise<void>;
@@ -49,15 +56,23 @@ const sampleMs = 3000;
 
 const actions: Actions = { ...keyActions, ...clusterActions };
 
-export function openBackend({ options, diagnosis, commandStart }: Target, allowsChanges: boolean): ConsoleBackend {
-  const caller = new Caller({ ...options, followMembers: true, oneCluster: true });
-  caller.keepsStatusConnections = true;
+export function openBackend(
+  { options, diagnosis, user, commandStart }: Target,
+  allowsChanges: boolean,
+): ConsoleBackend {
+  const client = new FollowingClient(options);
+  const { caller } = client;
+  const searching = client.keepSearching();
+  diagnosis.follow(caller);
   const monitor = new Monitor(diagnosis, caller.timeoutMs);
-  const client = new Client(caller);
-  const lockSearch = new LockSearch(
-    (id) => lockNamesOf(client, id),
-    () => performance.now(),
-  );
+  const rights = new UserRights(client, user);
+  const leases = new LeasePages(client, rights);
+  const downloads = new Downloads();
+  /** The revisions of a deletion mean nothing in a cluster that was restored under another ID. */
+  let deletion: (DoneChange & { readonly clusterId: bigint | undefined }) | undefined;
+  const dismissUndo = (undo: ClusterChange): void => {
+    if (isDeepStrictEqual(undo, deletion?.undo)) deletion = undefined;
+  };
   /** From the last status. */
   let last = { atMs: 0, hasQuorum: true, rows: [] as readonly MemberRow[] };
   const feeds = new Feeds(client);
@@ -67,9 +82,12 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     client,
     operations,
     ctlAt,
-    ctl: (...words) => ctlAt(options.endpoints.join(), ...words),
+    ctl: (...words) =>
+      ctlAt((monitor.observation ? workingEndpoints(monitor.observation) : options.endpoints).join(), ...words),
     at: async (endpoint, use) => {
-      const one = new Client({ ...options, endpoints: [endpoint] });
+      if (!mayConnect(endpoint, options))
+        throw new Refusal(`${endpoint} has no TLS, so the console does not log in there.`);
+      const one = new Client({ ...client.singleOptions, endpoints: [endpoint] });
       try {
         return await use(one);
       } finally {
@@ -85,11 +103,10 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     if (!Object.hasOwn(actions, change?.kind)) throw new Refusal("The console knows no such change.");
     return (actions[change.kind] as (tools: Tools, change: ClusterChange) => ConsoleAction)(tools, change);
   };
-  const statusNow = async (): Promise<ClusterStatusResponse> => {
-    const status = await client.clusterStatus();
-    // The client learns the other members now, so that it outlives its endpoints.
-    if (client.endpoints.length < status.members.length) client.findMembers().catch(() => undefined);
-    return status;
+  const statusNow = (): Promise<ClusterStatusResponse> => {
+    // The client learns each new member at once, so that it outlives the old ones.
+    caller.findMembers().catch(() => undefined);
+    return client.clusterStatus();
   };
   const rowOf = (member: MemberHealth, leader: bigint, members: readonly MemberHealth[]): MemberRow => {
     const before = last.rows.find(({ id }) => id === hexId(member.id));
@@ -154,35 +171,56 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     health: () => monitor.health(),
     history: async () => (await operations.history()).map(toOperationRow),
     keys: ({ prefix, from, filter = "" }) =>
-      keyPage(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from), String(filter)),
+      keyPage(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from), String(filter)).catch(
+        async (error: unknown) => ({
+          children: [],
+          next: undefined,
+          survivor: undefined,
+          rights: toRights(await rights.after(error)),
+        }),
+      ),
     key: ({ key, revision }) => versionOf(read, bytesOf(key), counterOf(revision)),
     modRevision: ({ key }) => modRevisionOf(read, bytesOf(key)),
-    versions: ({ key, mayScan }) => readKeyVersions(client, options, bytesOf(key), mayScan === true, caller.closing),
+    versions: ({ key, mayScan }) =>
+      readKeyVersions(client, client.singleOptions, bytesOf(key), mayScan === true, caller.closing),
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),
     leases: ({ offset, lockOffset = 0, id }) =>
-      leasePage(
-        client,
-        lockSearch,
+      leases.read(
         { leases: counterOf(offset), locks: counterOf(lockOffset) },
         id === undefined ? undefined : toLeaseId(parseIdField(id)),
       ),
     usage: () => (usage ??= usageOfCluster(client, { signal: caller.closing }).finally(() => (usage = undefined))),
     top: () =>
-      (top ??= sampleCluster(client, options, { durationMs: sampleMs, signal: caller.closing }).finally(
+      (top ??= sampleCluster(client, client.singleOptions, { durationMs: sampleMs, signal: caller.closing }).finally(
         () => (top = undefined),
       )),
     preview: async ({ change }) => ({ basis: "", ...(await actionOf(change).preview()) }),
-    change: async ({ change, basis }) =>
-      (await actionOf(change)
+    change: async ({ change, basis }) => {
+      const done = await actionOf(change)
         .run(String(basis))
-        .finally(() => void monitor.expire())) ?? null,
+        .finally(() => void monitor.expire());
+      dismissUndo(change);
+      if (done !== undefined) deletion = { ...done, clusterId: caller.clusterId };
+      return null;
+    },
+    undoable: async () =>
+      deletion !== undefined && deletion.clusterId === caller.clusterId
+        ? { text: deletion.text, undo: deletion.undo, command: deletion.commandNow() }
+        : null,
+    dismissUndo: async ({ undo }) => {
+      dismissUndo(undo);
+      return null;
+    },
+    download: async ({ id }) => downloads.outcomeOf(String(id)),
   };
   return {
     api,
+    downloads,
     backup: (signal) => checkedSnapshot(client.snapshot({ signal, linearizable: true })),
     close: async () => {
       await operations.close();
       await client.close();
+      await searching;
       // It removes its temporary file.
       await usage?.catch(() => undefined);
     },

@@ -29,7 +29,7 @@ import {
 import type { Actions, Tools } from "./actions.ts";
 import { readLease, readLock } from "./leases.ts";
 import { type LeaseRow, rowsPerPage } from "./messages.ts";
-import { bytesOf, counterOf, parseIdField, Refusal } from "./rows.ts";
+import { bytesOf, counterOf, NewerWritesRefusal, parseIdField, Refusal } from "./rows.ts";
 
 const searchSilenceMs = 5000;
 
@@ -116,19 +116,19 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
         };
         const success = [{ ...newRequestOp(), requestDeleteRange: { ...newDeleteRangeRequest(), ...range } }];
         const { succeeded, header, responses } = await client.txn({
-          compare: [{ ...newCompare(), ...range, ...isOld }],
+          compare: change.isForced === true ? [] : [{ ...newCompare(), ...range, ...isOld }],
           success,
         });
         if (!succeeded)
-          throw new Refusal(
-            `Another client has written ${change.isPrefix ? "keys there" : "this key"} since this dialog opened. Nothing was deleted. Look again, or run the command, which deletes in any case.`,
+          throw new NewerWritesRefusal(
+            `Another client has written ${change.isPrefix ? "keys there" : "this key"} since this dialog opened. Nothing was deleted. Look again, or delete anyway, which includes the new writes.`,
           );
         const deleted = responses[0]?.responseDeleteRange?.deleted ?? 0;
         if (deleted === 0 || header === undefined) return undefined;
         return {
           text: `Deleted ${change.isPrefix ? `${counted(deleted, "key")} with the prefix ` : ""}${named(key)}.`,
-          undo: { ...change, kind: "undo", revision: header.revision - 1 },
-          command: undoCommand(ctl, key, change.isPrefix, `--revisions=${header.revision}`),
+          undo: { kind: "undo", key: change.key, isPrefix: change.isPrefix, revision: header.revision - 1 },
+          commandNow: () => undoCommand(ctl, key, change.isPrefix, `--revisions=${header.revision}`),
         };
       },
     };

@@ -15,6 +15,13 @@ export interface FoundLocks {
   readonly searched: number;
 }
 
+/** Returns each name once, in the order of its bytes. */
+export const sortedLockNames = (names: readonly string[]): string[] =>
+  [...new Set(names)]
+    .map((name) => Buffer.from(name, "base64"))
+    .sort((a, b) => a.compare(b))
+    .map((name) => name.toString("base64"));
+
 export class LockSearch {
   readonly #namesOf: (id: LeaseId) => Promise<readonly string[]>;
   readonly #nowMs: () => number;
@@ -43,11 +50,7 @@ export class LockSearch {
     const endMs = this.#nowMs() + stepMs;
     while (due.length > 0 && this.#nowMs() < endMs)
       await Promise.all(due.splice(0, leasesPerBatch).map((id) => this.#read(id)));
-    const names = [...new Set([...this.#names.values()].flat())].map((name) => Buffer.from(name, "base64"));
-    return {
-      names: names.sort((a, b) => a.compare(b)).map((name) => name.toString("base64")),
-      searched: this.#names.size,
-    };
+    return { names: sortedLockNames([...this.#names.values()].flat()), searched: this.#names.size };
   }
 
   async #read(id: LeaseId): Promise<void> {

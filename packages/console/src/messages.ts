@@ -109,6 +109,17 @@ export interface Health {
   readonly points: readonly Point[];
 }
 
+export type ReadableRow =
+  | { readonly kind: "key" | "prefix"; readonly key: string }
+  /** Without `end`, it has all keys from `key` on. */
+  | { readonly kind: "range"; readonly key: string; readonly end: string | undefined };
+
+/** What a user may read, if that is not everything. */
+export interface Rights {
+  readonly user: string;
+  readonly readable: readonly ReadableRow[];
+}
+
 export interface KeyPage {
   /** A folder ends with a slash. */
   readonly children: readonly { readonly key: string; readonly isFolder: boolean }[];
@@ -116,6 +127,8 @@ export interface KeyPage {
   readonly next: string | undefined;
   /** The member whose own copy was read, because there is no quorum. */
   readonly survivor: { readonly label: string; readonly revision: number } | undefined;
+  /** Set in place of the children if the user may not read this folder. */
+  readonly rights?: Rights;
 }
 
 export interface ValueVersion {
@@ -182,6 +195,8 @@ export interface LeasePage {
   readonly lockTotal: number;
   /** One page of the locks and elections of all leases. */
   readonly locks: readonly LockRow[];
+  /** Set if some leases have keys that the user may not read. The page then has only what its own keys show. */
+  readonly scan?: { readonly rights: Rights; readonly isComplete: boolean };
 }
 
 export interface NewMemberRow {
@@ -202,7 +217,8 @@ export type ClusterChange =
       readonly modRevision: number;
       readonly lease: string | undefined;
     }
-  | { readonly kind: "delete"; readonly key: string; readonly isPrefix: boolean }
+  /** With `isForced`, it also deletes what was written after the preview. */
+  | { readonly kind: "delete"; readonly key: string; readonly isPrefix: boolean; readonly isForced?: boolean }
   | { readonly kind: "undo"; readonly key: string; readonly isPrefix: boolean; readonly revision: number }
   | { readonly kind: "revoke"; readonly id: string }
   | { readonly kind: "compact"; readonly revision: number }
@@ -226,7 +242,7 @@ export interface Preview {
 export interface Undoable {
   readonly text: string;
   readonly undo: ClusterChange;
-  /** The same undo with `quoratectl`, which outlasts the page. */
+  /** The same undo with `quoratectl`, which outlasts the console. */
   readonly command: string;
 }
 
@@ -259,8 +275,16 @@ export interface Api {
   /** Samples all members for some seconds. Requests at the same time share the sample. */
   top(request: object): Promise<Top>;
   preview(request: { readonly change: ClusterChange }): Promise<Preview>;
-  change(request: { readonly change: ClusterChange; readonly basis: string }): Promise<Undoable | null>;
+  change(request: { readonly change: ClusterChange; readonly basis: string }): Promise<null>;
+  /** The last deletion, until it is undone or dismissed. It does not ask the cluster. */
+  undoable(request: object): Promise<Undoable | null>;
+  dismissUndo(request: Pick<Undoable, "undo">): Promise<null>;
+  /** The end of `GET /backup?id=ID`, or null. `failure` is empty unless it has failed. */
+  download(request: { readonly id: string }): Promise<{ readonly failure: string } | null>;
 }
+
+/** The HTTP status after a deletion that was refused because of newer writes. */
+export const newerWritesStatus = 409;
 
 /** The HTTP status after a change that may or may not have happened. */
 export const unknownOutcomeStatus = 504;

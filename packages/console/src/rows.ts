@@ -14,6 +14,9 @@ import type { MemberRow, OperationRow, StepRow } from "./messages.ts";
 /** The page has asked for something that cannot be done. The message is for the user. */
 export class Refusal extends Error {}
 
+/** The user has not seen all that a deletion would delete, and may overrule this. */
+export class NewerWritesRefusal extends Refusal {}
+
 export const encodeBase64Field = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
 
 export function bytesOf(base64: unknown): Buffer {

@@ -5,15 +5,18 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { KvError } from "@quorate/api";
 import { errorText } from "@quorate/base";
+import { isDenial } from "@quorate/doctor";
 import { KeysError, StoppedError } from "@quorate/keys";
 import { ClientError, isOutcomeUnknown } from "@quorate/client";
 import { script, style } from "../dist/console-page.js";
 import { type ConsoleBackend, openBackend, type Target } from "./api.ts";
-import { unknownOutcomeStatus } from "./messages.ts";
-import { Refusal } from "./rows.ts";
+import { newerWritesStatus, unknownOutcomeStatus } from "./messages.ts";
+import { NewerWritesRefusal, Refusal } from "./rows.ts";
 
 /** The largest value in base64, and some more. */
 const bodyBytesMax = 4 * 1024 * 1024;
+
+const backupDenial = "Only a user with the role root may read a snapshot. Start the console as such a user.";
 
 const sha256 = (text: string): Buffer => createHash("sha256").update(text).digest();
 const allowing = (text: string): string => `'sha256-${sha256(text).toString("base64")}'`;
@@ -52,7 +55,7 @@ async function readJson(request: IncomingMessage): Promise<object> {
 }
 
 function statusOf(error: unknown, isChange: boolean): number {
-  if (error instanceof Refusal) return 400;
+  if (error instanceof Refusal) return error instanceof NewerWritesRefusal ? newerWritesStatus : 400;
   const isUnknown = error instanceof StoppedError ? error.mayHaveWrittenMore : isOutcomeUnknown(error);
   return isChange && isUnknown ? unknownOutcomeStatus : 502;
 }
@@ -101,7 +104,8 @@ export class ConsoleServer {
       );
     }
     if (request.method === "GET" && pathname === "/") return send(response, 200, "text/html", page);
-    if (request.method === "GET" && pathname === "/backup") return await this.#sendBackup(response);
+    if (request.method === "GET" && pathname === "/backup")
+      return await this.#sendBackup(response, searchParams.get("id") ?? "");
     const { api } = this.#backend;
     const name = pathname.replace("/api/", "") as keyof typeof api;
     if (request.method !== "POST" || !Object.hasOwn(api, name)) return refuse(response, 404, "Not found.");
@@ -110,19 +114,31 @@ export class ConsoleServer {
     send(response, 200, "application/json", JSON.stringify(await api[name]((await readJson(request)) as never)));
   }
 
-  /** A damaged copy breaks the connection, so that the browser discards the file. */
-  async #sendBackup(response: ServerResponse): Promise<void> {
+  async #sendBackup(response: ServerResponse, id: string): Promise<void> {
+    const { downloads } = this.#backend;
     const closed = new AbortController();
     response.once("close", () => closed.abort());
+    try {
+      await this.#writeBackup(response, closed.signal);
+      downloads.end(id, "");
+    } catch (error) {
+      // The user has cancelled a download whose connection is closed.
+      downloads.end(id, closed.signal.aborted ? "" : isDenial(error) ? backupDenial : failureText(error));
+      throw error;
+    }
+  }
+
+  /** A damaged copy breaks the connection, so that the browser discards the file. */
+  async #writeBackup(response: ServerResponse, signal: AbortSignal): Promise<void> {
     const name = `backup-${new Date().toISOString().replaceAll(/:|\.\d+/g, "")}.db`;
-    for await (const { blob } of this.#backend.backup(closed.signal)) {
+    for await (const { blob } of this.#backend.backup(signal)) {
       if (!response.headersSent)
         response.writeHead(200, {
           ...headers,
           "content-type": "application/octet-stream",
           "content-disposition": `attachment; filename="${name}"`,
         });
-      if (!response.write(blob)) await once(response, "drain", { signal: closed.signal });
+      if (!response.write(blob)) await once(response, "drain", { signal });
     }
     response.end();
   }

@@ -2,18 +2,17 @@
 import { decodeRangeResponse, encodeRangeRequest, KVMethods, Status } from "@quorate/api";
 import { timedOut } from "@quorate/base";
 import { type Caller, codeOfMessage, type Outcome } from "@quorate/client";
-import type { Observation } from "@quorate/doctor";
+import { keepsTls, type Observation } from "@quorate/doctor";
 import type { ReadRange } from "./keys.ts";
 import { Refusal } from "./rows.ts";
 
 const loginCodes = new Set(["userEmpty", "invalidAuthToken", "authOldRevision"]);
 
 export function readFromSurvivor(caller: Caller, { members, given }: Observation): ReadRange {
-  // A console that was told to use TLS must not send its token in the clear.
-  const allowsPlain = given.some(({ endpoint }) => !endpoint.tls);
+  const endpoints = given.map(({ endpoint }) => endpoint);
   const survivors = members
     .flatMap(({ label, view }) =>
-      view !== undefined && (view.endpoint.tls || allowsPlain)
+      view !== undefined && keepsTls(view.endpoint, endpoints)
         ? { label, endpoint: view.endpoint, revision: view.status?.header?.revision ?? 0 }
         : [],
     )

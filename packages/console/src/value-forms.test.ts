@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { editedValue, formsOf } from "../page/value-forms.ts";
+import { brokenJsonFault, editedValue, formsOf } from "../page/value-forms.ts";
 
 test.for([
   ["a\r\nb", "a\nb", false],
@@ -17,4 +17,15 @@ test.for([
   ["a\r\nb\nc\r\nd\ne\r\n", "new\na\nB\nc\nd\n", "new\r\na\r\nB\nc\r\nd\n"],
 ])("the editor keeps the line ends of %j in %j", ([original, text, saved]) => {
   expect(atob(editedValue("Text", text, btoa(original)))).toBe(saved);
+});
+
+test.for([
+  ['{"a":1}', '{"a":1', true],
+  ['{"a":1}', "", true],
+  ["[1]", "\xff", true],
+  ['{"a":1}', "[2]", false],
+  ["text", "{", false],
+  ["", "{", false],
+])("the editor warns before it replaces %j with %j: %s", ([before, after, warns]) => {
+  expect(brokenJsonFault(btoa(before), btoa(after)) !== undefined).toBe(warns);
 });
