@@ -41,6 +41,10 @@ export const createdAt = (key: Uint8Array, revision: number): TxnRequest["compar
 export const putKeyOp = (key: Uint8Array, value: Uint8Array, lease: LeaseId): RequestOp =>
   op({ requestPut: { ...newPutRequest(), key, value, lease } });
 
+/** Tells whether a write as root was refused because users changed, or authentication began, after it was proposed. */
+const isOvertaken = (error: unknown): boolean =>
+  error instanceof KvError && (error.code === "authOldRevision" || error.code === "userEmpty");
+
 /** A refusal of the lock service or the election service. Its message is the text of etcd. */
 export class LockQueueError extends Error {
   override readonly name: string = "ContestError";
@@ -215,10 +219,9 @@ export class LockQueue {
   }
 
   async #deleteKey(name: Uint8Array, entry: QueueEntry): Promise<void> {
-    try {
-      while (!(await this.#tryToLeave(name, entry)));
-    } catch {
-      // The caller is gone, so there is no one to inform.
+    for (let isDone = false; !isDone; ) {
+      // The caller is gone, so there is no one to inform of another error.
+      isDone = await this.#tryToLeave(name, entry).catch((error: unknown) => !isOvertaken(error));
     }
   }
 
