@@ -21,3 +21,12 @@ test("metrics show the smoothed round trip time to each member in seconds", () =
     'etcd_network_peer_round_trip_time_seconds_count{To="b"} 1',
   ]);
 });
+
+test.each([[[]], [[2n, 3n]]])("the known peers are this member and the others %s", (others) => {
+  const traffic = others.map((id) => ({ id, sentBytes: 0, receivedBytes: 0, sendFailures: 0 }));
+  const w = new MetricsWriter();
+  new PeerMetrics().write(w, toMemberId(1n), { traffic: () => traffic, activeSince: () => 0 } as never);
+  expect(w.text().match(/^etcd_network_known_peers.*$/gm)).toEqual(
+    [1n, ...others].map((id) => `etcd_network_known_peers{Local="1",Remote="${id}"} 1`),
+  );
+});

@@ -59,7 +59,7 @@ export class PeerMetrics {
       "Moving average of the time until a peer answers a probe of this member.",
       this.#roundTrips.entries().map(([id, { seconds }]) => [{ To: hexId(id) }, seconds] as const),
     );
-    const known = traffic.map(({ id }) => [{ Local: local, Remote: hexId(id) }, 1] as const);
-    w.metric("etcd_network_known_peers", "gauge", "1 for each peer of this member, reachable or not.", known);
+    const known = [self, ...traffic.map(({ id }) => id)].map((id) => [{ Local: local, Remote: hexId(id) }, 1] as const);
+    w.metric("etcd_network_known_peers", "gauge", "1 for each member, reachable or not, including this one.", known);
   }
 }
