@@ -127,7 +127,7 @@ export interface CountedConnection {
   onIdle(): void;
   /** Sets the memory that the connection needs in addition to its socket, such as buffered headers. It may close then. */
   hold(bytes: number): void;
-  /** Tells whether a call may keep the connection for a long time. The last room is for short calls and for gRPC. */
+  /** Tells whether a call may keep the connection for a long time. The last room is for short calls. */
   admitsStream(): boolean;
 }
 

@@ -139,3 +139,11 @@ export function methodOf<Path extends MethodPath>(path: Path): Method<Path> {
 export const methods: ReadonlyMap<string, Method> = new Map(
   (Object.keys(rules) as MethodPath[]).map((path) => [path, methodOf(path)]),
 );
+
+/** The paths of the methods that keep their connection for as long as the client likes, such as watches and locks. */
+export const lastingPaths: ReadonlySet<string> = new Set(
+  [...methods.values()]
+    .filter(({ kind, waits, isLocal }) => (kind !== "unary" || waits === true) && isLocal !== true)
+    .map(({ path }) => path)
+    .filter((path) => path !== KVMethods.rangeStream),
+);

@@ -18,14 +18,24 @@ function budgetShortOf(resource: string) {
     onRefused: (_peer, _count, reason) => lines.push(`refused: ${reason}`),
     onDisconnected: (_peer, reason) => lines.push(reason),
   };
-  const budget = new ConnectionBudget({ clock, pool, log, descriptorsMax: resource === "memory" ? 10_000 : 180 });
-  const open = (count: number, hasCall = false): Socket[] =>
+  const used = { bytes: 900 };
+  const limits = { descriptorsMax: resource === "memory" ? 10_000 : 180, memoryLimitBytes: 900 };
+  const budget = new ConnectionBudget({ clock, pool, log, ...limits, usedBytes: () => used.bytes });
+  const open = (count: number, hasCall = false, port = budget): Socket[] =>
     Array.from({ length: count }, () => {
       const socket = new Socket();
-      if (budget.admit(socket)) countedConnection(socket).hasCall = () => hasCall;
+      if (port.admit(socket)) countedConnection(socket).hasCall = () => hasCall;
       return socket;
     });
-  return { clock, pool, lines, budget, open };
+  /** Opens connections with a stream. @returns how many were admitted. The others are closed. */
+  const watch = (count: number): number =>
+    Array.from({ length: count }).filter(() => {
+      const [socket] = open(1, true);
+      if (countedConnection(socket)?.admitsStream() === true) return true;
+      socket.emit("close");
+      return false;
+    }).length;
+  return { clock, pool, lines, budget, used, open, watch };
 }
 
 const closedOf = (sockets: Socket[]): number[] => sockets.flatMap(({ destroyed }, at) => (destroyed ? [at] : []));
@@ -58,11 +68,76 @@ test.each(resources)(
   },
 );
 
-test.each(resources)("streams over HTTP/1.1 leave some %s to other clients", (resource) => {
-  const { open } = budgetShortOf(resource);
-  const admitsStream = (): boolean => countedConnection(open(1, true)[0]).admitsStream();
-  expect(Array.from({ length: 28 }, admitsStream)).not.toContain(false);
-  expect([admitsStream(), admitsStream()].at(-1)).toBe(false);
+test.each([
+  ["memory", 28],
+  ["file descriptors", 29],
+])("streams leave some %s to calls", (resource, streams) => {
+  const { lines, open, watch } = budgetShortOf(resource);
+  expect([watch(40), closedOf(open(31 - streams, true))]).toEqual([streams, [30 - streams]]);
+  expect(lines[0]).toBe(`refused: it asks for a stream, and the rest of the ${resource} is for short calls`);
+});
+
+test("calls keep their room if the budget shrinks after streams have filled it", () => {
+  const { pool, open, watch } = budgetShortOf("memory");
+  watch(40);
+  pool.watches.add(100 * kib);
+  expect([watch(1), closedOf(open(3, true))]).toEqual([0, [2]]);
+});
+
+test("a connection may open further streams, and its room is free again when it is idle", () => {
+  const { open, watch } = budgetShortOf("memory");
+  const first = countedConnection(open(1, true)[0]);
+  expect([first.admitsStream(), watch(40), first.admitsStream()]).toEqual([true, 27, true]);
+  first.onIdle();
+  expect([watch(2), first.admitsStream()]).toEqual([1, false]);
+});
+
+test.each(resources)("when %s is short, a client that retries a refused stream gives way at once", (resource) => {
+  const { open, watch } = budgetShortOf(resource);
+  const waiting = open(30 - watch(40));
+  for (const socket of waiting) expect(countedConnection(socket).admitsStream()).toBe(false);
+  for (const socket of waiting) countedConnection(socket).onIdle();
+  expect([closedOf(open(1, true)), closedOf(waiting)]).toEqual([[], [0]]);
+});
+
+test("while the process has memory to spare, nobody is refused for a full budget, and calls keep their room afterwards", () => {
+  const { used, open, watch } = budgetShortOf("memory");
+  used.bytes = 599;
+  const arriving = open(100);
+  for (const socket of arriving) countedConnection(socket).hold(12 * kib);
+  expect([closedOf(arriving), arriving.every((socket) => countedConnection(socket).admitsStream())]).toEqual([
+    [],
+    true,
+  ]);
+  used.bytes = 600;
+  expect([watch(1), closedOf(open(3, true))]).toEqual([0, [2]]);
+});
+
+test("memory to spare does not raise the limit of file descriptors", () => {
+  const { used, watch } = budgetShortOf("file descriptors");
+  used.bytes = 0;
+  expect(watch(40)).toBe(29);
+});
+
+test.each([
+  ["memory", 30, 16],
+  ["file descriptors", 28, 2],
+])(
+  "when calls have taken all %s, the metrics port has its reserve, and replaces idle connections in it",
+  async (resource, calls, reserved) => {
+    const { clock, budget, open } = budgetShortOf(resource);
+    const metrics = budget.withReserve();
+    expect(closedOf(open(calls + 1, true))).toEqual([calls]);
+    const probes = open(reserved + 1, false, metrics);
+    expect(closedOf(probes)).toEqual([reserved]);
+    await clock.advance(2000);
+    expect([closedOf(open(1, true, metrics)), closedOf(probes)]).toEqual([[], [0, reserved]]);
+  },
+);
+
+test("the metrics port takes more connections than its reserve while there is room", () => {
+  const { budget, open } = budgetShortOf("memory");
+  expect(closedOf(open(40, true, budget.withReserve()))).toEqual([]);
 });
 
 test("buffered headers close connections without a call, even new ones", () => {
@@ -93,6 +168,23 @@ test("an HTTP connection counts with its headers, and has a call from its comple
   await expect.poll(state).toEqual([16, false]);
   client.resetAndDestroy();
   await expect.poll(state).toEqual([0, false]);
+});
+
+test("a stream over HTTP/1.1 keeps its room until its response ends", async () => {
+  const { clock, budget, watch } = budgetShortOf("file descriptors");
+  const responses = [];
+  const http = createServer(
+    ({ socket }, response) => countedConnection(socket).admitsStream() && responses.push(response),
+  );
+  const connections = new HttpConnections(http, clock);
+  const port = new Port({ budget, plain: (socket) => http.emit("connection", socket) });
+  onTestFinished(() => (connections.close(), port.close()));
+  const client = connect(await port.open({ port: 0, host: "127.0.0.1" }), "127.0.0.1").on("error", () => undefined);
+  client.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+  await expect.poll(() => responses.length).toBe(1);
+  expect(watch(40)).toBe(28);
+  responses[0].end();
+  await expect.poll(() => watch(1)).toBe(1);
 });
 
 test("a process that may open only a few files is told how to raise the limit", () => {

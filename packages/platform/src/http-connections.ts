@@ -50,7 +50,8 @@ export class HttpConnections {
       response.writeHead(417, { Connection: "close" }).end();
       ignoreRest(socket);
     });
-    server.on("request", (request: IncomingMessage, response: ServerResponse) => {
+    // Before the handler, which may ask for a stream.
+    server.prependListener("request", (request: IncomingMessage, response: ServerResponse) => {
       // A pipelined request gets its socket when the previous one is answered.
       if (response.socket === null) response.once("socket", () => this.#begin(request, response));
       else this.#begin(request, response);

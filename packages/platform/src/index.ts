@@ -1,4 +1,9 @@
-export { ConnectionBudget, countedConnection, peerConnectionsMax } from "./connection-budget.ts";
+export {
+  type ConnectionAdmission,
+  ConnectionBudget,
+  countedConnection,
+  peerConnectionsMax,
+} from "./connection-budget.ts";
 export { decodeText } from "./decode-text.ts";
 export { withoutTrailingSeparator } from "./directory-path.ts";
 export { hostName, localAddresses, localNetworks, stateHome } from "./host.ts";

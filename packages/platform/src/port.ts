@@ -1,5 +1,5 @@
 import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
-import type { ConnectionBudget } from "./connection-budget.ts";
+import type { ConnectionAdmission } from "./connection-budget.ts";
 import { listenBacklog, probeWhenIdle } from "./tcp.ts";
 import type { TlsGate } from "./tls/index.ts";
 
@@ -13,7 +13,7 @@ export interface PortHandlers {
   readonly plain?: (socket: Socket) => void;
   readonly secure?: TlsGate;
   /** Limits the connections, together with other ports. */
-  readonly budget?: ConnectionBudget;
+  readonly budget?: ConnectionAdmission;
 }
 
 /** Listens on one address with TLS, without TLS, or with both. */

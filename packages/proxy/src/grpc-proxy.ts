@@ -9,10 +9,11 @@ import {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
-import { GuardLog } from "@quorate/calls";
+import { GuardLog, lastingPaths } from "@quorate/calls";
 import { Caller, type CallerOptions, Client, type Connect, type TlsOptions, type User } from "@quorate/client";
 import { GrpcServer, type GrpcServerObserver, type KeepaliveOptions } from "@quorate/grpc";
 import {
+  type ConnectionAdmission,
   ConnectionBudget,
   countedConnection,
   HttpConnections,
@@ -68,6 +69,8 @@ export interface GrpcProxySettings {
   readonly syncIntervalMs: number;
   readonly requestBytesMax: number;
   readonly memory: ProxyMemorySizes;
+  /** The total from which `memory` was derived. */
+  readonly memoryLimitBytes: number;
   /** Maximum size of a response of the cluster. */
   readonly responseBytesMax: number;
   readonly concurrentStreamsMax: number;
@@ -139,7 +142,8 @@ class GrpcProxy {
     });
     const scheduler = newScheduler(ports.clock);
     const pool = new MemoryPool(settings.memory.pool, requestBytesMax);
-    this.#budget = new ConnectionBudget({ clock: ports.clock, pool, log: guardLog, reserved });
+    const { memoryLimitBytes } = settings;
+    this.#budget = new ConnectionBudget({ clock: ports.clock, pool, memoryLimitBytes, log: guardLog, reserved });
     this.#context = {
       ...ports,
       scheduler,
@@ -164,6 +168,7 @@ class GrpcProxy {
       scheduler,
       memory: pool,
       countedConnection,
+      lastingPaths,
       observer: observerOf(settings, ports.logger),
       http1: this.#http,
       receiveMessageBytesMax: requestBytesMax + 512 * 1024,
@@ -212,11 +217,12 @@ class GrpcProxy {
       tls !== undefined && clientTls?.requireClientCertificate === true
         ? await (await import("./revocations.ts")).withRevocations(clientTls, this.#context, tls)
         : clientTls;
-    await this.#listen(listenAddress, serve, policy, ["h2", "http/1.1"]);
+    await this.#listen(listenAddress, this.#budget, serve, policy, ["h2", "http/1.1"]);
     logger.log("info", "listening for gRPC proxy client requests", { address: listenAddress });
     if (metrics !== undefined) {
       const serveHttp = (socket: Socket): void => void this.#http.emit("connection", socket);
-      await this.#listen(metrics.address, serveHttp, metrics.isTls ? policy : undefined, ["http/1.1"]);
+      const budget = this.#budget.withReserve();
+      await this.#listen(metrics.address, budget, serveHttp, metrics.isTls ? policy : undefined, ["http/1.1"]);
       logger.log("info", "gRPC proxy listening for metrics", { address: metrics.address });
     }
     this.#registration?.start();
@@ -234,13 +240,13 @@ class GrpcProxy {
 
   async #listen(
     text: string,
+    budget: ConnectionAdmission,
     accept: (socket: Socket) => void,
     policy: TlsPolicy | undefined,
     protocols: readonly ("h2" | "http/1.1")[],
   ): Promise<void> {
     const address = parseAddress(text);
     if (address === undefined) throw new AddressError(`listen tcp: address ${text}: invalid address`);
-    const budget = this.#budget;
     const port = new Port(
       policy !== undefined
         ? {

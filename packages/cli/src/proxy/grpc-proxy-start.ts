@@ -196,6 +196,7 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
     syncIntervalMs: options.number("endpoints-auto-sync-interval"),
     requestBytesMax: options.number("max-send-bytes"),
     memory: proxyMemoryLimits(memoryLimitOf(options)),
+    memoryLimitBytes: memoryLimitOf(options),
     responseBytesMax: options.number("max-recv-bytes"),
     concurrentStreamsMax: options.number("max-concurrent-streams"),
     keepalive: {

@@ -20,6 +20,8 @@ export interface HttpExchange {
   readonly body: Uint8Array;
   readonly peer: RemoteEnd;
   readonly cancelled: boolean;
+  /** Tells whether the response may keep its connection for a long time. */
+  admitsStream(): boolean;
   /** Calls `listener` once if the client cancels the request or disconnects. */
   onCancel(listener: () => void): void;
   /** Called when you can continue to write after `write` returned false. */
@@ -44,6 +46,7 @@ export interface HttpSession extends StreamSession {
     readonly settings: { readonly httpBodyBytesMax: number };
   };
   consumed(stream: Http2Stream, bytes: number): void;
+  admitsStream(): boolean;
 }
 
 export class HttpExchangeStream extends Http2Stream implements HttpExchange {
@@ -86,6 +89,10 @@ export class HttpExchangeStream extends Http2Stream implements HttpExchange {
 
   get peer(): RemoteEnd {
     return this.session.peer;
+  }
+
+  admitsStream(): boolean {
+    return this.session.admitsStream();
   }
 
   takeHeaders(_list: HeaderList, _endStream: boolean): void {

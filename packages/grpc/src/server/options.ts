@@ -73,6 +73,8 @@ export interface GrpcServerOptions {
   readonly connectionsMax?: number;
   /** Returns the entry of a socket in the budget for connections, if it has one. */
   readonly countedConnection?: (socket: Socket) => CountedConnection | undefined;
+  /** The methods whose calls need `admitsStream` of that entry. */
+  readonly lastingPaths?: ReadonlySet<string>;
   /** Timeout for the client's preface and settings. */
   readonly handshakeTimeoutMs?: number;
   readonly keepalive?: Partial<KeepaliveOptions>;
@@ -106,6 +108,7 @@ export function toSettings(options: GrpcServerOptions): ServerSettings {
     unsentBytesMax: options.unsentBytesMax ?? 1024 * 1024,
     connectionsMax: options.connectionsMax ?? Number.POSITIVE_INFINITY,
     countedConnection: options.countedConnection ?? (() => undefined),
+    lastingPaths: options.lastingPaths ?? new Set(),
     handshakeTimeoutMs: options.handshakeTimeoutMs ?? 10_000,
     keepalive: {
       minPingIntervalMs: 5000,

@@ -11,19 +11,23 @@ export interface GrpcRoute {
   readonly path: string;
   readonly unary: GrpcUnaryHandler | undefined;
   readonly stream: GrpcStreamHandler | undefined;
+  /** See `lastingPaths` of the server. */
+  readonly isLasting: boolean;
 }
 
 export class GrpcRoutes {
   readonly #byPath = new Map<string, GrpcRoute>();
   readonly #services = new Set<string>();
+  readonly #lastingPaths: ReadonlySet<string>;
   #unknown: GrpcStreamHandler = (call) => {
     call.fail(Status.unimplemented, this.describe(call.path));
   };
   /** Serves all paths without a route of their own. */
   fallback: GrpcRoute;
 
-  constructor() {
-    this.fallback = { path: "", unary: undefined, stream: this.#unknown };
+  constructor(lastingPaths: ReadonlySet<string>) {
+    this.#lastingPaths = lastingPaths;
+    this.fallback = { path: "", unary: undefined, stream: this.#unknown, isLasting: false };
   }
 
   /** @throws TypeError if the path does not have the form `/service/method`, or already has a handler. */
@@ -32,12 +36,12 @@ export class GrpcRoutes {
     if (!path.startsWith("/") || cut <= 1 || cut === path.length - 1)
       throw new TypeError(`invalid method path ${path}; it must have the form /service/method`);
     if (this.#byPath.has(path)) throw new TypeError(`${path} has a handler already`);
-    this.#byPath.set(path, { path, unary, stream });
+    this.#byPath.set(path, { path, unary, stream, isLasting: this.#lastingPaths.has(path) });
     this.#services.add(path.slice(1, cut));
   }
 
   setUnknown(handler: GrpcStreamHandler | undefined): void {
-    this.fallback = { path: "", unary: undefined, stream: handler ?? this.#unknown };
+    this.fallback = { path: "", unary: undefined, stream: handler ?? this.#unknown, isLasting: false };
   }
 
   find(path: string): GrpcRoute {

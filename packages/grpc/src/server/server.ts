@@ -62,7 +62,7 @@ export interface ServerStats {
 
 export class GrpcServer implements PrefaceOutcome {
   readonly settings: ServerSettings;
-  readonly routes: GrpcRoutes = new GrpcRoutes();
+  readonly routes: GrpcRoutes;
   readonly flusher: TurnFlusher;
   readonly readQueue: SocketReadQueue;
   readonly deadlines: DeadlineWheel;
@@ -107,6 +107,7 @@ export class GrpcServer implements PrefaceOutcome {
 
   constructor(options: GrpcServerOptions = {}) {
     this.settings = toSettings(options);
+    this.routes = new GrpcRoutes(this.settings.lastingPaths);
     this.flusher = new TurnFlusher(this.settings.clock);
     this.readQueue = new SocketReadQueue(this.settings.clock);
     this.deadlines = new DeadlineWheel(this.settings.scheduler);

@@ -130,8 +130,7 @@ export class ServerSession extends Http2Session {
       !this.server.openCalls.admits(list, this.peer) ||
       streamId > this.#lastServed
     ) {
-      this.closedStreams.add(streamId, "us");
-      this.sendReset(streamId, ErrorCode.refusedStream);
+      this.#refuseStream(streamId);
       return;
     }
     const head = RequestHead.of(list);
@@ -146,6 +145,17 @@ export class ServerSession extends Http2Session {
       this.#add(stream, list);
       if (endStream) this.remoteEnd(stream);
     }
+  }
+
+  /** Tells the client that a call was not processed, so that it may send it again. */
+  #refuseStream(streamId: number): void {
+    this.closedStreams.add(streamId, "us");
+    this.sendReset(streamId, ErrorCode.refusedStream);
+  }
+
+  /** See `CountedConnection`. */
+  admitsStream(): boolean {
+    return this.#counted?.admitsStream() ?? true;
   }
 
   /** Checks that `streamId` is a new stream. Late headers of a stream that we have reset are dropped. */
@@ -192,6 +202,10 @@ export class ServerSession extends Http2Session {
     }
     head.route ??= this.server.routes.find(head.path);
     const { route } = head;
+    if (route.isLasting && !this.admitsStream()) {
+      this.#refuseStream(streamId);
+      return;
+    }
     this.server.callStarted(head.path, route.unary === undefined);
     if (route.unary !== undefined) {
       const call = new GrpcUnaryCall(this, streamId, head, route.unary);

@@ -8,7 +8,7 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "@quorate/base";
-import { methods } from "@quorate/calls";
+import { lastingPaths, methods } from "@quorate/calls";
 import { type GrpcServer, parseTimeout, type ReadingClient } from "@quorate/grpc";
 import type { HttpCall } from "../http/http-call.ts";
 import { isCredentialHeader } from "../http/credential-headers.ts";
@@ -111,10 +111,8 @@ export class JsonGateway implements CallServer {
     const timeoutMs = timeout === undefined ? undefined : parseTimeout(timeout);
     if (timeoutMs !== undefined && !(timeoutMs >= 0))
       return refuse(call, Status.invalidArgument, `invalid grpc-timeout: ${timeout}`);
-    if ((route.method.kind !== "unary" || isWebSocket) && call.admitsStream?.() === false) {
-      call.setHeader("Connection", "close");
+    if ((lastingPaths.has(route.method.path) || isWebSocket) && !call.admitsStream())
       return refuse(call, Status.resourceExhausted, tooManyStreams);
-    }
     const credential = (name: string): string | undefined =>
       call.header(name) ?? (name === "authorization" && isWebSocket ? webSocketToken(call) : undefined);
     const metadata: Call["metadata"] = {

@@ -2,7 +2,7 @@ import { createServer, type RequestListener, type Server as HttpServer } from "n
 import type { Socket } from "node:net";
 import type { CallPeer, Logger, Scheduler } from "@quorate/base";
 import {
-  type ConnectionBudget,
+  type ConnectionAdmission,
   HttpConnections,
   oneByOne,
   Port,
@@ -32,7 +32,7 @@ export interface ExtraListenerOptions extends Pick<TlsGateOptions, "endpoint"> {
   /** Required for an https URL. The checks of the flags ensure this. */
   readonly tls: TlsGateOptions["policy"] | undefined;
   readonly handle: RequestListener;
-  readonly budget: ConnectionBudget;
+  readonly budget: ConnectionAdmission;
   readonly onDisconnected?: (peer: CallPeer, reason: string) => void;
   /** Returns what a client of gRPC is told. */
   readonly whyNoGrpc?: () => string;

@@ -29,8 +29,8 @@ export interface HttpCall {
   readonly isTls: boolean;
   /** Use this instead of `body` and `answer` to read and to respond in parts. */
   stream(): HttpStream;
-  /** Tells whether the response may keep its connection for a long time. Absent over HTTP/2. */
-  admitsStream?(): boolean;
+  /** Tells whether the response may keep its connection for a long time. */
+  admitsStream(): boolean;
   /** Completes the handshake of a WebSocket. Undefined if the request is malformed. Absent over HTTP/2. */
   webSocket?(messageBytesMax: number): Promise<HttpStream | undefined>;
 }
@@ -82,7 +82,9 @@ export class NodeHttpCall implements HttpCall {
   }
 
   admitsStream(): boolean {
-    return countedConnection(this.#req.socket)?.admitsStream() ?? true;
+    const isAdmitted = countedConnection(this.#req.socket)?.admitsStream() ?? true;
+    if (!isAdmitted) this.setHeader("Connection", "close");
+    return isAdmitted;
   }
 
   async webSocket(messageBytesMax: number): Promise<HttpStream | undefined> {
@@ -164,6 +166,10 @@ export class Http2Call implements HttpCall {
 
   get peer(): Call["peer"] {
     return this.#exchange.peer;
+  }
+
+  admitsStream(): boolean {
+    return this.#exchange.admitsStream();
   }
 
   stream(): HttpStream {

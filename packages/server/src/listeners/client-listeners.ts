@@ -1,7 +1,7 @@
 import { createServer, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import { type Clock, type MemoryPool, type Scheduler } from "@quorate/base";
-import { GuardLog } from "@quorate/calls";
+import { GuardLog, lastingPaths } from "@quorate/calls";
 import { GrpcServer, type GrpcServerObserver, refuseHttp } from "@quorate/grpc";
 import {
   ConnectionBudget,
@@ -65,7 +65,8 @@ export class ClientListeners {
     this.#http = createServer(oneByOne(scheduler, router.handle));
     const guardLog = new GuardLog({ logger, clock });
     this.#httpConnections = new HttpConnections(this.#http, clock, guardLog.onDisconnected);
-    const budget = new ConnectionBudget({ clock, pool: parts.memory, log: guardLog });
+    const { memoryLimitBytes } = config;
+    const budget = new ConnectionBudget({ clock, pool: parts.memory, memoryLimitBytes, log: guardLog });
     this.#budget = budget;
     const metrics = metricsOnly(router.handleFromAnywhere);
     this.#metrics = new ExtraListener({
@@ -74,7 +75,7 @@ export class ClientListeners {
       tls: tls.metrics,
       endpoint: "metrics",
       handle: metrics,
-      budget,
+      budget: config.listenMetricsUrls.length > 0 ? budget.withReserve() : budget,
       onDisconnected: guardLog.onDisconnected,
     });
     this.#httpAlone = new ExtraListener({
@@ -92,6 +93,7 @@ export class ClientListeners {
       scheduler,
       memory: parts.memory,
       countedConnection,
+      lastingPaths,
       observer: parts.observer,
       ...(this.#isGrpcAlone ? {} : { http1: this.#http }),
       http2: (exchange) =>

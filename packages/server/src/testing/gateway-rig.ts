@@ -94,6 +94,7 @@ export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0]
       peer: { address: "10.0.0.9" },
       header: (name) => headers[name],
       answer: (status, text, given) => http.respond(status, given, String(text)),
+      admitsStream: () => true,
       stream: () => http,
       ...head,
     };
