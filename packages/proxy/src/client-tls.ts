@@ -1,5 +1,5 @@
 import { errorText, type Logger } from "@quorate/base";
-import { ownCertificate, TlsFiles, type TlsPolicy, type TlsVersions } from "@quorate/platform";
+import { ownCertificate, RevokedConnections, TlsFiles, type TlsPolicy, type TlsVersions } from "@quorate/platform";
 import { join } from "node:path";
 import { GatewayError } from "./addresses/errors.ts";
 
@@ -45,8 +45,12 @@ export async function openClientTls(settings: ClientTlsSettings, logger: Logger)
         }),
     };
     const files = new TlsFiles(names, { versions, verifies: trustedCaFile !== "", events });
+    const material: TlsPolicy["material"] = () => files.current();
+    // The proxy would accept new calls during a grace period.
+    const revoked = new RevokedConnections({ crlFile, material, logger, close: (socket) => socket.destroy() });
     return {
-      material: () => files.current(),
+      material,
+      ...(crlFile !== "" && { follow: revoked.follow }),
       requireClientCertificate: trustedCaFile !== "",
       allowedCommonNames: [],
       allowedHostnames: [],

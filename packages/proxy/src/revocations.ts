@@ -93,5 +93,9 @@ export async function withRevocations(policy: TlsPolicy, context: ProxyContext, 
     extended.set(files, own);
     return own;
   };
-  return { ...policy, material, follow: (connection) => revocations.follow(connection) };
+  const follow = (connection: SecureConnection): void => {
+    policy.follow?.(connection);
+    revocations.follow(connection);
+  };
+  return { ...policy, material, follow };
 }

@@ -79,7 +79,7 @@ export class StreamWriter {
     // A regular end loses no message. The next ones take the pipeline until the peer has called again.
     socket.once(distrustedEvent, () => {
       this.#flush();
-      if (this.#socket === socket) this.#detach("the cluster key has changed", true);
+      if (this.#socket === socket) this.#detach("the cluster key or the revocation list has changed", true);
     });
     socket.on("drain", this.#flushSoon);
     this.#peer.activity.onStreamOpened();

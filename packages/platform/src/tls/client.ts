@@ -29,12 +29,9 @@ export function connectSecurely(policy: TlsPolicy | undefined, options: Connecti
   if (policy === undefined) return connect(options);
   const material = policy.material();
   const socket = connect({ ...options, ...clientTlsOptions(policy) });
-  return socket.once("secureConnect", () =>
-    policy.follow?.({
-      socket,
-      certificate: new X509Certificate(socket.getPeerCertificate().raw),
-      material,
-      isDialled: true,
-    }),
-  );
+  return socket.once("secureConnect", () => {
+    if (policy.follow === undefined) return;
+    const chain = socket.getPeerCertificate(true);
+    policy.follow({ socket, certificate: new X509Certificate(chain.raw), chain, material, isDialled: true });
+  });
 }

@@ -7,6 +7,7 @@ export { isHost, subjectText } from "./names.ts";
 export { type OwnCertificate, ownCertificate } from "./own-certificate.ts";
 export { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 export type { CertificateInUse, SecureConnection, TlsMaterial, TlsPolicy, TlsVersions } from "./policy.ts";
+export { RevokedConnections } from "./revoked-connections.ts";
 export { readSystemCas, systemCaFile } from "./system-cas.ts";
 export { temporaryPolicy } from "./temporary-policy.ts";
 export { commonName, revokedInChain } from "./policy.ts";

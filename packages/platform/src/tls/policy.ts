@@ -58,6 +58,8 @@ export interface SecureConnection {
   readonly socket: Socket;
   /** Of the other side. */
   readonly certificate: X509Certificate;
+  /** The same with its issuers, if `certificate` lacks them. */
+  readonly chain?: ChainLink;
   /** In force when the handshake began. */
   readonly material: TlsMaterial;
   readonly isDialled: boolean;

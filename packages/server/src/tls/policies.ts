@@ -2,7 +2,14 @@
 import { join } from "node:path";
 import { getCiphers } from "node:tls";
 import { errorText, type Logger } from "@quorate/base";
-import { ownCertificate, type TlsFileNames, TlsFiles, type TlsPolicy, type TlsVersions } from "@quorate/platform";
+import {
+  ownCertificate,
+  RevokedConnections,
+  type TlsFileNames,
+  TlsFiles,
+  type TlsPolicy,
+  type TlsVersions,
+} from "@quorate/platform";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 import {
   isSelfSigned,
@@ -88,8 +95,11 @@ class PolicyMaker {
       return undefined;
     }
     logStart(this.#logger, portKind, this.#config, tls);
+    const { crlFile } = tls;
+    const material: TlsPolicy["material"] = () => files.current();
     return {
-      material: () => files.current(),
+      material,
+      ...(crlFile !== "" && { follow: new RevokedConnections({ crlFile, material, logger: this.#logger }).follow }),
       areFilesRefused: () => files.isRefused,
       requireClientCertificate,
       allowedCommonNames: tls.allowedCommonNames,

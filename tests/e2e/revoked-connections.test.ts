@@ -1,0 +1,117 @@
+/** A new revocation list ends the open connections of its certificates, and no others. */
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { Certificates } from "@quorate/platform/testing";
+import { afterAll, expect, test } from "vitest";
+import { clientOfTest, scopeOfTest } from "../library/support.ts";
+import { ServerCluster, startFront, waitFor } from "../support/index.ts";
+import { connectTo, OpenWatch } from "./support/watches.ts";
+
+const files = new Certificates();
+afterAll(() => files.remove());
+files.createCa("ca");
+// The proxy refuses certificates with a common name.
+for (const name of ["m1", "m2", "m3", "stolen", "other"]) files.certificate(name, { subject: `/O=${name}` });
+files.revocationList("none", []);
+files.revocationList("revoked", ["stolen", "m3"]);
+files.revocationList("renewed", ["m2"]);
+files.certificate("new-m2", { subject: "/O=m2" });
+
+const secure = (url: string): string => url.replaceAll("http:", "https:");
+const tlsOf = (name: string) => ({
+  ca: files.read("ca.pem"),
+  cert: files.read(`${name}.pem`),
+  key: files.read(`${name}.key`),
+});
+const fileFlags = (prefix: string, name: string): string[] => [
+  `--${prefix}cert-file=${files.path(`${name}.pem`)}`,
+  `--${prefix}key-file=${files.path(`${name}.key`)}`,
+  `--${prefix}trusted-ca-file=${files.path("ca.pem")}`,
+];
+
+async function startCluster(members: number, ...flags: string[]): Promise<ServerCluster> {
+  files.replace("in-use.crl", "none.der");
+  for (const end of ["pem", "key"])
+    for (const name of ["m1", "m2", "m3"]) files.replace(`${name}-peer.${end}`, `${name}.${end}`);
+  const cluster = await ServerCluster.create(scopeOfTest(), { program: "quorate", members });
+  for (const member of cluster.members)
+    member.flags = [
+      ...member.flags.map(secure),
+      ...fileFlags("", "m1"),
+      ...fileFlags("peer-", `${member.name}-peer`),
+      ...flags,
+    ];
+  cluster.startAll();
+  return cluster;
+}
+
+test.each(["member", "proxy"])(
+  "a %s closes the connections of a revoked client, but none while the list is missing or half written",
+  { timeout: 120_000 },
+  async (kind) => {
+    const listFlag = `--client-crl-file=${files.path("in-use.crl")}`;
+    const [member] = (await startCluster(1, ...(kind === "member" ? [listFlag] : []))).members;
+    const endpoints = [secure(member.clientUrl)];
+    const keys = clientOfTest({ endpoints, tls: tlsOf("other") }).keyspace("");
+    await waitFor("the first write", () => keys.put("secret", "0"));
+    const toMember = [
+      `--cacert=${files.path("ca.pem")}`,
+      `--cert=${files.path("m2.pem")}`,
+      `--key=${files.path("m2.key")}`,
+    ];
+    const flags = [...toMember, ...fileFlags("", "m1"), listFlag];
+    const proxy =
+      kind === "proxy" ? await startFront(scopeOfTest(), { program: "grpc-proxy", endpoints, flags }) : undefined;
+    const url = proxy === undefined ? endpoints[0] : `https://${proxy.address}`;
+    const { process } = proxy ?? member;
+    const [stolen, other] = ["stolen", "other"].map(
+      (name) => new OpenWatch(connectTo(scopeOfTest(), url, { tls: tlsOf(name) }), { key: "secret" }),
+    );
+    await waitFor("both watches", () => stolen.created && other.created);
+    const expectEvent = async (...watches: OpenWatch[]): Promise<void> => {
+      const count = other.revisions.length + 1;
+      await keys.put("secret", `${count}`);
+      await waitFor("the event", () => watches.every(({ revisions }) => revisions.length === count));
+    };
+
+    rmSync(files.path("in-use.crl"));
+    await process.waitForOutput(/revocation list.*ENOENT/);
+    await expectEvent(stolen, other);
+    writeFileSync(files.path("in-use.crl"), readFileSync(files.path("revoked.der")).subarray(0, -10));
+    await process.waitForOutput(/revocation list is truncated/);
+    await expectEvent(stolen, other);
+
+    files.replace("in-use.crl", "revoked.der");
+    await waitFor("the end of the revoked watch", () => stolen.ended);
+    await process.waitForOutput(/closing the connections of a revoked certificate/);
+    await expectEvent(other);
+    expect([stolen.revisions.length, other.ended]).toEqual([2, false]);
+  },
+);
+
+test("a member in --peer-crl-file gets no more writes, and the others go on", { timeout: 120_000 }, async () => {
+  const cluster = await startCluster(3, `--peer-crl-file=${files.path("in-use.crl")}`);
+  const [first, , third] = cluster.members.map(({ clientUrl }) =>
+    clientOfTest({ endpoints: [secure(clientUrl)], tls: tlsOf("other"), followMembers: false }),
+  );
+  await waitFor("a write at m3", () => third.keyspace("").put("before", "1"));
+  files.replace("in-use.crl", "revoked.der");
+  await waitFor("m3 to lose its quorum", async () => (await third.client.status()).leader === 0n);
+  await waitFor("a write at m1", () => first.keyspace("").put("after", "1"));
+  await waitFor("the others to count m3 as unreachable", async () => {
+    const { members } = await first.client.clusterStatus();
+    return members.every(({ name, state }) => state === (name === "m3" ? "unreachable" : "healthy"));
+  });
+  expect(await third.client.range({ key: Buffer.from("after"), serializable: true })).toMatchObject({ count: 0 });
+});
+
+test("a member that has got a new certificate stays when its old one is revoked", { timeout: 120_000 }, async () => {
+  const [first, second] = (await startCluster(2, `--peer-crl-file=${files.path("in-use.crl")}`)).members;
+  const keys = clientOfTest({ endpoints: [secure(second.clientUrl)], tls: tlsOf("other") }).keyspace("");
+  await waitFor("the first write", () => keys.put("before", "1"));
+  for (const end of ["pem", "key"]) files.replace(`m2-peer.${end}`, `new-m2.${end}`);
+  files.replace("in-use.crl", "renewed.der");
+  await first.process.waitForOutput(/closing the connections of a revoked certificate/);
+  // Each write needs both members, and the old connections are cut after a second.
+  for (const endMs = performance.now() + 2000; performance.now() < endMs; ) await keys.put("after", "1");
+  expect((await keys.get("after")).value).toBe("1");
+});
