@@ -85,6 +85,30 @@ const forcedTwice: Scenario = {
   },
 };
 
+const forcedBlank: Scenario = {
+  id: "M29-blank",
+  title: "a member that was forced before its first leader stops the members with writes only when it has a quorum",
+  members: 3,
+  plan: { ...plan, bootstrapsWithMajority: true },
+  run: async (cluster) => {
+    cluster.isolate("m2");
+    await cluster.mustPut("old", "1");
+    await cluster.until("m1 to have the write", () => cluster.stored("m1", "old") === "1");
+    for (const node of cluster.world.nodes) node.kill();
+    cluster.heal();
+    await force(cluster, "m2");
+    await cluster.mustPut("forced", "1");
+    await join(cluster, "m2", "m4");
+    cluster.kill("m4");
+    await cluster.wait(meetingMs);
+    await cluster.bootAndWait("m1");
+    await cluster.wait(2 * meetingMs);
+    cluster.expect(cluster.node("m1").isUp, "I22", "m1 stops for a member without a quorum and a common past");
+    await cluster.bootAndWait("m4");
+    await cluster.until("m1 to stop", () => !cluster.node("m1").isUp);
+  },
+};
+
 const olderThanUrl: Scenario = {
   id: "M29-moved",
   title: "a copy that is put back again catches up, but stops if the URL of its member has changed since",
@@ -114,4 +138,4 @@ const olderThanUrl: Scenario = {
   },
 };
 
-export const timelineScenarios: readonly Scenario[] = [claimed, forgotten, forcedTwice, olderThanUrl];
+export const timelineScenarios: readonly Scenario[] = [claimed, forgotten, forcedTwice, forcedBlank, olderThanUrl];

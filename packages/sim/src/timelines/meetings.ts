@@ -6,6 +6,7 @@ import type { SimNode } from "../machine/node.ts";
 import type { Network } from "../network/network.ts";
 import { meetingUs, sampleUs } from "./reachability.ts";
 import { ownerKey } from "./data-facts.ts";
+import { areOneTimeline, haveCommonPast } from "./timeline-tree.ts";
 
 const hasWrites = ({ stateMachine }: Member): boolean =>
   stateMachine.store.revision > 1 || stateMachine.leases.size > 0;
@@ -24,7 +25,7 @@ export class Meetings {
   }
 
   check(node: SimNode, other: SimNode): void {
-    const { member, name } = node;
+    const { member } = node;
     const theirs = other.member;
     if (member === undefined || theirs === undefined) return;
     if (theirs.clusterId === member.clusterId) {
@@ -33,7 +34,7 @@ export class Meetings {
       const isForcedOut =
         other.data.forcedOut.includes(member.id) && other.data.last?.origin === node.data.last?.origin;
       const goesOn = isForcedOut && !isExempt && this.#calls(member, theirs, other);
-      check(!goesOn, "I22", () => `${name} goes on after ${other.name} has forced it out`);
+      if (goesOn) this.#checkForcedOut(node, member, other, theirs);
       return;
     }
     const { membership } = member.stateMachine;
@@ -44,6 +45,23 @@ export class Meetings {
     if (isStranger && knewIt && hasPublished && !waitsToRejoin && this.#calls(theirs, member, node)) {
       this.#checkClaimed(node, member, other, theirs);
     }
+  }
+
+  /**
+   * Without a common past, `other` looks just like a forgotten machine of an earlier cluster with the same IDs. Then a
+   * member with writes may go on, but only next to a fenced `other`, and not while both have a quorum.
+   */
+  #checkForcedOut(node: SimNode, member: Member, other: SimNode, theirs: Member): void {
+    const isSplitBrain = hasQuorum(member) && hasQuorum(theirs) && this.#hasLasted(`${node.name} ${other.name}`);
+    const branch = this.#nodes.filter(
+      ({ data }) => data.applied !== undefined && areOneTimeline(data.applied, node.data.last),
+    );
+    const isEmpty =
+      !hasWrites(member) && !branch.some(({ member: one }) => one !== undefined && one !== theirs && hasWrites(one));
+    const mustStop = haveCommonPast(node.data.last, other.data.last) || isEmpty || isSplitBrain;
+    check(!mustStop, "I22", () => `${node.name} goes on after ${other.name} has forced it out`);
+    const isFenced = member.identity.peer(theirs.id).hasConflict;
+    check(isFenced, "I22", () => `${node.name} goes on, and has not fenced ${other.name}, which has forced it out`);
   }
 
   #calls(from: Member, to: Member, host: SimNode): boolean {

@@ -82,3 +82,16 @@ function ancestorAt(from: TimelineNode, index: LogIndex): TimelineNode {
 /** Whether one path continues the other. An empty log fits every timeline. */
 export const areOneTimeline = (a: TimelineNode | undefined, b: TimelineNode | undefined): boolean =>
   a === undefined || b === undefined || a.contains(b) || b.contains(a);
+
+/**
+ * Whether two paths of one origin cannot come from two bootstraps with the same flags: one continues the other, or they
+ * share a backup, or an entry of a leader after its empty first one.
+ */
+export function haveCommonPast(a: TimelineNode | undefined, b: TimelineNode | undefined): boolean {
+  if (a === undefined || b === undefined || areOneTimeline(a, b) || a.origin.root.index > 0) return true;
+  let shared: TimelineNode | undefined = a;
+  while (shared !== undefined && !b.contains(shared)) shared = shared.parent;
+  for (; shared !== undefined; shared = shared.parent)
+    if (shared.term > 1 && shared.parent?.term === shared.term) return true;
+  return false;
+}
